@@ -145,6 +145,7 @@ chaos:
 
 upgrade:
 	@.ci/timed upgrade .ci/check-upgrade
+	@.ci/timed fleet-upgrade .ci/check-fleet-upgrade
 
 clean:
 	$(SWIFT) package clean
