@@ -58,13 +58,7 @@ struct DeviceListTests {
       Reading(device: "a", time: time, values: [.init(name: name, value: 1)])
     }
     // In one record, and each in its own.
-    let content = ShardContent(
-      blocks: [],
-      payloads: ([readings] + readings.map { [$0] }).map { readings in
-        var table = SeriesTable()
-        for reading in readings { table.add(reading) }
-        return SampleBlock(table).bytes
-      })
+    let content = ShardContent(batches: [readings] + readings.map { [$0] })
     let found = try content.devices(for: DeviceList())
     #expect(found == [DeviceSummary(device: "a", values: ["h", "t"], first: 1000, last: 5000)])
     let page = DevicePage(DeviceList(), found)

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftHTTP
 import RaftPlatform
 import TestPace
 import Testing
@@ -12,6 +13,34 @@ struct IngestTests {
     try await RigFixture.withRig { rig, folder in
       try await rig.form(servers: 2, shards: 4, replicas: 2, inMotion: 4)
       try await Self.correct(in: folder, "\(rig.all[0].api)")
+    }
+  }
+
+  @Test("Similar names are told, all are exported, and an accent is found in either encoding")
+  func similarNames() async throws {
+    try await RigFixture.withRig { rig, folder in
+      try await rig.form(servers: 2, shards: 1, replicas: 2, inMotion: 4)
+      let names = ["K\u{FC}che", "Ku\u{308}che", "roof", "Roof.", "Bu\u{308}ro"]
+      let rows = names.enumerated().map { "\($1),2025-01-01,\($0)\n" }
+      #expect(Output.write("device,time,v\n" + rows.joined(), toFile: "\(folder)/in.csv"))
+      let cluster = ["--cluster", "\(rig.all[0].api)"]
+      let report = try await RigFixture.perform(["ingest", "\(folder)/in.csv"] + cluster)
+      #expect(
+        report.output.split(separator: "\n").dropFirst() == [
+          "warning: 'K\u{FC}che' and 'K\u{FC}che' are two devices: their accents are encoded differently",
+          "warning: 'roof' and 'Roof.' are two devices with similar names",
+        ])
+      let export = try await RigFixture.perform(["export", "--out", "\(folder)/out.csv"] + cluster)
+      #expect(export.output.hasPrefix("5 numbers of 5 devices"))
+      for server in rig.all {
+        for (name, end) in [
+          ("K\u{FC}che", ",0.0]]}}"), ("Ku\u{308}che", ",1.0]]}}"), ("B\u{FC}ro", ",4.0]]}}"),
+          ("B\u{F6}ro", "no reading of 'B\u{F6}ro'\n"),
+        ] {
+          let target = "/query?from=0&to=2026-01-01&device=\(name.percentEncoded)"
+          #expect(try await RigFixture.send(.get, target, to: server, rig).text.hasSuffix(end))
+        }
+      }
     }
   }
 

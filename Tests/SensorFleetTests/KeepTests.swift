@@ -98,6 +98,32 @@ struct KeepingFleetTests {
     }
   }
 
+  @Test("Readings that would be forgotten at once are rejected, and the others are stored")
+  func tooOld() async throws {
+    try await RigFixture.withRig { rig, folder in
+      try await rig.form(servers: 1, shards: 1, replicas: 1, inMotion: 4)
+      let server = rig.all[0]
+      _ = try await RigFixture.send(.post, "/keep", #"{"days":30}"#, to: server, rig)
+      try await Self.wait(for: 30, rig)
+      let (new, old) = (WallClock.now - 29 * 86_400_000, WallClock.now - 31 * 86_400_000)
+      for body in [
+        "a v=1 \(new)\na v=2 \(old)",
+        #"[{"device":"a","time":\#(new),"v":1},{"device":"a","time":\#(old),"v":2}]"#,
+      ] {
+        let response = try await RigFixture.send(.post, "/ingest", body, to: server, rig)
+        #expect(response.status == .badRequest)
+        #expect(response.text.hasPrefix(#"{"acknowledged":1,"rejected":[{"row":2,"field":"time""#))
+      }
+      let path = "\(folder)/old.csv"
+      #expect(Output.write("device,time,v\nb,\(old),1\nb,\(new),2\n", toFile: path))
+      let report = try await RigFixture.perform(
+        ["ingest", path, "--batch", "1", "--cluster", "\(server.api)"])
+      #expect(report.code == .noMatch)
+      #expect(report.output.hasPrefix("1 reading stored"))
+      #expect(report.output.contains("1 reading rejected: older than the fleet keeps readings"))
+    }
+  }
+
   /// Waits until all servers know for how many days readings are kept.
   private static func wait(for days: Int?, _ rig: FleetRig) async throws {
     for server in rig.all {

@@ -34,7 +34,7 @@ struct OrderedUploadTests {
     let server = Server()
     let upload = OrderedUpload(batch: 7, lanes: 4) { readings in
       await server.store(readings)
-      return readings.count == 7 ? 1 : 0
+      return StoredReadings(missing: Array(readings.dropFirst(6)))
     }
     var rest = readings[...]
     let tally = try await upload {

@@ -16,16 +16,7 @@ struct QueryTests {
         values: [.init(name: "n", value: Double(number)), .init(name: "m", value: 1)])
     }
     // Stored twice, as after an unknown outcome.
-    return Self.content(of: readings, readings)
-  }
-
-  private static func content(of batches: [Reading]...) -> ShardContent {
-    let payloads = batches.map { readings in
-      var table = SeriesTable()
-      for reading in readings { table.add(reading) }
-      return SampleBlock(table).bytes
-    }
-    return ShardContent(blocks: [], payloads: payloads)
+    return ShardContent(batches: [readings, readings])
   }
 
   private static func query(_ text: String) throws(FieldError) -> SeriesQuery {
@@ -73,7 +64,7 @@ struct QueryTests {
     let readings = [(0, "a"), (100, "a"), (200, "b"), (300, "a"), (300, "b"), (400, "a")].map {
       Reading(device: "d", time: $0.0, values: [.init(name: $0.1, value: Double($0.0))])
     }
-    let content = Self.content(of: readings)
+    let content = ShardContent(batches: [readings])
     func samples(_ query: String) throws -> (samples: Set<String>, next: Int64?) {
       let root = try JSONDocument(#require(try Self.query(query).answer(from: content))).root
       var samples: Set<String> = []
@@ -111,7 +102,7 @@ struct QueryTests {
         device: "d", time: time,
         values: [.init(name: time % 2 == 0 ? "a" : "b", value: 1), .init(name: "c", value: 1)])
     }
-    let content = Self.content(of: readings)
+    let content = ShardContent(batches: [readings])
     // The first moment of a zone in the east lies before 1970.
     for start in ["0", "1970-01-01T00:00:00%2B05:00"] {
       var from = start
@@ -171,5 +162,11 @@ struct QueryTests {
     #expect(query.from == 1_795_246_200_000)
     #expect(query.end == 2_000_000_000_000)
     #expect(query.name == "a+b%")
+  }
+}
+
+extension SeriesQuery {
+  fileprivate func answer(from content: ShardContent) throws -> [UInt8]? {
+    try SeriesAnswer(to: self, from: content)?.json
   }
 }

@@ -66,6 +66,15 @@ struct ReplicationTests {
     #expect(read.parts.first?.acknowledged == 0)
   }
 
+  @Test("A server of the first version gets the values of a wide table in several readings")
+  func wideTable() throws {
+    let values = (0..<300).map { Reading.Value(name: "v\($0)", value: Double($0)) }
+    let block = SampleBlock(of: [Reading(device: "a", time: 1, values: values)])
+    let readings = try ReadingsCodec.decode(try block.formerBytes())
+    #expect(readings.allSatisfy { $0.values.count <= Reading.valuesMax })
+    #expect(readings.flatMap(\.values) == values)
+  }
+
   @Test("Records whose epochs do not fit their message are refused")
   func wrongEpochs() throws {
     for (previous, epoch, message) in [(2, 1, 4), (2, 5, 4)] as [(UInt64, UInt64, UInt64)] {

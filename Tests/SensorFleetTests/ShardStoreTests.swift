@@ -117,7 +117,7 @@ struct ShardStoreTests {
       let log = try self.copy(place)
       let last = log.shape.last
       let content = log.content(through: last.sequence)
-      let samples = try content.values(of: "d", in: 0..<1000, named: nil).first?.samples ?? []
+      let samples = try content.samples()
       return (last, Dictionary(uniqueKeysWithValues: samples.map { ($0.time, $0.value) }))
     }
 

@@ -29,7 +29,7 @@ struct StoreFilesTests {
   private static func values(_ store: ShardStore) throws -> [Int64] {
     let log = try store.log(of: Self.shard)
     let content = log.content(through: log.shape.last.sequence)
-    return try content.values(of: "d", in: 0..<10_000, named: nil).first?.samples.map(\.time) ?? []
+    return try content.samples().map(\.time)
   }
 
   /// Merges what is due as if all were on the disk.
@@ -57,11 +57,11 @@ struct StoreFilesTests {
       try Self.fill(store, first...last)
     }
     #expect(try files.names(in: "f/blocks").count == 3)
-    store.expiry = 1000
+    store.expiry = Expiry(time: 1000, confirmedAt: SteadyClock.now)
     try Self.merge(store)
-    #expect(try Self.values(store) == Array(901...1300))
-    #expect(try files.names(in: "f/blocks").count == 3, "a new one without values for the first")
-    store.expiry = 5000
+    #expect(try Self.values(store) == Array(1000...1300))
+    #expect(try files.names(in: "f/blocks").count == 2, "a new one for the first two")
+    store.expiry = Expiry(time: 5000, confirmedAt: SteadyClock.now)
     try Self.merge(store)
     try Self.merge(store)
     #expect(try Self.values(store).isEmpty)
@@ -74,6 +74,73 @@ struct StoreFilesTests {
     await store.close()
     store = try await Self.open(files)
     #expect(try store.log(of: Self.shard).shape.last.sequence == 1300)
+    #expect(try Self.values(store).isEmpty)
+    await store.close()
+  }
+
+  @Test(
+    "Old readings leave a short log, too, once the fleet's log confirms the time after they came")
+  func expiryInLog() async throws {
+    let files = SimulatedFileSystem()
+    var store = try await Self.open(files)
+    store.expiry = Expiry(time: 6, confirmedAt: SteadyClock.now)
+    #expect(try store.append((1...10).map(Self.record), to: Self.shard))
+    try store.log(of: Self.shard).acknowledge(through: 10)
+    for _ in 0..<3 { try Self.merge(store) }
+    #expect(try Self.values(store) == Array(1...10))
+    store.expiry.confirmedAt = SteadyClock.now
+    try Self.merge(store)
+    await store.close()
+    store = try await Self.open(files)
+    #expect(try Self.values(store) == Array(6...10))
+    await store.close()
+  }
+
+  @Test("A round writes only so much anew, and on a full disk it only forgets whole blocks")
+  func boundedRounds() async throws {
+    let store = try await Self.open(SimulatedFileSystem())
+    store.recentBytesMax = 0
+    // Records of different epochs stay blocks of their own.
+    let records = zip(UInt64(1)..., [[1, 2], [3, 103], [4, 104]]).map { number, times in
+      ShardRecord(
+        point: LogPoint(sequence: number, epoch: Epoch(number)),
+        payload: SampleBlock(of: times.map(Self.reading)).bytes)
+    }
+    #expect(try store.append(records, to: Self.shard))
+    try store.log(of: Self.shard).acknowledge(through: 3)
+    try Self.merge(store)
+    store.expiry = Expiry(time: 100, confirmedAt: SteadyClock.now)
+    for (isFull, left) in [
+      (true, [3, 4, 103, 104]), (false, [4, 103, 104]), (false, [103, 104]),
+    ] {
+      store.tally.isFull = isFull
+      try Self.merge(store)
+      #expect(try Self.values(store).map { Int($0) } == left)
+    }
+    await store.close()
+  }
+
+  @Test("A server that starts from a snapshot gives up a copy that moved away meanwhile")
+  func movedAway() async throws {
+    let files = SimulatedFileSystem()
+    var store = try await Self.open(files)
+    try Self.fill(store, 1...10)
+    await store.close()
+    var fleet = FleetConfiguration()
+    var parameters = PlacementParameters()
+    parameters.replicas = 1
+    for id in [ServerID(1), ServerID(2)] {
+      try fleet.apply(
+        .register(id, zone: "\(id)", address: "127.0.0.1:\(id)", store: "\(id)"), at: 1)
+      try fleet.apply(.started(id, store: "\(id)"), at: 2)
+    }
+    try fleet.apply(.found(shardCount: 8, parameters), at: 3)
+    let other = ServerID(fleet.shard(Self.shard)?.primary == ServerID(1) ? 2 : 1)
+    let host = FleetHost(id: other, store: try await StoreThread.open("f", of: ServerID(1), files))
+    host.follow(fleet, at: 3)
+    host.started(1)
+    await host.store.end()
+    store = try await Self.open(files)
     #expect(try Self.values(store).isEmpty)
     await store.close()
   }

@@ -54,8 +54,11 @@ package struct FleetConfiguration: Equatable, Sendable {
   }
 
   /// The time before which readings are forgotten, in milliseconds since 1970, as `now` is.
+  ///
+  /// It is a midnight in UTC, so a block that is partly too old is written anew once a day.
   package func expiry(at now: Int64) -> Int64 {
-    self.retentionDays.map { now - Int64($0) * 86_400_000 } ?? .min
+    let day: Int64 = 86_400_000
+    return self.retentionDays.map { (now / day - Int64($0)) * day } ?? .min
   }
 
   /// How many shards have a replica that is being filled.

@@ -36,6 +36,7 @@ final class FleetClient: Sendable {
   /// Stores readings, and repeats those that no server has confirmed.
   func store(_ readings: [Reading]) async throws(ClientError) -> StoredReadings {
     var rest = readings
+    var expired = 0
     var acceptances: Set<StoredReadings.Acceptance> = []
     let deadline = SteadyClock.now + self.patience
     while !rest.isEmpty, SteadyClock.now < deadline, !Task.isCancelled {
@@ -47,11 +48,16 @@ final class FleetClient: Sendable {
       } catch {
         throw .refused("an answer that is not understood: \(error): \(response.text)")
       }
-      if let problem = outcome.rejected.first { throw .refused(problem) }
+      // All other causes are checked before readings are sent.
+      let tooOld = MomentReader.Fault.expired.problem
+      if let problem = outcome.rejected.first(where: { !$0.hasSuffix(tooOld) }) {
+        throw .refused(problem)
+      }
+      expired += outcome.rejected.count
       acceptances.formUnion(outcome.acceptances)
       rest = outcome.missing.filter { rest.indices.contains($0) }.map { rest[$0] }
     }
-    return StoredReadings(missing: rest, acceptances: acceptances)
+    return StoredReadings(missing: rest, expired: expired, acceptances: acceptances)
   }
 
   /// A server's answer about rows.

@@ -10,14 +10,16 @@ struct OrderedUpload: Sendable {
     var stored = 0
     /// Readings that no server has confirmed.
     var missing = 0
+    /// Readings that are older than the fleet keeps any.
+    var expired = 0
   }
 
   /// How many readings a request has.
   let batch: Int
   /// How many requests are under way.
   let lanes: Int
-  /// Sends a request, and returns how many of its readings no server has confirmed.
-  let store: @Sendable ([Reading]) async throws -> Int
+  /// Sends a request.
+  let store: @Sendable ([Reading]) async throws -> StoredReadings
 
   /// Stores all readings that `next` returns, until it returns `nil`.
   ///
@@ -28,15 +30,17 @@ struct OrderedUpload: Sendable {
     _ next: () throws -> [Reading]?, progress: (Tally) -> Void = { _ in }
   ) async throws -> Tally {
     var tally = Tally()
-    try await withThrowingTaskGroup(of: (lane: Int, count: Int, missing: Int).self) { group in
+    try await withThrowingTaskGroup(of: (lane: Int, count: Int, outcome: StoredReadings).self) {
+      group in
       var waiting = [[Reading]](repeating: [], count: self.lanes)
       var isBusy = [Bool](repeating: false, count: self.lanes)
 
       func finishOne() async throws {
         guard let done = try await group.next() else { return }
         isBusy[done.lane] = false
-        tally.stored += done.count - done.missing
-        tally.missing += done.missing
+        tally.stored += done.count - done.outcome.missing.count - done.outcome.expired
+        tally.missing += done.outcome.missing.count
+        tally.expired += done.outcome.expired
       }
 
       func send(_ lane: Int) async throws {

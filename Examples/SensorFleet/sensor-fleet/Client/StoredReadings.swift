@@ -11,6 +11,8 @@ struct StoredReadings: Sendable {
 
   /// The readings that no server has confirmed.
   var missing: [Reading]
+  /// How many readings are older than the fleet keeps any.
+  var expired = 0
   /// The acknowledgements of the other readings.
   var acceptances: Set<Acceptance> = []
 }

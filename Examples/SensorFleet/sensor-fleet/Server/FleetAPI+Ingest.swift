@@ -28,7 +28,7 @@ extension FleetAPI {
     }
     let rows: ReadingBatch
     do {
-      rows = try Self.rows(of: request)
+      rows = try self.rows(of: request)
     } catch {
       return .text("the body holds no readings: \(error)\n", .badRequest)
     }
@@ -55,7 +55,7 @@ extension FleetAPI {
   }
 
   /// Parses a body: JSON if it begins as such, or else lines.
-  private static func rows(of request: HTTPRequest) throws -> ReadingBatch {
+  private func rows(of request: HTTPRequest) throws -> ReadingBatch {
     var options = try ReadingOptions { request.option($0) }
     options.moments = try MomentReader(request)
     if let word = request.queryValue("precision") {
@@ -64,6 +64,7 @@ extension FleetAPI {
       options.moments.unit = try ReadingOptions.choice("precision") { _ in unit }
     }
     let now = WallClock.now
+    options.moments.expiry = self.fleet.host.expiry(at: now)
     let start = request.body.first { !" \r\n\t".utf8.contains($0) }
     let rows: ReadingBatch
     if request.headers.hasContentType("application/json") || start.map("[{".utf8.contains) == true {

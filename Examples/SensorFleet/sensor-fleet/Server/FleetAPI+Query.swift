@@ -8,7 +8,9 @@ extension FleetAPI {
   static let queryPause: Duration = .milliseconds(40)
 
   /// Forwards a query to the owner; a query that was already forwarded is not forwarded again.
-  func query(_ request: HTTPRequest) async -> HTTPResponse {
+  ///
+  /// - Parameter isLastTry: Whether an unknown device is not looked for in another encoding.
+  func query(_ request: HTTPRequest, isLastTry: Bool = false) async -> HTTPResponse {
     let query: SeriesQuery
     do throws(FieldError) {
       query = try SeriesQuery(request)
@@ -22,7 +24,10 @@ extension FleetAPI {
     let deadline = SteadyClock.now + Self.queryPatience
     repeat {
       if let response = await self.attempt(query, in: shard, request, isPassedOn) {
-        return response
+        guard response.status == .notFound, !isPassedOn, !isLastTry,
+          let name = await self.otherEncoding(of: query.device)
+        else { return response }
+        return await self.query(Self.request(request, for: name), isLastTry: true)
       }
       if isPassedOn { break }
       try? await ContinuousClock().sleep(for: Self.queryPause)
@@ -30,6 +35,28 @@ extension FleetAPI {
     return .text(
       "shard \(shard) has no owner now: its replicas are unavailable, or its primary changes\n",
       isPassedOn ? .misdirectedRequest : .serviceUnavailable)
+  }
+
+  /// The device whose name differs only in the encoding of its accents: a keyboard writes one
+  /// character where some programs write a letter and a mark.
+  private func otherEncoding(of device: String) async -> String? {
+    guard !device.isPlain else { return nil }
+    var first = DeviceList()
+    first.prefix = String(device.prefix(while: \.isASCII))
+    first.limit = DeviceList.limitMax
+    var list: DeviceList? = first
+    while let part = list,
+      let page = try? DevicePage(await self.devices(HTTPRequest(.get, part.target)).body)
+    {
+      if let found = page.devices.first(where: { $0.device == device }) { return found.device }
+      list = part.following(page)
+    }
+    return nil
+  }
+
+  /// The same query for another device: of two parameters with one name, the first counts.
+  private static func request(_ request: HTTPRequest, for device: String) -> HTTPRequest {
+    HTTPRequest(.get, "/query?device=\(device.percentEncoded)&\(request.query ?? "")")
   }
 
   private func attempt(
@@ -44,11 +71,16 @@ extension FleetAPI {
       else { return nil }
       return response
     }
-    switch await self.fleet.host.answer(query, in: shard) {
+    let bytesMax = isPassedOn ? HTTPLimits.replication.bodyBytes : .max
+    switch await self.fleet.host.answer(query, in: shard, bytesMax: bytesMax) {
     case .answer(let bytes):
       return HTTPResponse(headers: ["Content-Type": "application/json"], body: bytes)
     case .unknownDevice:
       return .text("device: there is no reading of '\(query.device)'\n", .notFound)
+    case .tooLong:
+      return .text(
+        "the answer has more than \(bytesMax >> 20) MiB: ask for a shorter time, an aggregate, or "
+          + "pieces (limit), or use 'sensor-fleet export'\n", .badRequest)
     case .notOwner:
       return nil
     case .failed(let error):

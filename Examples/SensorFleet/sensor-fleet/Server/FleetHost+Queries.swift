@@ -9,14 +9,33 @@ enum QueryOutcome: Sendable {
   case notOwner
   /// The readings are there, and cannot be read.
   case failed(StoreError)
+  /// The answer is longer than its receiver takes.
+  case tooLong
+
+  /// The length of a row with a time since 2001 is at least this, in bytes.
+  private static let rowBytes = 16
+
+  /// Answers a query from what the device's shard holds.
+  init(_ query: SeriesQuery, from content: ShardContent, bytesMax: Int) throws(StoreError) {
+    let rowsMax = query.limit == nil ? bytesMax / Self.rowBytes : .max
+    guard let answer = try SeriesAnswer(to: query, from: content, rowsMax: rowsMax) else {
+      self = .unknownDevice
+      return
+    }
+    if answer.count <= rowsMax, case let json = answer.json, json.count <= bytesMax {
+      self = .answer(json)
+    } else {
+      self = .tooLong
+    }
+  }
 }
 
 extension FleetHost {
   /// Answers a query if this server owns the device's shard, both before and after reading it.
-  func answer(_ query: SeriesQuery, in shard: ShardID) async -> QueryOutcome {
+  func answer(_ query: SeriesQuery, in shard: ShardID, bytesMax: Int) async -> QueryOutcome {
     guard let content = await self.content(of: shard) else { return .notOwner }
     let outcome = await self.store.read { () throws(StoreError) -> QueryOutcome in
-      try query.answer(from: content).map { .answer($0) } ?? .unknownDevice
+      try QueryOutcome(query, from: content, bytesMax: bytesMax)
     }
     // Reading may have taken long, or this process may have been suspended.
     guard let outcome, self.shown(shard) != nil else { return .notOwner }
@@ -32,7 +51,7 @@ extension FleetHost {
       self.store.submit { store throws(StoreError) in
         let content = try self.shown(shard).map { through throws(StoreError) in
           try store.log(of: shard).content(
-            through: through, expiry: store.expiry)
+            through: through, expiry: store.expiry.time)
         }
         continuation.resume(returning: content)
         return nil

@@ -64,6 +64,11 @@ final class FleetHost: Sendable {
   /// The index of the log entry that made it.
   var index: UInt64 { self.state.withLock { $0.index } }
 
+  /// The time before which readings are refused; none while a start replays the log.
+  func expiry(at now: Int64) -> Int64 {
+    self.state.withLock { $0.hasBegun(self.id) ? $0.configuration.expiry(at: now) : .min }
+  }
+
   /// Whether the disk has no room for readings.
   var isFull: Bool { self.store.tally.withLock { $0.isFull } }
 
@@ -98,13 +103,16 @@ final class FleetHost: Sendable {
     // On the store's thread, so that it runs after the configurations that were known before.
     self.store.submit { store throws(StoreError) in
       let (done, isAssignmentDue) = self.state.withLock { state in
-        store.expiry = state.configuration.expiry(at: WallClock.now)
         for (shard, state) in state.shards {
           if let tenure = state.tenure {
             store.logs[shard]?.acknowledge(through: tenure.acknowledged)
           }
         }
         state.ownership.renew(askedAt: askedAt)
+        // Only a configuration that is known to be current may remove readings.
+        let expiry = Expiry(
+          time: state.configuration.expiry(at: WallClock.now), confirmedAt: askedAt)
+        if state.ownership.holds(at: SteadyClock.now) { store.expiry = expiry }
         defer { state.isAssignmentDue = false }
         return (
           state.shards.keys.flatMap { self.takeAcknowledged($0, &state) }, state.isAssignmentDue
@@ -124,7 +132,8 @@ final class FleetHost: Sendable {
     var lost: [ShardState.Waiter] = []
     for assignment in configuration.shards {
       let isMember = assignment.members.contains(self.id)
-      if !isMember, self.state.withLock({ $0.shards[assignment.shard] == nil }) { continue }
+      // After a start from a snapshot, only the disk knows of a copy that moved away meanwhile.
+      guard isMember || store.logs[assignment.shard] != nil else { continue }
       let log = try store.log(of: assignment.shard)
       if self.isNeededNoMore(assignment, log.shape.last, in: configuration) {
         store.drop(assignment.shard)
@@ -166,6 +175,8 @@ final class FleetHost: Sendable {
       }
       begun.append((assignment.shard, beginning.point.sequence))
     }
+    // A longer time counts at once: older readings are admitted from now on.
+    store.expiry.time = min(store.expiry.time, configuration.expiry(at: WallClock.now))
     self.state.withLock { state in
       state.configuration = configuration
       state.index = max(state.index, index)

@@ -37,7 +37,7 @@ extension FleetNode {
             : "the disk has room again")
       }
       let present = self.host.store.tally.withLock { $0.trouble }
-      if present != trouble { log("old readings are not merged: \(present)") }
+      if present != trouble, !present.isEmpty { log("old readings are not merged: \(present)") }
       trouble = present
       do throws(LeaderError) {
         try await self.makeReachable()
@@ -91,6 +91,8 @@ extension FleetNode {
     if known.isServing, known.starts == starts {
       _ = try await self.propose(.lost(self.id, starts: known.starts))
     }
+    // It owns nothing, but learns this way which readings may go to make room.
+    try await self.renewOwnership()
     throw LeaderError("other servers have the shards of this one until its disk has room")
   }
 

@@ -92,8 +92,13 @@ extension SeriesTable {
           values[time, default: []].append(.init(name: self.names[series.name], value: value))
         }
       }
-      return values.sorted { $0.key < $1.key }.map {
-        Reading(device: self.devices[device], time: $0.key, values: $0.value)
+      return values.sorted { $0.key < $1.key }.flatMap { time, values in
+        // A wide table has more values at one moment than a reading may.
+        stride(from: 0, to: values.count, by: Reading.valuesMax).map {
+          Reading(
+            device: self.devices[device], time: time,
+            values: Array(values[$0...].prefix(Reading.valuesMax)))
+        }
       }
     }
   }

@@ -1,5 +1,4 @@
 import RaftHTTP
-import RaftJSON
 
 /// A query for the readings of one device.
 struct SeriesQuery: Equatable, Sendable {
@@ -90,102 +89,10 @@ struct SeriesQuery: Equatable, Sendable {
     return try moments.milliseconds(text, of: name)
   }
 
-  /// The answer as JSON, from what the device's shard holds; `nil` if it has no reading of the device.
-  func answer(from content: ShardContent) throws(StoreError) -> [UInt8]? {
-    for window in self.windows {
-      let values = try content.values(of: self.device, in: window, named: self.name)
-      let isEnough = values.contains { $0.samples.count > self.limit ?? .max }
-      guard isEnough || window.upperBound == self.end else { continue }
-      if values.isEmpty, try !content.knows(self.device) { return nil }
-      return self.json(values.map { (name: $0.name, samples: self.parts(of: $0.samples)) })
-    }
-    return nil
-  }
-
-  /// Where to look for the answer, one after the other until there is enough.
-  ///
-  /// A long series is read in many pieces, and each should not read all the rest. So with a limit, a
-  /// short time comes first, and then longer ones.
-  private var windows: [Range<Int64>] {
-    let (whole, isTooLong) = self.end.subtractingReportingOverflow(self.from)
-    var windows: [Range<Int64>] = []
-    var length: Int64 = 3_600_000
-    while self.limit != nil, self.aggregate == .none, !isTooLong, length < whole / 4 {
-      windows.append(self.from..<self.from + length)
-      length *= 4
-    }
-    return windows + [self.from..<self.end]
-  }
-
-  /// Writes the values.
-  ///
-  /// If some value has more samples than the limit, all values end at one moment, `next`, with which
-  /// the next query begins.
-  private func json(
-    _ values: [(name: String, samples: [(time: Int64, value: Double)])]
-  ) -> [UInt8] {
-    let next = self.limit.flatMap { limit in
-      values.compactMap { $0.samples.count > limit ? $0.samples[limit].time : nil }.min()
-    }
-    var writer = JSONWriter()
-    writer.object { writer in
-      writer.member("device", self.device)
-      writer.member("values") { writer in
-        writer.object { writer in
-          for (name, samples) in values {
-            let shown = samples.prefix { $0.time < next ?? .max }
-            if shown.isEmpty, next != nil { continue }
-            writer.member(name) { writer in
-              writer.array(shown) { writer, sample in
-                writer.array([0, 1]) { writer, place in
-                  if place == 0 {
-                    writer.number(sample.time)
-                  } else {
-                    JSONNumber(sample.value).map { writer.number($0) } ?? writer.null()
-                  }
-                }
-              }
-            }
-          }
-        }
-      }
-      if let next { writer.member("next", next) }
-    }
-    return writer.finish()
-  }
-
-  /// The samples, or one aggregate for each part of the window that has samples.
-  private func parts(
-    of samples: [(time: Int64, value: Double)]
-  ) -> [(time: Int64, value: Double)] {
-    guard self.aggregate != .none else { return samples }
-    var parts: [(time: Int64, value: Double)] = []
-    var part: [Double] = []
-    var start = self.from
-    func close() {
-      if let value = self.put(part) { parts.append((start, value)) }
-      part = []
-    }
-    for sample in samples {
-      let own = self.every.map { self.from + (sample.time - self.from) / $0 * $0 } ?? self.from
-      if own != start { close() }
-      start = own
-      part.append(sample.value)
-    }
-    close()
-    return parts
-  }
-
-  private func put(_ values: [Double]) -> Double? {
-    guard let last = values.last else { return nil }
-    switch self.aggregate {
-    case .none, .last: return last
-    case .count: return Double(values.count)
-    case .min: return values.min()
-    case .max: return values.max()
-    case .sum: return values.reduce(0, +)
-    case .mean: return values.reduce(0, +) / Double(values.count)
-    }
+  /// The time of the row of the answer to which a value of this time belongs.
+  func rowTime(of time: Int64) -> Int64 {
+    guard self.aggregate != .none else { return time }
+    return self.every.map { self.from + (time - self.from) / $0 * $0 } ?? self.from
   }
 }
 

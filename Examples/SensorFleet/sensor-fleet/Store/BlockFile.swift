@@ -15,6 +15,8 @@ final class BlockFile: Sendable {
   let number: UInt64
   /// The length of all its blocks in bytes.
   let size: Int
+  /// When this process wrote or found the file, by the steady clock.
+  let openedAt = SteadyClock.now
   private let file: any File
 
   private init(_ path: String, _ number: UInt64, _ file: any File, size: Int) {

@@ -13,6 +13,10 @@ struct Merge: Sendable {
   private(set) var count: Int
   /// Whether nothing but the numbers of the records is kept.
   var isForgotten = false
+  /// Values before this time are left out.
+  var expiry = Int64.min
+  /// Whether there is a reason to write blocks anew that are there already.
+  var isDue = false
   private var blocks: [StoredBlock] = []
   private var payloads: [[UInt8]] = []
 
@@ -34,22 +38,18 @@ struct Merge: Sendable {
     self.payloads = record.payload.isEmpty ? [] : [record.payload]
   }
 
-  /// Whether the next one can be part of the same block: it has the same epoch.
+  /// Whether the next one can be part of the same block: it has the same epoch and expiry.
   func joins(_ next: Merge) -> Bool {
-    self.point.epoch == next.point.epoch
+    self.point.epoch == next.point.epoch && self.expiry == next.expiry
       && (self.isForgotten || self.count + next.count <= Self.countMax)
   }
 
   mutating func join(_ next: Merge) {
     self.point = next.point
     self.count += next.count
+    self.isDue = self.isDue || next.isDue
     self.blocks += next.blocks
     self.payloads += next.payloads
-  }
-
-  /// Whether there is a reason to write it: blocks that are there already may stay.
-  func isDue(_ poor: Set<UInt64>) -> Bool {
-    self.blocks.contains { poor.contains($0.file.number) || self.isForgotten && $0.size > 0 }
   }
 
   /// Reads all parts, and merges them; a later value of a moment replaces an earlier one.
@@ -62,10 +62,12 @@ struct Merge: Sendable {
     var parts: [[UInt8]] = []
     for block in self.blocks where block.size > 0 { parts.append(try block.payload()) }
     parts += self.payloads
-    guard parts.count > 1 else { return parts.first ?? [] }
+    guard parts.count > 1 || self.expiry > .min else { return parts.first ?? [] }
     var table = SeriesTable()
     for part in parts { try table.add(part, of: self.shard) }
-    return SampleBlock(table).bytes
+    if self.expiry > .min { table.forget(before: self.expiry) }
+    let devices = table.series.indices.filter { !table.series[$0].isEmpty }
+    return SampleBlock(table, devices: devices).bytes
   }
 }
 

@@ -7,88 +7,82 @@ struct ShardContent: Sendable {
   /// Values before this time count as forgotten, also where a block still has them.
   var expiry = Int64.min
 
-  /// The values of a device in a window, by name, in order of time; only one name if `wanted` is one.
-  func values(
-    of device: String, in times: Range<Int64>, named wanted: String?
-  ) throws(StoreError) -> [(name: String, samples: [(time: Int64, value: Double)])] {
-    let start = max(times.lowerBound, self.expiry)
-    let times = start..<max(start, times.upperBound)
-    var table = SeriesTable()
-    let name = Array(device.utf8)
-    try self.read(in: times) { block throws(MalformedBlock) in
-      let head = try BlockHead(block)
-      if let found = head.device(name) { try head.read(found, from: block, into: &table) }
+  /// The times whose values are not forgotten.
+  var keptTimes: Range<Int64> { self.expiry..<Int64.max }
+
+  /// A record with values.
+  struct Record {
+    /// Its place among the blocks and then the payloads.
+    let place: Int
+    /// None of the values that matter is earlier.
+    let first: Int64
+  }
+
+  /// The records that may have values of these times, in their order.
+  func records(in times: Range<Int64>) -> [Record] {
+    var records: [Record] = []
+    func consider(_ place: Int, _ first: Int64, _ last: Int64) {
+      guard first < times.upperBound, last >= times.lowerBound else { return }
+      records.append(Record(place: place, first: first))
     }
-    guard !table.isEmpty else { return [] }
-    return table.series[0].compactMap { series in
-      let name = table.names[series.name]
-      guard wanted == nil || wanted == name else { return nil }
-      let samples = series.samples(in: times)
-      return samples.isEmpty ? nil : (name, samples)
-    }.sorted { $0.name < $1.name }
+    for (place, block) in self.blocks.enumerated() where block.size > 0 {
+      consider(place, block.firstTime, block.lastTime)
+    }
+    for (place, payload) in self.payloads.enumerated() where !payload.isEmpty {
+      guard let extent = SampleBlock.extent(of: payload) else { continue }
+      consider(self.blocks.count + place, extent.first, extent.last)
+    }
+    return records
+  }
+
+  /// Lends the head and the bytes of a record's block.
+  func read<Value>(
+    _ record: Record, _ body: (BlockHead, [UInt8]) throws(MalformedBlock) -> Value
+  ) throws(StoreError) -> Value {
+    let block =
+      record.place < self.blocks.count
+      ? try self.blocks[record.place].payload() : self.payloads[record.place - self.blocks.count]
+    do throws(MalformedBlock) {
+      return try body(try BlockHead(block), block)
+    } catch {
+      throw .unreadable("a block of readings, byte \(error.offset)")
+    }
   }
 
   /// Whether there is any reading of the device.
   func knows(_ device: String) throws(StoreError) -> Bool {
     let name = Array(device.utf8)
-    var isKnown = false
-    try self.read { block throws(MalformedBlock) in
-      if !isKnown { isKnown = try BlockHead(block).device(name) != nil }
+    for record in self.records(in: self.keptTimes).reversed()
+    where try self.read(record, { head, _ in head.device(name) != nil }) {
+      return true
     }
-    return isKnown
+    return false
   }
 
   /// The devices that a list asks for, in its order.
   func devices(for list: DeviceList) throws(StoreError) -> [DeviceSummary] {
-    var found: [String: (names: Set<String>, first: Int64, last: Int64)] = [:]
-    try self.read { block throws(MalformedBlock) in
-      let head = try BlockHead(block)
-      let names = head.names.map { String(decoding: $0, as: UTF8.self) }
-      for device in head.devices {
-        let name = String(decoding: device.name, as: UTF8.self)
-        guard list.mayHave(name) else { continue }
-        let outline = try head.outline(of: device, in: block)
-        guard outline.last >= self.expiry else { continue }
-        var entry = found[name] ?? ([], .max, .min)
-        entry.names.formUnion(outline.names.map { names[$0] })
-        entry.first = min(entry.first, max(outline.first, self.expiry))
-        entry.last = max(entry.last, outline.last)
-        found[name] = entry
+    // By bytes: as strings, two devices would be one if only the encoding of an accent differs.
+    var found: [[UInt8]: (names: Set<String>, first: Int64, last: Int64)] = [:]
+    for record in self.records(in: self.keptTimes) {
+      try self.read(record) { head, block throws(MalformedBlock) in
+        let names = head.names.map { String(decoding: $0, as: UTF8.self) }
+        for device in head.devices
+        where list.mayHave(String(decoding: device.name, as: UTF8.self)) {
+          let outline = try head.outline(of: device, in: block)
+          guard outline.last >= self.expiry else { continue }
+          var entry = found[device.name] ?? ([], .max, .min)
+          entry.names.formUnion(outline.names.map { names[$0] })
+          entry.first = min(entry.first, max(outline.first, self.expiry))
+          entry.last = max(entry.last, outline.last)
+          found[device.name] = entry
+        }
       }
     }
-    return list.part(of: Array(found.keys)).compactMap { name in
-      found[name].map {
+    return list.part(of: found.keys.map { String(decoding: $0, as: UTF8.self) }).compactMap {
+      name in
+      found[Array(name.utf8)].map {
         DeviceSummary(device: name, values: $0.names.sorted(), first: $0.first, last: $0.last)
       }
-    }
-  }
-
-  /// Passes on all blocks that may have values of these times, in the order of the records.
-  private func read(
-    in times: Range<Int64>? = nil, _ body: ([UInt8]) throws(MalformedBlock) -> Void
-  ) throws(StoreError) {
-    let times = times ?? self.expiry..<Int64.max
-    for block in self.blocks
-    where block.size > 0 && block.firstTime < times.upperBound
-      && block.lastTime >= times.lowerBound
-    {
-      try Self.check(try block.payload(), to: body)
-    }
-    for payload in self.payloads {
-      guard !payload.isEmpty, let extent = SampleBlock.extent(of: payload),
-        extent.first < times.upperBound, extent.last >= times.lowerBound
-      else { continue }
-      try Self.check(payload, to: body)
-    }
-  }
-
-  private static func check(
-    _ block: [UInt8], to body: ([UInt8]) throws(MalformedBlock) -> Void
-  ) throws(StoreError) {
-    do throws(MalformedBlock) {
-      try body(block)
-    } catch {
-      throw .unreadable("a block of readings, byte \(error.offset)")
     }
   }
 }

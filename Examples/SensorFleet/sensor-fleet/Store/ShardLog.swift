@@ -147,18 +147,21 @@ final class ShardLog {
 
   // MARK: Merging
 
+  /// Whether an acknowledged record that no block has holds a value before this time.
+  func hasRecent(before time: Int64) -> Bool {
+    self.recent.lazy.map(\.record).contains { record in
+      record.point.sequence <= self.acknowledged && !record.payload.isEmpty
+        && SampleBlock.extent(of: record.payload)?.first ?? .max < time
+    }
+  }
+
   /// What is to be merged into new blocks.
   ///
-  /// - Parameters:
-  ///   - durable: The entries of the server's log before this one are on the disk.
-  ///   - expiry: Values before this time are to be forgotten.
-  ///   - poor: The numbers of files that are to be given up.
-  func merges(durable: UInt64, expiry: Int64, poor: Set<UInt64>) -> [Merge] {
+  /// - Parameter durable: The entries of the server's log before this one are on the disk.
+  func merges(durable: UInt64, _ sweep: inout Sweep) -> [Merge] {
     var merges: [Merge] = []
     for block in self.blocks {
-      let isExpired = block.size > 0 && block.lastTime < expiry
-      var merge = Merge(block, birth: self.birth)
-      merge.isForgotten = isExpired || block.size == 0
+      let merge = sweep.merge(of: block, birth: self.birth)
       // What has no values takes no room but a row: neighbours become one.
       if merge.isForgotten, let last = merges.last, last.isForgotten, last.joins(merge) {
         merges[merges.count - 1].join(merge)
@@ -184,7 +187,7 @@ final class ShardLog {
       fresh[0] = merges.removeLast()
       fresh[0].join(next)
     }
-    return merges.filter { $0.isDue(poor) } + fresh
+    return merges.filter(\.isDue) + fresh
   }
 
   /// Takes a new block in place of the records and blocks that it was made of.
@@ -203,7 +206,7 @@ final class ShardLog {
 
 extension Array {
   /// The place of the first element for which the condition holds, as for all after it.
-  fileprivate func firstPlace(where condition: (Element) -> Bool) -> Int {
+  func firstPlace(where condition: (Element) -> Bool) -> Int {
     var (low, high) = (0, self.count)
     while low < high {
       let middle = (low + high) / 2

@@ -7,6 +7,8 @@ extension ShardStore {
   private static let lookInterval: Duration = .milliseconds(100)
   /// How often files are looked through for values that are too old.
   private static let sweepInterval: Duration = .seconds(60)
+  /// How soon they are looked through again while there is work.
+  private static let sweepPause: Duration = .milliseconds(500)
 
   /// The work of one round, to be done on another thread.
   struct MergingRound: Sendable {
@@ -46,10 +48,18 @@ extension ShardStore {
     if isSweep { self.nextSweep = now + Self.sweepInterval }
     let isLogLong = self.logs.values.reduce(0) { $0 + $1.recentBytes } > self.recentBytesMax
     guard isSweep || isLogLong else { return nil }
-    let poor = isSweep ? self.poorFiles : []
-    let merges = self.logs.values.flatMap {
-      $0.merges(durable: isLogLong ? durable : 0, expiry: isSweep ? self.expiry : .min, poor: poor)
+    var sweep = Sweep()
+    if isSweep {
+      // A full disk takes no values, but the rows that say which blocks are forgotten.
+      let budget = self.tally.isFull ? 0 : max(1, self.recentBytesMax)
+      sweep = Sweep(expiry: self.expiry, poor: self.poorFiles, budget: budget)
     }
+    // Old values leave the log for blocks first, and these at the next sweep.
+    let expiry = sweep.expiry.time
+    let hasOld = expiry > .min && self.logs.values.contains { $0.hasRecent(before: expiry) }
+    let takesLog = (isLogLong || hasOld) && !(isSweep && self.tally.isFull)
+    let merges = self.logs.values.flatMap { $0.merges(durable: takesLog ? durable : 0, &sweep) }
+    if hasOld || sweep.hasWork { self.nextSweep = now + Self.sweepPause }
     guard !merges.isEmpty else { return nil }
     self.newestFile += 1
     return MergingRound(

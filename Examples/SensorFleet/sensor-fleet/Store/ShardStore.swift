@@ -40,8 +40,10 @@ final class ShardStore {
   private(set) var dropEnd: UInt64 = 0
   /// How many bytes of records wait until they are merged into blocks.
   var recentBytesMax = 32 << 20
-  /// Values before this time are forgotten, in milliseconds since 1970.
-  var expiry = Int64.min
+  /// Which values are forgotten.
+  var expiry = Expiry() {
+    didSet { if self.expiry.time > oldValue.time { self.nextSweep = .zero } }
+  }
   /// The number of the newest file with blocks; none is ever used twice.
   var newestFile: UInt64
   /// When to look for something to merge.

@@ -29,11 +29,13 @@ struct IngestVerb: Equatable, Sendable {
     let table = try openReadings(ByteSource(self.path), self.reading)
     let progress = ProgressLine()
     var rejections = Rejections()
+    var similar = SimilarNames()
     var end: Failure?
     func next() -> [Reading]? {
       do throws(Failure) {
         guard let (readings, rejected) = try table.next(self.batch) else { return nil }
         rejections.add(rejected)
+        similar.take(readings)
         return readings
       } catch {
         // What comes before a place that cannot be read is stored.
@@ -53,21 +55,27 @@ struct IngestVerb: Equatable, Sendable {
         show(trial.count, "understood")
       }
       progress.clear()
-      return Self.report(trial.text, table.leftOut, rejections, end)
+      return Self.report(trial.text + similar.text, table.leftOut, rejections, end)
     }
     let start = ContinuousClock.now
     let upload = self
     return try await self.options.withClient { client in
       let send = OrderedUpload(batch: upload.batch, lanes: upload.concurrency) {
-        try await client.store($0).missing.count
+        try await client.store($0)
       }
       let tally = try await send(next) { show($0.stored, "stored") }
       progress.clear()
       let seconds = start.duration(to: .now) / .seconds(1)
       var report = Self.report(
         "\(counted(tally.stored, "reading")) stored in \(seconds.rounded(to: 1)) s, "
-          + "\(Int(Double(tally.stored) / max(seconds, 0.001))) a second\n",
+          + "\(Int(Double(tally.stored) / max(seconds, 0.001))) a second\n" + similar.text,
         table.leftOut, rejections, end)
+      if tally.expired > 0 {
+        report.output +=
+          "\(counted(tally.expired, "reading")) rejected: older than the fleet keeps readings; "
+          + "'sensor-fleet keep' sets that time\n"
+        if report.code == .done { report.code = .noMatch }
+      }
       if tally.missing > 0 {
         report.note =
           "of \(counted(tally.missing, "reading")) it is not known if they are stored: ingest again"

@@ -3,7 +3,7 @@ import RaftCommandLine
 /// Says how a table is understood, and what would be stored.
 struct TrialReport {
   private let head: [String]
-  private var devices: Set<String> = []
+  private var devices = NameIndex()
   private var first: Reading?
   private var earliest = Int64.max
   private var latest = Int64.min
@@ -23,7 +23,7 @@ struct TrialReport {
     for reading in readings {
       self.earliest = min(self.earliest, reading.time)
       self.latest = max(self.latest, reading.time)
-      if self.devices.count < Self.devicesMax { self.devices.insert(reading.device) }
+      if self.devices.count < Self.devicesMax { _ = self.devices.place(of: reading.device) }
     }
   }
 

@@ -20,6 +20,7 @@ struct MomentReader: Equatable, Sendable {
       problem: "is no time; expected is one such as 2026-11-21T07:30:00Z, or a number since 1970")
     static let noDay = Fault(problem: "names a day that the calendar does not have")
     static let noTime = Fault(problem: "names a time that the day does not have")
+    static let expired = Fault(problem: "is older than the fleet keeps readings")
   }
 
   /// The unit of plain numbers; `nil` if their size tells it.
@@ -31,6 +32,8 @@ struct MomentReader: Equatable, Sendable {
   /// Whether small numbers are milliseconds, as in the bounds of a query; else they are refused,
   /// since they are as likely seconds, days, or the time since a device was started.
   var allowsEarly = false
+  /// Moments before this one are refused, since their readings would be forgotten at once.
+  var expiry = Int64.min
 
   init() {}
 
@@ -40,8 +43,10 @@ struct MomentReader: Equatable, Sendable {
   func milliseconds(_ text: String, of field: String) throws(FieldError) -> Int64 {
     let plain = text.withPlainSigns
     do throws(Fault) {
-      if let number = try self.number(plain) { return number }
-      return try self.written(plain)
+      let moment =
+        if let number = try self.number(plain) { number } else { try self.written(plain) }
+      guard moment >= self.expiry else { throw .expired }
+      return moment
     } catch {
       throw FieldError(field, "'\(text)' \(error.problem)")
     }
@@ -67,7 +72,7 @@ struct MomentReader: Equatable, Sendable {
   /// The moment of a plain number with so many digits; `nil` if only its text tells more.
   func milliseconds(_ number: Int64, digits: Int) -> Int64? {
     if self.unit == nil, [8, 14].contains(digits) { return nil }
-    return try? self.moment(of: number, fraction: 0)
+    return (try? self.moment(of: number, fraction: 0)).flatMap { $0 < self.expiry ? nil : $0 }
   }
 
   /// Reads a number with a fraction; `nil` if the text is none.

@@ -10,15 +10,21 @@ struct SeriesTable {
     var times: [Int64] = []
     var values: [Double] = []
 
-    /// The values of a window, sorted by time, with the last one of each moment.
-    func samples(in window: Range<Int64>) -> [(time: Int64, value: Double)] {
+    /// The values of a window.
+    func part(in window: Range<Int64>) -> Series {
+      if self.times.allSatisfy({ window.contains($0) }) { return self }
       var part = Series(name: self.name)
       for (time, value) in zip(self.times, self.values) where window.contains(time) {
         part.times.append(time)
         part.values.append(value)
       }
-      part.settle()
-      return zip(part.times, part.values).map { (time: $0, value: $1) }
+      return part
+    }
+
+    /// Adds values that came later.
+    mutating func append(_ other: Series) {
+      self.times += other.times
+      self.values += other.values
     }
 
     /// Sorts by time; of two values of one moment, the one that came later stays.
@@ -108,6 +114,14 @@ struct SeriesTable {
     if let place = self.series[device].firstIndex(where: { $0.name == name }) { return place }
     self.series[device].append(Series(name: name))
     return self.series[device].count - 1
+  }
+
+  /// Removes the values before a time; a device may be left without series.
+  mutating func forget(before time: Int64) {
+    self.series = self.series.map { series in
+      series.map { $0.part(in: time..<Int64.max) }.filter { !$0.times.isEmpty }
+    }
+    self.count = self.series.joined().reduce(0) { $0 + $1.times.count }
   }
 
   /// The settled series of a device.

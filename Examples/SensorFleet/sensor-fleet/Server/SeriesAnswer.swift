@@ -1,0 +1,100 @@
+import RaftJSON
+
+/// The answer to a query. It holds only its own rows, however many values they stand for.
+struct SeriesAnswer {
+  /// One value, or the aggregate of a part of the window.
+  private struct Row {
+    let time: Int64
+    /// For a mean, the sum.
+    var value: Double
+    var count = 1
+  }
+
+  /// How many rows all values together have in an answer with a limit.
+  static let pieceRowsMax = 1 << 19
+
+  private let query: SeriesQuery
+  private var rows: [String: [Row]] = [:]
+
+  /// Reads a device's shard; `nil` if it has no reading of the device.
+  ///
+  /// - Parameter rowsMax: Reading ends when the answer has more rows.
+  init?(
+    to query: SeriesQuery, from content: ShardContent, rowsMax: Int = .max
+  ) throws(StoreError) {
+    self.query = query
+    var scan = SeriesScan(content, of: query.device, in: query.from..<query.end, named: query.name)
+    while self.next == nil, self.count <= rowsMax, let piece = try scan.next() {
+      for (name, series) in piece { Self.add(series, to: &self.rows[name, default: []], query) }
+    }
+    if self.rows.isEmpty, try !content.knows(query.device) { return nil }
+  }
+
+  /// How many rows were read.
+  var count: Int { self.rows.values.reduce(0) { $0 + $1.count } }
+
+  /// The moment at which all values end, since one has more rows than the limit; the next query
+  /// begins with it.
+  private var next: Int64? {
+    guard let wanted = self.query.limit, !self.rows.isEmpty else { return nil }
+    let limit = min(wanted, max(1, Self.pieceRowsMax / self.rows.count))
+    return self.rows.values.compactMap { $0.count > limit ? $0[limit].time : nil }.min()
+  }
+
+  private static func add(_ series: SeriesTable.Series, to rows: inout [Row], _ query: SeriesQuery)
+  {
+    for (time, value) in zip(series.times, series.values) {
+      let start = query.rowTime(of: time)
+      let last = rows.count - 1
+      guard last >= 0, rows[last].time == start else {
+        rows.append(Row(time: start, value: value))
+        continue
+      }
+      rows[last].count += 1
+      switch query.aggregate {
+      case .none, .last, .count: rows[last].value = value
+      case .min: rows[last].value = min(rows[last].value, value)
+      case .max: rows[last].value = max(rows[last].value, value)
+      case .sum, .mean: rows[last].value += value
+      }
+    }
+  }
+
+  private func number(of row: Row) -> Double {
+    switch self.query.aggregate {
+    case .count: Double(row.count)
+    case .mean: row.value / Double(row.count)
+    case .none, .last, .min, .max, .sum: row.value
+    }
+  }
+
+  /// The answer as JSON.
+  var json: [UInt8] {
+    let next = self.next
+    var writer = JSONWriter()
+    writer.object { writer in
+      writer.member("device", self.query.device)
+      writer.member("values") { writer in
+        writer.object { writer in
+          for (name, rows) in self.rows.sorted(by: { $0.key < $1.key }) {
+            let shown = rows.prefix { $0.time < next ?? .max }
+            if shown.isEmpty { continue }
+            writer.member(name) { $0.array(shown) { self.write($1, to: &$0) } }
+          }
+        }
+      }
+      if let next { writer.member("next", next) }
+    }
+    return writer.finish()
+  }
+
+  private func write(_ row: Row, to writer: inout JSONWriter) {
+    writer.array([0, 1]) { writer, place in
+      if place == 0 {
+        writer.number(row.time)
+      } else {
+        JSONNumber(self.number(of: row)).map { writer.number($0) } ?? writer.null()
+      }
+    }
+  }
+}
