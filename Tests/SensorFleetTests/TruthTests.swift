@@ -16,7 +16,7 @@ struct TruthTests {
     "A column with nothing else has ones and zeros",
     arguments: [
       ["true", "false", "true"], ["TRUE", "FALSE", "TRUE"], ["True", "False", "True"],
-      [" true", " false", " true"],
+      [" true", " false", " true"], ["yes", "no", "Yes"], ["YES", "NO", "YES"],
     ])
   func truths(rows: [String]) throws {
     let found = try Self.read(rows)
@@ -30,6 +30,11 @@ struct TruthTests {
     let found = try Self.read(["true", other, "false"])
     #expect(found.values == (other == "7" ? [7] : []))
     #expect(found.told.first?.hasSuffix("such as 'true' in row 2") == true, "\(found.told)")
+  }
+
+  @Test("A column that only says NO has no truth values")
+  func gas() throws {
+    #expect(try Self.read(["NO", "NO"]).values == [])
   }
 
   @Test("A number that comes late is no truth value, and a word is left out")

@@ -230,7 +230,9 @@ struct TidyTests {
   private static func targets() throws -> [String: String] {
     var targets: [String: String] = [:]
     for folder in ["Sources", "Tools", "Examples/SensorFleet"] {
-      for name in try SourceTree.names(in: folder) { targets[name] = "\(folder)/\(name)" }
+      for name in try SourceTree.names(in: folder) where !name.hasSuffix(".md") {
+        targets[name] = "\(folder)/\(name)"
+      }
     }
     return targets
   }

@@ -1,6 +1,6 @@
 import RaftJSON
 
-/// The answer to a query. It holds only its own rows, however many values they stand for.
+/// The answer to a query; it holds only its own rows, however many values they stand for.
 struct SeriesAnswer {
   /// One value, or the aggregate of a part of the window.
   private struct Row {

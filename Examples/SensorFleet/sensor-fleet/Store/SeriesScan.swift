@@ -38,7 +38,7 @@ struct SeriesScan {
     self.unread = content.records(in: self.times).sorted { $0.first > $1.first }
   }
 
-  /// The next values, all later than those before; `nil` at the end. A piece may be empty.
+  /// The next values, perhaps none, all later than those before; `nil` at the end.
   mutating func next() throws(StoreError) -> Piece? {
     if self.unread.isEmpty { return nil }
     // At least as many new values as are left over: sorting those out again stays a constant share.

@@ -93,6 +93,7 @@ final class ShardStore {
   /// Notes that the disk refused to take a file.
   func noteRefusal() {
     self.refusedAt = SteadyClock.now
+    self.nextLook = SteadyClock.now + Self.refusalTime
     self.tally.isFull = true
   }
 

@@ -5,7 +5,8 @@ extension FleetPage {
     <h1>sensor-fleet</h1>
     <div id="risks"></div>
     <div id="moves"></div>
-    <p><span id="rate">-</span> readings acknowledged a second, <span id="count">0</span> in all.
+    <p><span id="rate">-</span> readings acknowledged a second, <span id="count">0</span> by the
+    running servers since they started.
     <span id="trouble" class="gone"></span></p>
     <section id="measured">
     <h2>Devices</h2>
