@@ -8,10 +8,10 @@
 /// ```
 /// The check is strict: RFC 8259 to the letter, valid UTF-8, paired surrogates, each name once in
 /// an object (names are equal if their characters are, code point by code point), at most
-/// ``JSON/maximumDepth`` levels, no byte order mark, nothing after the value.
+/// ``JSON/maximumDepth`` levels, no byte order mark, nothing after the value, less than 2 GiB.
 ///
 /// Strings and numbers are converted when asked for. Besides the text itself a document holds
-/// 32 bytes for each name and value, and a single such record for an array of nothing but
+/// 24 bytes for each name and value, and a single such record for an array of nothing but
 /// numbers.
 ///
 /// ### Values kept verbatim
@@ -37,7 +37,7 @@ public final class JSONDocument: Sendable {
 
   /// Checks a text of at most `entriesMax` names and values; an array of numbers is one.
   ///
-  /// For texts of strangers: two bytes are enough for a value, and each takes 32 bytes of memory. If
+  /// For texts of strangers: two bytes are enough for a value, and each takes 24 bytes of memory. If
   /// there are more, the error's reason is ``JSONError/Reason/outOfRange``.
   package init(
     _ bytes: [UInt8], sealing names: [String], entriesMax: Int
@@ -46,6 +46,9 @@ public final class JSONDocument: Sendable {
       var scanner = JSONScanner(buffer)
       var tape = JSONTape(buffer, sealing: names, entriesMax: entriesMax)
       do throws(JSONFault) {
+        guard buffer.count <= JSONEntry.bytesMax else {
+          throw JSONFault(problem: .size, offset: JSONEntry.bytesMax)
+        }
         try scanner.text(&tape)
       } catch {
         let path = JSONPath(tape.openPath(), entries: tape.entries, bytes: buffer)

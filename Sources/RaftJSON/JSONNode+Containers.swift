@@ -88,6 +88,7 @@ public struct JSONElements: Sequence, IteratorProtocol, Sendable {
   private let end: Int
   private var index: Int
   private var numbers: JSONNumberRanges?
+  private var position = 0
 
   init(_ array: JSONNode) {
     self.document = array.document
@@ -101,8 +102,9 @@ public struct JSONElements: Sequence, IteratorProtocol, Sendable {
   /// The next element, or `nil` after the last.
   public mutating func next() -> JSONNode? {
     if self.numbers != nil {
+      defer { self.position += 1 }
       return self.numbers?.next(in: self.document.bytes).map {
-        JSONNode(self.document, numberAt: $0)
+        JSONNode(self.document, numberAt: $0, in: self.index - 1, position: self.position)
       }
     }
     guard self.index < self.end else { return nil }

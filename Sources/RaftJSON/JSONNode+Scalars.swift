@@ -88,7 +88,8 @@ extension JSONNode {
     if let fault {
       var numbers = JSONNumberRanges(from: self.entry.start + fault, upTo: self.entry.end)
       let range = numbers.next(in: self.document.bytes) ?? self.range
-      _ = try JSONNode(self.document, numberAt: range).integer(as: UInt8.self)
+      _ = try JSONNode(self.document, numberAt: range, in: self.index, position: result.count)
+        .integer(as: UInt8.self)
       preconditionFailure("a number at \(range) was refused as a byte, and is one")
     }
     return result

@@ -15,10 +15,11 @@ public struct JSONNode: Sendable {
     self.index = index
   }
 
-  init(_ document: JSONDocument, numberAt range: Range<Int>) {
+  init(_ document: JSONDocument, numberAt range: Range<Int>, in array: Int, position: Int) {
     self.document = document
     self.entry = JSONEntry(
-      kind: .number, start: range.lowerBound, end: range.upperBound, after: -1)
+      kind: .number, start: range.lowerBound, end: range.upperBound, after: -1, parent: array,
+      position: position)
     self.index = -1
   }
 
@@ -43,9 +44,6 @@ public struct JSONNode: Sendable {
 
   /// The value's exact bytes, ready to be embedded elsewhere; shares the document's memory.
   public var fragment: JSONFragment { JSONFragment(checked: self.document.bytes[self.range]) }
-
-  /// The value's place for people, as in `$.entries[3].log_id`.
-  public var path: String { self.document.path(to: self.entry.start) }
 
   /// The value as a tree; throws if a sealed value inside is too deep or repeats a name.
   public func json() throws(JSONError) -> JSON {

@@ -29,7 +29,7 @@ struct JSONPath {
 
   private mutating func append(name quoted: Slice<UnsafeBufferPointer<UInt8>>) {
     let body = quoted.dropFirst().dropLast()
-    let isWord = body.allSatisfy { byte in
+    let isWord = body.prefix(Self.longestName).allSatisfy { byte in
       switch byte {
       case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
         UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "_"), UInt8(ascii: "-"):
@@ -50,43 +50,21 @@ struct JSONPath {
   }
 }
 
-extension JSONDocument {
-  /// The path of the value that holds the byte at `offset`.
-  func path(to offset: Int) -> String {
+extension JSONNode {
+  /// The value's place for people, as in `$.entries[3].log_id`.
+  ///
+  /// Its cost depends on the depth alone, so a reader can afford an error for each element.
+  public var path: String {
+    let entries = self.document.entries
     var steps: [JSONPath.Step] = []
-    var container = 0
-    descent: while self.entries[container].start != offset {
-      let entry = self.entries[container]
-      switch entry.kind {
-      case .numbers:
-        let before = self.bytes[entry.start..<offset]
-        steps.append(.element(before.reduce(0) { $0 + ($1 == UInt8(ascii: ",") ? 1 : 0) }))
-        break descent
-      case .array, .object:
-        guard let child = self.child(of: container, at: offset) else { break descent }
-        steps.append(child.step)
-        container = child.entry
-      default:
-        break descent
-      }
+    var (index, entry) = (self.index, self.entry)
+    while entry.parent >= 0 {
+      let parent = entries[entry.parent]
+      steps.append(parent.kind == .object ? .name(index - 1) : .element(entry.position))
+      (index, entry) = (entry.parent, parent)
     }
-    return self.bytes.withUnsafeBufferPointer {
-      JSONPath(steps, entries: self.entries, bytes: $0).text
+    return self.document.bytes.withUnsafeBufferPointer {
+      JSONPath(steps.reversed(), entries: entries, bytes: $0).text
     }
-  }
-
-  private func child(of container: Int, at offset: Int) -> (step: JSONPath.Step, entry: Int)? {
-    let isObject = self.entries[container].kind == .object
-    var index = container + 1
-    var count = 0
-    while index < self.entries[container].after {
-      let value = isObject ? index + 1 : index
-      if self.entries[value].range.contains(offset) {
-        return (isObject ? .name(index) : .element(count), value)
-      }
-      index = self.entries[value].after
-      count += 1
-    }
-    return nil
   }
 }

@@ -11,6 +11,8 @@ struct JSONTape: JSONSink {
 
   /// The index of the innermost open array or object, or -1.
   private var innermost = -1
+  /// How many entries lie directly in it so far.
+  private var position = 0
 
   init(_ bytes: UnsafeBufferPointer<UInt8>, sealing names: [String], entriesMax: Int) {
     self.bytes = bytes
@@ -40,14 +42,16 @@ struct JSONTape: JSONSink {
 
   mutating func open(_ kind: JSONEntry.Kind, at start: Int) {
     self.unpackNumbers(before: start)
-    self.entries.append(JSONEntry(kind: kind, start: start, end: start, after: self.innermost))
+    self.append(kind, start..<start)
+    self.position = 0
     self.innermost = self.entries.count - 1
   }
 
   mutating func close(at end: Int) throws(JSONFault) {
     let closed = self.innermost
     if self.entries[closed].kind == .object { try self.checkNames(in: closed) }
-    self.innermost = self.entries[closed].after
+    self.innermost = self.entries[closed].parent
+    self.position = self.entries[closed].position + 1
     self.entries[closed].after = self.entries.count
     self.entries[closed].end = end
   }
@@ -62,7 +66,9 @@ struct JSONTape: JSONSink {
   private mutating func append(_ kind: JSONEntry.Kind, _ range: Range<Int>) {
     self.entries.append(
       JSONEntry(
-        kind: kind, start: range.lowerBound, end: range.upperBound, after: self.entries.count + 1))
+        kind: kind, start: range.lowerBound, end: range.upperBound, after: self.entries.count + 1,
+        parent: self.innermost, position: self.position))
+    self.position += 1
   }
 
   /// The innermost array turns out to hold more than numbers: gives those before `end` entries.
@@ -178,16 +184,10 @@ struct JSONTape: JSONSink {
         // A name without a value is that of the member which goes on.
         if inner > container + 1, self.isName(inner - 1) { steps.append(.name(inner - 1)) }
       } else if inner < self.entries.count {
-        var index = container + 1
-        var count = 0
-        while index < inner {
-          index = self.entries[index].after
-          count += 1
-        }
-        steps.append(.element(count))
+        steps.append(.element(self.entries[inner].position))
       }
       inner = container
-      container = self.entries[container].after
+      container = self.entries[container].parent
     }
     return steps.reversed()
   }
