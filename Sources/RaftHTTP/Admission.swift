@@ -62,8 +62,7 @@ final class Admission {
     let isLimited = !configuration.isForPeers
     self.isCounted = isLimited && limits.requests != nil ? limits.isCounted : nil
     self.requests = Allowance(limits.requests ?? 0)
-    self.bodyBytes = Allowance(
-      isLimited ? max(limits.bodyBytes, configuration.limits.bodyBytes) : .max)
+    self.bodyBytes = Allowance(max(limits.bodyBytes, configuration.limits.bodyBytes))
     var refusal = limits.refusal
     refusal.headers["Retry-After"] = "\(Self.retryAfter.components.seconds)"
     self.refusal = refusal

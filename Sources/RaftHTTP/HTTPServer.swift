@@ -40,6 +40,11 @@ public final class HTTPServer: Sendable {
     public var handlerExecutor: (any TaskExecutor)?
     /// How much the server does at once.
     public var load = LoadLimits()
+    /// Decides about each request before its body is read; `nil`, the default, accepts all.
+    ///
+    /// Check permissions here, so that clients without them cannot use up ``load``. Called on the
+    /// loop's thread, with an empty body.
+    public var screen: (@Sendable (HTTPRequest) -> Screening)?
     /// How connections are encrypted; `nil`, the default, for plain text.
     ///
     /// Requests then name the client, if it has a certificate: ``HTTPRequest/identity``.
@@ -85,7 +90,7 @@ public final class HTTPServer: Sendable {
     public internal(set) var connectionsOpen = 0
     /// Requests for which the handler was called.
     public internal(set) var requests = 0
-    /// Requests refused as malformed, too large or too slow.
+    /// Requests refused as malformed, too large or too slow, or rejected by their head.
     public internal(set) var refusals = 0
     /// Requests refused because too much was under way.
     public internal(set) var overloads = 0

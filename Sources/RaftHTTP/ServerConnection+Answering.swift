@@ -3,11 +3,18 @@ import RaftSockets
 extension ServerConnection {
   // MARK: The handler
 
-  func dispatch() {
-    guard let head = self.head else { preconditionFailure("a request ended before it began") }
+  /// The request with the body that has arrived.
+  func request(_ head: RequestHead) -> HTTPRequest {
     var request = HTTPRequest(head.method, head.target, headers: head.headers, body: self.body)
     request.peer = self.connection.peer
     request.identity = self.connection.identity
+    return request
+  }
+
+  func dispatch() {
+    guard let head = self.head else { preconditionFailure("a request ended before it began") }
+    if case .reject = self.load.screening { return self.refuseBody() }
+    let request = self.request(head)
     self.body = []
     self.phase = .responding
     self.requestNumber += 1
@@ -158,6 +165,7 @@ extension ServerConnection {
     self.phase = .closing
     self.deadline?.end()
     self.pending = []
+    self.body = []
     self.holdUnread()
     // A client that has not read everything has as long for that as for accepting some bytes.
     let isRead = self.connection.waitingBytes == 0

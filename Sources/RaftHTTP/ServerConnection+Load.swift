@@ -5,7 +5,9 @@ extension ServerConnection {
   struct Load {
     /// The bytes of bodies that count towards the server's limit.
     var heldBytes = 0
-    /// Whether the body of the present request found no room, so that the request is refused.
+    /// The decision about the head of the present request.
+    var screening = HTTPServer.Screening.accept
+    /// Whether the body of the present request is discarded: it was rejected, or found no room.
     var isBodyRefused = false
     /// Until when the client should stay away; `nil` if its last request was taken on.
     var refusedUntil: ContinuousClock.Instant?
@@ -17,6 +19,8 @@ extension ServerConnection {
 
   /// Up to this number of bytes, a body does not count.
   private static let freeBytes = 16 << 10
+  /// How much memory a body gets before that many bytes have arrived.
+  private static let firstBytes = 256 << 10
   /// From this number of unsent bytes on, a client gets no further response.
   static let mostUnsent = 64 << 10
 
@@ -39,21 +43,51 @@ extension ServerConnection {
     self.load.heldBytes += growth
   }
 
-  /// Makes room for the body of a request whose head has arrived.
-  func expectBody(of length: Int) {
-    self.load.isBodyRefused = !self.hold(length)
+  /// Screens a request whose head has arrived, and makes room for its body.
+  func expectBody(after head: RequestHead) {
+    if let screen = self.core.configuration.screen {
+      self.load.screening = screen(self.request(head))
+    }
+    let length = head.contentLength ?? 0
+    self.load.isBodyRefused = !self.holdBody(length)
+    if length > 0, !self.load.isBodyRefused {
+      self.body.reserveCapacity(min(length, Self.firstBytes))
+    }
+  }
+
+  /// Whether the present request may have a body of this length, which is then counted.
+  private func holdBody(_ length: Int) -> Bool {
+    switch self.load.screening {
+    case .limit(let limit) where length > limit:
+      self.load.screening = .reject(
+        .text("the body has more than \(limit) bytes: send less at once\n", .contentTooLarge))
+      return false
+    case .reject: return false
+    case .accept, .limit: return self.hold(length)
+    }
   }
 
   /// Adds to the body, unless it is refused.
   func take(_ part: UnsafeRawBufferPointer) {
     guard !self.load.isBodyRefused else { return }
-    if self.head?.contentLength == nil, !self.hold(self.body.count + part.count) {
+    let count = self.body.count + part.count
+    if let length = self.head?.contentLength {
+      // Doubling would take up to twice the memory that is counted.
+      if count > Self.firstBytes { self.body.reserveCapacity(length) }
+    } else if !self.holdBody(count) {
       self.load.isBodyRefused = true
       self.body = []
       self.release()
       return
     }
     self.body.append(contentsOf: part)
+  }
+
+  /// Passes input to another protocol; closes the connection if there is no room for its unfinished
+  /// message.
+  func pass(_ input: UnsafeRawBufferPointer, to upgraded: any UpgradedConnection) {
+    upgraded.received(input)
+    if self.connection.isOpen, !self.hold(upgraded.unfinishedBytes) { self.connection.close() }
   }
 
   /// Notes what waits for the client to read.
@@ -76,7 +110,7 @@ extension ServerConnection {
     if !self.hold(self.unread + (self.load.postponed?.body.count ?? 0)) { self.connection.close() }
   }
 
-  private var unread: Int { self.connection.waitingBytes + self.pending.count }
+  private var unread: Int { self.connection.retainedBytes + self.pending.count }
 
   /// Notes that the connection holds nothing.
   func release() {
@@ -138,11 +172,16 @@ extension ServerConnection {
     self.answer(self.core.admission.refusal, to: self.requestNumber)
   }
 
-  /// Refuses a request whose client waits for the word to send its body.
+  /// Responds to a request whose body is not taken, and closes the connection.
   func refuseBody() {
-    self.core.statistics.overloads += 1
-    _ = self.write(
-      self.core.admission.refusal, without: self.head?.method == .head, ending: .close)
+    var response = self.core.admission.refusal
+    if case .reject(let rejection) = self.load.screening {
+      response = rejection
+      self.core.statistics.refusals += 1
+    } else {
+      self.core.statistics.overloads += 1
+    }
+    _ = self.write(response, without: self.head?.method == .head, ending: .close)
     self.closeAfterResponse()
   }
 

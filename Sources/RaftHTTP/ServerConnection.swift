@@ -90,7 +90,7 @@ final class ServerConnection: ConnectionHandler {
       case .responding, .flushing:
         self.keep(input)
       case .upgraded(let upgraded):
-        upgraded.received(input)
+        self.pass(input, to: upgraded)
       case .closing:
         return
       }
@@ -127,7 +127,7 @@ final class ServerConnection: ConnectionHandler {
       if offset < input.count { self.keep(UnsafeRawBufferPointer(rebasing: input[offset...])) }
     case .upgraded(let upgraded):
       if offset < input.count {
-        upgraded.received(UnsafeRawBufferPointer(rebasing: input[offset...]))
+        self.pass(UnsafeRawBufferPointer(rebasing: input[offset...]), to: upgraded)
       }
     case .closing:
       break
@@ -154,11 +154,7 @@ final class ServerConnection: ConnectionHandler {
   private func begin(_ head: RequestHead, hasMore: Bool) {
     self.head = head
     self.body = []
-    self.expectBody(of: head.contentLength ?? 0)
-    // Reserve the stated length, but at most 256 KiB before the bytes have arrived.
-    if let length = head.contentLength, !self.load.isBodyRefused {
-      self.body.reserveCapacity(min(length, 256 << 10))
-    }
+    self.expectBody(after: head)
     if head.awaitsGoAhead, !hasMore {
       if self.load.isBodyRefused { return self.refuseBody() }
       self.connection.write(Array("HTTP/1.1 100 Continue\r\n\r\n".utf8))

@@ -34,6 +34,9 @@ package protocol UpgradedConnection: AnyObject {
   /// Bytes have arrived; they are valid during the call only.
   func received(_ bytes: UnsafeRawBufferPointer)
 
+  /// How many bytes of an incomplete message are in memory; they count as a body.
+  var unfinishedBytes: Int { get }
+
   /// The server stops: finish open requests, then close the connection.
   func drain()
 

@@ -13,7 +13,8 @@ public import RaftTCPTransport
 /// ```
 ///
 /// Log and snapshots are those of `RaftFileStore`, and messages travel over `RaftTCPTransport`. To
-/// replace one of these parts, make a `RaftNode` from parts of your choice.
+/// replace one of these parts, make a `RaftNode` from parts of your choice. Commands must be 1 KiB
+/// shorter than 64 MiB, whatever `Configuration.writeBytesMax` allows.
 public final class RaftServer<Machine: StateMachine>: Sendable {
   /// The node, for writes, reads and changes of the membership.
   public let node: RaftNode<Machine>
@@ -55,7 +56,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     log: (@Sendable (String) -> Void)? = nil
   ) async throws {
-    let parts = try await ServerParts(id, for: Machine.self, in: folder, security, log)
+    let parts = try await ServerParts(
+      id, for: Machine.self, in: folder, security, log, writeBytesMax: configuration.writeBytesMax)
     try await self.init(
       parts, at: address, advertising: advertised, metadata: metadata
     ) { () throws(ConfigurationError) in
@@ -90,7 +92,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     log: (@Sendable (String) -> Void)? = nil
   ) async throws where Machine: SynchronousStateMachine {
-    let parts = try await ServerParts(id, for: Machine.self, in: folder, security, log)
+    let parts = try await ServerParts(
+      id, for: Machine.self, in: folder, security, log, writeBytesMax: configuration.writeBytesMax)
     try await self.init(
       parts, at: address, advertising: advertised, metadata: metadata
     ) { () throws(ConfigurationError) in
@@ -219,11 +222,17 @@ struct ServerParts: Sendable {
   @usableFromInline
   init<Machine: StateMachine>(
     _ id: NodeID, for machine: Machine.Type, in folder: String, _ security: ConnectionSecurity?,
-    _ log: (@Sendable (String) -> Void)?, damage: (@Sendable (String) -> Void)? = nil
+    _ log: (@Sendable (String) -> Void)?, damage: (@Sendable (String) -> Void)? = nil,
+    writeBytesMax: Int = 0
   ) async throws {
     let store = try await FileStore.open(directory: folder, node: id)
     if let damage = damage ?? log { store.log.reportDamage { damage(String(describing: $0)) } }
     var configuration = TCPTransport.Configuration()
+    // Room for long commands in Base64, but for none whose frame a server with the default limit
+    // would reject.
+    if writeBytesMax > configuration.messageBytesMax / 2 {
+      configuration.messageBytesMax = configuration.messageBytesMax / 3 * 4
+    }
     configuration.security = security
     configuration.log = log
     do {

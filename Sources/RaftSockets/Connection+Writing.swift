@@ -16,6 +16,9 @@ extension Connection {
     return self.transmit(bytes, rest)
   }
 
+  /// The memory that unsent bytes retain.
+  package var retainedBytes: Int { self.outgoing.retainedCount + self.unsealed.count }
+
   /// Passes bytes to the socket, or lets them wait for it.
   func transmit(_ bytes: [UInt8], _ rest: [UInt8]) -> WriteOutcome {
     guard self.outgoing.isEmpty else {

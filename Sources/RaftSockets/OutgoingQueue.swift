@@ -11,7 +11,12 @@ struct OutgoingQueue {
   /// Smaller chunks are combined, so that a flush needs fewer system calls.
   private static let joinBelow = 16 << 10
 
+  /// The end of a chunk is copied from this length down, so that it does not retain the whole chunk.
+  private static let copyBelow = 64 << 10
+
   var isEmpty: Bool { self.byteCount == 0 }
+  /// The bytes in memory, including the sent part of a chunk.
+  var retainedCount: Int { self.byteCount + self.sentOfFirst }
 
   /// The result of an attempt to send.
   enum Progress: Equatable {
@@ -30,6 +35,7 @@ struct OutgoingQueue {
     } else if self.chunks.isEmpty {
       self.sentOfFirst = start
       self.chunks.append(bytes)
+      self.trimFirst()
     } else {
       self.chunks.append(start == 0 ? bytes : Array(bytes[start...]))
     }
@@ -54,12 +60,20 @@ struct OutgoingQueue {
         self.sentOfFirst += count
         if self.sentOfFirst == self.chunks[self.first].count { self.dropFirst() }
       case .blocked:
+        self.trimFirst()
         return .blocked(sent: sent)
       case .failed(let code):
         return .failed(code: code)
       }
     }
     return .drained(sent: sent)
+  }
+
+  private mutating func trimFirst() {
+    let rest = self.chunks[self.first][self.sentOfFirst...]
+    guard rest.count <= min(Self.copyBelow, self.sentOfFirst) else { return }
+    self.chunks[self.first] = Array(rest)
+    self.sentOfFirst = 0
   }
 
   private mutating func dropFirst() {

@@ -32,7 +32,9 @@ public final class TCPTransport: Transport {
     /// With too low a limit a snapshot never arrives: sending it must not take longer than
     /// `Configuration.snapshotTimeout`.
     public var snapshotBytesPerSecondMax: Int?
-    /// The longest accepted message, in bytes.
+    /// The longest accepted message, in bytes; use the same value on all servers.
+    ///
+    /// It bounds ``TCPTransport/commandBytesMax``.
     public var messageBytesMax = 64 << 20
     /// How many connections to this server's port may be open at once; further ones wait.
     public var connectionsMax = 1024
@@ -97,6 +99,10 @@ public final class TCPTransport: Transport {
   /// It is an `EventLoop` of the product RaftHTTP, so an application's own port can use it, too.
   public var executor: any TaskExecutor { self.loop }
 
+  /// The longest command that fits into a message: almost three quarters of
+  /// ``Configuration/messageBytesMax``, since any peer may need it as JSON in Base64.
+  public var commandBytesMax: Int? { self.json.commandBytesMax }
+
   /// How many connections were refused, or ended by an error or a time limit.
   public var troubleCount: Int { self.log.count }
 
@@ -131,6 +137,7 @@ public final class TCPTransport: Transport {
     configuration.security = self.configuration.security
     let log = self.log
     configuration.reportInsecurity = { log.note("a client at \($0)", $1) }
+    configuration.admitOnlyMembers()
     if self.configuration.usesFrames {
       let port = PortFacts(
         NodeDoor(of: node), group: group, frameBytesMax: self.configuration.messageBytesMax,

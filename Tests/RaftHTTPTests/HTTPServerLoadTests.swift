@@ -148,6 +148,52 @@ struct HTTPServerLoadTests {
     }
   }
 
+  @Test("Requests that are rejected by their head take nothing from the others")
+  func screening() async throws {
+    try await withLoop { loop in
+      var configuration = HTTPServer.Configuration(limits: HTTPLimits(bodyBytes: 100_000))
+      configuration.load.bodyBytes = 100_000
+      configuration.screen = { request in
+        switch request.path {
+        case "/secret": .reject(.text("who?", .unauthorized))
+        case "/short": .limit(bodyBytes: 3)
+        default: .accept
+        }
+      }
+      let server = try await HTTPServer.bind(
+        to: .loopback(port: 0), on: loop, configuration
+      ) { .text("\($0.body.count)") }
+      let body = String(repeating: "x", count: 100_000)
+      let anonymous = try await connect(to: server.address, on: loop)
+      try await anonymous.write(
+        Self.write + "POST /secret HTTP/1.1\r\nHost: a\r\nContent-Length: 100000\r\n\r\n")
+      #expect(try await anonymous.readText().hasSuffix("0"))
+      #expect(try await HTTPClient(on: loop).post(body, to: server.address) == "100000")
+      try await anonymous.write(body + Self.write)
+      #expect(try await anonymous.readToEnd().hasSuffix("who?"))
+      for (path, rest, status) in [
+        ("/secret", "Expect: 100-continue\r\nContent-Length: 9\r\n\r\n", 401),
+        ("/short", "Connection: close\r\nContent-Length: 3\r\n\r\nabc", 200),
+        ("/short", "Content-Length: 4\r\n\r\nabcd", 413),
+        ("/short", "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n2\r\ncd\r\n0\r\n\r\n", 413),
+      ] {
+        let response = try await rawExchange(
+          "POST \(path) HTTP/1.1\r\nHost: a\r\n\(rest)", with: server.address, on: loop)
+        #expect(response.hasPrefix("HTTP/1.1 \(status) "))
+      }
+      #expect(await server.statistics.requests == 3)
+    }
+  }
+
+  @Test("A response counts whole until its unsent end is short, and is released then")
+  func unsentEnd() {
+    for (unsent, retained) in [(100_000, 1_000_000), (1000, 1000)] {
+      var queue = OutgoingQueue()
+      queue.append([UInt8](repeating: 0, count: 1_000_000), from: 1_000_000 - unsent)
+      #expect(queue.byteCount == unsent && queue.retainedCount == retained)
+    }
+  }
+
   @Test("Clients that do not read lose their connections when others need the memory")
   func slowReaders() async throws {
     try await withLoop { loop in

@@ -2,6 +2,7 @@
 import RaftCommandLine
 import RaftFiles
 import RaftHTTP
+import RaftHTTPTransport
 import RaftTLS
 import TestPace
 import Testing
@@ -110,6 +111,24 @@ struct TLSTests {
         return refusal.current ?? ""
       }
       #expect(isRefused == nil)
+    }
+  }
+
+  @Test("A raft port reads the bodies of members only")
+  func raftPort() async throws {
+    try await withServer { _, certificates, loop, _ in
+      var configuration = HTTPServer.Configuration.raftPort()
+      configuration.security = try certificates.member(1)
+      let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) { _ in
+        .text("")
+      }
+      let request = HTTPRequest(.post, "/append", body: [UInt8](repeating: 0, count: 1 << 20))
+      for (security, code) in try [(certificates.client("a"), 403), (certificates.member(2), 200)] {
+        let response = try await HTTPClient(on: loop, security).send(
+          request, to: port.address, within: .seconds(20).patient)
+        #expect(response.status.code == code)
+      }
+      #expect(await port.statistics.requests == 1)
     }
   }
 

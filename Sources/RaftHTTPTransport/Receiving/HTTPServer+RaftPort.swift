@@ -1,7 +1,11 @@
+internal import Raft
 public import RaftHTTP
+internal import RaftSockets
 
 extension HTTPServer.Configuration {
   /// Settings for a raft port: large bodies, and enough time to install a snapshot.
+  ///
+  /// Over TLS, a peer without a member's certificate is rejected before its body is read.
   ///
   /// - Parameters:
   ///   - bodyBytesMax: The largest accepted body. Use the same value for the transports of the
@@ -16,6 +20,23 @@ extension HTTPServer.Configuration {
     var configuration = HTTPServer.Configuration(
       limits: limits, requestTimeout: snapshotTimeout, handlerTimeout: snapshotTimeout)
     configuration.isForPeers = true
+    // Room for the longest message, and for the unfinished one of a former leader.
+    let longest = min(max(bodyBytesMax, HTTPLimits.replication.bodyBytes), .max / 4)
+    configuration.load.bodyBytes = 2 * longest + (1 << 20)
+    configuration.admitOnlyMembers()
     return configuration
+  }
+
+  /// Rejects encrypted requests of others than members, and reports them to the present
+  /// `reportInsecurity`.
+  package mutating func admitOnlyMembers() {
+    self.screen = { [report = self.reportInsecurity] request in
+      guard let identity = request.identity, identity.member == nil else { return .accept }
+      let objection =
+        (try? Contact(request.headers))?.objection(to: identity)
+        ?? "this port needs the certificate of a member"
+      if let peer = request.peer { report?(peer, objection) }
+      return .reject(.text("\(objection)\n", .forbidden))
+    }
   }
 }

@@ -62,6 +62,12 @@ public final class HTTPTransport: Transport {
     self.pace = SnapshotPace(bytesPerSecondMax: snapshotBytesPerSecondMax)
   }
 
+  /// The longest command that fits into a body: almost three quarters of it, because of Base64.
+  public var commandBytesMax: Int? { max(0, self.bodyBytesMax - Self.envelopeBytes) / 4 * 3 }
+
+  /// More than an append with one entry needs beside its command.
+  private static let envelopeBytes = 1024
+
   /// Makes a connection to a member; it connects when the first message is sent.
   public func connection(to member: Member) -> any PeerConnection {
     HTTPPeerConnection(

@@ -13,7 +13,8 @@ struct PeerReply {
     let outcome: JSONVariant
     let content: JSONNode
     do throws(JSONError) {
-      outcome = try JSONVariant(try JSONDocument(response.body).root)
+      outcome = try JSONVariant(
+        try JSONDocument(response.body, sealing: [], entriesMax: MessageFault.entriesMax).root)
       content = try outcome.required()
     } catch {
       throw .malformed(String(describing: error))
@@ -69,7 +70,9 @@ struct PeerReply {
   }
 
   private static func requestError(_ response: HTTPResponse) -> RequestError? {
-    guard let root = try? JSONDocument(response.body).root, let outcome = try? JSONVariant(root),
+    guard
+      let root = try? JSONDocument(response.body, sealing: [], entriesMax: MessageFault.entriesMax)
+        .root, let outcome = try? JSONVariant(root),
       outcome.name == "Err", let content = outcome.content
     else { return nil }
     return try? RequestError(json: content)

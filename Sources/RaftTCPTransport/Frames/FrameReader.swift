@@ -19,6 +19,9 @@ struct FrameReader {
   /// Whether no part of an unfinished frame has arrived.
   var isBetweenFrames: Bool { self.header == nil && self.headerBytes.isEmpty }
 
+  /// The memory that the body of an unfinished frame takes.
+  var unfinishedBytes: Int { self.body.capacity }
+
   /// The header and the body of the next frame; `nil` when the input is used up.
   ///
   /// - Throws: `CodecError` if the header is invalid, damaged or of a newer version, or announces
@@ -39,6 +42,9 @@ struct FrameReader {
     }
     guard let header = self.header else { return nil }
     let part = min(header.bodyLength - self.body.count, input.count - offset)
+    if self.body.count + part > self.body.capacity {
+      self.body.reserveCapacity(min(header.bodyLength, 2 * (self.body.count + part)))
+    }
     self.body.append(contentsOf: input[offset..<(offset + part)])
     offset += part
     guard self.body.count == header.bodyLength else { return nil }

@@ -42,6 +42,8 @@ final class FrameService: UpgradedConnection {
 
   // MARK: Messages
 
+  var unfinishedBytes: Int { self.reader.unfinishedBytes }
+
   func received(_ bytes: UnsafeRawBufferPointer) {
     var offset = 0
     self.silence?.move(to: self.port.idleTimeout)

@@ -13,7 +13,7 @@ final class JSONAppends: Sendable {
 
   private let json: any PeerConnection
   private let state = Guarded(State())
-  /// The time limit of an append.
+  /// The time limit of an append, and what each MiB of its entries adds.
   private static let timeout = Duration.seconds(2)
 
   init(over json: any PeerConnection) {
@@ -59,8 +59,9 @@ final class JSONAppends: Sendable {
   /// Sends the request and reports the result; returns whether it was answered.
   @discardableResult
   private func exchange(_ request: AppendRequest, _ reply: AppendReply) async -> Bool {
+    let limit = Self.timeout * (1 + request.entries.reduce(0) { $0 + $1.byteCount } >> 20)
     do throws(TransportError) {
-      reply(.success(try await self.json.append(request, within: Self.timeout)))
+      reply(.success(try await self.json.append(request, within: limit)))
       return true
     } catch {
       reply(.failure(error))

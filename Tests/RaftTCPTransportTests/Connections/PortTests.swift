@@ -77,6 +77,23 @@ struct PortTests {
     }
   }
 
+  @Test("Unfinished frames share a budget, beyond which a connection is closed")
+  func unfinished() async throws {
+    try await withLoop { loop in
+      try await withServers(1) { servers in
+        var peers: [RawPeer] = []
+        // Each header announces 48 MiB, of which the first is allocated at once.
+        for _ in 0..<140 {
+          let peer = try await RawPeer(speakingFramesTo: servers[0].port, on: loop)
+          try await peer.connection.write(RawFrame.changed(19, to: 3))
+          peers.append(peer)
+        }
+        #expect(await servers[0].lines.next(with: "it ended within a message") != nil)
+        for peer in peers { await peer.connection.close() }
+      }
+    }
+  }
+
   @Test("A newer protocol and unknown messages are refused, and the connection goes on")
   func newer() async throws {
     try await Self.besideCluster { server, loop in

@@ -23,6 +23,15 @@ package struct AccessControl: Sendable {
     }
   }
 
+  /// A server's check of request heads, which rejects those that are not permitted.
+  package func screen(
+    needing right: @escaping @Sendable (HTTPRequest) -> Right
+  ) -> @Sendable (HTTPRequest) -> HTTPServer.Screening {
+    { request in
+      self.refusal(of: request, needing: right(request)).map { .reject($0) } ?? .accept
+    }
+  }
+
   /// The answer to a request that is not permitted; `nil` if it is.
   package func refusal(of request: HTTPRequest, needing needed: Right) -> HTTPResponse? {
     let right =

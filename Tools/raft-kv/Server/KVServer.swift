@@ -226,13 +226,11 @@ enum KVServer {
     let apiPort: HTTPServer
     var configuration = Self.apiConfiguration(options, loop)
     configuration.security = security.connections
+    configuration.screen = security.access?.screen(needing: API.right)
     do throws(Failure) {
       apiPort = try await Self.bind(
         options.api.listening, "--api-addr", on: loop, configuration
       ) { request in
-        if let refusal = security.access?.refusal(of: request, needing: API.right(for: request)) {
-          return refusal
-        }
         guard let api = api.current else { return .text("not ready", .serviceUnavailable) }
         return await api.answer(request)
       }
