@@ -72,6 +72,16 @@ void raft_watch_for_dead_peer(int socket, int idle, int interval, int probes, in
 
 // MARK: Threads
 
+bool raft_stack_bounds(uintptr_t *lowest, size_t *size) {
+  pthread_attr_t attributes;
+  void *address = NULL;
+  if (pthread_getattr_np(pthread_self(), &attributes) != 0) return false;
+  int failure = pthread_attr_getstack(&attributes, &address, size);
+  pthread_attr_destroy(&attributes);
+  *lowest = (uintptr_t)address;
+  return failure == 0;
+}
+
 void raft_name_thread(const char *name) {
   char shown[16] = {0};
   strncpy(shown, name, sizeof shown - 1);

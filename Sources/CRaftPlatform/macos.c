@@ -69,6 +69,12 @@ void raft_watch_for_dead_peer(int socket, int idle, int interval, int probes, in
 
 // MARK: Threads
 
+bool raft_stack_bounds(uintptr_t *lowest, size_t *size) {
+  *size = pthread_get_stacksize_np(pthread_self());
+  *lowest = (uintptr_t)pthread_get_stackaddr_np(pthread_self()) - *size;
+  return true;
+}
+
 void raft_name_thread(const char *name) { pthread_setname_np(name); }
 
 void raft_lower_priority(void) { pthread_set_qos_class_self_np(QOS_CLASS_UTILITY, 0); }

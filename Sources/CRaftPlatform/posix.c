@@ -24,6 +24,29 @@ int raft_join_thread(struct raft_thread thread) {
 
 void raft_detach_thread(struct raft_thread thread) { pthread_detach((pthread_t)thread.handle); }
 
+void raft_run_with_stack(long size, void *(*body)(void *), void *context) {
+  pthread_attr_t attributes;
+  pthread_t handle;
+  if (pthread_attr_init(&attributes) != 0) return;
+  if (pthread_attr_setstacksize(&attributes, (size_t)size) == 0 &&
+      pthread_create(&handle, &attributes, body, context) == 0) {
+    pthread_join(handle, NULL);
+  }
+  pthread_attr_destroy(&attributes);
+}
+
+bool raft_stack_is_low(void) {
+  static _Thread_local uintptr_t limit;
+  uintptr_t here = (uintptr_t)__builtin_frame_address(0);
+  if (limit == 0) {
+    uintptr_t lowest;
+    size_t size;
+    bool isKnown = raft_stack_bounds(&lowest, &size);
+    limit = isKnown ? lowest + (size < (4 << 20) ? size / 4 : 1 << 20) : here - (64 << 10);
+  }
+  return here < limit;
+}
+
 uint64_t raft_descriptor_limit(void) {
   struct rlimit limit;
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;

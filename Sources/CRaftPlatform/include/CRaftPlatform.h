@@ -132,6 +132,16 @@ int raft_join_thread(struct raft_thread thread);
 /// Lets a thread end by itself.
 void raft_detach_thread(struct raft_thread thread);
 
+/// Runs the body on a new thread with a stack of this size and waits for it. Does nothing if the
+/// system provides no such thread.
+void raft_run_with_stack(long size, void *(*body)(void *), void *context);
+
+/// The lowest address and the size of the calling thread's stack; false if they are unknown.
+bool raft_stack_bounds(uintptr_t *lowest, size_t *size);
+
+/// Whether less than a quarter of the calling thread's stack is left, and less than 1 MiB.
+bool raft_stack_is_low(void);
+
 /// Names the calling thread for the system's tools. Linux: they show the first 15 bytes.
 void raft_name_thread(const char *name);
 

@@ -14,10 +14,18 @@ struct ItemDecoder: Decoder {
     guard self.items.first(at: self.position) == ItemLayout.map else {
       throw self.mismatch([String: Any].self)
     }
+    try self.items.checkStack()
     return KeyedDecodingContainer(MapDecoder(self))
   }
 
   func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
+    try self.items.checkStack()
+    // A wrapper can call `Data.init(from:)` itself.
+    if let data = self.items.data(at: self.position) {
+      var array: [UInt8] = []
+      array.appendArray(of: data)
+      return ArrayDecoder(Self(items: try ItemSource(array, array.indices), position: 0, depth: 0))
+    }
     guard self.items.first(at: self.position) == ItemLayout.array else {
       throw self.mismatch([Any].self)
     }
@@ -26,7 +34,8 @@ struct ItemDecoder: Decoder {
 
   func singleValueContainer() -> any SingleValueDecodingContainer { self }
 
-  fileprivate var isNull: Bool { self.items.first(at: self.position) == ItemLayout.null }
+  fileprivate var nilLevel: Int? { ItemLayout.nilLevel(self.items.first(at: self.position)) }
+  fileprivate var isNull: Bool { self.nilLevel != nil }
 
   private func mismatch(_ type: Any.Type) -> DecodingError {
     let context = DecodingError.Context(
@@ -40,6 +49,10 @@ struct ItemDecoder: Decoder {
       switch head.major {
       case ItemLayout.natural: Number(exactly: head.number)
       case ItemLayout.negative: Int64(exactly: head.number).flatMap { Number(exactly: -1 - $0) }
+      case _ where self.items.first(at: self.position) == ItemLayout.wideNatural:
+        Number(exactly: self.items.wideBits(at: self.position))
+      case _ where self.items.first(at: self.position) == ItemLayout.wideNegative:
+        Int128(exactly: self.items.wideBits(at: self.position)).flatMap { Number(exactly: ~$0) }
       default: throw self.mismatch(Number.self)
       }
     guard let number else {
@@ -73,7 +86,7 @@ extension ItemDecoder: SingleValueDecodingContainer {
 
   func decode(_ type: Double.Type) throws -> Double {
     switch self.items.first(at: self.position) {
-    case ItemLayout.double: return Double(bitPattern: self.items.bits(at: self.position, count: 8))
+    case ItemLayout.double: return Double(bitPattern: self.items.bits(at: self.position))
     case ItemLayout.float: return Double(try self.decode(Float.self))
     default: throw self.mismatch(type)
     }
@@ -81,7 +94,7 @@ extension ItemDecoder: SingleValueDecodingContainer {
 
   func decode(_ type: Float.Type) throws -> Float {
     guard self.items.first(at: self.position) == ItemLayout.float else { throw self.mismatch(type) }
-    return Float(bitPattern: UInt32(self.items.bits(at: self.position, count: 4)))
+    return Float(bitPattern: UInt32(self.items.bits(at: self.position)))
   }
 
   func decode(_ type: Int.Type) throws -> Int { try self.integer() }
@@ -94,6 +107,8 @@ extension ItemDecoder: SingleValueDecodingContainer {
   func decode(_ type: UInt16.Type) throws -> UInt16 { try self.integer() }
   func decode(_ type: UInt32.Type) throws -> UInt32 { try self.integer() }
   func decode(_ type: UInt64.Type) throws -> UInt64 { try self.integer() }
+  func decode(_ type: Int128.Type) throws -> Int128 { try self.integer() }
+  func decode(_ type: UInt128.Type) throws -> UInt128 { try self.integer() }
 
   func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
     if type == [UInt8].self {
@@ -102,7 +117,22 @@ extension ItemDecoder: SingleValueDecodingContainer {
       else { throw self.mismatch(type) }
       return value
     }
+    if type == SpecialTypes.data, let data = self.data(type) { return data }
+    if let level = self.nilLevel, level > 0, let optional = type as? any NestableOptional.Type {
+      return optional.makeNil(level: level, as: type)
+    }
+    try self.items.checkStack()
     return try Value(from: self)
+  }
+
+  private func data<Value>(_ type: Value.Type) -> Value? {
+    guard let collection = type as? any RangeReplaceableCollection<UInt8>.Type,
+      let bytes = self.items.data(at: self.position) ?? self.items.readByteArray(at: self.position)
+    else { return nil }
+    func make<Bytes: RangeReplaceableCollection<UInt8>>(_ type: Bytes.Type) -> Value? {
+      bytes.withUnsafeBufferPointer { Bytes($0) } as? Value
+    }
+    return make(collection)
   }
 }
 
@@ -168,6 +198,7 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
         DecodingError.Context(
           codingPath: self.codingPath, debugDescription: "no \(key.stringValue) was written"))
     }
+    self.items.noteRead(at: element.position)
     return element
   }
 
@@ -215,6 +246,18 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
   }
   func decode(_ type: UInt64.Type, forKey key: Key) throws -> UInt64 {
     try self.element(key).decode(type)
+  }
+  func decode(_ type: Int128.Type, forKey key: Key) throws -> Int128 {
+    try self.element(key).decode(type)
+  }
+  func decode(_ type: UInt128.Type, forKey key: Key) throws -> UInt128 {
+    try self.element(key).decode(type)
+  }
+  func decodeIfPresent<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value? {
+    guard let element = self.find(key) else { return nil }
+    self.items.noteRead(at: element.position)
+    if let level = element.nilLevel { return Value?.makeNil(level: level) }
+    return .some(try element.decode(type))
   }
   func decode<Value: Decodable>(_ type: Value.Type, forKey key: Key) throws -> Value {
     try self.element(key).decode(type)
@@ -265,6 +308,7 @@ private struct ArrayDecoder: UnkeyedDecodingContainer {
   }
 
   private mutating func advance() {
+    self.items.noteRead(at: self.position)
     self.position = self.items.end(ofItemAt: self.position)
     self.currentIndex += 1
   }
@@ -275,7 +319,13 @@ private struct ArrayDecoder: UnkeyedDecodingContainer {
     return isNull
   }
 
+  mutating func decode(_ type: Int128.Type) throws -> Int128 { try self.next(type) }
+  mutating func decode(_ type: UInt128.Type) throws -> UInt128 { try self.next(type) }
   mutating func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
+    try self.next(type)
+  }
+
+  private mutating func next<Value: Decodable>(_ type: Value.Type) throws -> Value {
     let value = try self.element.decode(type)
     self.advance()
     return value

@@ -1,95 +1,153 @@
 /// Passes the parts of a `Codable` value to an ``ItemWriter``.
 struct ItemEncoder: Encoder {
   let items: ItemWriter
-  /// Where the value lies; see ``ItemWriter``.
-  let depth: Int
+  let place: ItemWriter.Place
 
-  var codingPath: [any CodingKey] { self.items.path(toValueAt: self.depth) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.place) }
   var userInfo: [CodingUserInfoKey: Any] { [:] }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-    self.items.open(isMap: true, at: self.depth)
-    return KeyedEncodingContainer(MapEncoder(items: self.items, depth: self.depth))
+    self.items.open(.map, at: self.place)
+    // A wrapper can call a dictionary's `encode(to:)` itself.
+    if self.items.isCanonical, type == SpecialTypes.dictionaryKey {
+      self.items.sort(self.place, inGroupsOf: 1)
+    }
+    return KeyedEncodingContainer(MapEncoder(items: self.items, place: self.place))
   }
 
   func unkeyedContainer() -> any UnkeyedEncodingContainer {
-    self.items.open(isMap: false, at: self.depth)
-    return ArrayEncoder(items: self.items, depth: self.depth)
+    self.items.open(.array, at: self.place)
+    return ArrayEncoder(items: self.items, place: self.place)
   }
 
   func singleValueContainer() -> any SingleValueEncodingContainer { self }
+
+  private func write(_ body: (inout [UInt8]) -> Void) throws {
+    try self.items.write(at: self.place, body)
+  }
+
+  private func integer(_ number: some FixedWidthInteger) throws {
+    let (major, bits) = number < 0 ? (ItemLayout.negative, ~number) : (ItemLayout.natural, number)
+    try self.write { $0.appendHead(major, UInt64(bits)) }
+  }
+
+  private func wide(_ number: some FixedWidthInteger) throws {
+    self.items.hasNewForms = true
+    try self.write {
+      $0.append(number < 0 ? ItemLayout.wideNegative : ItemLayout.wideNatural)
+      $0.append(ItemLayout.byteString | 16, bits: number < 0 ? ~number : number)
+    }
+  }
+
+  private func byteString(_ bytes: some Collection<UInt8>, isData: Bool) throws {
+    if isData { self.items.hasNewForms = true }
+    try self.write {
+      if isData { $0.appendHead(ItemLayout.tag, ItemLayout.dataTag) }
+      $0.appendHead(ItemLayout.byteString, UInt64(bytes.count))
+      $0.append(contentsOf: bytes)
+    }
+  }
+
+  /// Encodes a deeply nested object, unless it is a part of itself.
+  private func object(_ value: some Encodable) throws {
+    let object = ObjectIdentifier(value as AnyObject)
+    if !self.items.objects.insert(object).inserted { self.items.fail("an object contains itself") }
+    defer { self.items.objects.remove(object) }
+    try self.items.check()
+    try value.encode(to: self)
+  }
 }
 
 extension ItemEncoder: SingleValueEncodingContainer {
-  func encodeNil() { self.items.write(simple: ItemLayout.null, at: self.depth) }
-  func encode(_ value: Bool) {
-    self.items.write(simple: value ? ItemLayout.yes : ItemLayout.no, at: self.depth)
+  func encodeNil() throws { try self.write { $0.append(ItemLayout.null) } }
+  func encode(_ value: Bool) throws {
+    try self.write { $0.append(value ? ItemLayout.yes : ItemLayout.no) }
   }
-  func encode(_ value: String) { self.items.write(value, at: self.depth) }
-  func encode(_ value: Double) { self.items.write(value, at: self.depth) }
-  func encode(_ value: Float) { self.items.write(value, at: self.depth) }
-  func encode(_ value: Int) { self.items.write(value, at: self.depth) }
-  func encode(_ value: Int8) { self.items.write(value, at: self.depth) }
-  func encode(_ value: Int16) { self.items.write(value, at: self.depth) }
-  func encode(_ value: Int32) { self.items.write(value, at: self.depth) }
-  func encode(_ value: Int64) { self.items.write(value, at: self.depth) }
-  func encode(_ value: UInt) { self.items.write(value, at: self.depth) }
-  func encode(_ value: UInt8) { self.items.write(value, at: self.depth) }
-  func encode(_ value: UInt16) { self.items.write(value, at: self.depth) }
-  func encode(_ value: UInt32) { self.items.write(value, at: self.depth) }
-  func encode(_ value: UInt64) { self.items.write(value, at: self.depth) }
+  func encode(_ value: String) throws { try self.write { $0.appendItem(value) } }
+  func encode(_ value: Double) throws {
+    try self.write { $0.append(ItemLayout.double, bits: value.bitPattern) }
+  }
+  func encode(_ value: Float) throws {
+    try self.write { $0.append(ItemLayout.float, bits: value.bitPattern) }
+  }
+  func encode(_ value: Int) throws { try self.integer(value) }
+  func encode(_ value: Int8) throws { try self.integer(value) }
+  func encode(_ value: Int16) throws { try self.integer(value) }
+  func encode(_ value: Int32) throws { try self.integer(value) }
+  func encode(_ value: Int64) throws { try self.integer(value) }
+  func encode(_ value: UInt) throws { try self.integer(value) }
+  func encode(_ value: UInt8) throws { try self.integer(value) }
+  func encode(_ value: UInt16) throws { try self.integer(value) }
+  func encode(_ value: UInt32) throws { try self.integer(value) }
+  func encode(_ value: UInt64) throws { try self.integer(value) }
+  func encode(_ value: Int128) throws { try self.wide(value) }
+  func encode(_ value: UInt128) throws { try self.wide(value) }
 
   func encode<Value: Encodable>(_ value: Value) throws {
     if Value.self == [UInt8].self, let bytes = value as? [UInt8] {
-      return self.items.write(bytes, at: self.depth)
+      return try self.byteString(bytes, isData: false)
     }
-    // Also ends a value that contains itself.
-    if let fault = self.items.fault {
-      throw EncodingError.invalidValue(
-        value, EncodingError.Context(codingPath: self.codingPath, debugDescription: fault))
+    if Value.self == SpecialTypes.data, let bytes = value as? any Collection<UInt8> {
+      return try self.byteString(bytes, isData: true)
+    }
+    try self.items.check()
+    if self.items.isCanonical, let type = Value.self as? any UnorderedCollection.Type {
+      self.items.sort(self.place, inGroupsOf: type.itemsPerMember)
+    }
+    if self.items.depth(at: self.place) > ItemLayout.depthMax, Value.self is AnyObject.Type {
+      return try self.object(value)
     }
     try value.encode(to: self)
+    self.items.noteNilLevel(of: value, at: self.place)
   }
 }
 
 /// The elements of a map.
 private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   let items: ItemWriter
-  let depth: Int
+  let place: ItemWriter.Place
 
-  var codingPath: [any CodingKey] { self.items.path(toValueAt: self.depth) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.place) }
 
-  private func element(_ key: some CodingKey) -> ItemEncoder {
-    self.items.beginElement(ofMapAt: self.depth, key.stringValue)
-    return ItemEncoder(items: self.items, depth: self.depth + 1)
+  private func element(_ key: some CodingKey, continues: Bool = false) -> ItemEncoder {
+    let place = self.items.element(of: self.place, named: key.stringValue, continues: continues)
+    return ItemEncoder(items: self.items, place: place)
   }
 
-  func encodeNil(forKey key: Key) { self.element(key).encodeNil() }
+  func encodeNil(forKey key: Key) throws { try self.element(key).encodeNil() }
   // The generic function would do for all of them, with more calls for each value.
-  func encode(_ value: Bool, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: String, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: Double, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: Float, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: Int, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: Int8, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: Int16, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: Int32, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: Int64, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: UInt, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: UInt8, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: UInt16, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: UInt32, forKey key: Key) { self.element(key).encode(value) }
-  func encode(_ value: UInt64, forKey key: Key) { self.element(key).encode(value) }
+  func encode(_ value: Bool, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: String, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Double, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Float, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Int, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Int8, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Int16, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Int32, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Int64, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: UInt, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: UInt8, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: UInt16, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: UInt32, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: UInt64, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: Int128, forKey key: Key) throws { try self.element(key).encode(value) }
+  func encode(_ value: UInt128, forKey key: Key) throws { try self.element(key).encode(value) }
   func encode(_ value: some Encodable, forKey key: Key) throws {
-    try self.element(key).encode(value)
+    try self.items.encode(value, asElement: self.element(key).place)
+  }
+  func encodeIfPresent<Value: Encodable>(_ value: Value?, forKey key: Key) throws {
+    guard let present = value else { return }
+    let place = self.element(key).place
+    try self.items.encode(present, asElement: place)
+    self.items.noteNilLevel(of: value, at: place)
   }
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type, forKey key: Key
   ) -> KeyedEncodingContainer<Nested> {
-    self.element(key).container(keyedBy: type)
+    self.element(key, continues: true).container(keyedBy: type)
   }
   func nestedUnkeyedContainer(forKey key: Key) -> any UnkeyedEncodingContainer {
-    self.element(key).unkeyedContainer()
+    self.element(key, continues: true).unkeyedContainer()
   }
   func superEncoder() -> any Encoder { self.element(ItemKey.name("super")) }
   func superEncoder(forKey key: Key) -> any Encoder { self.element(key) }
@@ -98,18 +156,21 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
 /// The elements of an array.
 private struct ArrayEncoder: UnkeyedEncodingContainer {
   let items: ItemWriter
-  let depth: Int
+  let place: ItemWriter.Place
 
-  var codingPath: [any CodingKey] { self.items.path(toValueAt: self.depth) }
-  var count: Int { self.items.count(ofArrayAt: self.depth) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.place) }
+  var count: Int { self.items.count(at: self.place) }
 
   private func element() -> ItemEncoder {
-    self.items.beginElement(ofArrayAt: self.depth)
-    return ItemEncoder(items: self.items, depth: self.depth + 1)
+    ItemEncoder(items: self.items, place: self.items.element(of: self.place))
   }
 
-  func encodeNil() { self.element().encodeNil() }
-  func encode(_ value: some Encodable) throws { try self.element().encode(value) }
+  func encodeNil() throws { try self.element().encodeNil() }
+  func encode(_ value: Int128) throws { try self.element().encode(value) }
+  func encode(_ value: UInt128) throws { try self.element().encode(value) }
+  func encode(_ value: some Encodable) throws {
+    try self.items.encode(value, asElement: self.element().place)
+  }
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type
   ) -> KeyedEncodingContainer<Nested> {

@@ -1,189 +1,297 @@
 /// Writes one value as a data item, while the value fills its containers.
 ///
-/// `Codable` lets a value go on with a container after it began others. Here a container ends as soon
-/// as something follows it. What cannot be written that way is a *fault*, and the value is refused.
-///
-/// A value at depth 0 is the whole one; the elements of a container at depth `n` are at `n + 1`.
+/// Bytes are appended as they come, and a container ends as soon as something follows it. But
+/// `Codable` lets a value return to an earlier container, or repeat a key. So each piece is noted in
+/// a *slot* until the `encode(to:)` that wrote it returns, and the pieces are rearranged then if
+/// necessary. What has no meaning as an item is a *fault*, and the value is rejected.
 final class ItemWriter {
-  /// An open map or array.
-  private struct Container {
-    let isMap: Bool
-    /// The newest element.
-    var key = ItemKey.index(-1)
-    /// Whether that one has no value yet.
-    var awaitsValue = false
+  /// The place of one value, or of consecutive finished elements of an array.
+  struct Slot {
+    enum Content { case nothing, map, array, scalar, finished }
+
+    let serial: Int
+    /// The slot of the container; -1 for the whole value.
+    let parent: Int
+    /// The number of containers around the value.
+    let depth: Int
+    /// The position among the elements of the container.
+    let index: Int
+    /// The bytes of the key; empty outside of maps.
+    let key: Range<Int>
+    /// A hash of the container and the key; 0 outside of maps.
+    let hash: UInt64
+    /// The bytes of a scalar or finished value.
+    var value: Range<Int>
+    /// The number of elements.
+    var count = 0
+    var content = Content.nothing
+    /// Whether the end of the bytes is inside this value.
+    var isOpen = true
+    /// Whether it continues an earlier container with its key, instead of replacing it.
+    var continues = false
+    /// The elements are sorted in groups of this size; 0 keeps their order.
+    var sortedGroup: UInt8 = 0
   }
 
-  private var bytes: [UInt8] = []
-  private let start: Int
-  /// The open container of each depth.
-  private var containers: [Container] = []
-  private var isEmpty = true
-  private(set) var fault: String?
+  /// Refers to a slot; the serial number tells whether that was reused.
+  struct Place {
+    let slot: Int
+    let serial: Int
 
-  /// Adds to these bytes, which it takes until ``finish(into:)``.
-  init(adding bytes: inout [UInt8]) {
-    self.start = bytes.count
-    swap(&self.bytes, &bytes)
+    static let root = Place(slot: 0, serial: 0)
+    static let invalid = Place(slot: -1, serial: -1)
   }
 
-  /// Gives the bytes back; returns why the value could not be written, and then removes it.
-  func finish(into bytes: inout [UInt8]) -> String? {
-    self.close(downTo: 0)
-    if self.isEmpty { self.writeEmpty(at: 0) }
-    if self.fault != nil { self.bytes.removeLast(self.bytes.count - self.start) }
-    swap(&self.bytes, &bytes)
-    return self.fault
+  /// The state of one call of `encode(to:)`.
+  struct Frame {
+    /// The slot of its value; all later slots belong to it.
+    let base: Int
+    var isInOrder = true
+  }
+
+  // One thread uses a writer, and no access spans a call of the application.
+  @exclusivity(unchecked) var bytes: [UInt8] = []
+  @exclusivity(unchecked) private(set) var slots: [Slot] = []
+  @exclusivity(unchecked) private var frame = Frame(base: 0)
+  /// The innermost open slot.
+  @exclusivity(unchecked) private var innermost = 0
+  @exclusivity(unchecked) private var serial = 0
+  @exclusivity(unchecked) private(set) var fault: (any Error)?
+  /// Objects that are being encoded at a great depth.
+  var objects: Set<ObjectIdentifier> = []
+  /// Whether the released versions may be unable to read the item.
+  var hasNewForms = false
+  let isCanonical: Bool
+  private let depthMax: Int
+
+  /// Appends the item of a value, or nothing if it throws; returns ``hasNewForms``.
+  static func append(
+    _ value: some Encodable, to bytes: inout [UInt8], depthMax: Int = .max,
+    isCanonical: Bool = false
+  ) throws -> Bool {
+    let start = bytes.count
+    return try CodingStack.run(CodingStack.writing) {
+      let items = ItemWriter(start: start, depthMax: depthMax, isCanonical: isCanonical)
+      swap(&items.bytes, &bytes)
+      defer {
+        swap(&items.bytes, &bytes)
+        items.slots = []
+      }
+      do {
+        try ItemEncoder(items: items, place: .root).encode(value)
+        items.finishFrame()
+        if let fault = items.fault { throw fault }
+      } catch {
+        items.bytes.removeLast(items.bytes.count - start)
+        throw items.fault ?? error
+      }
+      return items.hasNewForms
+    }
+  }
+
+  private init(start: Int, depthMax: Int, isCanonical: Bool) {
+    self.depthMax = depthMax
+    self.isCanonical = isCanonical
+    self.slots.reserveCapacity(10)
+    let empty = start..<start
+    self.slots.append(
+      Slot(serial: 0, parent: -1, depth: 0, index: 0, key: empty, hash: 0, value: empty))
   }
 
   /// Notes the first fault.
   func fail(_ text: String) {
-    if self.fault == nil { self.fault = text }
+    if self.fault == nil { self.fault = CodingFault(text) }
   }
 
-  /// Opens a map or array as the value at this depth, or returns to it if it is open already.
-  func open(isMap: Bool, at depth: Int) {
-    if self.containers.count > depth {
-      if self.containers[depth].isMap != isMap { self.fail("a value has two kinds of containers") }
-      return
+  /// Throws after a fault, also one that the value has caught, and if the stack is low.
+  func check() throws {
+    if self.fault == nil, CodingStack.isLow { self.fault = CodingStack.Exhausted() }
+    if let fault = self.fault { throw fault }
+  }
+
+  // MARK: Places
+
+  private func exists(_ place: Place) -> Bool {
+    place.slot >= 0 && place.slot < self.slots.count
+      && self.slots[place.slot].serial == place.serial
+  }
+
+  func count(at place: Place) -> Int { self.exists(place) ? self.slots[place.slot].count : 0 }
+  func depth(at place: Place) -> Int { self.exists(place) ? self.slots[place.slot].depth : 0 }
+
+  /// The keys on the way to a value.
+  func path(to place: Place) -> [any CodingKey] {
+    var keys: [ItemKey] = []
+    var number = self.exists(place) ? place.slot : 0
+    while number > 0 {
+      let slot = self.slots[number]
+      let head = ItemHead(at: slot.key.lowerBound, in: self.bytes, upTo: slot.key.upperBound)
+      let name = head.map { self.bytes[$0.end..<slot.key.upperBound] }
+      keys.append(name.map { .name(String(decoding: $0, as: UTF8.self)) } ?? .index(slot.index))
+      number = slot.parent
     }
-    self.begin(at: depth)
-    self.bytes.append(isMap ? ItemLayout.map : ItemLayout.array)
-    self.containers.append(Container(isMap: isMap))
+    return keys.reversed()
   }
 
-  /// Begins the next element of the map at this depth.
-  func beginElement(ofMapAt depth: Int, _ name: String) {
-    guard self.isOpen(isMap: true, at: depth) else { return }
-    self.append(name)
-    self.containers[depth].key = .name(name)
-    self.containers[depth].awaitsValue = true
-  }
-
-  /// Begins the next element of the array at this depth.
-  func beginElement(ofArrayAt depth: Int) {
-    guard self.isOpen(isMap: false, at: depth) else { return }
-    self.containers[depth].key = .index(self.count(ofArrayAt: depth))
-    self.containers[depth].awaitsValue = true
-  }
-
-  /// The number of elements that were begun.
-  func count(ofArrayAt depth: Int) -> Int {
-    guard depth < self.containers.count, case .index(let last) = self.containers[depth].key else {
-      return 0
-    }
-    return last + 1
-  }
-
-  /// The keys on the way to the value at this depth.
-  func path(toValueAt depth: Int) -> [any CodingKey] {
-    self.containers.prefix(depth).map(\.key)
-  }
-
-  /// Ends what is open in this container; `false` if it has ended itself.
-  private func isOpen(isMap: Bool, at depth: Int) -> Bool {
-    self.close(downTo: depth + 1)
-    guard self.containers.count == depth + 1, self.containers[depth].isMap == isMap else {
-      self.fail("a container is filled after its end")
+  /// Prepares to append to a value; `false` after a fault.
+  private func move(to place: Place) -> Bool {
+    guard self.fault == nil else { return false }
+    guard self.exists(place), place.slot >= self.frame.base,
+      self.slots[place.slot].content != .finished
+    else {
+      self.fail("a container is used outside of the encode(to:) that created it")
       return false
     }
-    if self.containers[depth].awaitsValue { self.writeEmpty(at: depth + 1) }
+    if !self.slots[place.slot].isOpen { self.frame.isInOrder = false }
+    if self.frame.isInOrder { self.close(inside: place.slot) }
     return true
   }
 
-  func write(_ number: some FixedWidthInteger, at depth: Int) {
-    self.begin(at: depth)
-    if let natural = UInt64(exactly: number) {
-      self.append(ItemLayout.natural, natural)
-    } else if let negative = Int64(exactly: number) {
-      self.append(ItemLayout.negative, UInt64(-1 - negative))
+  private func close(inside slot: Int) {
+    while self.innermost > slot {
+      switch self.slots[self.innermost].content {
+      case .nothing: self.bytes += [ItemLayout.map, ItemLayout.end]
+      case .map, .array: self.bytes.append(ItemLayout.end)
+      case .scalar, .finished: break
+      }
+      self.slots[self.innermost].isOpen = false
+      self.innermost = self.slots[self.innermost].parent
+    }
+  }
+
+  // MARK: Values
+
+  /// Makes a value a map or an array, unless it is one already.
+  func open(_ content: Slot.Content, at place: Place) {
+    guard self.move(to: place), self.slots[place.slot].content != content else { return }
+    guard self.slots[place.slot].content == .nothing else {
+      return self.fail("a value has two kinds of containers")
+    }
+    self.slots[place.slot].content = content
+    self.bytes.append(content == .map ? ItemLayout.map : ItemLayout.array)
+  }
+
+  /// Has the elements of a container sorted.
+  func sort(_ place: Place, inGroupsOf size: UInt8) {
+    guard self.move(to: place) else { return }
+    self.slots[place.slot].sortedGroup = size
+    self.frame.isInOrder = false
+  }
+
+  /// Begins the next element of a map, or without a name of an array.
+  func element(of place: Place, named name: String? = nil, continues: Bool = false) -> Place {
+    guard self.move(to: place) else { return .invalid }
+    let depth = self.slots[place.slot].depth + 1
+    if depth > ItemLayout.depthMax { self.hasNewForms = true }
+    if depth > self.depthMax { self.fail("it is nested more than \(self.depthMax) levels deep") }
+    let start = self.bytes.count
+    var hash: UInt64 = 0
+    if let name {
+      self.bytes.appendItem(name)
+      hash = self.bytes.hash(of: start..<self.bytes.count, after: UInt64(place.slot)) | 1
+    }
+    let end = self.bytes.count
+    self.serial += 1
+    self.innermost = self.slots.count
+    let slot = Slot(
+      serial: self.serial, parent: place.slot, depth: depth, index: self.slots[place.slot].count,
+      key: start..<end, hash: hash, value: end..<end, continues: continues)
+    self.slots.append(slot)
+    self.slots[place.slot].count += 1
+    return Place(slot: self.innermost, serial: self.serial)
+  }
+
+  /// Writes a value that is no container.
+  func write(at place: Place, _ body: (inout [UInt8]) -> Void) throws {
+    if self.move(to: place), self.slots[place.slot].content != .nothing {
+      self.fail("two values are written in one place")
+    }
+    try self.check()
+    let start = self.bytes.count
+    body(&self.bytes)
+    self.slots[place.slot].content = .scalar
+    self.slots[place.slot].value = start..<self.bytes.count
+  }
+
+  /// Gives the `nil` that was just written for this value its level, if it has one.
+  func noteNilLevel<Value>(of value: Value, at place: Place) {
+    guard self.bytes.last.flatMap(ItemLayout.nilLevel) != nil, self.exists(place),
+      self.slots[place.slot].value == (self.bytes.count - 1)..<self.bytes.count,
+      Value.self is any NestableOptional.Type,
+      let level = (value as? any NestableOptional)?.nilLevel, level > 0
+    else { return }
+    guard level <= ItemLayout.nilLevelMax else { return self.fail("too many nested optionals") }
+    self.bytes[self.bytes.count - 1] = ItemLayout.simple + UInt8(level)
+    self.hasNewForms = true
+  }
+
+  // MARK: Frames
+
+  /// Encodes the element that was just begun; it is removed if it throws.
+  func encode(_ value: some Encodable, asElement place: Place) throws {
+    try self.check()
+    let outer = self.frame
+    let parent = self.slots[place.slot].parent
+    self.frame = Frame(base: place.slot)
+    defer {
+      self.frame = outer
+      self.innermost = parent
+    }
+    do {
+      try ItemEncoder(items: self, place: place).encode(value)
+    } catch {
+      self.bytes.removeSubrange(self.slots[place.slot].key.lowerBound...)
+      self.slots.removeSubrange(place.slot...)
+      self.slots[parent].count -= 1
+      throw error
+    }
+    self.finishFrame()
+    // A long array needs only one slot.
+    let before = self.slots[place.slot - 1]
+    if before.key.isEmpty, before.content == .finished, before.parent == parent,
+      before.value.upperBound == self.slots[place.slot].value.lowerBound,
+      self.slots[parent].sortedGroup == 0
+    {
+      self.slots[place.slot - 1].value = before.value.lowerBound..<self.bytes.count
+      self.slots.removeLast()
+    }
+  }
+
+  /// Makes the bytes of the frame one item, and drops the slots inside it.
+  private func finishFrame() {
+    guard self.fault == nil else { return }
+    let base = self.frame.base
+    let start = self.slots[base].key.upperBound
+    if self.frame.isInOrder, !self.mayRepeatKeys(after: base) {
+      self.close(inside: base - 1)
     } else {
-      self.fail("\(number) has more than 64 bits")
+      let item = self.rearranged(base)
+      self.bytes.replaceSubrange(start..., with: item)
     }
+    self.slots.removeLast(self.slots.count - base - 1)
+    self.slots[base].content = .finished
+    self.slots[base].value = start..<self.bytes.count
   }
 
-  func write(_ number: Double, at depth: Int) {
-    self.begin(at: depth)
-    self.bytes.append(ItemLayout.double)
-    withUnsafeBytes(of: number.bitPattern.bigEndian) { self.bytes.append(contentsOf: $0) }
-  }
-
-  func write(_ number: Float, at depth: Int) {
-    self.begin(at: depth)
-    self.bytes.append(ItemLayout.float)
-    withUnsafeBytes(of: number.bitPattern.bigEndian) { self.bytes.append(contentsOf: $0) }
-  }
-
-  func write(_ text: String, at depth: Int) {
-    self.begin(at: depth)
-    self.append(text)
-  }
-
-  func write(_ bytes: [UInt8], at depth: Int) {
-    self.begin(at: depth)
-    self.append(ItemLayout.byteString, UInt64(bytes.count))
-    self.bytes.append(contentsOf: bytes)
-  }
-
-  /// Writes a value of one byte: `no`, `yes` or `null`.
-  func write(simple: UInt8, at depth: Int) {
-    self.begin(at: depth)
-    self.bytes.append(simple)
-  }
-
-  /// Notes that the value at this depth is written now.
-  private func begin(at depth: Int) {
-    let isAwaited =
-      self.containers.count == depth && (self.containers.last?.awaitsValue ?? self.isEmpty)
-    guard isAwaited else { return self.fail("two values are written in one place") }
-    self.isEmpty = false
-    if depth > 0 { self.containers[depth - 1].awaitsValue = false }
-  }
-
-  private func close(downTo depth: Int) {
-    while let last = self.containers.last, self.containers.count > depth {
-      if last.awaitsValue { self.writeEmpty(at: self.containers.count) }
-      self.bytes.append(ItemLayout.end)
-      self.containers.removeLast()
+  private func mayRepeatKeys(after base: Int) -> Bool {
+    let numbers = (base + 1)..<self.slots.count
+    guard numbers.count > 1 else { return false }
+    if numbers.count > 32 {
+      var seen = Set<UInt64>(minimumCapacity: numbers.count)
+      return self.slots[numbers].contains { $0.hash != 0 && !seen.insert($0.hash).inserted }
     }
-  }
-
-  /// A value that wrote nothing, such as a structure without properties.
-  private func writeEmpty(at depth: Int) {
-    self.begin(at: depth)
-    self.bytes.append(ItemLayout.map)
-    self.bytes.append(ItemLayout.end)
-  }
-
-  private func append(_ text: String) {
-    var text = text
-    text.withUTF8 {
-      self.append(ItemLayout.text, UInt64($0.count))
-      self.bytes.append(contentsOf: $0)
-    }
-  }
-
-  /// The first bytes of an item: its major type, and a number in the shortest form.
-  private func append(_ major: UInt8, _ number: UInt64) {
-    switch number {
-    case 0..<24:
-      self.bytes.append(major | UInt8(truncatingIfNeeded: number))
-    case ...0xFF:
-      self.bytes.append(major | 24)
-      self.bytes.append(UInt8(truncatingIfNeeded: number))
-    case ...0xFFFF:
-      self.bytes.append(major | 25)
-      withUnsafeBytes(of: UInt16(truncatingIfNeeded: number).bigEndian) {
-        self.bytes.append(contentsOf: $0)
+    for number in numbers where self.slots[number].hash != 0 {
+      for other in (base + 1)..<number where self.slots[other].hash == self.slots[number].hash {
+        return true
       }
-    case ...0xFFFF_FFFF:
-      self.bytes.append(major | 26)
-      withUnsafeBytes(of: UInt32(truncatingIfNeeded: number).bigEndian) {
-        self.bytes.append(contentsOf: $0)
-      }
-    default:
-      self.bytes.append(major | 27)
-      withUnsafeBytes(of: number.bigEndian) { self.bytes.append(contentsOf: $0) }
     }
+    return false
   }
+}
+
+/// Why a value cannot be written.
+struct CodingFault: Error, CustomStringConvertible {
+  let description: String
+
+  init(_ description: String) { self.description = description }
 }

@@ -7,6 +7,10 @@ public struct PayloadReader {
   @usableFromInline let batch: [UInt8]
   /// What is not read yet.
   @usableFromInline var range: Range<Int>
+  /// Whether ``decode(_:)`` fails if the bytes have a field that the decoded value would lose.
+  @usableFromInline package var rejectsUnknownFields = false
+  /// The state machine whose retired fields may be lost.
+  @usableFromInline package var machine: (any StateMachine.Type)?
 
   /// Reads the bytes of this slice.
   @inlinable
@@ -76,15 +80,60 @@ public struct PayloadReader {
   ///
   /// - Throws: `DecodingError`, or what the value's `init(from:)` throws.
   public mutating func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
+    try CodingStack.run(CodingStack.reading) { try self.decodeOnThisStack(type) }
+  }
+
+  /// A copy that rejects the fields that this machine would lose, except for its retired ones.
+  @inlinable
+  package func rejectingUnknownFields(of machine: any StateMachine.Type) -> Self {
+    var reader = self
+    reader.rejectsUnknownFields = true
+    reader.machine = machine
+    return reader
+  }
+
+  /// Decodes a value and discards it on the same stack, since releasing it recurses as well.
+  func check<Value: Decodable>(_ type: Value.Type) throws {
+    var reader = self
+    try CodingStack.run(CodingStack.writing) { _ = try reader.decodeOnThisStack(type) }
+  }
+
+  /// Reads a value; the reader stays before it if the stack is too small.
+  private mutating func decodeOnThisStack<Value: Decodable>(_ type: Value.Type) throws -> Value {
+    let before = self.range
+    let items = try self.item()
+    let result = Result {
+      try ItemDecoder(items: items, position: items.start, depth: 0).decode(type)
+    }
+    guard !items.isExhausted else {
+      self.range = before
+      throw CodingStack.Exhausted()
+    }
+    let value = try result.get()
+    // A type that is only `Decodable` is a view of some fields.
+    if items.unreadCount > 0, let value = value as? any Encodable {
+      try items.requireAllFields(in: value, except: [])
+    }
+    return value
+  }
+
+  /// Reads a value that ``PayloadWriter/encode(_:)`` wrote as one line of text, which shows at most
+  /// `byteLimit` of its bytes.
+  package mutating func describeValue(byteLimit: Int) throws(DecodingError) -> String {
+    try self.item().text(byteLimit: byteLimit)
+  }
+
+  /// Takes the next value's item away.
+  mutating func item() throws(DecodingError) -> ItemSource {
     let version = try self.read(UInt8.self)
     guard version == ItemLayout.version else {
       throw DecodingError.unreadable(
         "layout \(version) of values is unknown, this version of the library reads "
           + "\(ItemLayout.version)")
     }
-    let items = try ItemSource(self.batch, self.range)
+    let items = try ItemSource(self.batch, self.range, tracksReads: self.rejectsUnknownFields)
     self.range = items.end..<self.range.upperBound
-    return try ItemDecoder(items: items, position: items.start, depth: 0).decode(type)
+    return items
   }
 
   /// Takes the next bytes away, and returns their place in the batch.

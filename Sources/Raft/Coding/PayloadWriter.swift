@@ -1,9 +1,17 @@
+import RaftConcurrency
+
 /// Collects the bytes of encoded commands or of a snapshot, one after the other.
 public struct PayloadWriter: Sendable {
   /// All bytes so far.
   @usableFromInline var buffer: [UInt8] = []
   /// Why the last command cannot be encoded.
-  var refusal: String?
+  package var refusal: String?
+  /// Whether ``encode(_:)`` writes only what the releases 971217d and 7dc0d24 can read.
+  @usableFromInline package var writesReleasedForm = false
+  /// Whether ``encode(_:)`` sorts sets and dictionaries, so that equal values have equal bytes.
+  @usableFromInline package var isCanonical = false
+  /// Whether ``encode(_:)`` was called, whose values the machine's `decode` has not seen.
+  @usableFromInline var hasUncheckedValues = false
 
   /// All bytes so far.
   public var bytes: [UInt8] { self.buffer }
@@ -40,18 +48,91 @@ public struct PayloadWriter: Sendable {
 
   /// Adds a value in the library's layout for `Codable` types; see <doc:StateMachines>.
   ///
-  /// If the value's `encode(to:)` throws, the command is refused with
-  /// ``WriteError/notEncodable(_:)``, or the snapshot is abandoned.
+  /// A value that is also `Decodable` is read back. If that fails, or its `encode(to:)` throws, the
+  /// command is rejected with ``WriteError/notEncodable(_:)``, or the snapshot is abandoned.
   public mutating func encode(_ value: some Encodable) {
+    self.appendAndReadBack(value)
+  }
+
+  private mutating func appendAndReadBack<Value: Encodable>(_ value: Value) {
+    let start = self.buffer.count
+    self.hasUncheckedValues = true
+    guard self.append(value), let type = Value.self as? any Decodable.Type else { return }
+    self.readBack(Value.self, from: start) { try $0.check(type) }
+  }
+
+  /// Adds a command for the log; one with `Codable` parts must pass the machine's `decode`.
+  @inlinable
+  package mutating func encode<Machine: StateMachine>(
+    _ command: Machine.Command, of machine: Machine.Type
+  ) {
+    let start = self.buffer.count
+    self.hasUncheckedValues = false
+    Machine.encode(command, into: &self)
+    if self.hasUncheckedValues { self.readBackCommand(of: machine, from: start) }
+  }
+
+  /// Decodes a command as the servers will.
+  @usableFromInline
+  mutating func readBackCommand<Machine: StateMachine>(of machine: Machine.Type, from start: Int) {
+    self.readBack(Machine.Command.self, from: start) {
+      _ = try Machine.decode($0.rejectingUnknownFields(of: machine))
+    }
+  }
+
+  /// Adds a value without reading it back; `false` if it cannot be encoded.
+  mutating func append<Value: Encodable>(_ value: Value, depthMax: Int = .max) -> Bool {
+    let start = self.buffer.count
     self.buffer.append(ItemLayout.version)
-    let items = ItemWriter(adding: &self.buffer)
     do {
-      try ItemEncoder(items: items, depth: 0).encode(value)
+      let hasNewForms = try ItemWriter.append(
+        value, to: &self.buffer, depthMax: depthMax, isCanonical: self.isCanonical)
+      if hasNewForms,
+        self.writesReleasedForm || SnapshotEncoding.current.get()?.writesReleasedForm == true
+      {
+        try self.convertToReleasedForm(from: start)
+      }
+      return true
+    } catch EncodingError.invalidValue(_, let context) {
+      // The error's own description has the whole value, however large and deep.
+      let path = context.codingPath.suffix(16).map { ".\($0.stringValue)" }.joined()
+      self.reject("\(Value.self)\(path): \(context.debugDescription)", from: start)
     } catch {
-      items.fail("\(error)")
+      self.reject("\(Value.self): \(error)", from: start)
     }
-    if let fault = items.finish(into: &self.buffer) {
-      self.refusal = self.refusal ?? "\(type(of: value)): \(fault)"
+    return false
+  }
+
+  /// Converts the last value, which begins at `start`.
+  mutating func convertToReleasedForm(from start: Int) throws {
+    let range = (start + 1)..<self.buffer.count
+    let item = try ItemSource(self.buffer, range).releasedForm()
+    self.buffer.replaceSubrange(range, with: item)
+  }
+
+  /// Rejects the bytes from `start` on unless the body can read them.
+  mutating func readBack(
+    _ type: Any.Type, from start: Int, _ body: (PayloadReader) throws -> Void
+  ) {
+    guard self.refusal == nil else { return }
+    do {
+      try body(PayloadReader(self.buffer, start..<self.buffer.count))
+    } catch {
+      self.reject("\(type) cannot be read back: \(error)", from: start)
     }
+  }
+
+  /// Records a failure, and leaves one byte of the value, which no reader takes for a value.
+  private mutating func reject(_ reason: String, from start: Int) {
+    let reason = String(reason.unicodeScalars.prefix(2000))
+    self.buffer.removeLast(max(0, self.buffer.count - start - 1))
+    self.refusal = self.refusal ?? reason
+    SnapshotEncoding.current.get()?.failure.withLock { $0 = $0 ?? reason }
+  }
+
+  /// The bytes, unless a value could not be encoded.
+  package func checked() throws -> [UInt8] {
+    if let refusal = self.refusal { throw EncodingError.unwritable(refusal) }
+    return self.buffer
   }
 }

@@ -1,12 +1,17 @@
 extension StateMachine where Command: Codable {
   /// Writes the command in the library's layout for `Codable` types; see <doc:StateMachines>.
+  ///
+  /// A command is rejected if it is nested more than 256 levels deep, or cannot be decoded whole.
   public static func encode(_ command: Command, into writer: inout PayloadWriter) {
-    writer.encode(command)
+    let start = writer.buffer.count
+    guard writer.append(command, depthMax: ItemLayout.depthMax) else { return }
+    writer.readBackCommand(of: Self.self, from: start)
   }
 
   /// Reads a command that the default of ``StateMachine/encode(_:into:)`` wrote.
   public static func decode(_ payload: PayloadReader) throws -> Command {
     var payload = payload
+    payload.machine = Self.self
     let command = try payload.decode(Command.self)
     guard payload.isAtEnd else {
       throw DecodingError.unreadable("\(payload.count) bytes follow the command")
@@ -18,14 +23,13 @@ extension StateMachine where Command: Codable {
 extension StateMachine where Self: Codable {
   /// Returns a copy of the machine, which is encoded while commands go on; a class is encoded at once.
   ///
-  /// The encoded state is in memory as a whole while it is written.
+  /// The snapshot is abandoned unless it can be decoded whole, so the encoded state and a decoded
+  /// copy are in memory for a moment.
   public mutating func freeze() async throws -> any FrozenState {
-    if Self.self is AnyObject.Type {
-      var writer = PayloadWriter()
-      writer.encode(self)
-      return EncodedState(writer: writer)
-    }
-    return CopiedState(machine: self)
+    guard Self.self is AnyObject.Type else { return CodableState.copied(self) }
+    var writer = PayloadWriter()
+    _ = writer.append(self)
+    return CodableState<Self>.encoded(writer)
   }
 
   /// Decodes the machine from a snapshot of ``freeze()``.
@@ -38,19 +42,25 @@ extension StateMachine where Self: Codable {
 }
 
 /// A machine at one moment.
-private struct CopiedState<Machine: Encodable & Sendable>: FrozenState {
-  let machine: Machine
+private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
+  case copied(Machine)
+  case encoded(PayloadWriter)
 
   func write(to sink: SnapshotSink) async throws {
-    try await sink.write { $0.encode(self.machine) }
-  }
-}
-
-/// The bytes of a machine at one moment.
-private struct EncodedState: FrozenState {
-  let writer: PayloadWriter
-
-  func write(to sink: SnapshotSink) async throws {
-    try await sink.write { $0 = self.writer }
+    try await sink.write { writer in
+      switch self {
+      case .copied(let machine): _ = writer.append(machine)
+      case .encoded(let encoded):
+        writer.buffer = try encoded.checked()
+        do {
+          if writer.writesReleasedForm { try writer.convertToReleasedForm(from: 0) }
+        } catch {
+          throw EncodingError.unwritable("\(Machine.self): \(error)")
+        }
+      }
+      writer.readBack(Machine.self, from: 0) {
+        try $0.rejectingUnknownFields(of: Machine.self).check(Machine.self)
+      }
+    }
   }
 }

@@ -1,6 +1,8 @@
 /// Takes the bytes of a frozen state.
 public struct SnapshotSink: Sendable {
   private let writer: any SnapshotWriter
+  /// Whether values are written so that the releases 971217d and 7dc0d24 can read them.
+  package var writesReleasedForm = false
 
   /// Creates a sink that passes the bytes to this writer.
   public init(_ writer: any SnapshotWriter) {
@@ -22,7 +24,7 @@ public struct SnapshotSink: Sendable {
   /// - Throws: ``StorageError``, of kind ``StorageError/Kind/closed`` if the node stops; or
   ///   `EncodingError` if a value cannot be encoded.
   public func write(_ body: (inout PayloadWriter) throws -> Void) async throws {
-    var payload = PayloadWriter()
+    var payload = self.makeWriter()
     try body(&payload)
     try await self.write(payload.checked())
   }
@@ -41,27 +43,25 @@ public struct SnapshotSink: Sendable {
   public func write<Elements: Sequence>(
     each elements: Elements, _ body: (inout PayloadWriter, Elements.Element) throws -> Void
   ) async throws {
-    var payload = PayloadWriter()
+    var payload = self.makeWriter()
     for element in elements {
       try body(&payload, element)
       if payload.buffer.count >= Self.pieceBytes {
         try await self.write(payload.checked())
-        payload = PayloadWriter()
+        payload = self.makeWriter()
       }
     }
     if !payload.buffer.isEmpty { try await self.write(payload.checked()) }
   }
 
-  private static let pieceBytes = 1 << 16
-}
-
-extension PayloadWriter {
-  /// The bytes, unless a value could not be encoded.
-  fileprivate func checked() throws -> [UInt8] {
-    guard let refusal = self.refusal else { return self.buffer }
-    throw EncodingError.invalidValue(
-      refusal, EncodingError.Context(codingPath: [], debugDescription: refusal))
+  /// An empty writer for bytes of this snapshot.
+  package func makeWriter() -> PayloadWriter {
+    var writer = PayloadWriter()
+    writer.writesReleasedForm = self.writesReleasedForm
+    return writer
   }
+
+  private static let pieceBytes = 1 << 16
 }
 
 extension SnapshotReader {

@@ -1,0 +1,74 @@
+/// The first bytes of an item that is no container.
+struct ItemHead {
+  let major: UInt8
+  /// The number itself, the bits of a floating-point number, or the length of a string.
+  let number: UInt64
+  /// The position behind these bytes.
+  let end: Int
+
+  init?(at position: Int, in bytes: [UInt8], upTo limit: Int) {
+    guard position < limit else { return nil }
+    self.major = bytes[position] & 0xE0
+    let form = Int(bytes[position] & 0x1F)
+    guard form >= 24 else {
+      self.number = UInt64(form)
+      self.end = position + 1
+      return
+    }
+    guard form < 28 else { return nil }
+    self.end = position + 1 + 1 << (form - 24)
+    guard self.end <= limit else { return nil }
+    var number: UInt64 = 0
+    for place in (position + 1)..<self.end { number = number << 8 | UInt64(bytes[place]) }
+    self.number = number
+  }
+}
+
+extension [UInt8] {
+  /// Appends a major type and a number in the shortest form.
+  mutating func appendHead(_ major: UInt8, _ number: UInt64) {
+    switch number {
+    case 0..<24: self.append(major | UInt8(truncatingIfNeeded: number))
+    case ...0xFF:
+      self.append(major | 24)
+      self.append(UInt8(truncatingIfNeeded: number))
+    case ...0xFFFF: self.append(major | 25, bits: UInt16(truncatingIfNeeded: number))
+    case ...0xFFFF_FFFF: self.append(major | 26, bits: UInt32(truncatingIfNeeded: number))
+    default: self.append(major | 27, bits: number)
+    }
+  }
+
+  mutating func append(_ first: UInt8, bits: some FixedWidthInteger) {
+    self.append(first)
+    Swift.withUnsafeBytes(of: bits.bigEndian) { self.append(contentsOf: $0) }
+  }
+
+  mutating func appendItem(_ text: String) {
+    var text = text
+    text.withUTF8 {
+      self.appendHead(ItemLayout.text, UInt64($0.count))
+      self.append(contentsOf: $0)
+    }
+  }
+
+  /// Appends bytes as an array of numbers, which is how `Data` encodes itself.
+  mutating func appendArray(of bytes: ArraySlice<UInt8>) {
+    self.append(ItemLayout.array)
+    for byte in bytes {
+      if byte >= 24 { self.append(ItemLayout.natural | 24) }
+      self.append(byte)
+    }
+    self.append(ItemLayout.end)
+  }
+
+  /// Continues a hash with these bytes, in the same way on every server.
+  func hash(of range: Range<Int>, after seed: UInt64) -> UInt64 {
+    var hash = (seed ^ seed >> 29 &+ 1) &* 0x9E37_79B9_7F4A_7C15
+    var place = range.lowerBound
+    while place < range.upperBound {
+      hash = (hash ^ hash >> 32 ^ UInt64(self[place])) &* 0xD6E8_FEB8_6659_FD93
+      place += 1
+    }
+    return hash
+  }
+}
