@@ -49,7 +49,8 @@ extension NodeEvent.Change {
   /// How much the event matters to an operator.
   fileprivate var level: Logger.Level {
     switch self {
-    case .stateDiverged, .trouble(_, .lostData): .error
+    case .stateDiverged, .trouble(_, .lostData), .applyingPaused: .error
+    case .clockSkews(let skews): skews.isEmpty ? .notice : .warning
     case .stopped(let failure): failure == .shutdown ? .notice : .error
     case .quorumLost, .trouble(_, .some), .storage(.some), .snapshotFailed, .removed: .warning
     case .leader, .quorumRegained, .transferBegan, .cluster, .membershipCommitted, .trouble,
@@ -81,6 +82,7 @@ extension NodeEvent.Change {
     case .trouble(_, nil): "a peer gets what it lacks again"
     case .stateDiverged(let divergence): "\(divergence)"
     case .stateAgrees: "the state of a replica agrees with the others again"
+    case .applyingPaused, .clockSkews: self.description
     case .snapshotBegan: "a snapshot is being built"
     case .snapshotBuilt: "a snapshot was built"
     case .snapshotFailed: "a snapshot could not be built"

@@ -153,7 +153,7 @@ where Machine.Response: Codable {
       }
       var hint: NodeID?
       switch failure {
-      case .tooLarge, .notEncodable:
+      case .tooLarge, .notEncodable, .invalid, .unsupportedVersion:
         throw isRepeated ? .outcomeUnknown("\(failure)") : .notWritten("\(failure)")
       case .outcomeUnknown: isRepeated = true
       default: hint = LeaderHint(in: failure)?.id

@@ -6,11 +6,11 @@ package enum SwitchSource {
   }
 
   private static let head = """
-    package enum Mutation {
+    public enum Mutation {
       /// The number of the mutant that is switched on; 0 for none.
-      nonisolated(unsafe) package static var active = 0
+      nonisolated(unsafe) public static var active = 0
       /// Whether the preconditions hold a run up.
-      nonisolated(unsafe) package static var hasPreconditions = true
+      nonisolated(unsafe) public static var hasPreconditions = true
     }
 
     @inline(__always)

@@ -48,10 +48,15 @@ extension EngineDriver {
       }
     case .appendAnswered(let response, let sent):
       if !self.refusals.isEmpty { self.refusals[sent.peer] = nil }
+      self.noteStatus(response.status, sent, by: response.incarnation)
       self.step(.appendAnswered(response.outcome, sent, by: response.incarnation))
       if let digest = response.digest { self.compare(digest, sent, by: response.incarnation) }
     case .digested(let digest):
       self.note(digest)
+    case .paused(let pause):
+      self.note(pause)
+    case .versionAssumed(let version, let peer):
+      self.assume(version, of: peer)
     case .watched:
       break
     }
@@ -132,10 +137,13 @@ extension EngineDriver {
       reply(.failure(RequestError(response)))
       return
     }
-    reply(
-      .success(
-        AppendResponse(
-          outcome: outcome, incarnation: self.incarnation, digest: self.states.newest)))
+    var answer = AppendResponse(
+      outcome: outcome, incarnation: self.incarnation, digest: self.states.newest)
+    let core = self.core
+    answer.status = MemberStatus(
+      time: core.clock.timestamp(), machineVersion: core.machineVersion,
+      isPaused: self.engine.isPaused)
+    reply(.success(answer))
   }
 
   /// The leader, for clients that asked the wrong node; `nil` if it is unknown or this node itself.

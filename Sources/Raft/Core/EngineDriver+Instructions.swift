@@ -156,7 +156,13 @@ extension EngineDriver {
       worker.applyInline(item, &applied)
       self.keepRoom(of: consume item)
     }
-    if applied.hasFailed { self.failure = worker.failure }
+    if applied.hasFailed {
+      if let pause = worker.standing.pause {
+        self.note(pause)
+      } else {
+        self.failure = worker.failure
+      }
+    }
     worker.leave(&applied)
     self.clockRead = core.clock.now()
     let took = self.clockRead.nanoseconds - self.now.nanoseconds
@@ -168,7 +174,8 @@ extension EngineDriver {
     }
     self.wasApplyLate = isLate
     for digest in applied.digests { self.note(digest) }
-    guard !applied.hasFailed else { return true }
+    // A paused worker still has to answer the writers of the remaining entries.
+    guard !applied.hasFailed else { return self.failure != nil }
     if let reached = applied.last {
       let unheard = Int(applied.workerByteCount - self.workerBytesHeard)
       self.workerBytesHeard = applied.workerByteCount

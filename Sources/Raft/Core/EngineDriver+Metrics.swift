@@ -13,9 +13,17 @@ extension EngineDriver {
       if !self.refusals.isEmpty || !metrics.refusals.isEmpty {
         changed.formUnion(metrics.show(self.refusals))
       }
+      if self.engine.isPaused { Metrics.put(self.pause, &metrics.pause, .applied, &changed) }
+      if !self.clocks.skews.isEmpty || !metrics.clockSkews.isEmpty {
+        Metrics.put(self.clocks.skews, &metrics.clockSkews, .peers, &changed)
+      }
       return changed
     }
     let core = self.core
+    if changed.contains(.membership), let terms = self.engine.membership.committed.membership?.terms
+    {
+      core.mailbox.adopt(terms)
+    }
     if isNews, core.events.isWatched { self.tell([.storage(trouble)]) }
     guard self.isMeasuring || core.events.isWatched else { return }
     let metrics = core.board.latest
@@ -48,7 +56,8 @@ extension Metrics {
     Self.put(engine.committed, &self.committed, .committed, &changed)
     Self.put(engine.committedHeard, &self.committedHeard, .committed, &changed)
     Self.put(picture.committedAnywhere, &self.clusterCommitted, .committed, &changed)
-    Self.put(engine.applied, &self.applied, .applied, &changed)
+    // A paused node stores snapshots without restoring them.
+    if !engine.isPaused { Self.put(engine.applied, &self.applied, .applied, &changed) }
     Self.put(engine.snapshot, &self.snapshot, .snapshot, &changed)
     // A position identifies a membership, so the members need not be compared.
     if engine.membership.effective.logID != self.effectiveMembership.logID
@@ -104,7 +113,7 @@ extension Metrics {
   }
 
   @inline(__always)
-  private static func put<Value: Equatable>(
+  fileprivate static func put<Value: Equatable>(
     _ value: Value, _ field: inout Value, _ part: MetricsParts, _ changed: inout MetricsParts
   ) {
     guard value != field else { return }
@@ -121,6 +130,9 @@ extension Metrics.Replication {
       acknowledgedAt: peer().acknowledgedAt.map { clock.timestamp(of: $0) },
       trouble: peer().trouble, phase: Metrics.Phase(peer().state),
       replacedBy: peer().replacedBy)
+    guard let support = peer().support, support.isAnnounced else { return }
+    self.machineVersion = Int(support.machineVersion)
+    self.isPaused = support.isPaused
   }
 }
 

@@ -19,6 +19,11 @@ extension EngineDriver {
   ///
   /// It runs at the end of a turn, so that the reads of a turn share a question.
   mutating func serveReads() {
+    if let pause = self.pause {
+      let error: ReadError = self.leaderHint.map { .notLeader($0) } ?? .stopped(pause.failure)
+      for read in self.reads.takeAll() { read.fail(error) }
+      return
+    }
     for ready in self.reads.takeReady(self.engine.applied) {
       for read in ready.reads { read.reply.resume(returning: .success(ready.permit)) }
     }

@@ -64,7 +64,13 @@ struct EngineDriver {
   var wasApplyLate = false
   /// Why the node stops; `nil` while it runs.
   var failure: NodeFailure?
-  private var batch = Mailbox.Batch()
+  /// Why the machine applies no more entries.
+  var pause: ApplyPause?
+  /// The versions of peers that announce none, as far as the application knows them.
+  var assumedVersions: [NodeID: UInt16] = [:]
+  /// The wall clocks of the members.
+  var clocks: ClockLedger
+  var batch = Mailbox.Batch()
   /// An empty array whose memory the writers of the next batch use.
   var spareWriters: [Writer] = []
   private var instructions: [Instruction] = []
@@ -95,8 +101,12 @@ struct EngineDriver {
     self.inlineApplyFrom = self.now
     self.observer = core.observer.withLock { $0 }
     let time = core.clock.timestamp()
+    self.pause = core.worker.standing.pause
+    self.clocks = ClockLedger(of: core.id)
+    var configuration = core.configuration.engine
+    configuration.machineVersion = core.machineVersion
     self.engine = Engine(
-      id: core.id, configuration: core.configuration.engine, recovered: recovery.engine,
+      id: core.id, configuration: configuration, recovered: recovery.engine,
       seed: core.seed, at: self.now)
     self.durableVote = self.engine.vote
     self.tail = LogTail(
@@ -110,6 +120,7 @@ struct EngineDriver {
 
   /// The first turn: it has no events, but time may have passed.
   mutating func begin() {
+    if let pause = self.pause { self.note(pause) }
     self.step(.elapsed)
     self.execute()
     self.settle()
@@ -138,6 +149,7 @@ struct EngineDriver {
 
   /// Publishes the metrics, sends the answers, and sets the next deadline.
   mutating func settle() {
+    self.followClocks()
     self.publish()
     self.sendAnswers()
     if !self.reads.isEmpty { self.serveReads() }
@@ -214,19 +226,7 @@ struct EngineDriver {
       if self.received != nil { self.received = nil }
       self.keepAsked()
     }
-    if !self.batch.writes.bounds.isEmpty, self.failure == nil { self.refuseMisplaced() }
-    guard !self.batch.writes.ends.isEmpty, self.failure == nil else { return }
-    if self.shortage != nil, self.engine.leadership != nil {
-      self.plan.recorder?.add(1, to: .refusals)
-      return self.core.machine.refuse(self.takeBatch().writers, .storageFull)
-    }
-    if self.isMeasuring { self.note(self.batch.writes.ends.count, in: .writeBatch) }
-    self.step(
-      .proposed(
-        count: self.batch.writes.ends.count, byteCount: self.batch.writes.payloads.buffer.count,
-        timestamp: self.core.clock.timestamp()))
-    self.execute()
-    if !self.batch.writes.ends.isEmpty { self.batch.writes.removeAll() }
+    if !self.batch.writes.ends.isEmpty, self.failure == nil { self.proposeWrites(of: core) }
   }
 
   /// Reads whether the log store's disk is nearly full; returns whether that has changed.
@@ -244,12 +244,6 @@ struct EngineDriver {
       return .stalled(since: self.core.timestamp(of: since))
     }
     return self.shortage.map { .short($0) }
-  }
-
-  /// Refuses the writes that are bound to another leadership than the present one.
-  private mutating func refuseMisplaced() {
-    let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadership)
-    self.core.machine.refuse(misplaced, .notLeader(self.presentLeader))
   }
 
   private mutating func sendAnswers() {
@@ -330,7 +324,7 @@ struct EngineDriver {
     return self.questions.removeValue(forKey: ticket.number)
   }
 
-  private mutating func execute() {
+  mutating func execute() {
     while !self.engine.instructions.isEmpty, self.failure == nil {
       var instructions: [Instruction] = []
       swap(&instructions, &self.instructions)

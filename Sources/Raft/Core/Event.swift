@@ -15,6 +15,10 @@ enum Event: Sendable {
   case receptionFailed(Ticket, StorageError)
   /// The node has failed, or shall stop.
   case stop(NodeFailure)
+  /// The machine applies no more entries.
+  case paused(ApplyPause)
+  /// The application knows the version of a member that announces none.
+  case versionAssumed(UInt16, of: NodeID)
   /// A peer refused a message of this node.
   case refused(by: NodeID, ContactRefusal)
   /// A peer answered an append or a heartbeat.
@@ -50,7 +54,7 @@ extension Event {
     case .append(_, let reply): reply(.failure(.stopped(failure)))
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .worked, .snapshotReceived, .receptionFailed, .stop, .watched, .appendAnswered,
-      .refused, .digested:
+      .refused, .digested, .paused, .versionAssumed:
       break
     }
   }

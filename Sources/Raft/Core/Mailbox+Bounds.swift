@@ -3,18 +3,32 @@ extension Mailbox.WriteBatch {
   /// writers.
   mutating func takeWriters(boundToOtherThan leadership: LeaderID?) -> [Writer] {
     let misplaced = Set(self.bounds.lazy.filter { $0.leadership != leadership }.map(\.writer))
-    self.bounds.removeAll(keepingCapacity: true)
-    guard !misplaced.isEmpty else { return [] }
+    return self.takeWriters(at: misplaced)
+  }
+
+  /// Removes the writes that need this version or a higher one, and returns their writers.
+  mutating func takeWriters(needing version: Int) -> [Writer] {
+    self.takeWriters(at: Set(self.needs.lazy.filter { $0.version >= version }.map(\.writer)))
+  }
+
+  private mutating func takeWriters(at places: Set<Int>) -> [Writer] {
+    guard !places.isEmpty else { return [] }
+    var moved: [Int: Int] = [:]
     var kept = Mailbox.WriteBatch()
     kept.opened = self.opened
     var taken: [Writer] = []
     for (place, writer) in self.writers.enumerated() {
-      if misplaced.contains(place) {
+      if places.contains(place) {
         taken.append(writer)
       } else {
+        moved[place] = kept.writers.count
         kept.append(writer, of: self)
       }
     }
+    kept.bounds = self.bounds.compactMap { bound in
+      moved[bound.writer].map { ($0, bound.leadership) }
+    }
+    kept.needs = self.needs.compactMap { need in moved[need.writer].map { ($0, need.version) } }
     self = kept
     return taken
   }

@@ -12,6 +12,8 @@ final class Mailbox: Sendable {
     var writers: [Writer] = []
     /// The writers, by their place in `writers`, that are bound to one leadership.
     var bounds: [(writer: Int, leadership: LeaderID)] = []
+    /// The writers whose commands need a version of the state machine that may not be in force.
+    var needs: [(writer: Int, version: Int)] = []
     /// When the first write was added; `nil` if times are not measured.
     var opened: Instant?
 
@@ -25,6 +27,7 @@ final class Mailbox: Sendable {
       self.ends.removeAll(keepingCapacity: true)
       self.writers.removeAll(keepingCapacity: true)
       self.bounds.removeAll(keepingCapacity: true)
+      self.needs = []
       self.opened = nil
     }
   }
@@ -58,6 +61,10 @@ final class Mailbox: Sendable {
     var pendingBytes = 0
     /// Whether writes wait for the next event, because no peer could take them yet.
     var holdsWrites = false
+    /// Whether the core still has a batch of writes that it cannot propose yet.
+    var isBlocked = false
+    /// The terms of the committed membership.
+    var terms = Membership.Terms()
     /// Whether the core takes messages; it does not while it recovers.
     var isServing = false
     /// Why the mailbox is closed; set once.
@@ -71,7 +78,8 @@ final class Mailbox: Sendable {
     /// Whether the writes wait; a large batch is taken in any case, so that it reaches the disk
     /// early.
     var areWritesHeld: Bool {
-      self.holdsWrites && self.batch.writes.payloads.buffer.count < Self.heldBytesMax
+      self.isBlocked
+        || self.holdsWrites && self.batch.writes.payloads.buffer.count < Self.heldBytesMax
     }
     private static let heldBytesMax = 1 << 18
 
@@ -171,11 +179,13 @@ final class Mailbox: Sendable {
   ///   - form: Which answer the writer expects.
   ///   - token: Where the answer goes.
   ///   - leadership: The only leadership under which the commands may be written; `nil` for any.
+  ///   - version: The version of the state machine that the commands need.
   ///   - opened: The present moment, evaluated if this opens a batch; `nil` if times are not
   ///     measured.
   ///   - encode: Encodes the command with this number.
   func propose(
     count: Int, form: Writer.Form, token: ReplyToken, boundTo leadership: LeaderID? = nil,
+    version: Int = 1,
     opened: @autoclosure () -> Instant? = nil,
     encode: (inout PayloadWriter, Int) -> Void
   ) -> WriteError? {
@@ -189,9 +199,25 @@ final class Mailbox: Sendable {
       if let leadership {
         state.batch.writes.bounds.append((state.batch.writes.writers.count - 1, leadership))
       }
+      if version > 1, version > state.terms.machineVersion {
+        state.batch.writes.needs.append((state.batch.writes.writers.count - 1, version))
+      }
       return form.isAwaited ? state.wakeForWriter() : state.wake()
     }
   }
+
+  /// Encodes commands without the lock, within the limits that the open batch has now.
+  func encodeAhead(_ count: Int, _ encode: (inout PayloadWriter, Int) -> Void) throws(WriteError)
+    -> WriteBatch
+  {
+    var writes = WriteBatch()
+    let room = try self.state.withLock { state throws(WriteError) in try self.room(&state) }
+    try self.encode(count, into: &writes, room: room, encode)
+    return writes
+  }
+
+  /// Notes the terms of a newly committed membership.
+  func adopt(_ terms: Membership.Terms) { self.state.withLock { $0.terms = terms } }
 
   /// Adds an event that becomes an entry; returns the reason if it is refused.
   func propose(_ event: Event) -> WriteError? {
@@ -249,7 +275,9 @@ final class Mailbox: Sendable {
     }
   }
 
-  /// Swaps all that waits with `batch`, which must be empty; `false` if nothing waits.
+  /// Swaps all that waits with `batch`, which must have no events; `false` if nothing waits.
+  ///
+  /// While `batch` still has writes, it gets events only.
   ///
   /// - Parameters:
   ///   - pendingBytes: The bytes of earlier batches that the core still keeps.
@@ -265,6 +293,8 @@ final class Mailbox: Sendable {
       state.pendingBytes = pendingBytes
       if state.runner == nil { state.runner = runner }
       state.holdsWrites = holdingWrites
+      state.isBlocked = !batch.writes.ends.isEmpty
+      if state.isBlocked { state.pendingBytes += batch.writes.memoryByteCount }
       guard state.hasNews else { return false }
       guard !state.areWritesHeld else {
         swap(&state.batch.events, &batch.events)

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import RaftPlatform
 import Synchronization
 
 /// The part of a node that does not depend on the types of commands and responses.
@@ -15,6 +16,14 @@ final class RaftCore: Sendable {
   let clock: any NodeClock
   let seed: UInt64
   let wallClock: WallClock
+  /// The newest version of the state machine that this node supports.
+  let machineVersion: UInt16
+  /// Whether writers encode their commands before they take the mailbox's lock.
+  private let encodesAhead: Bool
+  /// On a leader: the cluster's time less the node's monotonic clock, in nanoseconds.
+  let clusterOffset = Guarded<Int64?>(nil)
+  /// Receives what an operator must know; `nil` for standard error.
+  let warnings = Guarded<(@Sendable (String) -> Void)?>(nil)
   let machine: any UntypedMachine
   let worker: MachineWorker
   let notices: Notices
@@ -65,13 +74,18 @@ final class RaftCore: Sendable {
     let isWitness = configuration.role == .witness
     self.machine = isWitness ? WitnessMachine(machine) : machine
     self.notices = notices
+    let version = min(machine.version, configuration.machineVersionMax ?? .max)
+    self.machineVersion = UInt16(version)
+    self.encodesAhead = machine.hasCostlyCoding
     self.switches = Guarded(configuration.engine.switches)
     self.worker = MachineWorker(
       machine: self.machine, applying: isWitness ? WitnessMachine.applying : applying,
       logStore: logStore, snapshotStore: snapshotStore, clock: clock,
-      instruments: self.instruments, digestInterval: configuration.digestInterval)
+      instruments: self.instruments, digestInterval: configuration.digestInterval,
+      versionMax: isWitness ? .max : version)
     self.mailbox = Mailbox(
-      pendingBytesMax: configuration.pendingBytesMax, writeBytesMax: configuration.writeBytesMax)
+      pendingBytesMax: configuration.pendingBytesMax,
+      writeBytesMax: min(configuration.writeBytesMax, transport.commandBytesMax ?? .max))
     self.board = MetricsBoard(Metrics(unstarted: id, role: configuration.role))
   }
 
@@ -84,11 +98,31 @@ final class RaftCore: Sendable {
   @usableFromInline
   func propose(
     count: Int, form: Writer.Form, token: ReplyToken, boundTo leadership: LeaderID? = nil,
-    encode: (inout PayloadWriter, Int) -> Void
+    version: Int, encode: (inout PayloadWriter, Int) -> Void
   ) -> WriteError? {
-    self.mailbox.propose(
-      count: count, form: form, token: token, boundTo: leadership,
-      opened: self.instruments.isTiming ? self.clock.now() : nil, encode: encode)
+    guard self.encodesAhead else {
+      return self.mailbox.propose(
+        count: count, form: form, token: token, boundTo: leadership, version: version,
+        opened: self.instruments.isTiming ? self.clock.now() : nil, encode: encode)
+    }
+    let encoded: Mailbox.WriteBatch
+    do { encoded = try self.mailbox.encodeAhead(count, encode) } catch { return error }
+    return self.mailbox.propose(
+      count: count, form: form, token: token, boundTo: leadership, version: version,
+      opened: self.instruments.isTiming ? self.clock.now() : nil
+    ) { writer, number in
+      let start = number == 0 ? 0 : Int(encoded.ends[number - 1])
+      writer.write(encoded.payloads.buffer[start..<Int(encoded.ends[number])])
+    }
+  }
+
+  /// Tells the operator at once, since the process may not live until an event is delivered.
+  func warn(_ text: String) {
+    if let log = self.warnings.withLock({ $0 }) { return log(text) }
+    // Simulated nodes have no operator.
+    guard self.clock is SystemClock else { return }
+    let line = "raft node \(self.id): \(text)\n"
+    _ = write(STDERR_FILENO, line, line.utf8.count)
   }
 
   /// Sends the core an event; it is dropped if the node has stopped.
@@ -243,11 +277,13 @@ final class RaftCore: Sendable {
     } catch {
       throw .storage(error)
     }
+    self.openApplyMarker()
     let position = MachineWorker.Position(applied: nil, membership: .none, kept: kept)
     while let snapshot = recovery.snapshot {
       do throws(NodeFailure) {
         return (recovery, try await self.worker.take(snapshot, position))
       } catch {
+        if self.worker.standing.pause != nil { break }
         guard let next = await self.recovery(recovery, without: snapshot, after: error, kept) else {
           throw error
         }
@@ -255,6 +291,18 @@ final class RaftCore: Sendable {
       }
     }
     return (recovery, position)
+  }
+
+  /// Names the entry that the previous process was applying when it ended, and marks those of this one.
+  private func openApplyMarker() {
+    guard let marker = self.configuration.applyMarker.flatMap(ApplyMarker.init) else { return }
+    self.machine.markEntries(in: marker)
+    guard let index = marker.interrupted else { return }
+    self.warn(
+      """
+      the previous process ended while it applied entry \(index); if this one does too, the state \
+      machine traps on that command: see it with `raftctl log dump`, and deploy a build that handles it
+      """)
   }
 
   /// Recovers from the snapshot before a damaged one.
@@ -296,6 +344,8 @@ final class RaftCore: Sendable {
     metrics.transferTarget = nil
     metrics.replication = []
     metrics.divergences = []
+    metrics.clockSkews = []
+    self.clusterOffset.withLock { $0 = nil }
     self.board.publish(metrics)
     self.instruments.end()
     self.events.end(metrics, failure, at: self.timestamp(of: self.clock.now()))

@@ -11,8 +11,8 @@ public enum NodeFailure: Error, Hashable, Sendable {
   /// ``StorageError/Kind/corrupted``, keep the data as evidence and start the server empty
   /// (``RaftNode/addVoter(_:within:)``). The other members have all that a majority acknowledged.
   case storage(StorageError)
-  /// Its state machine threw an error while it recovered, decoded, applied or restored; a restart
-  /// tries again.
+  /// Its state machine threw an error while it recovered, applied or restored; a restart tries
+  /// again. Calls that need the machine also get this from a node that has paused (``ApplyPause``).
   case stateMachine(String)
   /// It met a contradiction that no rule of the protocol can resolve.
   case protocolViolated(StopReason)

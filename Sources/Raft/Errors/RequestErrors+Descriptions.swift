@@ -28,6 +28,10 @@ extension WriteError: CustomStringConvertible {
         + "let another node lead, then try again"
     case .tooLarge(let bytes, let limit):
       "the command has \(bytes) bytes, more than the limit of \(limit)"
+    case .invalid(let reason):
+      "the command is invalid and did not take effect: \(reason)"
+    case .unsupportedVersion(let shortfall):
+      "the command did not take effect: \(shortfall)"
     case .notEncodable(let reason):
       "the command cannot be encoded and did not take effect: \(reason)"
     case .stopped(let failure):

@@ -57,6 +57,10 @@ public struct NodeEvent: Hashable, Sendable {
     /// On a leader: a replica whose state differed, or seemed to, agrees with the others again
     /// after this entry.
     case stateAgrees(NodeID, at: LogIndex)
+    /// This node applies no more entries until it is upgraded.
+    case applyingPaused(ApplyPause)
+    /// On a leader: the wrong clocks among the members have changed; empty if none is known now.
+    case clockSkews([ClockSkew])
 
     // About snapshots.
 
@@ -119,6 +123,9 @@ extension NodeEvent.Change: CustomStringConvertible {
     case .trouble(let peer, nil): "node \(peer): no trouble any more"
     case .stateDiverged(let divergence): "\(divergence)"
     case .stateAgrees(let peer, let index): "node \(peer): the state agrees at \(index)"
+    case .applyingPaused(let pause): "\(pause)"
+    case .clockSkews([]): "no clock is known to be wrong"
+    case .clockSkews(let skews): skews.map(\.description).joined(separator: "; ")
     case .snapshotBegan: "snapshot begun"
     case .snapshotBuilt(let logID): "snapshot built through \(logID)"
     case .snapshotFailed: "snapshot failed"

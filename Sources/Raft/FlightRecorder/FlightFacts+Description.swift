@@ -20,9 +20,10 @@ extension FlightFacts: CustomStringConvertible {
         + (self.flag(2) ? " within \(self.words[2]) ns" : "") + ", request \(self.words[0])"
     case .transferAnswered: "from n\(self.peer), \(self.takeover)"
     case .electionRequested, .campaignRequested, .heartbeatRequested, .barrierProposed,
-      .snapshotRequested, .snapshotBuildFailed, .elapsed:
+      .snapshotRequested, .snapshotBuildFailed, .applyingPaused, .elapsed:
       ""
     case .purgeRequested: "through \(self.words[0])"
+    case .versionWanted, .supportLearned: "version \(self.words[0])\(self.flag() ? ", paused" : "")"
     case .shortageChanged: self.flag() ? "nearly full" : "there is space"
     case .switched: Self.text(EngineSwitches(rawValue: UInt8(truncatingIfNeeded: self.words[0])))
     case .appendReceived, .voteRequested, .preVoteRequested, .transferRequested,

@@ -104,6 +104,15 @@ extension FlightFacts {
       self.init(.snapshotReceptionFailed)
       self.words[0] = ticket.number
     case .snapshotInstalled(let logID): self.init(.snapshotInstalled, logID)
+    case .versionWanted(let version):
+      self.init(.versionWanted)
+      self.words[0] = UInt64(version)
+    case .supportLearned(let support, let peer):
+      self.init(.supportLearned)
+      self.set(peer: peer)
+      self.words[0] = UInt64(support.machineVersion)
+      self.setFlag(support.isPaused)
+    case .applyingPaused: self.init(.applyingPaused)
     case .shortageChanged(let isShort):
       self.init(.shortageChanged)
       self.setFlag(isShort)

@@ -38,4 +38,7 @@ package enum FlightKind: UInt8, Hashable, Sendable, CaseIterable {
   case switched = 35
   case shortageChanged = 36
   case connectionEnded = 37
+  case versionWanted = 38
+  case supportLearned = 39
+  case applyingPaused = 40
 }

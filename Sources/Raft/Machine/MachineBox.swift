@@ -8,6 +8,9 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline let notices = Notices()
   /// The responses so far for a writer of several commands.
   @exclusivity(unchecked) @usableFromInline var responses: [Machine.Response] = []
+  /// The version in force at the next entry, and the library's own level.
+  @exclusivity(unchecked) @usableFromInline var levels = (version: 1, feature: 1)
+  @exclusivity(unchecked) @usableFromInline var marker: ApplyMarker?
 
   @usableFromInline
   init(_ machine: Machine) {
@@ -20,6 +23,30 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     if !self.writers.add(writers, from: first) { self.refuse(writers, .outcomeUnknown) }
   }
 
+  @usableFromInline var version: Int { Machine.version }
+
+  @usableFromInline var hasCostlyCoding: Bool {
+    Machine.Command.self is any Encodable.Type && Machine.Command.self != [UInt8].self
+  }
+
+  @usableFromInline
+  func adopt(_ terms: Membership.Terms) {
+    self.levels = (terms.machineVersion, terms.libraryLevel)
+  }
+
+  @usableFromInline
+  func markEntries(in marker: ApplyMarker) { self.marker = marker }
+
+  /// Decodes the command of an entry.
+  @inlinable @inline(__always)
+  func decode(_ payload: PayloadReader, at index: LogIndex) throws -> Machine.Command {
+    do {
+      return try Machine.decode(payload)
+    } catch {
+      throw ApplyPause(at: index, decoding: "command", error)
+    }
+  }
+
   @inlinable
   func apply(_ slice: EntrySlice) async throws {
     let run = slice.chunk.run
@@ -30,11 +57,16 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     // The writers were noted by `expect`; followers have none.
     let isAwaited = self.writers.isAwaited(through: slice.last)
     let chunk = slice.chunk
+    let (levels, marker) = (self.levels, self.marker)
+    defer { marker?.clear() }
     for offset in slice.offsets {
-      let command = try Machine.decode(PayloadReader(chunk.bytes, chunk.payloadRange(at: offset)))
       let index = run.first + offset
+      marker?.mark(index)
+      let command = try self.decode(
+        PayloadReader(chunk.bytes, chunk.payloadRange(at: offset)), at: index)
       let context = ApplyContext(
-        logID: LogID(leader: run.leader, index: index), timestamp: run.timestamp)
+        logID: LogID(leader: run.leader, index: index), timestamp: run.timestamp,
+        version: levels.version, featureLevel: levels.feature)
       let response = try await self.machine.apply(command, in: context)
       if isAwaited, let writer = self.writers.writer(at: index) {
         self.answer(writer, response, at: index)
@@ -62,12 +94,16 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     var start = slice.byteRange.lowerBound
     // The responses for the next writer, if it wrote several commands that are all in this slice.
     var responses: [Machine.Response] = []
+    let (levels, marker) = (self.levels, self.marker)
+    defer { marker?.clear() }
     for offset in slice.offsets {
-      let end = Int(ends[offset])
-      let command = try Machine.decode(PayloadReader(bytes, start..<end))
+      let (index, end) = (first + offset, Int(ends[offset]))
+      marker?.mark(index)
+      let command = try self.decode(PayloadReader(bytes, start..<end), at: index)
       start = end
       let context = ApplyContext(
-        logID: LogID(leader: leader, index: first + offset), timestamp: timestamp)
+        logID: LogID(leader: leader, index: index), timestamp: timestamp, version: levels.version,
+        featureLevel: levels.feature)
       let response = try self.machine.apply(command, in: context)
       guard next < writers.count else {
         if isAwaited, let writer = self.writers.writer(at: first + offset) {

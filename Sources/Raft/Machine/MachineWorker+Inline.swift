@@ -95,6 +95,9 @@ extension MachineWorker {
     _ item: LogTail.Item, _ next: inout Int, _ applied: inout Applied
   ) throws(NodeFailure) {
     var part = item.slice
+    if part.chunk.run.kind == .membership {
+      try self.adopt(part.chunk.run.membership, at: part.first)
+    }
     while true {
       if applied.stretch <= 0 {
         guard self.clock.now() < applied.end else {
@@ -131,7 +134,7 @@ extension MachineWorker {
     do {
       try self.applying.inline?(slice, writers, &next)
     } catch {
-      throw .applying(slice, error)
+      throw self.failure(applying: slice, error)
     }
   }
 }

@@ -15,6 +15,7 @@ extension MachineWorker {
     _ snapshot: any StoredSnapshot, _ position: Position
   ) async throws(NodeFailure) -> Position {
     let meta = snapshot.meta
+    try self.adopt(meta.membership.membership, at: meta.lastLogID.index)
     guard let kept = position.kept, kept.index >= meta.lastLogID.index else {
       return try await self.restore(snapshot)
     }
@@ -38,6 +39,8 @@ extension MachineWorker {
       try await self.machine.restore(from: snapshot.meta, reading: content)
     } catch let error as StorageError {
       throw .storage(error)
+    } catch let error as DecodingError {
+      throw self.pause(ApplyPause(at: snapshot.meta.lastLogID.index, decoding: "snapshot", error))
     } catch {
       throw .stateMachine("restore from a snapshot threw: \(error)")
     }
@@ -79,9 +82,27 @@ extension MachineWorker.Position {
   }
 }
 
-extension NodeFailure {
+extension MachineWorker {
+  /// Applies the following entries under this membership's version, or pauses if that is too new.
+  func adopt(_ membership: Membership?, at index: LogIndex) throws(NodeFailure) {
+    guard let terms = membership?.terms else { return }
+    guard terms.machineVersion <= self.versionMax else {
+      throw self.pause(
+        ApplyPause(at: index, version: terms.machineVersion, supported: self.versionMax))
+    }
+    self.machine.adopt(terms)
+  }
+
   /// The machine could not apply these entries.
-  static func applying(_ slice: EntrySlice, _ error: any Error) -> NodeFailure {
-    .stateMachine("apply of \(slice) threw: \(error)")
+  func failure(applying slice: EntrySlice, _ error: any Error) -> NodeFailure {
+    (error as? ApplyPause).map(self.pause) ?? .stateMachine("apply of \(slice) threw: \(error)")
+  }
+
+  /// Ends the use of the machine, but not the node.
+  private func pause(_ pause: ApplyPause) -> NodeFailure {
+    self.standing.pause = pause
+    self.standing.failure = pause.failure
+    self.machine.close()
+    return pause.failure
   }
 }

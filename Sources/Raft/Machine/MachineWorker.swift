@@ -40,6 +40,8 @@ final class MachineWorker: Sendable {
     var position: Position
     /// Why no more entries are applied and the machine is not lent.
     var failure: NodeFailure?
+    /// Set together with `failure` if the node continues without its machine.
+    var pause: ApplyPause?
     /// How many snapshots the worker has installed and reported to the core.
     var installs: UInt64 = 0
     /// How many bytes of entries the worker has applied and reported to the core.
@@ -54,6 +56,8 @@ final class MachineWorker: Sendable {
   let instruments: Instruments
   /// A digest is taken after each entry whose index is a multiple of this; 0 for never.
   let digestInterval: UInt64
+  /// The newest version of the state machine under which entries are applied.
+  let versionMax: Int
   let queue = JobQueue<Job>()
   /// Used by the worker from taking a job until it asks for the next, and by guests between
   /// ``JobQueue/enter()`` and ``JobQueue/leave()``: never by both.
@@ -67,8 +71,9 @@ final class MachineWorker: Sendable {
   init(
     machine: any UntypedMachine, applying: EntryApplying, logStore: any LogStore,
     snapshotStore: any SnapshotStore,
-    clock: any NodeClock, instruments: Instruments, digestInterval: Int
+    clock: any NodeClock, instruments: Instruments, digestInterval: Int, versionMax: Int
   ) {
+    self.versionMax = versionMax
     self.digestInterval = UInt64(digestInterval)
     self.clock = clock
     self.instruments = instruments
@@ -120,10 +125,11 @@ final class MachineWorker: Sendable {
   func run(from start: Position, report: @escaping @Sendable (Event) -> Void) async {
     await withDiscardingTaskGroup { group in
       self.standing.position = start
-      self.tellDigest(start, report)
+      if self.standing.failure == nil { self.tellDigest(start, report) }
       while let job = await self.queue.next() {
         guard self.standing.failure == nil else {
           self.refuse(job)
+          if self.standing.pause != nil { self.skip(job, report) }
           continue
         }
         var position = self.standing.position
@@ -131,13 +137,25 @@ final class MachineWorker: Sendable {
           try await self.work(job, &position, &group, report)
         } catch {
           self.standing.failure = error
-          report(.stop(error))
+          report(self.standing.pause.map(Event.paused) ?? .stop(error))
+          if self.standing.pause != nil { self.skip(job, report) }
         }
         self.standing.position = position
       }
       self.machine.close()
       // The node does not wait for a snapshot that is being written.
       group.cancelAll()
+    }
+  }
+
+  /// Ends a job that a paused machine does not do, so that the protocol does not wait for it.
+  private func skip(_ job: Job, _ report: (Event) -> Void) {
+    switch job {
+    case .apply: self.backlog.store(0, ordering: .relaxed)
+    case .buildSnapshot: report(.input(.snapshotBuildFailed))
+    case .install(let snapshot):
+      report(.worked(.snapshotInstalled(through: snapshot.meta.lastLogID)))
+    case .applyStored, .abandon, .lend: break
     }
   }
 
@@ -229,11 +247,12 @@ final class MachineWorker: Sendable {
 
   private func apply(_ slice: EntrySlice, _ position: inout Position) async throws(NodeFailure) {
     position.expect(slice)
+    try self.adopt(slice.chunk.run.membership, at: slice.first)
     if let news = try position.news(in: slice) {
       do {
         try await self.applying.waiting(news)
       } catch {
-        throw .applying(news, error)
+        throw self.failure(applying: news, error)
       }
     }
     position.passed(slice)

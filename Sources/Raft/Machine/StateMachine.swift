@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 /// The application's replicated state, and the commands that change it in the same way on every
 /// node.
 ///
@@ -30,15 +32,44 @@ public protocol StateMachine: Sendable {
   /// `application/octet-stream`.
   static var mediaType: String { get }
 
+  /// The newest version of the machine that this build supports, from 1, the default, to 65,535.
+  ///
+  /// Increase it whenever commands, the state or the effect of a command change. A build supports all
+  /// earlier versions too: ``ApplyContext/version`` says which one applies. See <doc:Upgrading>.
+  static var version: Int { get }
+
+  /// The lowest version that understands this command with all its fields; 1 by default.
+  ///
+  /// Writing the command puts that version into force, or fails with
+  /// ``WriteError/unsupportedVersion(_:)`` while a member lacks it.
+  static func version(of command: Command) -> Int
+
+  /// The names of `Codable` fields that earlier versions wrote and this one ignores; none by default.
+  ///
+  /// Any other unknown field in a command or snapshot pauses the replica, which would lose data.
+  static var retiredFields: Set<String> { get }
+
+  /// Checks a command before it enters the log; the default accepts all.
+  ///
+  /// It runs only where the command is written, never for entries in the log. So its rules can change
+  /// without a new ``version``.
+  ///
+  /// - Throws: Any error; the write fails with ``WriteError/invalid(_:)``.
+  static func validate(_ command: Command) throws
+
   /// Encodes a command in the form in which the log keeps it, possibly for years.
   ///
-  /// It is called under a lock that all writers need, so it must be quick and must not call the
+  /// It may be called under a lock that all writers need, so it must be quick and must not call the
   /// node.
   static func encode(_ command: Command, into writer: inout PayloadWriter)
 
   /// Decodes what ``encode(_:into:)`` wrote, also by an earlier version of the application.
   ///
-  /// - Throws: Any error; it stops the node before the entry is applied.
+  /// A new command is decoded once before it enters the log, under the same conditions as it is
+  /// encoded.
+  ///
+  /// - Throws: Any error. A new command is rejected with ``WriteError/notEncodable(_:)``; at an entry
+  ///   of the log, the node pauses applying (``ApplyPause``).
   static func decode(_ payload: PayloadReader) throws -> Command
 
   /// Opens the state that the machine itself persisted, and returns the position of the last
@@ -70,7 +101,7 @@ public protocol StateMachine: Sendable {
 
   /// Replaces the state by a snapshot.
   ///
-  /// - Throws: Any error; it stops the node.
+  /// - Throws: Any error; it stops the node. After a `DecodingError` the node pauses applying instead.
   mutating func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader)
     async throws
 
@@ -89,11 +120,42 @@ extension StateMachine {
   /// The type of arbitrary bytes.
   public static var mediaType: String { "application/octet-stream" }
 
+  /// The first version.
+  @inlinable public static var version: Int { 1 }
+
+  /// Every version understands the command.
+  @inlinable public static func version(of command: Command) -> Int { 1 }
+
+  /// No field was removed.
+  public static var retiredFields: Set<String> { [] }
+
+  /// Accepts the command.
+  @inlinable public static func validate(_ command: Command) throws {}
+
   /// Returns `nil`: the machine persists nothing.
-  public mutating func recover() async throws -> LogID? { nil }
+  public mutating func recover() async throws -> LogID? {
+    DefaultRecovery.reached.get()?.withLock { $0 = true }
+    return nil
+  }
+
+  /// Calls ``recover()``; the machine counts as durable unless the call reaches the default.
+  package mutating func recoverReportingDurability() async throws -> (
+    position: LogID?, isDurable: Bool
+  ) {
+    let isReached = Guarded(false)
+    let position = try await DefaultRecovery.reached.withValue(isReached) {
+      try await self.recover()
+    }
+    return (position, position != nil || !isReached.withLock { $0 })
+  }
 
   /// No digest: the states of such machines are not compared.
   public var digest: UInt64? { nil }
+}
+
+/// Tells a caller of `recover()` that the default implementation ran.
+private enum DefaultRecovery {
+  static let reached = TaskLocal<Guarded<Bool>?>(wrappedValue: nil)
 }
 
 extension StateMachine where Command == [UInt8] {
@@ -112,13 +174,30 @@ extension StateMachine where Command == [UInt8] {
 public struct ApplyContext: Hashable, Sendable {
   /// The entry's position.
   public let logID: LogID
-  /// When the leader appended the entry; it never decreases along the log.
+  /// When the entry was appended, by the clocks of a majority; it never decreases along the log.
   public let timestamp: Timestamp
+  /// The version of the state machine in force at the entry, the same on all replicas and in every
+  /// replay.
+  public let version: Int
+  /// The library's own level at the entry: 3 if all members report a `MemberStatus`.
+  @usableFromInline package let featureLevel: Int
 
-  /// Creates a context, for tests of a machine.
+  /// Creates a context under version 1, for tests of a machine.
   public init(logID: LogID, timestamp: Timestamp) {
+    self.init(logID: logID, timestamp: timestamp, version: 1)
+  }
+
+  /// Creates a context under a version, for tests of a machine.
+  public init(logID: LogID, timestamp: Timestamp, version: Int) {
+    self.init(logID: logID, timestamp: timestamp, version: version, featureLevel: 3)
+  }
+
+  @inlinable
+  package init(logID: LogID, timestamp: Timestamp, version: Int, featureLevel: Int) {
     self.logID = logID
     self.timestamp = timestamp
+    self.version = version
+    self.featureLevel = featureLevel
   }
 }
 

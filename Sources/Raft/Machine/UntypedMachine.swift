@@ -1,6 +1,14 @@
 /// A state machine without its types of commands and responses, for the core and the worker.
 @usableFromInline
 protocol UntypedMachine: AnyObject, Sendable {
+  /// The newest version that the machine supports.
+  var version: Int { get }
+  /// Whether commands are `Codable`, and so too slow to encode under a lock that the core needs.
+  var hasCostlyCoding: Bool { get }
+  /// Applies the following entries under the versions of this membership.
+  func adopt(_ terms: Membership.Terms)
+  /// Names each entry there while it is applied.
+  func markEntries(in marker: ApplyMarker)
   /// Opens what the machine kept; returns the last entry that it contains.
   func recover() async throws -> LogID?
   /// Notes the writers of a batch whose first entry has this index; ``EntryApplying`` answers them.

@@ -10,6 +10,10 @@ final class WitnessMachine: UntypedMachine {
   /// Entries have no effect on a witness.
   static let applying = EntryApplying(waiting: { _ in }, inline: { _, _, _ in })
 
+  var version: Int { self.writers.version }
+  var hasCostlyCoding: Bool { self.writers.hasCostlyCoding }
+  func adopt(_ terms: Membership.Terms) {}
+  func markEntries(in marker: ApplyMarker) {}
   func recover() -> LogID? { nil }
   func expect(_ writers: [Writer], from first: LogIndex) {
     self.writers.expect(writers, from: first)

@@ -28,6 +28,11 @@ public struct Metrics: Hashable, Sendable {
     /// ``RaftNode/addVoter(_:within:)`` takes the vote from the former incarnation and adds this
     /// one.
     public let replacedBy: Incarnation?
+    /// The newest version of the state machine that the peer supports; `nil` before it has announced
+    /// one to this leader.
+    public internal(set) var machineVersion: Int?
+    /// Whether the peer has paused applying; its own ``Metrics/pause`` says why.
+    public internal(set) var isPaused = false
   }
 
   /// The node's number.
@@ -87,6 +92,21 @@ public struct Metrics: Hashable, Sendable {
   /// sorted by id; empty on other nodes.
   public var divergences: [StateDivergence]
 
+  /// On a leader: the members whose wall clocks are wrong, itself included, sorted by id; empty on
+  /// other nodes.
+  public var clockSkews: [ClockSkew] = []
+
+  /// Why this node applies no more entries; `nil` if it does.
+  public var pause: ApplyPause?
+
+  /// The version of the state machine that is in force, as far as this node knows it to be committed.
+  public var machineVersion: Int { self.committedMembership.membership?.terms.machineVersion ?? 1 }
+
+  /// The last applied position, or why no further one follows.
+  var applyProgress: Result<LogID?, ApplyPause> {
+    self.pause.map { .failure($0) } ?? .success(self.applied)
+  }
+
   /// On a leader: the members whose data was replaced, sorted by id; see
   /// ``Replication/replacedBy``.
   public var replaced: [NodeID] {
@@ -143,6 +163,11 @@ extension Metrics {
         """
     }
     for divergence in self.divergences { text += "; \(divergence)" }
+    for peer in self.replication where peer.isPaused {
+      text += "; node \(peer.id) has paused applying"
+    }
+    for skew in self.clockSkews { text += "; \(skew)" }
+    if let pause = self.pause { text += "; \(pause)" }
     if let trouble = self.storageTrouble { text += "; \(trouble)" }
     if let entry = self.removedAt { text += "; removed from the cluster at \(entry)" }
     if let failure = self.failure { text += "; \(failure)" }

@@ -44,11 +44,12 @@ struct MetricsParts: OptionSet, Sendable {
     {
       parts.insert(.committed)
     }
-    if old.applied != new.applied { parts.insert(.applied) }
+    if old.applyProgress != new.applyProgress { parts.insert(.applied) }
     if old.snapshot != new.snapshot { parts.insert(.snapshot) }
     if old.hasQuorumContact != new.hasQuorumContact
       || old.quorumAcknowledgedAt != new.quorumAcknowledgedAt
       || old.replication != new.replication || old.divergences != new.divergences
+      || old.clockSkews != new.clockSkews
     {
       parts.insert(.peers)
     }
@@ -65,7 +66,7 @@ struct MetricsParts: OptionSet, Sendable {
   init(of path: PartialKeyPath<Metrics>) {
     switch path {
     case \Metrics.self: self = .all
-    case \Metrics.applied: self = .applied
+    case \Metrics.applied, \Metrics.applyProgress, \Metrics.pause: self = .applied
     case \Metrics.server: self = .server
     case \Metrics.data: self = .data
     case \Metrics.vote, \Metrics.term: self = .vote
@@ -79,7 +80,7 @@ struct MetricsParts: OptionSet, Sendable {
     case \Metrics.committed, \Metrics.clusterCommitted: self = .committed
     case \Metrics.snapshot: self = .snapshot
     case \Metrics.replication, \Metrics.hasQuorumContact, \Metrics.quorumAcknowledgedAt,
-      \Metrics.divergences:
+      \Metrics.divergences, \Metrics.clockSkews:
       self = .peers
     default: self = .all
     }

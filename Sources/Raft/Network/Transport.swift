@@ -5,6 +5,17 @@ public protocol Transport: Sendable {
   /// The node's core calls this, so it must return at once. Connect when the first message is sent,
   /// and again after the connection broke.
   func connection(to member: Member) -> any PeerConnection
+
+  /// The longest command that the transport can carry, in bytes; `nil`, the default, for any.
+  ///
+  /// The node rejects longer ones with ``WriteError/tooLarge(bytes:limit:)``: in the log, they would
+  /// block replication.
+  var commandBytesMax: Int? { get }
+}
+
+extension Transport {
+  /// No limit.
+  public var commandBytesMax: Int? { nil }
 }
 
 /// A connection from one node to one peer.

@@ -8,6 +8,16 @@ extension Configuration {
     try self.validateKeeping()
   }
 
+  /// Checks every field, and the version of the machine that the node runs.
+  @usableFromInline
+  func validate(machineVersion: Int) throws(ConfigurationError) {
+    try self.validate()
+    try Self.require(
+      Membership.Terms.machineVersions.contains(machineVersion), "machineVersionMax",
+      "used with a StateMachine.version in \(Membership.Terms.machineVersions), not \(machineVersion)"
+    )
+  }
+
   private static let longest = Duration.seconds(60)
 
   private static func require(
@@ -85,6 +95,8 @@ extension Configuration {
     try Self.require(
       self.diskStallLimit.map { $0 >= .milliseconds(10) } ?? true, "diskStallLimit",
       "at least 10 ms, or nil")
+    try Self.require(
+      self.machineVersionMax.map { $0 >= 1 } ?? true, "machineVersionMax", "at least 1, or nil")
     try Self.require(self.entriesKept >= 0, "entriesKept", "at least 0")
     try Self.require(self.entriesKeptForPeers >= 0, "entriesKeptForPeers", "at least 0")
     try Self.require(self.snapshotsSentMax >= 1, "snapshotsSentMax", "at least 1")

@@ -214,6 +214,16 @@ public struct Configuration: Hashable, Sendable {
   /// the node runs. A step may wait for a busy disk; a file system in memory, such as `/dev/shm`,
   /// also outlives the process and never waits.
   public var flightRecording: String?
+  /// A file in which the node notes the entry that it is applying; `nil`, the default, for none.
+  ///
+  /// If the state machine traps, the next start names the entry. `RaftServer` uses `APPLYING` in its
+  /// directory.
+  public var applyMarker: String?
+  /// The newest version of the state machine that this node supports, if that is less than
+  /// ``StateMachine/version``; `nil`, the default, for no such limit.
+  ///
+  /// While one member has this limit, the cluster's version is not raised above it.
+  public var machineVersionMax: Int?
   /// When the engine's invariants are checked after every step; default in debug builds.
   ///
   /// A violated invariant ends the process and prints the evidence.

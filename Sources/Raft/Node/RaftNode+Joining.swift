@@ -201,6 +201,11 @@ enum Joining: Equatable {
     {
       marked.keepRecords(of: known)
       self = .change(.updateMembers([marked]))
+    } else if !isVoter, known.role == .replica, let progress,
+      progress.acknowledgedAt ?? .epoch >= asked,
+      progress.isPaused || progress.machineVersion ?? .max < membership.terms.machineVersion
+    {
+      self = .impossible(.outdatedMember(member.id))
     } else if isVoter, Self.isSettled(metrics),
       member.id == metrics.id || progress?.acknowledgedAt ?? .epoch >= asked
     {

@@ -49,8 +49,10 @@ extension RaftNode {
       let loan = loan { continuation.resume(returning: $0) }
       if !self.core.worker.add(.lend(loan)) { loan.refuse() }
     }
-    guard let value else { throw .stopped(self.metrics.failure ?? .shutdown) }
-    return value
+    if let value { return value }
+    // The core publishes the worker's reason in its next turn.
+    let metrics = try await withUnsafeContinuation { self.core.send(StateRequest(reply: $0)) }.get()
+    throw .stopped(metrics.pause?.failure ?? metrics.failure ?? .shutdown)
   }
 
   /// The newest complete snapshot in this node's store; `nil` if there is none.

@@ -91,10 +91,16 @@ extension RaftNode {
 
   /// Waits until this node's machine has applied the log through this position.
   ///
-  /// - Throws: ``ReadError/stopped(_:)`` if the node stops or the task is cancelled before that.
+  /// - Throws: ``ReadError/stopped(_:)`` if the node stops or pauses applying, or the task is
+  ///   cancelled, before that.
   public func waitUntilApplied(through barrier: LogID) async throws(ReadError) {
     if self.core.board.hasApplied(barrier) { return }
-    for await applied in self.watch(\.applied) where applied.nextIndex > barrier.index { return }
+    for await progress in self.watch(\.applyProgress) {
+      switch progress {
+      case .success(let applied): if applied.nextIndex > barrier.index { return }
+      case .failure(let pause): throw .stopped(pause.failure)
+      }
+    }
     throw .stopped(self.metrics.failure ?? .shutdown)
   }
 }

@@ -20,7 +20,8 @@ extension RaftNode {
   /// - Parameters:
   ///   - command: The command.
   ///   - responder: Called with the progress; `nil` if the caller does not need it.
-  /// - Throws: ``WriteError/overloaded``, ``WriteError/tooLarge(bytes:limit:)`` or
+  /// - Throws: ``WriteError/overloaded``, ``WriteError/tooLarge(bytes:limit:)``,
+  ///   ``WriteError/invalid(_:)``, ``WriteError/notEncodable(_:)`` or
   ///   ``WriteError/stopped(_:)`` if the command is not taken; all other errors go to the
   ///   responder.
   @inlinable
@@ -37,10 +38,10 @@ extension RaftNode {
   ) throws(WriteError) {
     let submission = responder.map { Submission<Machine>($0) }
     let token = submission.map { ReplyToken(keeping: $0) } ?? .none
-    let refusal = self.core.propose(
+    let refusal = self.propose(
       count: 1, form: submission == nil ? .unheard : .submission, token: token,
       boundTo: leadership
-    ) { writer, _ in Machine.encode(command, into: &writer) }
+    ) { _ in command }
     guard let refusal else { return }
     if submission != nil { token.takeObject(as: Submission<Machine>.self) }
     throw refusal

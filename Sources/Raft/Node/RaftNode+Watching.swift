@@ -37,4 +37,22 @@ extension RaftNode {
     try await self.metricsUpdates.wait(
       until: condition.name, within: limit, condition.isMet)
   }
+
+  /// On a leader: the time that a new entry would get from the clocks of a majority; `nil` on other
+  /// nodes, and until a new leader has heard a quorum.
+  ///
+  /// Use it instead of this server's clock to decide when to write a command that expires something.
+  public var clusterTime: Timestamp? {
+    self.core.clusterOffset.withLock { $0 }.map {
+      ClockLedger.time(offset: $0, own: self.core.clock.timestamp(), at: self.core.clock.now())
+    }
+  }
+
+  /// Passes what an operator must know to this function instead of standard error: that the node has
+  /// paused applying, that a clock is wrong, or at which entry the previous process ended.
+  ///
+  /// Call it before ``run()``. The function must neither block nor call the node.
+  public func reportWarnings(to log: @escaping @Sendable (String) -> Void) {
+    self.core.warnings.withLock { $0 = log }
+  }
 }

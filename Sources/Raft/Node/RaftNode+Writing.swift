@@ -57,9 +57,9 @@ extension RaftNode {
   ) async throws(WriteError) -> Machine.Response {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<Machine.Response, WriteError>, Never>) in
-      let refusal = self.core.propose(
+      let refusal = self.propose(
         count: 1, form: .single, token: ReplyToken(continuation), boundTo: leadership
-      ) { writer, _ in Machine.encode(command, into: &writer) }
+      ) { _ in command }
       if let refusal { continuation.resume(returning: .failure(refusal)) }
     }
     return try result.get()
@@ -72,13 +72,37 @@ extension RaftNode {
     guard !commands.isEmpty else { return [] }
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<[Machine.Response], WriteError>, Never>) in
-      let refusal = self.core.propose(
+      let refusal = self.propose(
         count: commands.count, form: .several, token: ReplyToken(continuation),
         boundTo: leadership
-      ) { writer, number in Machine.encode(commands[number], into: &writer) }
+      ) { commands[$0] }
       if let refusal { continuation.resume(returning: .failure(refusal)) }
     }
     return try result.get()
+  }
+
+  /// The only way of commands into the log: each must be valid, and readable once it is encoded.
+  @inlinable @inline(__always)
+  func propose(
+    count: Int, form: Writer.Form, token: ReplyToken, boundTo leadership: LeaderID?,
+    _ command: (Int) -> Machine.Command
+  ) -> WriteError? {
+    var version = 1
+    for number in 0..<count {
+      do { try Machine.validate(command(number)) } catch { return .invalid("\(error)") }
+      version = max(version, Machine.version(of: command(number)))
+    }
+    return self.core.propose(
+      count: count, form: form, token: token, boundTo: leadership, version: version
+    ) { writer, number in
+      let start = writer.buffer.count
+      Machine.encode(command(number), into: &writer)
+      do {
+        _ = try Machine.decode(PayloadReader(writer.buffer, start..<writer.buffer.count))
+      } catch {
+        writer.reject(unreadable: error)
+      }
+    }
   }
 
   func writeBarrier(boundTo leadership: LeaderID?) async throws(WriteError) -> LogID {
@@ -90,5 +114,13 @@ extension RaftNode {
       }
     }
     return try result.get()
+  }
+}
+
+extension PayloadWriter {
+  /// Rejects the last command because it cannot be decoded, unless encoding it has failed already.
+  @usableFromInline
+  mutating func reject(unreadable error: any Error) {
+    self.refusal = self.refusal ?? "it cannot be decoded again: \("\(error)".prefix(1000))"
   }
 }

@@ -77,7 +77,7 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
     snapshotStore: any SnapshotStore, transport: any Transport, configuration: Configuration,
     clock: any NodeClock, seed: UInt64
   ) throws(ConfigurationError) {
-    try configuration.validate()
+    try configuration.validate(machineVersion: Machine.version)
     self.box = box
     self.core = RaftCore(
       id: id, configuration: configuration, logStore: logStore, snapshotStore: snapshotStore,

@@ -6,7 +6,7 @@ protocol ClientRequest: Request {
   var reply: Reply<Value, Failure> { get }
 
   /// The input for the engine.
-  func input(_ ticket: Ticket, clock: any NodeClock) -> Input
+  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input
 
   /// Translates the engine's response.
   func result(_ response: Response, in driver: inout EngineDriver) -> Result<Value, Failure>
@@ -18,7 +18,8 @@ protocol ClientRequest: Request {
 extension ClientRequest {
   func begin(in driver: inout EngineDriver) {
     let ticket = driver.ticket(for: .request(self))
-    driver.step(self.input(ticket, clock: driver.core.clock))
+    let input = self.input(ticket, in: &driver)
+    driver.step(input)
   }
 
   /// Answers the caller at the end of the turn, when the metrics already show the result.
@@ -37,8 +38,9 @@ struct BootstrapRequest: ClientRequest {
   let membership: Membership
   let reply: Reply<Void, BootstrapError>
 
-  func input(_ ticket: Ticket, clock: any NodeClock) -> Input {
-    .bootstrapRequested(self.membership, timestamp: clock.timestamp(), ticket)
+  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
+    // No other member has confirmed this node's clock yet.
+    .bootstrapRequested(self.membership, timestamp: .epoch, ticket)
   }
 
   func result(_ response: Response, in driver: inout EngineDriver) -> Result<Void, BootstrapError> {
@@ -61,7 +63,7 @@ struct ReversionRequest: ClientRequest {
   let peer: NodeID
   let reply: Reply<Void, LogReversionError>
 
-  func input(_ ticket: Ticket, clock: any NodeClock) -> Input {
+  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
     .reversionAllowed(self.peer, ticket)
   }
 

@@ -5,7 +5,7 @@ struct HandoverRequest: ClientRequest {
   let limit: Duration
   let reply: Reply<NodeID, TransferError>
 
-  func input(_ ticket: Ticket, clock: any NodeClock) -> Input {
+  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
     .transferWanted(to: self.target, within: self.limit.nanoseconds, ticket)
   }
 

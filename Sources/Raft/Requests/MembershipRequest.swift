@@ -6,10 +6,13 @@ struct MembershipRequest: ClientRequest {
   let expected: LogID?
   let reply: Reply<MembershipReceipt, MembershipChangeError>
 
-  func input(_ ticket: Ticket, clock: any NodeClock) -> Input {
-    .membershipChangeRequested(
+  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
+    // A cluster that grows from one server must not inherit that server's clock.
+    let isConfirmed = driver.engine.effective?.voters.count != 1
+    let time = isConfirmed ? driver.clusterTime(of: driver.core) : nil
+    return .membershipChangeRequested(
       self.change, retainingRemoved: self.isRetainingRemoved, expected: self.expected,
-      timestamp: clock.timestamp(), ticket)
+      timestamp: time ?? .epoch, ticket)
   }
 
   func result(

@@ -3,7 +3,9 @@ struct ReadRequest: ClientRequest {
   let wish: ReadWish
   let reply: Reply<ReadPermit, ReadError>
 
-  func input(_ ticket: Ticket, clock: any NodeClock) -> Input { .readRequested(self.wish, ticket) }
+  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
+    .readRequested(self.wish, ticket)
+  }
 
   /// Answers at once: the caller waits for the state machine, not for the metrics.
   func answer(_ response: Response, in driver: inout EngineDriver) {
@@ -52,7 +54,8 @@ struct BarrierRequest: Request {
 
   func begin(in driver: inout EngineDriver) {
     driver.barrier = [Writer(first: 0, last: 0, form: .barrier, token: self.token)]
-    driver.step(.barrierProposed(timestamp: driver.core.clock.timestamp()))
+    let time = driver.clusterTime(of: driver.core)
+    driver.step(.barrierProposed(timestamp: time ?? .epoch))
   }
 
   func answer(_ response: Response, in driver: inout EngineDriver) {

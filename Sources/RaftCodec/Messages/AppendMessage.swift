@@ -72,6 +72,10 @@ extension ByteWriter {
     self.write(message.response.incarnation)
     self.write(message.response.digest)
     self.write(message.response.flushAge)
+    guard let status = message.response.status else { return }
+    self.write(status.time.nanoseconds)
+    self.write(status.machineVersion)
+    self.write(flag: status.isPaused)
   }
 }
 
@@ -102,6 +106,15 @@ extension ByteReader {
       blocks.append(block)
     }
     return AppendMessage(header: header, blocks: blocks)
+  }
+
+  mutating func readAppendReplyWithStatus() throws(CodecError) -> AppendReplyMessage {
+    var message = try self.readAppendReplyMessage()
+    message.response.status = MemberStatus(
+      time: Timestamp(nanoseconds: try self.readUInt64("a member's time")),
+      machineVersion: try self.readUInt16("a member's version"),
+      isPaused: try self.readFlag("whether a member has paused"))
+    return message
   }
 
   mutating func readAppendReplyMessage() throws(CodecError) -> AppendReplyMessage {

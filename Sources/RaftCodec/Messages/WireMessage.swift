@@ -53,6 +53,8 @@ public enum WireMessage: Hashable, Sendable {
     case appendReply = 17
     /// See ``WireMessage/heartbeat(_:)``.
     case heartbeat = 18
+    /// A ``WireMessage/appendReply(_:)`` with the member's status.
+    case appendReplyWithStatus = 19
     /// See ``WireMessage/vote(_:)``.
     case vote = 32
     /// See ``WireMessage/voteReply(_:)``.

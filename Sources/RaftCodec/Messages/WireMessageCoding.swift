@@ -6,7 +6,8 @@ extension WireMessage {
     switch self {
     case .refusal: .refusal
     case .append: .append
-    case .appendReply: .appendReply
+    case .appendReply(let reply):
+      reply.response.status == nil ? .appendReply : .appendReplyWithStatus
     case .heartbeat: .heartbeat
     case .vote: .vote
     case .voteReply: .voteReply
@@ -57,6 +58,7 @@ extension ByteReader {
     case .refusal: .refusal(try self.readRefusal())
     case .append: .append(try self.readAppendMessage())
     case .appendReply: .appendReply(try self.readAppendReplyMessage())
+    case .appendReplyWithStatus: .appendReply(try self.readAppendReplyWithStatus())
     case .heartbeat: .heartbeat(try self.readAppendHeader())
     case .vote: .vote(try self.readVoteRequest())
     case .voteReply: .voteReply(try self.readVoteResponse())

@@ -33,6 +33,7 @@ extension Engine {
   /// It does not if it would let others campaign first, or would skip the pre-vote.
   private var mayHurry: Bool {
     self.switches.areElectionsOn && self.switches.contains(.preVote) && !self.isShort
+      && !self.isPaused
       && self.configuration.electionPriority == .usual
   }
 

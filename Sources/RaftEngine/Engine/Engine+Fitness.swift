@@ -30,7 +30,7 @@ extension Engine {
 
   /// Whether another node should lead if it can.
   @inline(__always)
-  var isUnfit: Bool { self.isShort || self.stalledSince != nil }
+  var isUnfit: Bool { self.isShort || self.isPaused || self.stalledSince != nil }
 
   /// Notes that the disk became nearly full, or has space again.
   mutating func shortageChanged(_ isShort: Bool) {

@@ -16,10 +16,7 @@ extension Engine {
   ///
   /// Each such entry leaves less to add, so this ends.
   mutating func maintainMembership(_ lead: inout Leadership) {
-    guard self.membership.isSettled, let current = self.effective, !current.isJoint,
-      self.committed.isAtLeast(lead.first), lead.deferredChanges.isEmpty, lead.transfer == nil,
-      self.hasContact(since: lead.contact)
-    else { return }
+    guard self.canMaintain(lead), let current = self.effective else { return }
     let kept = self.kept(current, lead)
     let next = self.promotion(in: kept, lead) ?? kept
     guard next != current else { return }
@@ -27,10 +24,17 @@ extension Engine {
     self.propose(next, timestamp: self.lastTimestamp, &lead)
   }
 
-  /// The membership with the incarnations and the promise that this leader adds to each membership
-  /// that it appends.
+  /// Whether this leader may append a membership of its own accord now.
+  func canMaintain(_ lead: Leadership) -> Bool {
+    self.membership.isSettled && self.effective?.isJoint == false
+      && self.committed.isAtLeast(lead.first) && lead.deferredChanges.isEmpty
+      && lead.transfer == nil && self.hasContact(since: lead.contact)
+  }
+
+  /// The membership with the incarnations, versions and promise that this leader adds to each
+  /// membership that it appends.
   func kept(_ membership: Membership, _ lead: Leadership) -> Membership {
-    self.agreeing(self.bound(membership, lead))
+    self.versioned(self.agreeing(self.bound(membership, lead)), lead)
   }
 
   /// The next membership on the way to promote a marked learner that has caught up.
@@ -40,7 +44,7 @@ extension Engine {
   private func promotion(in membership: Membership, _ lead: Leadership) -> Membership? {
     for member in membership.members
     where member.isPromotedWhenCaughtUp && !membership.isVoter(member.id)
-      && self.hasCaughtUp(member.id, lead)
+      && self.hasCaughtUp(member.id, lead) && !self.isOutdated(member.id, in: membership, lead)
     {
       let change = MembershipChange.addVoters([member.id])
       if let next = try? membership.applying(change, retainingRemoved: true) { return next }

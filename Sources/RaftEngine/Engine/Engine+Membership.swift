@@ -26,7 +26,9 @@ extension Engine {
       terms.cluster ?? self.cluster
       ?? ClusterID(high: self.random.next(), low: self.random.next())
     terms.cluster = cluster
-    let wanted = self.incarnation.map { wanted.binding(self.id, to: $0) } ?? wanted
+    var wanted = self.incarnation.map { wanted.binding(self.id, to: $0) } ?? wanted
+    wanted = self.versioned(wanted, nil)
+    terms.featureLevel = wanted.terms.featureLevel
     terms.largestPromise = terms.largestPromise ?? self.configuration.promise
     if self.cluster == nil { self.adopt(cluster) }
     self.vote = Vote(leader: LeaderID(term: 0, node: self.id), isCommitted: true)
@@ -100,6 +102,9 @@ extension Engine {
         && next.names(progress.incarnation, as: progress.id)
       {
         throw MembershipError.replacedMember(progress.id)
+      }
+      for id in next.voters where !current.isVoter(id) && self.isOutdated(id, in: next, lead) {
+        throw MembershipError.outdatedMember(id)
       }
       lead.changeTicket = wish.ticket
       self.propose(next, timestamp: wish.timestamp, &lead)

@@ -24,6 +24,9 @@ extension Engine {
           next: next, role: member.role))
     }
     lead.progress.sort { $0.id < $1.id }
+    for place in lead.progress.indices {
+      lead.progress[place].isVoter = self.effective?.isVoter(lead.progress[place].id) ?? false
+    }
   }
 
   /// Marks removed peers, to which the leader still sends until they know of the removal, or for
@@ -108,13 +111,16 @@ extension Engine {
       at: self.now)
   }
 
-  /// Whether the windows of all peers that take appends are full, so that a new entry could be sent
+  /// Whether the windows of all voters that take appends are full, so that a new entry could be sent
   /// to none.
+  ///
+  /// Learners do not count: no commit needs them, so no write may wait for them.
   @inline(__always)
   package mutating func isEveryWindowFull() -> Bool {
     guard !self.leaderships.isEmpty else { return false }
     var isFull = false
-    for place in self.leaderships[0].progress.indices {
+    for place in self.leaderships[0].progress.indices
+    where self.leaderships[0].progress[place].isVoter {
       guard
         !self.leaderships[0].progress[place].canSend(
           window: self.configuration.appendWindow, bytesMax: self.configuration.inflightBytesMax,
@@ -300,8 +306,10 @@ extension Engine {
   private mutating func startOver(_ place: Int, _ lead: inout Leadership) {
     guard let last = self.log.last else { return }
     self.sessions += 1
+    let isVoter = lead.progress[place].isVoter
     lead.progress[place] = lead.progress[place].startedOver(
       session: self.sessions, next: last.index)
+    lead.progress[place].isVoter = isVoter
     self.send(to: place, &lead)
   }
 

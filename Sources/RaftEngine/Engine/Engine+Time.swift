@@ -58,7 +58,7 @@ extension Engine {
     }
     let range = self.configuration.electionTimeoutMin..<self.configuration.electionTimeoutMax
     var timeout = Int64.random(in: range, using: &self.random)
-    if self.isShort { timeout += self.configuration.electionTimeoutMax }
+    if self.isShort || self.isPaused { timeout += self.configuration.electionTimeoutMax }
     switch self.configuration.electionPriority {
     case .usual:
       self.electionDue = self.now.advanced(byNanoseconds: timeout)

@@ -72,7 +72,7 @@ extension Engine {
     var best: Progress?
     for progress in lead.progress where self.effective?.canLead(progress.id) ?? false {
       guard progress.replacedBy == nil, let heard = progress.acknowledgedAt, heard > since,
-        !others.contains(progress.id)
+        !others.contains(progress.id), progress.support?.isPaused != true
       else { continue }
       if best.map({ $0.matched.nextIndex < progress.matched.nextIndex }) ?? true {
         best = progress

@@ -78,7 +78,7 @@ package struct Engine: Hashable, Sendable {
   /// Whether this learner may campaign, because a candidate with a shorter log asked for its vote;
   /// it ends when a leader with a quorum is heard (see ``noticeNeed(of:)``).
   var isNeeded = false
-  var lastTimestamp: Timestamp
+  package internal(set) var lastTimestamp: Timestamp
   var sessions: UInt64 = 0
   var messages: UInt64 = 0
   /// Whether heartbeats to all peers leave at the end of this step.
@@ -101,6 +101,8 @@ package struct Engine: Hashable, Sendable {
   var snapshotTriedAt: Instant
   /// Whether the disk is nearly full.
   package internal(set) var isShort = false
+  /// Whether the machine has paused applying.
+  package internal(set) var isPaused = false
   /// The bytes applied since the last attempt to build a snapshot, or since the start.
   var bytesApplied = 0
   /// The length of the log after the newest snapshot.
@@ -240,6 +242,9 @@ package struct Engine: Hashable, Sendable {
       self.snapshotInstalled(through: logID)
     case .shortageChanged(let isShort):
       self.shortageChanged(isShort)
+    case .versionWanted(let version): self.versionWanted(version)
+    case .supportLearned(let support, let peer): self.supportLearned(support, of: peer)
+    case .applyingPaused: self.applyingPaused()
     case .elapsed:
       self.elapsed()
     }

@@ -78,6 +78,8 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var logReversion = LogReversionPolicy.refused
   /// The fewest entries that are worth a purge.
   package var purgeBatch = 1
+  /// The newest version of the state machine that this node supports; `nil` to record no versions.
+  package var machineVersion: UInt16?
 
   package init() {}
 

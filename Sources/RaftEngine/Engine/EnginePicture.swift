@@ -32,6 +32,9 @@ extension Engine {
     (self.serverState, self.leader != nil)
   }
 
+  /// The leadership under which this node leads; `nil` if it does not.
+  package mutating func leadershipNow() -> LeaderID? { self.leadership }
+
   /// Since when the disk has been hanging; `nil` if it works.
   package mutating func stalledSinceNow() -> Instant? { self.stalledSince }
 

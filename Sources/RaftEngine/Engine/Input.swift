@@ -93,6 +93,8 @@ package enum Input: Hashable, Sendable {
   case switched(EngineSwitches)
   /// The application lets a peer that lost confirmed entries start over, once.
   case reversionAllowed(NodeID, Ticket)
+  /// The application, or a command, needs this version of the state machine.
+  case versionWanted(Int)
 
   // From peers.
 
@@ -125,6 +127,8 @@ package enum Input: Hashable, Sendable {
   case peerFailed(PeerFailure, Sent)
   /// A connection over which this peer sent messages ended, and this node did not close it.
   case connectionEnded(with: NodeID)
+  /// A peer's response told something new about its software.
+  case supportLearned(PeerSupport, of: NodeID)
 
   // From the store, the state machine and the clock.
 
@@ -144,6 +148,8 @@ package enum Input: Hashable, Sendable {
   case snapshotInstalled(through: LogID)
   /// The disk became nearly full, or has space again.
   case shortageChanged(isShort: Bool)
+  /// The machine does not understand the log, and applies no more entries.
+  case applyingPaused
   /// Time has passed.
   case elapsed
 }

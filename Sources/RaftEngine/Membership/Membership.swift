@@ -35,7 +35,8 @@ public struct Membership: Hashable, Sendable {
     ///
     /// A restarted voter waits for this time, because it does not remember its promises.
     public var largestPromise: Int64?
-    /// The newest protocol feature that all members understand.
+    /// The newest protocol feature that all members understand, in the lower 16 bits; the upper ones
+    /// hold ``machineVersion``.
     public var featureLevel: UInt32
 
     /// States what all members agree on.
@@ -215,7 +216,12 @@ public struct Membership: Hashable, Sendable {
     for place in members.indices where members[place].id == id {
       members[place].incarnation = incarnation
     }
-    return Membership(
+    return self.describing(members)
+  }
+
+  /// The same membership with other descriptions of the same members, in the same order and roles.
+  func describing(_ members: [Member]) -> Membership {
+    Membership(
       storage: Storage(
         configurations: self.configurations, members: members, leavingRule: self.leavingRule,
         terms: self.terms))

@@ -22,6 +22,9 @@ public enum MembershipError: Error, Hashable, Sendable {
   case witnessMajority([NodeID])
   /// A member cannot change its role: a former witness has no payloads.
   case exchangedRole(NodeID)
+  /// The member cannot become a voter: it has not announced the version of the state machine that is
+  /// in force, or has paused applying.
+  case outdatedMember(NodeID)
 }
 
 extension MembershipError: CustomStringConvertible {
@@ -54,6 +57,11 @@ extension MembershipError: CustomStringConvertible {
       """
       witnesses \(ids.map(String.init(describing:)).joined(separator: ", ")) alone would be a \
       majority, and they hold no data: name more voters that are replicas
+      """
+    case .outdatedMember(let id):
+      """
+      node \(id) is not known to support the cluster's version of the state machine: upgrade it, and \
+      let it catch up as a learner before it becomes a voter
       """
     case .exchangedRole(let id):
       """

@@ -65,6 +65,10 @@ public struct AppendResponse: Hashable, Sendable {
   /// Reserved: how long, in microseconds, the receiver's oldest unfinished write has been waiting
   /// for its disk; 0 if none waits.
   public var flushAge: UInt32
+  /// The receiver's clock and version; `nil` if its library or the transport does not report them.
+  ///
+  /// Without it, the member counts as supporting version 1 only, and its clock is not compared.
+  public var status: MemberStatus?
 
   /// An answer.
   public init(

@@ -35,12 +35,16 @@ package struct Progress: Hashable, Sendable {
   package let session: UInt64
   /// The peer's role, also after its removal.
   package let role: Member.Role
+  /// Whether the effective membership gives the peer a vote.
+  var isVoter = true
   /// The incarnation in the membership; `nil` if it has none yet.
   package internal(set) var named: Incarnation?
   /// The incarnation that the peer stated first in this session; no other one counts.
   package internal(set) var stated: Incarnation?
   /// The incarnation that answers now, if it is not the one that counts.
   package internal(set) var replacedBy: Incarnation?
+  /// The peer's software; `nil` before it has responded.
+  package internal(set) var support: PeerSupport?
   package internal(set) var state = State.probing
   /// The last index through which the peer's log agrees with the leader's and is durable.
   package internal(set) var matched: LogIndex?

@@ -10,7 +10,7 @@ internal import RaftJSON
 /// state and the age of its oldest unsynced write are header fields. openraft's servers send none
 /// of these fields.
 struct AppendAnswer {
-  let response: AppendResponse
+  var response: AppendResponse
   /// The position of the request's last entry, or the one before its first.
   let end: LogID?
 }
@@ -40,6 +40,10 @@ extension AppendAnswer: JSONWritable {
     if self.response.flushAge != 0 {
       headers.append(RaftHeader.flushAge, String(self.response.flushAge))
     }
+    if let status = self.response.status {
+      headers.append(
+        RaftHeader.status, "\(status.time.nanoseconds):\(status.machineVersion):\(status.isPaused)")
+    }
     return headers
   }
 
@@ -54,6 +58,17 @@ extension AppendAnswer: JSONWritable {
       digest: try headers.single(
         RaftHeader.digest, as: "an index, a colon and sixteen hexadecimal digits", Self.digest),
       flushAge: try headers.number(RaftHeader.flushAge, as: UInt32.self) ?? 0)
+    self.response.status = try headers.single(
+      RaftHeader.status, as: "nanoseconds, a version and true or false, with colons", Self.status)
+  }
+
+  private static func status(_ text: String) -> MemberStatus? {
+    let parts = text.split(separator: ":", omittingEmptySubsequences: false)
+    guard parts.count == 3, let time = UInt64(parts[0]), let version = UInt16(parts[1]),
+      let isPaused = Bool(String(parts[2]))
+    else { return nil }
+    return MemberStatus(
+      time: Timestamp(nanoseconds: time), machineVersion: version, isPaused: isPaused)
   }
 
   private static func outcome(

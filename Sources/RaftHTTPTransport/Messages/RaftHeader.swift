@@ -31,6 +31,8 @@ enum RaftHeader {
   static let digest = "Raft-Digest"
   /// In the answer to an append: the age of the oldest unsynced write, in microseconds.
   static let flushAge = "Raft-Flush-Age"
+  /// In the answer to an append: the receiver's time, version and pause, separated by colons.
+  static let status = "Raft-Status"
 }
 
 extension HTTPHeaders {

@@ -20,6 +20,7 @@ extension MembershipError: JSONShape {
     case .exchangedIncarnation(let id): named("ExchangedIncarnation", id)
     case .witnessMajority(let ids):
       writer.variant("WitnessMajority") { $0.member("node_ids", ids) }
+    case .outdatedMember(let id): named("OutdatedMember", id)
     case .exchangedRole(let id): named("ExchangedRole", id)
     }
   }
@@ -41,6 +42,7 @@ extension MembershipError: JSONShape {
       self = .exchangedIncarnation(try content.member("node_id", as: NodeID.self))
     case "WitnessMajority":
       self = .witnessMajority(try content.member("node_ids", as: [NodeID].self))
+    case "OutdatedMember": self = .outdatedMember(try content.member("node_id", as: NodeID.self))
     case "ExchangedRole": self = .exchangedRole(try content.member("node_id", as: NodeID.self))
     default: throw variant.unknown("the reason why there can be no such membership")
     }

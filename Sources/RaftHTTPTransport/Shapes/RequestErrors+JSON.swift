@@ -5,7 +5,8 @@ extension WriteError: JSONShape {
   /// Writes ``ForwardToLeader``, with `"reason":"NoQuorum"` or `"reason":"Transferring"` if the leader
   /// itself refuses the command, `{"OutcomeUnknown":{"message":…}}`,
   /// `{"Overloaded":{"message":…}}`, `{"StorageFull":{"message":…}}`,
-  /// `{"TooLarge":{"bytes":…,"limit":…}}`, `{"NotEncodable":{"reason":…}}` or `{"Fatal":…}`.
+  /// `{"TooLarge":{"bytes":…,"limit":…}}`, `{"NotEncodable":{"reason":…}}`,
+  /// `{"Invalid":{"reason":…}}`, `{"UnsupportedVersion":{"version":2,"node_ids":[3]}}` or `{"Fatal":…}`.
   public func write(to writer: inout JSONWriter) {
     switch self {
     case .notLeader(let hint): writer.write(ForwardToLeader(hint))
@@ -19,6 +20,12 @@ extension WriteError: JSONShape {
       writer.variant("TooLarge") { writer in
         writer.member("bytes", bytes)
         writer.member("limit", limit)
+      }
+    case .invalid(let reason): writer.variant("Invalid") { $0.member("reason", reason) }
+    case .unsupportedVersion(let shortfall):
+      writer.variant("UnsupportedVersion") { writer in
+        writer.member("version", shortfall.version)
+        writer.member("node_ids", shortfall.members)
       }
     case .notEncodable(let reason):
       writer.variant("NotEncodable") { $0.member("reason", reason) }
@@ -47,6 +54,13 @@ extension WriteError: JSONShape {
     case "TooLarge":
       let content = try variant.required()
       self = .tooLarge(bytes: try content["bytes"].int(), limit: try content["limit"].int())
+    case "Invalid": self = .invalid(try variant.required()["reason"].string())
+    case "UnsupportedVersion":
+      let content = try variant.required()
+      self = .unsupportedVersion(
+        VersionShortfall(
+          version: try content["version"].int(),
+          members: try content.member("node_ids", as: [NodeID].self)))
     case "NotEncodable":
       self = .notEncodable(try variant.required()["reason"].string())
     case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))

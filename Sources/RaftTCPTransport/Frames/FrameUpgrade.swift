@@ -13,6 +13,9 @@ enum FrameUpgrade {
   static let path = "/frames"
   /// The field with the longest body of a frame that the server accepts.
   static let bytesMaxField = "Raft-Frame-Bytes-Max"
+  /// The field by which a client asks for the member's status in answers to appends; other clients
+  /// cannot read it.
+  static let statusField = "Raft-Accept-Status"
 
   /// The result of the request.
   enum Outcome {
@@ -26,7 +29,7 @@ enum FrameUpgrade {
   /// The bytes of the request.
   static func request(to address: SocketAddress, from contact: Contact) -> [UInt8] {
     var text = "GET \(self.path) HTTP/1.1\r\nHost: \(address)\r\nConnection: Upgrade\r\n"
-    text += "Upgrade: \(self.name)\r\n"
+    text += "Upgrade: \(self.name)\r\n\(self.statusField): 1\r\n"
     for field in contact.headers { text += "\(field.name): \(field.value)\r\n" }
     return Array("\(text)\r\n".utf8)
   }
@@ -92,7 +95,9 @@ extension FrameUpgrade {
         return .refused(.text("\(objection)\n", .forbidden))
       }
       let fields = HTTPHeaders([.init(name: self.bytesMaxField, value: "\(port.frameBytesMax)")])
-      return .accepted(FrameService(connection, from: contact, at: port), fields)
+      let service = FrameService(connection, from: contact, at: port)
+      service.sendsStatus = !request.headers.values(named: self.statusField).isEmpty
+      return .accepted(service, fields)
     }
   }
 }

@@ -13,6 +13,8 @@ final class FrameService: UpgradedConnection {
   private let port: PortFacts
   /// The message header from the request for frames.
   private let greeting: Contact
+  /// Whether the client reads the member's status in answers to appends.
+  var sendsStatus = false
   private var reader: FrameReader
   private var answers = ByteWriter()
   private var isFlushDue = false
@@ -136,13 +138,14 @@ final class FrameService: UpgradedConnection {
     let session = request.header.session
     self.hold(byteCount)
     let service = LoopConfined(self, to: self.connection.loop)
-    self.port.door.append(request) { result in
-      let message: WireMessage =
-        switch result {
-        case .success(let response):
-          .appendReply(AppendReplyMessage(session: session, response: response))
-        case .failure(let error): .refusal(error.refusal)
-        }
+    self.port.door.append(request) { [sendsStatus] result in
+      let message: WireMessage
+      switch result {
+      case .success(var response):
+        if !sendsStatus { response.status = nil }
+        message = .appendReply(AppendReplyMessage(session: session, response: response))
+      case .failure(let error): message = .refusal(error.refusal)
+      }
       service.run { $0.answer(exchange, message, releasing: byteCount) }
     }
   }

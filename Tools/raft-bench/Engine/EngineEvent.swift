@@ -38,6 +38,7 @@ enum EngineEvent {
     case .snapshotReceptionFailed: "snapshot not received"
     case .snapshotInstalled: "snapshot installed"
     case .shortageChanged: "shortage of space, or its end"
+    case .versionWanted, .supportLearned, .applyingPaused: "version of the machine"
     case .elapsed: Self.tick(commands)
     }
   }

@@ -9,11 +9,12 @@ extension Input {
       .readRequested, .transferWanted, .electionRequested, .campaignRequested, .heartbeatRequested,
       .snapshotRequested, .purgeRequested, .switched, .reversionAllowed, .peerFailed,
       .connectionEnded, .snapshotBuildFailed, .snapshotReceptionFailed, .snapshotInstalled,
-      .shortageChanged, .elapsed:
+      .shortageChanged, .versionWanted, .applyingPaused, .elapsed:
       true
     case .appendReceived, .voteRequested, .preVoteRequested, .transferRequested, .snapshotOffered,
       .appendAnswered, .voteAnswered, .preVoteAnswered, .snapshotAnswered, .appendSent,
-      .contactRefused, .transferAnswered, .flushed, .applied, .snapshotBuilt, .snapshotReceived:
+      .contactRefused, .supportLearned, .transferAnswered, .flushed, .applied, .snapshotBuilt,
+      .snapshotReceived:
       false
     }
   }

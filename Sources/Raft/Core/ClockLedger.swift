@@ -1,0 +1,135 @@
+/// The wall clocks of the members, from which a leader derives the cluster's time.
+///
+/// That time is neither later than a majority of the voters' clocks nor earlier than a majority. So
+/// it lies between correct clocks as long as wrong ones are a minority.
+///
+/// A clock is kept as its *offset*: its time less this node's monotonic clock, in nanoseconds. An
+/// offset stays the same until somebody sets the clock.
+struct ClockLedger: Sendable {
+  private struct Reading {
+    let node: NodeID
+    let at: Instant
+    /// The offsets that fit the round trip; `nil` if the member reports no time.
+    let offset: ClosedRange<Int64>?
+  }
+
+  /// A leader's own clock is used as it is while it is this close to the cluster's time.
+  static let tolerance: Int64 = 100_000_000
+  private static let second: Int64 = 1_000_000_000
+  /// How long the reading of a member counts that does not respond any more.
+  private static let lifetime: Int64 = 10_000_000_000
+
+  private let id: NodeID
+  private var readings: [Reading] = []
+  /// The offset that the log or the last review suggests; it decides where the clocks do not.
+  private var expected = Int64.min
+  /// The leadership of this node that the ledger serves, and when it began.
+  private(set) var leadership: LeaderID?
+  private(set) var since = Instant.distantFuture
+  /// The offset of the cluster's time; `nil` until this leader has heard enough voters.
+  private(set) var offset: Int64?
+  /// The members whose clocks are wrong, sorted by ID.
+  private(set) var skews: [ClockSkew] = []
+  /// When the clocks are compared again.
+  var reviewDue = Instant.distantFuture
+
+  init(of id: NodeID) {
+    self.id = id
+  }
+
+  /// The offset of a clock; limited, so that differences of offsets cannot overflow.
+  static func offset(of time: Timestamp, at now: Instant) -> Int64 {
+    let offset = now.nanoseconds(to: Instant(nanoseconds: Int64(clamping: time.nanoseconds)))
+    return min(max(offset, .min / 4), .max / 3 * 2)
+  }
+
+  /// The cluster's time: that of this node's own clock if it is close enough.
+  static func time(offset: Int64, own: Timestamp, at now: Instant) -> Timestamp {
+    guard abs(Self.offset(of: own, at: now) - offset) > Self.tolerance else { return own }
+    return Timestamp(nanoseconds: UInt64(clamping: now.advanced(byNanoseconds: offset).nanoseconds))
+  }
+
+  /// Starts over when this node begins to lead, or stops.
+  mutating func begin(_ leadership: LeaderID?, at now: Instant) {
+    if leadership == nil { self.readings = [] }
+    self.leadership = leadership
+    self.since = now
+    self.offset = nil
+    self.skews = []
+  }
+
+  /// Notes that the cluster's time has reached the timestamp of an entry.
+  mutating func note(logged time: Timestamp, at now: Instant) {
+    self.expected = max(self.expected, Self.offset(of: time, at: now))
+  }
+
+  /// Notes the time that a member read from its clock.
+  mutating func note(
+    _ time: Timestamp?, of node: NodeID, readBetween start: Instant, and end: Instant
+  ) {
+    let offset = time.map {
+      Self.offset(of: $0, at: max(start, end))...Self.offset(of: $0, at: start)
+    }
+    let reading = Reading(node: node, at: end, offset: offset)
+    for place in self.readings.indices where self.readings[place].node == node {
+      self.readings[place] = reading
+      return
+    }
+    self.readings.append(reading)
+  }
+
+  /// Derives the cluster's time from the readings, which must include this node's own.
+  ///
+  /// - Parameters:
+  ///   - membership: The effective membership.
+  ///   - now: The present moment.
+  ///   - canWait: Whether voters that have not responded yet may do so soon.
+  mutating func review(in membership: Membership, at now: Instant, canWait: Bool) {
+    self.readings.removeAll {
+      $0.at.nanoseconds(to: now) > Self.lifetime
+        || !membership.isMember($0.node) && $0.node != self.id
+    }
+    guard membership.isQuorum(where: { id in self.readings.contains { $0.node == id } }),
+      let own = self.readings.first(where: { $0.node == self.id })?.offset
+    else { return }
+    let heard = self.readings.filter { membership.isVoter($0.node) }
+    let clocks = heard.compactMap(\.offset)
+    let unheard = membership.voters.count - heard.count
+    // Voters that report no time abstain.
+    let majority = min((clocks.count + unheard) / 2 + 1, clocks.count)
+    var offset = own.lowerBound
+    if clocks.count(where: { abs(Self.distance(from: offset, to: $0)) <= Self.tolerance })
+      < majority
+    {
+      let earliest = clocks.map(\.lowerBound).sorted(by: >)[majority - 1]
+      let latest = clocks.map(\.upperBound).sorted()[majority - 1]
+      if self.offset == nil, canWait, unheard > 0, latest - earliest > Self.second { return }
+      offset = min(max(self.expected, earliest), latest)
+    }
+    self.offset = offset
+    self.expected = offset
+    self.skews = self.readings.compactMap { self.skew(of: $0, from: offset) }.sorted {
+      $0.node < $1.node
+    }
+  }
+
+  /// The skew of a clock; small changes keep the known one, so that reports do not flap.
+  private func skew(of reading: Reading, from offset: Int64) -> ClockSkew? {
+    guard let clock = reading.offset else { return nil }
+    let distance = Self.distance(from: offset, to: clock)
+    if let known = self.skews.first(where: { $0.node == reading.node }),
+      abs(distance) > Self.second / 2,
+      abs(known.offset.components.seconds - distance / Self.second) <= 1
+    {
+      return known
+    }
+    guard abs(distance) > Self.second else { return nil }
+    let seconds = (distance + distance.signum() * Self.second / 2) / Self.second
+    return ClockSkew(node: reading.node, offset: .seconds(seconds))
+  }
+
+  /// How far a clock is ahead of an offset, at the least.
+  private static func distance(from offset: Int64, to clock: ClosedRange<Int64>) -> Int64 {
+    min(max(offset, clock.lowerBound), clock.upperBound) - offset
+  }
+}

@@ -1,0 +1,53 @@
+import RaftConcurrency
+
+// Compares the members' wall clocks. The engine gets the result as the timestamp of a proposal.
+extension EngineDriver {
+  /// The time for a new entry; `nil` unless this node leads and has heard enough clocks.
+  mutating func clusterTime(of core: RaftCore) -> Timestamp? {
+    self.followClocks()
+    guard let offset = self.clocks.offset else { return nil }
+    let own = core.clock.timestamp()
+    if ClockLedger.time(offset: offset, own: own, at: self.now) == own { return own }
+    // The own clock is wrong or was just set, or this turn has taken long.
+    self.reviewClocks()
+    return ClockLedger.time(offset: self.clocks.offset ?? offset, own: own, at: core.clock.now())
+  }
+
+  /// Whether this leadership is so new that running members may not have responded yet.
+  mutating func expectsFirstResponses() -> Bool {
+    self.now < self.clocks.since + self.core.configuration.electionTimeoutMin
+  }
+
+  /// Keeps the ledger up to date: by the log on a follower, by the members' clocks on a leader.
+  mutating func followClocks() {
+    let leadership = self.engine.leadershipNow()
+    if self.clocks.leadership != leadership {
+      self.clocks.begin(leadership, at: self.now)
+      self.core.clusterOffset.withLock { $0 = nil }
+    }
+    if self.clocks.offset == nil {
+      self.clocks.note(logged: self.engine.lastTimestamp, at: self.now)
+    }
+    if leadership != nil, self.clocks.offset == nil || self.clocks.reviewDue <= self.now {
+      self.reviewClocks()
+    }
+  }
+
+  @inline(never)
+  private mutating func reviewClocks() {
+    guard let membership = self.engine.effective else { return }
+    let core = self.core
+    let before = self.clocks.skews
+    let (start, time, end) = (core.clock.now(), core.clock.timestamp(), core.clock.now())
+    self.clocks.note(time, of: core.id, readBetween: start, and: end)
+    self.clocks.review(in: membership, at: self.now, canWait: self.expectsFirstResponses())
+    self.clocks.reviewDue = self.now.advanced(byNanoseconds: core.tickInterval)
+    let (offset, skews) = (self.clocks.offset, self.clocks.skews)
+    core.clusterOffset.withLock { $0 = offset }
+    guard skews != before else { return }
+    for skew in skews where !before.contains(where: { $0.node == skew.node }) {
+      core.warn(skew.description)
+    }
+    if core.events.isWatched { self.tell([.clockSkews(skews)]) }
+  }
+}

@@ -1,0 +1,42 @@
+extension EngineDriver {
+  /// Makes sure that this leader's next entry is under the version, at least; `false` if that has to
+  /// be tried again later.
+  mutating func raiseVersion(to version: Int) throws(WriteError) -> Bool {
+    switch self.engine.prospect(ofVersion: version) {
+    case .available:
+      self.step(.versionWanted(version))
+      self.execute()
+      return self.engine.effective?.terms.machineVersion ?? 1 >= version
+    case .deferred:
+      return false
+    case .lacking(let shortfall, let isCertain):
+      guard !isCertain, self.expectsFirstResponses() else { throw .unsupportedVersion(shortfall) }
+      return false
+    }
+  }
+
+  /// Notes what a peer's response says about its software and its clock.
+  mutating func noteStatus(_ status: MemberStatus?, _ sent: Sent, by incarnation: Incarnation?) {
+    let support = PeerSupport(
+      machineVersion: status?.machineVersion ?? self.assumedVersions[sent.peer] ?? 1,
+      isAnnounced: status != nil, isPaused: status?.isPaused ?? false)
+    guard let isNews = self.engine.isNews(support, sent, by: incarnation) else { return }
+    if isNews { self.step(.supportLearned(support, of: sent.peer)) }
+    self.clocks.note(status?.time, of: sent.peer, readBetween: sent.at, and: self.now)
+  }
+
+  /// Counts a peer as supporting the version while it announces none.
+  mutating func assume(_ version: UInt16, of peer: NodeID) {
+    self.assumedVersions[peer] = version
+    guard self.engine.lead?.progress(of: peer)?.support?.isAnnounced == false else { return }
+    self.step(.supportLearned(PeerSupport(machineVersion: version, isAnnounced: false), of: peer))
+  }
+
+  /// Continues without the machine.
+  mutating func note(_ pause: ApplyPause) {
+    self.pause = pause
+    self.step(.applyingPaused)
+    self.core.warn(pause.description)
+    if self.core.events.isWatched { self.tell([.applyingPaused(pause)]) }
+  }
+}

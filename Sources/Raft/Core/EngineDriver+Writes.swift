@@ -1,0 +1,47 @@
+extension EngineDriver {
+  /// Proposes or rejects the writes that were taken from the mailbox.
+  ///
+  /// They stay for a later turn while a new leader does not know the cluster's time, or while the
+  /// version that they need cannot be raised yet. Either ends with the next responses of a quorum, or
+  /// with the quorum contact.
+  mutating func proposeWrites(of core: RaftCore) {
+    if !self.batch.writes.bounds.isEmpty {
+      let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadership)
+      core.machine.refuse(misplaced, .notLeader(self.presentLeader))
+    }
+    if self.shortage != nil || self.engine.isPaused, self.engine.isLeader {
+      self.plan.recorder?.add(1, to: .refusals)
+      let error: WriteError = self.pause.map { .stopped($0.failure) } ?? .storageFull
+      return core.machine.refuse(self.takeBatch().writers, error)
+    }
+    let time = self.clusterTime(of: core)
+    if time == nil || !self.batch.writes.needs.isEmpty, self.acceptsWrites() {
+      guard time != nil, self.provideVersions() else { return }
+    }
+    guard !self.batch.writes.ends.isEmpty, self.failure == nil else { return }
+    if self.isMeasuring { self.note(self.batch.writes.ends.count, in: .writeBatch) }
+    self.step(
+      .proposed(
+        count: self.batch.writes.ends.count, byteCount: self.batch.writes.payloads.buffer.count,
+        timestamp: time ?? .epoch))
+    self.execute()
+    if !self.batch.writes.ends.isEmpty { self.batch.writes.removeAll() }
+  }
+
+  /// Whether the engine would append a proposal, and not reject it.
+  mutating func acceptsWrites() -> Bool {
+    self.engine.hasQuorumContact && self.engine.transferTarget == nil
+  }
+
+  /// Puts the versions that the writes need into force, or rejects those writes; `false` if they wait.
+  private mutating func provideVersions() -> Bool {
+    while let version = self.batch.writes.needs.lazy.map(\.version).max() {
+      do {
+        return try self.raiseVersion(to: version)
+      } catch {
+        self.core.machine.refuse(self.batch.writes.takeWriters(needing: version), error)
+      }
+    }
+    return true
+  }
+}

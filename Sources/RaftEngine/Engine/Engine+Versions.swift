@@ -1,0 +1,106 @@
+/// Versions of the state machine.
+///
+/// - The version in force is part of the membership, so it has a position in the log.
+/// - It is raised only if every replica supports the new one, and never lowered.
+/// - A member that does not support it does not become a voter.
+///
+/// A leader records in the membership what its peers announce, so that later leaders know it of
+/// members that are down.
+extension Engine {
+  /// Whether a leader can put a version into force.
+  package enum VersionProspect: Hashable {
+    /// It is in force, or can be raised now.
+    case available
+    /// A membership change must end first.
+    case deferred
+    /// Some members lack it; the result is not certain if none of them has responded yet.
+    case lacking(VersionShortfall, isCertain: Bool)
+  }
+
+  /// Whether this leader can append commands that need the version.
+  package func prospect(ofVersion version: Int) -> VersionProspect {
+    guard let lead = self.lead, let current = self.effective else { return .deferred }
+    guard version > current.terms.machineVersion else { return .available }
+    let lacking = self.versioned(current, lead).members
+      .filter { $0.role == .replica && $0.machineVersion < version }.map(\.id)
+    guard lacking.isEmpty else {
+      return .lacking(
+        VersionShortfall(version: version, members: lacking),
+        isCertain: lacking.contains { self.support(of: $0, lead) != nil })
+    }
+    return self.canMaintain(lead) ? .available : .deferred
+  }
+
+  /// Appends the membership that puts the version into force, if that is possible now.
+  mutating func versionWanted(_ version: Int) {
+    guard let current = self.effective, version > current.terms.machineVersion,
+      self.prospect(ofVersion: version) == .available
+    else { return }
+    self.withLead { engine, lead in
+      var terms = current.terms
+      terms.machineVersion = version
+      lead.isMaintaining = true
+      engine.propose(engine.kept(current.with(terms), lead), timestamp: engine.lastTimestamp, &lead)
+    }
+  }
+
+  /// Whether a response changes what this leader knows about a peer's software; `nil` if the
+  /// response does not count.
+  @inline(__always)
+  package mutating func isNews(
+    _ support: PeerSupport, _ sent: Sent, by incarnation: Incarnation?
+  ) -> Bool? {
+    guard let place = self.place(of: sent) else { return nil }
+    let known = self.leaderships[0].progress[place].incarnation
+    guard known == nil || known == incarnation,
+      sent.message >= self.leaderships[0].progress[place].acknowledgedMessage
+    else { return nil }
+    return self.leaderships[0].progress[place].support != support
+  }
+
+  mutating func supportLearned(_ support: PeerSupport, of peer: NodeID) {
+    guard self.isLeader, let place = self.leaderships[0].place(of: peer) else { return }
+    self.leaderships[0].progress[place].support = support
+  }
+
+  /// Notes that this node applies no more entries.
+  ///
+  /// It still campaigns, later than the others: its log may be the only one that can win. As a
+  /// leader it replicates that log and hands over.
+  mutating func applyingPaused() {
+    self.isPaused = true
+    if case .following = self.role { self.resetElectionTimer() }
+  }
+
+  /// The membership with what this leader knows about the members' software.
+  func versioned(_ membership: Membership, _ lead: Leadership?) -> Membership {
+    guard self.configuration.machineVersion != nil else { return membership }
+    var members = membership.members
+    var terms = membership.terms
+    var (announced, silent) = (0, 0)
+    for place in members.indices {
+      guard let support = self.support(of: members[place].id, lead) else { continue }
+      if support.isAnnounced { announced += 1 } else { silent += 1 }
+      guard members[place].machineVersion != support.machineVersion else { continue }
+      members[place].machineVersion = Int(support.machineVersion)
+    }
+    terms.libraryLevel =
+      silent > 0 ? 2 : max(terms.libraryLevel, announced == members.count ? 3 : 2)
+    guard terms != membership.terms || members != membership.members else { return membership }
+    return membership.describing(members).with(terms)
+  }
+
+  /// Whether the member, as far as this leader knows, cannot apply the log.
+  func isOutdated(_ id: NodeID, in membership: Membership, _ lead: Leadership) -> Bool {
+    guard !membership.isWitness(id) else { return false }
+    let support = self.support(of: id, lead) ?? PeerSupport(machineVersion: 1)
+    return support.isPaused || support.machineVersion < membership.terms.machineVersion
+  }
+
+  private func support(of id: NodeID, _ lead: Leadership?) -> PeerSupport? {
+    guard id == self.id else { return lead?.progress(of: id)?.support }
+    return self.configuration.machineVersion.map {
+      PeerSupport(machineVersion: $0, isPaused: self.isPaused)
+    }
+  }
+}

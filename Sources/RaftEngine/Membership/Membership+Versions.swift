@@ -1,0 +1,59 @@
+// Versions live in fields that every release stores and passes on: the feature level and the
+// metadata. So they survive leaders, stores and transports that do not know them.
+extension Membership.Terms {
+  /// The versions that a state machine can have.
+  package static let machineVersions = 1...Int(UInt16.max)
+
+  /// The version of the state machine under which the commands after this membership are applied.
+  ///
+  /// It starts at 1 and never decreases.
+  public package(set) var machineVersion: Int {
+    get { Int(self.featureLevel >> 16) + 1 }
+    set { self.featureLevel = UInt32(newValue - 1) << 16 | self.featureLevel & 0xffff }
+  }
+
+  /// Which members report a ``MemberStatus``: at level 2 a leader did, at level 3 all do.
+  package var libraryLevel: Int {
+    get { Int(self.featureLevel & 0xffff) }
+    set { self.featureLevel = self.featureLevel & ~0xffff | UInt32(newValue) }
+  }
+
+  /// Whether a replica must know every field of what is written under this membership.
+  package var checksFields: Bool { self.libraryLevel >= 2 }
+}
+
+extension Member {
+  private static let versionKey = "raft.machine-version"
+
+  /// The newest version of the state machine that this member supports, as a leader last recorded
+  /// it; 1 if none did.
+  public package(set) var machineVersion: Int {
+    get { self.metadata[Self.versionKey].flatMap { Int($0) } ?? 1 }
+    set { self.metadata[Self.versionKey] = newValue > 1 ? String(newValue) : nil }
+  }
+}
+
+/// A version of the state machine that some members do not support.
+public struct VersionShortfall: Hashable, Sendable {
+  /// The version that is needed.
+  public let version: Int
+  /// The members that run an older version, or have not announced theirs; sorted by ID.
+  public let members: [NodeID]
+
+  /// Describes which members lack a version.
+  public init(version: Int, members: [NodeID]) {
+    self.version = version
+    self.members = members
+  }
+}
+
+extension VersionShortfall: CustomStringConvertible {
+  /// What is missing, and what to do.
+  public var description: String {
+    let nodes = self.members.map { "node \($0)" }.joined(separator: ", ")
+    return """
+      version \(self.version) of the state machine is needed, and \(nodes) did not announce support \
+      for it: upgrade, start or remove \(self.members.count == 1 ? "that server" : "those servers")
+      """
+  }
+}
