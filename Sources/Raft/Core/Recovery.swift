@@ -25,7 +25,7 @@ package struct Recovery: Sendable {
       try await logStore.load(), logStore, try await snapshotStore.latest(), role: role, kept: kept)
   }
 
-  /// Recovers with an earlier snapshot in place of a damaged one.
+  /// Recovers with another snapshot, such as an earlier one in place of a damaged one.
   ///
   /// It works if the log is not purged beyond the earlier snapshot. A log is purged only through
   /// entries that the newest snapshot of that time contained.

@@ -23,6 +23,9 @@
 ///
 /// The recovered cluster has the next *generation*: its members refuse messages of the servers that
 /// were left behind, and the other way round. Such a server can join again with an empty folder.
+///
+/// When the node starts, its log continues at a far higher index, so versions and fencing tokens
+/// that are made of indexes do not go back; see <doc:Recovery>.
 public struct UnsafeRecovery: Sendable {
   /// What the caller must state, which requires having read the result of the examination.
   @nonexhaustive
@@ -60,6 +63,20 @@ public struct UnsafeRecovery: Sendable {
   public static func examine(
     _ node: NodeID, logStore: any LogStore, snapshotStore: any SnapshotStore
   ) async throws(UnsafeRecoveryError) -> UnsafeRecovery {
+    let recovery = try await self.examineBackup(
+      node, logStore: logStore, snapshotStore: snapshotStore)
+    guard recovery.membership.voters != [node] else { throw .notNeeded(node) }
+    return recovery
+  }
+
+  /// Examines an old copy of a node's stores, also if the node was the only voter.
+  ///
+  /// Such a copy could start as it is, but would use the indexes of the lost entries again.
+  ///
+  /// - Throws: ``UnsafeRecoveryError`` as ``examine(_:logStore:snapshotStore:)`` does.
+  public static func examineBackup(
+    _ node: NodeID, logStore: any LogStore, snapshotStore: any SnapshotStore
+  ) async throws(UnsafeRecoveryError) -> UnsafeRecovery {
     let found: Recovery
     do throws(StorageError) {
       found = try await Recovery(logStore: logStore, snapshotStore: snapshotStore)
@@ -73,7 +90,6 @@ public struct UnsafeRecovery: Sendable {
     guard let member = membership.member(node) else { throw .notMember(node, membership) }
     guard member.role == .replica else { throw .witness(node) }
     guard membership.names(found.incarnation, as: node) else { throw .replaced(node) }
-    guard membership.voters != [node] else { throw .notNeeded(node) }
     guard cluster.generation < .max else { throw .tooOften(cluster) }
     return UnsafeRecovery(
       node: node, cluster: cluster,

@@ -1,0 +1,144 @@
+// Applications use log indexes as versions, revisions, session IDs and fencing tokens. A recovered
+// log lacks entries whose indexes clients have seen, so it continues far above them, as etcd's
+// revisions do after a restore with `--bump-revision`. A log can skip indexes only by a snapshot,
+// which needs the state machine: therefore the first start does it, not `perform`.
+
+extension UnsafeRecovery {
+  /// The lowest index at which a recovered log continues.
+  package static var indexMin: UInt64 { 1 << 40 }
+
+  /// The index at which a log continues: the time in microseconds, if that is ahead of the log.
+  ///
+  /// Only the time distinguishes two restores of one backup. Its upper limit keeps indexes below
+  /// 2^53, so that JSON clients read them exactly.
+  package static func index(after last: LogIndex, at time: Timestamp) -> LogIndex {
+    let index = min(time.nanoseconds / 1000, 1 << 52)
+    return LogIndex(
+      index > max(last.rawValue, self.indexMin) ? index : last.rawValue + self.indexMin)
+  }
+}
+
+extension LoggedMembership {
+  /// The position of this membership, if it is the entry that an unsafe recovery appended.
+  fileprivate var recoveryEntry: LogID? {
+    guard let record = self.membership?.unsafeRecovery, self.logID?.index == record.last?.next
+    else { return nil }
+    return self.logID
+  }
+}
+
+extension SnapshotMeta {
+  /// Whether this is the snapshot with which a cluster continues after an ``UnsafeRecovery``.
+  ///
+  /// Clients may have seen changes before `lastLogID` that the state lacks. A machine that serves
+  /// watches should forget its history when it restores this snapshot. Every replica starts from
+  /// this snapshot or from a later one.
+  public var isRecoveryPoint: Bool {
+    guard let entry = self.membership.recoveryEntry else { return false }
+    // No other entry has the leadership of the recovery.
+    return self.lastLogID.leader == entry.leader && self.lastLogID.index > entry.index
+  }
+}
+
+extension RaftCore {
+  /// At the first start after an unsafe recovery, applies the log and replaces it by a snapshot at
+  /// a far higher index; any other start is returned as it is.
+  ///
+  /// Committing the snapshot is the only step that counts: after a crash before it, the next start
+  /// begins again, and after a crash behind it, `Recovery` purges the log.
+  func completeUnsafeRecovery(
+    _ start: (Recovery, MachineWorker.Position)
+  ) async throws(NodeFailure) -> (Recovery, MachineWorker.Position) {
+    var (recovery, position) = start
+    let membership = recovery.engine.membership.effective
+    guard let entry = membership.recoveryEntry, entry == recovery.engine.log.last,
+      entry.leader.node == self.id, self.worker.standing.pause == nil,
+      membership.membership?.member(self.id)?.incarnation == recovery.incarnation
+    else { return start }
+    do {
+      try await self.replay(through: entry.index, &position)
+    } catch {
+      // A paused node does not lead, so the log stays as it is for a build that can apply it.
+      guard self.worker.standing.pause == nil else { return start }
+      throw error
+    }
+    let index = UnsafeRecovery.index(after: entry.index, at: self.clock.timestamp())
+    let meta = SnapshotMeta(
+      lastLogID: LogID(leader: entry.leader, index: index), membership: membership,
+      timestamp: position.timestamp)
+    guard let snapshot = try await self.writeSnapshot(meta) else {
+      // A machine without snapshots keeps its log, whose commands are not applied again.
+      position = start.1
+      position.kept = entry
+      return (recovery, position)
+    }
+    do {
+      position = try await self.worker.take(snapshot, position)
+    } catch {
+      await self.snapshotStore.setAside(snapshot)
+      throw error
+    }
+    do {
+      recovery = try await Recovery(
+        recovery, with: snapshot, logStore: self.logStore, role: .replica, kept: nil)
+    } catch {
+      throw .storage(error)
+    }
+    return (recovery, position)
+  }
+
+  private func replay(
+    through last: LogIndex, _ position: inout MachineWorker.Position
+  ) async throws(NodeFailure) {
+    while case let next = position.applied.nextIndex, next <= last {
+      let slices: [EntrySlice]
+      do {
+        slices = try await self.logStore.entries(from: next, through: last, byteLimit: 1 << 20)
+      } catch {
+        throw .storage(error)
+      }
+      for slice in slices {
+        position.expect(slice)
+        try self.worker.adopt(slice.chunk.run.membership, at: slice.first)
+        if let news = try position.news(in: slice) {
+          do {
+            try await self.worker.applying.waiting(news)
+          } catch {
+            throw self.worker.failure(applying: news, error)
+          }
+        }
+        position.passed(slice)
+      }
+    }
+  }
+
+  /// Stores the machine's state; `nil` if the machine declines.
+  private func writeSnapshot(
+    _ meta: SnapshotMeta
+  ) async throws(NodeFailure) -> (any StoredSnapshot)? {
+    let isReleased = (meta.membership.membership?.terms.libraryLevel ?? 0) < 3
+    var writer: (any SnapshotWriter)?
+    do {
+      let frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleased) {
+        try await self.machine.freeze()
+      }
+      var meta = meta
+      meta.form = frozen.form
+      let begun = try await self.snapshotStore.begin(meta)
+      writer = begun
+      try await SnapshotEncoding.checking(writesReleasedForm: isReleased) {
+        try await frozen.write(to: SnapshotSink(begun))
+      }
+      return try await begun.commit()
+    } catch {
+      await writer?.abandon()
+      if let error = error as? StorageError { throw .storage(error) }
+      self.warn(
+        """
+        the state machine wrote no snapshot after the recovery (\(error)), so the indexes of lost \
+        entries are used again: fencing tokens and versions may go back
+        """)
+      return nil
+    }
+  }
+}
