@@ -9,13 +9,14 @@ import RaftConcurrency
 /// ```
 ///
 /// It opens a session with the first write, and another one if that has expired. It follows the leader
-/// by the hints in errors. Several writes may be under way at once. All methods may be called from any
-/// thread.
+/// by the hints in errors. Up to 64 writes are under way at once, and further ones wait for their
+/// turn. All methods may be called from any thread.
 public final class ClientSession<Machine: StateMachine>: Sendable
 where Machine.Response: Codable {
   /// Sends a command to a server, or to any server if none is named, and returns its answer.
   ///
-  /// If the answer is lost, it throws `WriteError.outcomeUnknown`.
+  /// If the answer is lost, it throws `WriteError.outcomeUnknown`. It is cancelled when the time of
+  /// the write is over.
   public typealias Send =
     @Sendable (NodeID?, SessionCommand<Machine.Command>) async throws(WriteError) ->
     SessionResponse<Machine.Response>
@@ -28,8 +29,10 @@ where Machine.Response: Codable {
     /// The numbers of the writes that are under way.
     var waiting: Set<UInt64> = []
     var random: SeededGenerator
-
-    var settled: UInt64 { self.waiting.min() ?? self.nextSerial }
+    /// The lowest number that is under way, or the next one.
+    var settled: UInt64 = 0
+    /// The writes that wait for room in the window, by their numbers.
+    var queued: [UInt64: AsyncStream<Never>.Continuation] = [:]
   }
 
   private let lifetime: Duration
@@ -37,6 +40,9 @@ where Machine.Response: Codable {
   private let send: Send
   private let state: Guarded<State>
   private static var pauses: ClosedRange<Duration> { .milliseconds(20)...(.milliseconds(400)) }
+  /// The least time for an attempt: giving it up at once would make its outcome unknown.
+  private static var grace: Duration { .milliseconds(50) }
+  private static var window: UInt64 { SessionTable<Machine.Response>.window }
 
   /// Creates a client of servers that your program reaches in its own way.
   ///
@@ -66,26 +72,35 @@ where Machine.Response: Codable {
 
   /// Writes a command, which takes effect once; returns the machine's response.
   ///
-  /// Repeats it until there is an answer, or the time is over.
+  /// Repeats it until there is an answer, or the time is over. An attempt that has just begun
+  /// then still gets 50 ms.
   ///
   /// - Throws: ``SessionError``, which says whether the command may have taken effect.
   public func write(
     _ command: Machine.Command, within limit: Duration
   ) async throws(SessionError) -> Machine.Response {
     let deadline = self.clock.now() + limit
+    let serial = self.state.withLock { state in
+      defer { state.nextSerial += 1 }
+      state.waiting.insert(state.nextSerial)
+      return state.nextSerial
+    }
+    // Whatever the outcome is, nobody waits for this command any more.
+    defer { self.settle(serial) }
+    try await self.waitForRoom(serial, before: deadline)
     while true {
       let session = try await self.open(before: deadline)
-      let serial = self.state.withLock { state in
-        defer { state.nextSerial += 1 }
-        state.waiting.insert(state.nextSerial)
-        return state.nextSerial
+      func request(isLookup: Bool) -> SessionCommand<Machine.Command> {
+        var place = SessionCommand<Machine.Command>.Place(
+          session, serial: serial, settled: self.state.withLock { $0.settled })
+        place.isLookup = isLookup
+        return .once(command, place)
       }
-      // Whatever the outcome is, nobody waits for this command any more.
-      defer { _ = self.state.withLock { $0.waiting.remove(serial) } }
-      let (response, isRepeated) = try await self.ask(before: deadline) {
-        .once(
-          command,
-          .init(session, serial: serial, settled: self.state.withLock { $0.settled }))
+      var (response, isRepeated) = try await self.ask(before: deadline) { request(isLookup: false) }
+      if isRepeated, case .refused(.serialReused) = response {
+        // This client uses a number once, so that was an earlier attempt in another encoding.
+        response =
+          (try? await self.ask(before: deadline) { request(isLookup: true) })?.0 ?? response
       }
       switch response {
       case .done(let response): return response
@@ -93,6 +108,9 @@ where Machine.Response: Codable {
         self.state.withLock { if $0.session == session { $0.session = nil } }
         // An earlier attempt may have come in time.
         guard !isRepeated else { throw .outcomeUnknown("the session has expired") }
+        guard self.clock.now() < deadline else { throw .notWritten("the session has expired") }
+      case .refused(.responseDiscarded):
+        throw .outcomeUnknown("it was applied once, but the servers have discarded its response")
       case .refused(let refusal):
         throw isRepeated ? .outcomeUnknown("\(refusal)") : .refused(refusal)
       case .opened, .closed:
@@ -109,6 +127,38 @@ where Machine.Response: Codable {
     }
     guard let session else { return }
     _ = try? await self.ask(before: self.clock.now() + limit) { .close(session) }
+  }
+
+  /// Waits until the servers would accept this number.
+  private func waitForRoom(_ serial: UInt64, before deadline: Instant) async throws(SessionError) {
+    let turn = self.state.withLock { state -> AsyncStream<Never>? in
+      guard serial - state.settled >= Self.window else { return nil }
+      let (turn, signal) = AsyncStream.makeStream(of: Never.self)
+      state.queued[serial] = signal
+      return turn
+    }
+    guard let turn else { return }
+    _ = await self.clock.result(before: deadline) { for await _ in turn {} }
+    guard self.clock.now() < deadline, !Task.isCancelled else {
+      throw .notWritten("it was waiting for earlier writes of the session")
+    }
+  }
+
+  /// Ends a write, and wakes those for which that makes room.
+  private func settle(_ serial: UInt64) {
+    let admitted = self.state.withLock { state in
+      var admitted: [AsyncStream<Never>.Continuation] = []
+      state.waiting.remove(serial)
+      state.queued[serial] = nil
+      while state.settled < state.nextSerial, !state.waiting.contains(state.settled) {
+        if let next = state.queued.removeValue(forKey: state.settled + Self.window) {
+          admitted.append(next)
+        }
+        state.settled += 1
+      }
+      return admitted
+    }
+    for signal in admitted { signal.finish() }
   }
 
   private func open(before deadline: Instant) async throws(SessionError)
@@ -146,17 +196,17 @@ where Machine.Response: Codable {
     while true {
       let leader = self.state.withLock { $0.leader }
       let failure: WriteError
-      do throws(WriteError) {
-        return (try await self.send(leader, command()), isRepeated)
-      } catch {
-        failure = error
+      let hint: NodeID?
+      switch await self.attempt(command(), at: leader, before: deadline) {
+      case .success(.refused(.tooFarAhead)): (failure, hint) = (.overloaded, leader)
+      case .success(let response): return (response, isRepeated)
+      case .failure(let error): (failure, hint) = (error, LeaderHint(in: error)?.id)
       }
-      var hint: NodeID?
       switch failure {
       case .tooLarge, .notEncodable, .invalid, .unsupportedVersion:
         throw isRepeated ? .outcomeUnknown("\(failure)") : .notWritten("\(failure)")
       case .outcomeUnknown: isRepeated = true
-      default: hint = LeaderHint(in: failure)?.id
+      default: break
       }
       self.state.withLock { $0.leader = hint }
       // A new hint is followed at once, but not the next one: while one server hands over to another,
@@ -164,13 +214,26 @@ where Machine.Response: Codable {
       followsHint = !followsHint && hint != nil && hint != leader
       if !followsHint {
         let share = self.state.withLock { Double.random(in: 0.5...1, using: &$0.random) }
-        await self.clock.sleep(for: pause * share)
+        await self.clock.sleep(until: min(self.clock.now() + pause * share, deadline))
         pause = min(pause * 2, Self.pauses.upperBound)
       }
       guard self.clock.now() < deadline, !Task.isCancelled else {
         throw isRepeated ? .outcomeUnknown("\(failure)") : .notWritten("\(failure)")
       }
     }
+  }
+
+  /// Sends a command once.
+  private func attempt(
+    _ command: SessionCommand<Machine.Command>, at server: NodeID?, before deadline: Instant
+  ) async -> Result<SessionResponse<Machine.Response>, WriteError> {
+    await self.clock.result(before: deadline, grace: Self.grace) {
+      do throws(WriteError) {
+        return .success(try await self.send(server, command))
+      } catch {
+        return .failure(error)
+      }
+    } ?? .failure(.outcomeUnknown)
   }
 }
 

@@ -34,6 +34,11 @@ public enum SessionCommand<Command: Sendable>: Sendable {
     /// The lowest number whose response the client still waits for; responses before it are
     /// forgotten.
     public var settled: UInt64
+    /// Whether to ask only for the response that is kept under this number; nothing is applied.
+    ///
+    /// A client sets it after a retry got ``SessionRefusal/serialReused`` because the command was
+    /// encoded differently.
+    public var isLookup = false
     /// A hash of the encoded command, by which two clients of one session are found out.
     @usableFromInline var fingerprint: UInt64 = 0
 
@@ -54,7 +59,7 @@ public enum SessionResponse<Response: Sendable>: Sendable {
   case opened(SessionID)
   /// The session is closed.
   case closed
-  /// Nothing was applied.
+  /// This request was not applied; the reason says whether an earlier attempt was.
   case refused(SessionRefusal)
 }
 
@@ -65,12 +70,18 @@ public enum SessionRefusal: String, Hashable, Sendable, Codable {
   case unknownSession
   /// The client has said that it does not wait for this command any more.
   case alreadySettled
-  /// Another command of the session has the same number: two clients use one session.
+  /// A command with this number but other bytes was applied: two clients use one session, or the
+  /// machine encodes equal commands differently (see ``SessionCommand/Place/isLookup``).
   case serialReused
-  /// The client waits for too many commands at once; there may be 64.
+  /// The client waits for too many commands at once; there may be 64, or one while the servers keep
+  /// very many responses.
   case tooFarAhead
   /// A million sessions are open.
   case tooManySessions
+  /// An earlier attempt was applied, but its response was too large to keep, or cannot be stored.
+  case responseDiscarded
+  /// A lookup found that no command with this number was applied so far.
+  case unknownSerial
 }
 
 // MARK: Codable, for clients that send these messages over a protocol of their own
@@ -96,6 +107,26 @@ extension SessionCommand.Place: Codable {
     case session
     case serial
     case settled
+    case isLookup
+  }
+
+  /// Reads a place.
+  public init(from decoder: any Decoder) throws {
+    let values = try decoder.container(keyedBy: CodingKeys.self)
+    self.init(
+      try values.decode(SessionID.self, forKey: .session),
+      serial: try values.decode(UInt64.self, forKey: .serial),
+      settled: try values.decode(UInt64.self, forKey: .settled))
+    self.isLookup = try values.decodeIfPresent(Bool.self, forKey: .isLookup) ?? false
+  }
+
+  /// Writes a place; ``isLookup`` only if it is set.
+  public func encode(to encoder: any Encoder) throws {
+    var values = encoder.container(keyedBy: CodingKeys.self)
+    try values.encode(self.session, forKey: .session)
+    try values.encode(self.serial, forKey: .serial)
+    try values.encode(self.settled, forKey: .settled)
+    if self.isLookup { try values.encode(true, forKey: .isLookup) }
   }
 }
 
@@ -138,11 +169,18 @@ extension SessionMachine {
       writer.write(self.nanoseconds(lifetime))
     case .once(let command, let place):
       writer.write(self.mark)
-      writer.write(Kind.once)
+      // Release 7dc0d24 reads a lookup as closing a session that does not exist, which has the same
+      // effect on the table.
+      writer.write(place.isLookup ? Kind.close : Kind.once)
+      if place.isLookup { writer.write(UInt64.max) }
       writer.write(place.session.rawValue)
       writer.write(place.serial)
       writer.write(place.settled)
+      // Servers of every release recognize a retry by its bytes.
+      let wasCanonical = writer.isCanonical
+      writer.isCanonical = true
       Machine.encode(command, into: &writer)
+      writer.isCanonical = wasCanonical
     case .close(let session):
       writer.write(self.mark)
       writer.write(Kind.close)
@@ -153,6 +191,18 @@ extension SessionMachine {
   @usableFromInline
   static func nanoseconds(_ lifetime: Duration) -> UInt64 {
     UInt64(clamping: lifetime.nanoseconds)
+  }
+
+  /// Whether the command has this fingerprint in the form of this release or of an earlier one.
+  @usableFromInline
+  static func canEncode(_ command: Machine.Command, to fingerprint: UInt64) -> Bool {
+    [false, true].contains { isReleased in
+      var writer = PayloadWriter()
+      writer.isCanonical = true
+      writer.writesReleasedForm = isReleased
+      Machine.encode(command, into: &writer)
+      return writer.bytes.withUnsafeBytes(Fingerprint.of) == fingerprint
+    }
   }
 
   /// Reads a command from the log.
@@ -168,16 +218,26 @@ extension SessionMachine {
     case Kind.open:
       return .open(lifetime: .nanoseconds(Int64(clamping: try reader.read(UInt64.self))))
     case Kind.once:
-      var place = SessionCommand<Machine.Command>.Place(
-        SessionID(try reader.read()), serial: try reader.read(), settled: try reader.read())
-      place.fingerprint = reader.withUnsafeBytes(Fingerprint.of)
-      return .once(try Machine.decode(reader), place)
+      return try self.decodeOnce(&reader, isLookup: false)
     case Kind.close:
-      return .close(SessionID(try reader.read()))
+      let session = try reader.read(UInt64.self)
+      guard session == .max, !reader.isAtEnd else { return .close(SessionID(session)) }
+      return try self.decodeOnce(&reader, isLookup: true)
     case let kind:
       throw DecodingError.dataCorrupted(
         .init(codingPath: [], debugDescription: "kind \(kind) of session commands is unknown"))
     }
+  }
+
+  @inlinable
+  static func decodeOnce(
+    _ reader: inout PayloadReader, isLookup: Bool
+  ) throws -> SessionCommand<Machine.Command> {
+    var place = SessionCommand<Machine.Command>.Place(
+      SessionID(try reader.read()), serial: try reader.read(), settled: try reader.read())
+    place.isLookup = isLookup
+    place.fingerprint = reader.withUnsafeBytes(Fingerprint.of)
+    return .once(try Machine.decode(reader), place)
   }
 }
 

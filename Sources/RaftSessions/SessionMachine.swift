@@ -16,10 +16,17 @@ where Machine.Response: Codable {
   /// Until then the machine writes the snapshots that it would write without sessions.
   public var hasSessions: Bool { self.wasOpened }
   @usableFromInline var wasOpened = false
+  private var isDeclaredInMemory = false
 
   /// Wraps a machine in its first state.
   public init(_ machine: Machine) {
     self.wrapped = machine
+  }
+
+  /// Wraps a machine that keeps its state in memory although it implements `recover()`.
+  public init(inMemory machine: Machine) {
+    self.wrapped = machine
+    self.isDeclaredInMemory = true
   }
 
   /// How many sessions there are, with ended ones that are not removed yet.
@@ -28,12 +35,40 @@ where Machine.Response: Codable {
   /// The machine's digest.
   public var digest: UInt64? { self.wrapped.digest }
 
+  /// The machine's version.
+  @inlinable public static var version: Int { Machine.version }
+
+  /// The machine's retired fields.
+  public static var retiredFields: Set<String> { Machine.retiredFields }
+
+  /// The version of the machine's command; 1 for opening or closing a session.
+  @inlinable
+  public static func version(of command: SessionCommand<Machine.Command>) -> Int {
+    switch command {
+    case .plain(let command), .once(let command, _): Machine.version(of: command)
+    case .open, .close: 1
+    }
+  }
+
+  /// Lets the machine check its command.
+  @inlinable
+  public static func validate(_ command: SessionCommand<Machine.Command>) throws {
+    switch command {
+    case .plain(let command), .once(let command, _): try Machine.validate(command)
+    case .open, .close: break
+    }
+  }
+
   /// Returns `nil`.
   ///
   /// - Throws: ``PersistentMachineError`` if the machine keeps its state itself: the sessions would not
-  ///   be kept together with it.
+  ///   be kept together with it. A machine that implements `recover()` counts as such, unless it was
+  ///   wrapped by ``init(inMemory:)``.
   public mutating func recover() async throws -> LogID? {
-    guard try await self.wrapped.recover() == nil else { throw PersistentMachineError() }
+    let (position, isDurable) = try await self.wrapped.recoverReportingDurability()
+    guard position == nil, !isDurable || self.isDeclaredInMemory else {
+      throw PersistentMachineError()
+    }
     return nil
   }
 
@@ -64,6 +99,9 @@ where Machine.Response: Codable {
     _ command: SessionCommand<Machine.Command>, in context: ApplyContext
   ) -> Step {
     let index = context.logID.index
+    if self.table.isLimited != context.hasByteLimits {
+      self.table.setLimited(context.hasByteLimits)
+    }
     switch command {
     case .plain(let command):
       return .apply(command, nil)
@@ -72,6 +110,11 @@ where Machine.Response: Codable {
       case .apply: return .apply(command, place)
       case .answer(let response): return .respond(.done(response))
       case .refuse(let refusal): return .respond(.refused(refusal))
+      case .compare(let earlier):
+        guard Self.canEncode(command, to: earlier.fingerprint) else {
+          return .respond(.refused(.serialReused))
+        }
+        return .respond(earlier.response.map { .done($0) } ?? .refused(.responseDiscarded))
       }
     case .open(let lifetime):
       self.wasOpened = true
@@ -117,7 +160,7 @@ where Machine.Response: Codable {
           .foreign, "the snapshot has sessions of version \(version): update this server")
       }
       while case let count = try Self.length(await reader.read(4)), count > 0 {
-        try table.read(await reader.read(count))
+        try table.read(PayloadReader(await reader.read(count)))
       }
     }
     try await self.wrapped.restore(from: snapshot, reading: reader)
@@ -152,11 +195,17 @@ extension SessionMachine: SynchronousStateMachine where Machine: SynchronousStat
   }
 }
 
+extension ApplyContext {
+  /// Whether all members enforce the limits on kept responses and claims at this entry.
+  @usableFromInline package var hasByteLimits: Bool { self.featureLevel >= 3 }
+}
+
 /// The machine keeps its state on disk, so it cannot be wrapped in a ``SessionMachine``.
 public struct PersistentMachineError: Error, CustomStringConvertible {
   /// The reason.
   public var description: String {
     "a machine that keeps its state itself cannot be wrapped: the sessions would not be kept with it"
+      + "; if it implements recover() but stores nothing, wrap it by SessionMachine(inMemory:)"
   }
 }
 

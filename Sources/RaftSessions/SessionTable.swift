@@ -2,7 +2,7 @@ public import Raft
 
 /// The open sessions and the responses that their clients may still ask for.
 ///
-/// It depends on the applied commands and their times alone, so it is the same on every server.
+/// Whether it lets a command through depends on the log alone, so it is the same on every server.
 /// Other modules may inline what each command needs: generic code costs several times as much.
 @usableFromInline
 struct SessionTable<Response: Codable & Sendable>: Sendable {
@@ -11,13 +11,36 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   struct Answer: Sendable {
     @usableFromInline let serial: UInt64
     @usableFromInline let fingerprint: UInt64
-    @usableFromInline let response: Response
+    /// `nil` if it was discarded.
+    @usableFromInline let response: Response?
+    /// The size of a large response, otherwise 0.
+    @usableFromInline let bytes: Int
 
     @inlinable
-    init(serial: UInt64, fingerprint: UInt64, response: Response) {
+    init(serial: UInt64, fingerprint: UInt64, response: Response?, bytes: Int) {
       self.serial = serial
       self.fingerprint = fingerprint
       self.response = response
+      self.bytes = bytes
+    }
+
+    @inlinable var judgement: Judgement {
+      self.response.map { .answer($0) } ?? .refuse(.responseDiscarded)
+    }
+  }
+
+  /// The sums over all answers.
+  @usableFromInline
+  struct Usage: Sendable {
+    @usableFromInline var answers = 0
+    @usableFromInline var large = 0
+    @usableFromInline var bytes = 0
+
+    @inlinable
+    mutating func count(_ answer: Answer, times: Int) {
+      self.answers += times
+      self.large += times * answer.bytes.signum()
+      self.bytes += times * answer.bytes
     }
   }
 
@@ -47,12 +70,16 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     case apply
     case answer(Response)
     case refuse(SessionRefusal)
+    /// Its number was applied with other bytes.
+    case compare(Answer)
   }
 
   /// The greatest number of open sessions.
   static var sessionsMax: Int { 1_000_000 }
   /// How many commands of a session may be under way.
   @inlinable static var window: UInt64 { 64 }
+  /// With so many more answers than sessions, each session may have only one command under way.
+  @inlinable static var extraAnswersMax: Int { 1 << 17 }
   /// How many sessions are looked at when another one is opened.
   private static var looks: Int { 64 }
 
@@ -65,7 +92,13 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   @usableFromInline var order: [UInt64] = []
   @usableFromInline var next = 0
   /// How many sessions there are, with ended ones that are not removed yet.
-  var count: Int { self.order.count - self.next }
+  @inlinable var count: Int { self.order.count - self.next }
+  @usableFromInline var usage = Usage()
+  /// The large responses, the oldest first; some may be gone.
+  var large: ArraySlice<(session: UInt64, serial: UInt64)> = []
+  /// Whether all members know the limits on answers, and read snapshots with discarded responses.
+  @usableFromInline var isLimited = false
+  @usableFromInline let measure = ByteCounter.measure(Response.self, upTo: Self.bytesMax + 1)
 
   @inlinable
   static func part(of id: UInt64) -> Int { Int(truncatingIfNeeded: id) & 1023 }
@@ -90,7 +123,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   mutating func close(_ id: SessionID, now: Timestamp) {
     let part = Self.part(of: id.rawValue)
     if self.parts[part][id.rawValue] != nil {
-      self.parts[part][id.rawValue] = Session(lifetime: 0, lastUse: .epoch)
+      self.replace(id.rawValue, by: Session(lifetime: 0, lastUse: .epoch))
     }
     self.look(now)
   }
@@ -106,37 +139,73 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     guard let found = self.parts[part].index(forKey: id),
       !self.parts[part].values[found].isExpired(at: now)
     else { return .refuse(.unknownSession) }
-    return Self.judge(place, in: &self.parts[part].values[found], now: now)
+    guard !place.isLookup else {
+      let session = self.parts[part].values[found]
+      return session.answers.first { $0.serial == place.serial }?.judgement
+        ?? .refuse(place.serial < session.settled ? .alreadySettled : .unknownSerial)
+    }
+    let isCrowded = self.isLimited && self.usage.answers - self.count >= Self.extraAnswersMax
+    return Self.judge(
+      place, in: &self.parts[part].values[found], window: isCrowded ? 1 : Self.window, &self.usage,
+      now: now)
   }
 
   @inlinable
   static func judge<Command>(
-    _ place: SessionCommand<Command>.Place, in session: inout Session, now: Timestamp
+    _ place: SessionCommand<Command>.Place, in session: inout Session, window: UInt64,
+    _ usage: inout Usage, now: Timestamp
   ) -> Judgement {
     session.lastUse = now
     if place.settled > session.settled {
       session.settled = place.settled
-      session.answers.removeAll { $0.serial < place.settled }
+      session.answers.removeAll {
+        let isSettled = $0.serial < place.settled
+        if isSettled { usage.count($0, times: -1) }
+        return isSettled
+      }
+      session.answers.releaseSpareCapacity()
     }
     guard place.serial >= session.settled else { return .refuse(.alreadySettled) }
     guard let earlier = session.answers.first(where: { $0.serial == place.serial }) else {
-      return place.serial - session.settled < Self.window ? .apply : .refuse(.tooFarAhead)
+      return place.serial - session.settled < window ? .apply : .refuse(.tooFarAhead)
     }
-    return earlier.fingerprint == place.fingerprint
-      ? .answer(earlier.response) : .refuse(.serialReused)
+    return earlier.fingerprint == place.fingerprint ? earlier.judgement : .compare(earlier)
   }
 
   /// Keeps the response to a command that was applied.
   @inlinable
   mutating func keep<Command>(_ response: Response, at place: SessionCommand<Command>.Place) {
     let id = place.session.rawValue
-    self.parts[Self.part(of: id)][id]?.answers.append(
-      Answer(serial: place.serial, fingerprint: place.fingerprint, response: response))
+    let answer = self.answer(place.serial, fingerprint: place.fingerprint, .some(response))
+    self.parts[Self.part(of: id)][id]?.answers.append(answer)
+    self.note(answer, of: id)
+  }
+
+  @inlinable
+  func answer(_ serial: UInt64, fingerprint: UInt64, _ response: Response?) -> Answer {
+    let bytes = response.map(self.measure) ?? 0
+    return Answer(
+      serial: serial, fingerprint: fingerprint, response: response,
+      bytes: bytes > Self.smallBytesMax ? bytes : 0)
+  }
+
+  /// Counts an answer that was added to a session.
+  @inlinable
+  mutating func note(_ answer: Answer, of id: UInt64) {
+    self.usage.count(answer, times: 1)
+    if answer.bytes > 0 { self.noteLarge(answer.serial, of: id) }
   }
 
   // MARK: Ends
 
-  private mutating func add(_ id: UInt64, _ session: Session) {
+  @usableFromInline
+  mutating func replace(_ id: UInt64, by session: Session?) {
+    let part = Self.part(of: id)
+    for answer in self.parts[part][id]?.answers ?? [] { self.usage.count(answer, times: -1) }
+    self.parts[part][id] = session
+  }
+
+  mutating func add(_ id: UInt64, _ session: Session) {
     self.parts[Self.part(of: id)][id] = session
     self.order.append(id)
   }
@@ -152,63 +221,19 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     if self.parts[part][id]?.isExpired(at: now) == false {
       self.order.append(id)
     } else {
-      self.parts[part][id] = nil
+      self.replace(id, by: nil)
     }
     if self.next > 1024, self.next * 2 > self.order.count {
       self.order.removeFirst(self.next)
       self.next = 0
     }
   }
+}
 
-  // MARK: Snapshots
-
-  /// Writes the sessions in their order, in pieces with their length before each; an empty one ends
-  /// them.
-  func write(to sink: SnapshotSink) async throws {
-    var piece = PayloadWriter()
-    for id in self.order[self.next...] {
-      guard let session = self.parts[Self.part(of: id)][id] else { continue }
-      piece.write(id)
-      piece.write(session.lifetime)
-      piece.write(session.lastUse.nanoseconds)
-      piece.write(session.settled)
-      piece.write(UInt8(session.answers.count))
-      for answer in session.answers {
-        piece.write(answer.serial)
-        piece.write(answer.fingerprint)
-        piece.encode(answer.response)
-      }
-      if piece.bytes.count >= 1 << 16 {
-        try await Self.write(piece, to: sink)
-        piece = PayloadWriter()
-      }
-    }
-    if !piece.bytes.isEmpty { try await Self.write(piece, to: sink) }
-    try await sink.write { $0.write(UInt32(0)) }
-  }
-
-  private static func write(_ piece: PayloadWriter, to sink: SnapshotSink) async throws {
-    try await sink.write { writer in
-      writer.write(UInt32(piece.bytes.count))
-      writer.write(piece.bytes)
-    }
-  }
-
-  /// Adds the sessions of a piece.
-  mutating func read(_ piece: [UInt8]) throws {
-    var reader = PayloadReader(piece)
-    while !reader.isAtEnd {
-      let id = try reader.read(UInt64.self)
-      var session = Session(
-        lifetime: try reader.read(), lastUse: Timestamp(nanoseconds: try reader.read()),
-        settled: try reader.read())
-      for _ in 0..<(try reader.read(UInt8.self)) {
-        session.answers.append(
-          Answer(
-            serial: try reader.read(), fingerprint: try reader.read(),
-            response: try reader.decode()))
-      }
-      self.add(id, session)
-    }
+extension Array {
+  /// Frees the memory of an array that was much longer.
+  @inlinable
+  package mutating func releaseSpareCapacity() {
+    if self.capacity > 4 * self.count + 4 { self = self.map { $0 } }
   }
 }

@@ -65,8 +65,11 @@ struct ClientSessionTests {
   func givingUp() async throws {
     let deaf = ClientSession<Sum> { _, command throws(WriteError) in
       if case .open = command { return .opened(SessionID(1)) }
+      if case .once(0, _) = command { return .done(0) }
       throw .outcomeUnknown
     }
+    // Opens the session, however slow the host is.
+    _ = try await deaf.write(0, within: .seconds(60))
     await #expect(throws: SessionError.outcomeUnknown("\(WriteError.outcomeUnknown)")) {
       try await deaf.write(1, within: .milliseconds(50))
     }

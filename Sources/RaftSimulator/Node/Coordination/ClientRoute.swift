@@ -9,7 +9,7 @@ final class ClientRoute: @unchecked Sendable {
   private let clock: ClientClock
   /// Whether the client's process is gone, or nothing of it arrives.
   var isCut = false
-  /// How many copies of requests are on their way, or not answered.
+  /// How many requests and copies of them are on their way, or not answered.
   private var copies = 0
 
   private var world: NodeWorld { self.client.play.world }
@@ -37,6 +37,9 @@ final class ClientRoute: @unchecked Sendable {
   func write(
     _ command: SessionCommand<Coordination.Command>, to id: NodeID?
   ) async throws(WriteError) -> SessionResponse<Coordination.Response> {
+    // The session may stop waiting for it.
+    self.copies += 1
+    defer { self.copies -= 1 }
     var writer = PayloadWriter()
     SessionMachine<Coordination>.encode(command, into: &writer)
     await self.clock.untilAwake()

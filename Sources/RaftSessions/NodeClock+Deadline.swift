@@ -1,0 +1,62 @@
+package import Raft
+import RaftConcurrency
+
+extension NodeClock {
+  /// The result of the body; `nil` at the deadline, even if the body ignores cancellation.
+  ///
+  /// The body is cancelled at the deadline, or together with the caller. It has at least `grace`
+  /// from the moment at which it starts.
+  package func result<Value: Sendable>(
+    before deadline: Instant, grace: Duration = .zero,
+    of body: @escaping @Sendable () async -> Value
+  ) async -> Value? {
+    let first = FirstResult<Value?>()
+    // Not a task group, which would wait for the body.
+    let work = Task {
+      let deadline = max(deadline, self.now() + grace)
+      let alarm = Task {
+        // The runtime keeps a cancelled timer until it is due, so each is short.
+        while !Task.isCancelled, case let now = self.now(), now < deadline {
+          await self.sleep(until: min(deadline, now + .milliseconds(500)))
+        }
+        first.offer(nil)
+      }
+      first.offer(await body())
+      alarm.cancel()
+    }
+    defer { work.cancel() }
+    return await withTaskCancellationHandler {
+      await first.wait()
+    } onCancel: {
+      work.cancel()
+    }
+  }
+}
+
+/// Passes the first of several values to one task.
+private final class FirstResult<Value: Sendable>: Sendable {
+  private struct State {
+    var value: Value?
+    var waiter: CheckedContinuation<Value, Never>?
+  }
+
+  private let state = Guarded(State())
+
+  func offer(_ value: Value) {
+    let waiter = self.state.withLock { state in
+      if state.value == nil { state.value = value }
+      return state.waiter.take()
+    }
+    waiter?.resume(returning: value)
+  }
+
+  func wait() async -> Value {
+    await withCheckedContinuation { continuation in
+      let value = self.state.withLock { state in
+        if state.value == nil { state.waiter = continuation }
+        return state.value
+      }
+      if let value { continuation.resume(returning: value) }
+    }
+  }
+}
