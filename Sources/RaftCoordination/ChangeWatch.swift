@@ -1,11 +1,16 @@
 import Raft
+import RaftSessions
 
 /// The changes of keys with a prefix, one transaction after the other, without a gap.
 ///
 /// Made by ``CoordinationClient/watch(_:since:)``. It asks for changes only while somebody reads, and
 /// keeps about a mebibyte of them at most. The servers keep the last 10,000 changes. A reader that falls
 /// behind them gets ``Event/gap(revision:)``: it reads the keys again, and goes on reading the watch,
-/// which continues from that revision.
+/// which continues from that revision. So does a reader that has seen changes which were lost when the
+/// cluster was restored from a backup.
+///
+/// Silence means that nothing has changed: if no server confirms that for 5 seconds, because it is cut
+/// off, removed, or without a leader, the watch throws.
 ///
 /// It ends if the task is cancelled. After an error, watch again from the last revision.
 public struct ChangeWatch: AsyncSequence, Sendable {
@@ -13,7 +18,7 @@ public struct ChangeWatch: AsyncSequence, Sendable {
   public enum Event: Hashable, Sendable {
     /// The next transaction, with its changes of keys that have the prefix.
     case commit(Coordination.Commit)
-    /// Changes through this revision are forgotten.
+    /// Changes through this revision are forgotten, or later ones were lost in a restore.
     case gap(revision: UInt64)
   }
 
@@ -28,6 +33,29 @@ public struct ChangeWatch: AsyncSequence, Sendable {
     Iterator(watch: self, revision: self.revision)
   }
 
+  /// Asks a server, and retries for long enough to outlast an election; `nil` in a cancelled task.
+  private func ask(_ query: Coordination.Query) async throws -> Coordination.Answer? {
+    let clock = self.client.clock
+    var failingSince: Instant?
+    while !Task.isCancelled {
+      let result = await clock.result(before: clock.now() + .seconds(10)) {
+        () -> Result<Coordination.Answer, any Error> in
+        do { return .success(try await self.client.read(query)) } catch { return .failure(error) }
+      }
+      guard !Task.isCancelled else { break }
+      switch result {
+      case nil: throw CoordinationError.watchTimedOut
+      case .success(let answer): return answer
+      case .failure(let error):
+        let start = failingSince ?? clock.now()
+        guard clock.now() - start < .seconds(5) else { throw error }
+        failingSince = start
+      }
+      await clock.sleep(for: self.client.pause)
+    }
+    return nil
+  }
+
   /// Reads the changes in order.
   public struct Iterator: AsyncIteratorProtocol {
     let watch: ChangeWatch
@@ -37,15 +65,15 @@ public struct ChangeWatch: AsyncSequence, Sendable {
 
     /// The next element, as soon as there is one; `nil` in a cancelled task.
     ///
-    /// - Throws: What the client's reading closure or its node throws.
+    /// - Throws: What the client's reading closure or its node throws;
+    ///   ``CoordinationError/watchTimedOut``.
     public mutating func next() async throws -> Event? {
       let client = self.watch.client
       while !Task.isCancelled {
         if let commit = self.commits.popFirst() { return .commit(commit) }
         let query = Coordination.Query.changes(under: self.watch.prefix, since: self.revision)
-        guard case .changes(let changes) = try await client.read(query) else {
-          throw CoordinationError.wrongAnswer
-        }
+        guard let answer = try await self.watch.ask(query) else { break }
+        guard case .changes(let changes) = answer else { throw CoordinationError.wrongAnswer }
         switch changes {
         case .tooFarBehind(let revision):
           self.revision = revision

@@ -1,3 +1,5 @@
+import Raft
+
 /// Keys with values and versions, and their last changes.
 struct ConfigurationTree: Sendable, Codable {
   typealias Limits = Coordination.Limits
@@ -93,7 +95,9 @@ struct ConfigurationTree: Sendable, Codable {
   }
 
   func changes(under prefix: String, since revision: UInt64) -> Coordination.Changes {
-    guard revision >= self.forgotten else { return .tooFarBehind(revision: self.revision) }
+    guard revision >= self.forgotten, !self.mayBeLost(revision) else {
+      return .tooFarBehind(revision: self.revision)
+    }
     guard revision < self.revision else { return .commits([], through: revision) }
     var commits: [Coordination.Commit] = []
     var through = revision
@@ -109,6 +113,16 @@ struct ConfigurationTree: Sendable, Codable {
       bytes += changes.bytes
     }
     return .commits(commits, through: through)
+  }
+
+  /// Whether a revision may be that of a transaction which was lost in a restore.
+  ///
+  /// The log skips the lost indexes, so the history lacks it and continues at a recovered index.
+  private func mayBeLost(_ revision: UInt64) -> Bool {
+    guard revision > self.forgotten,
+      let next = self.history.elements(from: revision).first(where: { _ in true })
+    else { return false }
+    return next.revision >= UnsafeRecovery.indexMin && next.revision - revision > 1
   }
 
   // MARK: Snapshots

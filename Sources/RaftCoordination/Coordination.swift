@@ -1,4 +1,5 @@
 public import Raft
+import RaftSessions
 
 /// Locks, and a tree of configuration: the replicated state, ready as a state machine.
 ///
@@ -24,7 +25,8 @@ public struct Coordination: SynchronousStateMachine, Codable {
   public mutating func apply(_ command: Command, in context: ApplyContext) -> Response {
     self.locks.advance(to: context)
     return switch command {
-    case .acquire(let acquisition): self.locks.acquire(acquisition)
+    case .acquire(let acquisition):
+      self.locks.acquire(acquisition, bytesMax: context.hasByteLimits ? Limits.claimBytes : .max)
     case .renew(let name, let claim, let lease): self.locks.renew(name, claim, lease)
     case .release(let name, let claim): self.locks.release(name, claim)
     case .commit(let transaction):
@@ -67,12 +69,15 @@ public struct Coordination: SynchronousStateMachine, Codable {
     self.tree.changes(under: prefix, since: revision)
   }
 
-  /// Answers a query of a client.
+  /// Answers a query of a client; the state must be as current as ``Query/consistency`` says.
   public func answer(_ query: Query) -> Answer {
     switch query {
     case .holders(let name): .holders(self.holders(of: name))
     case .entry(let key): .entry(self.entry(at: key))
     case .entries(let prefix, let key): .entries(self.entries(under: prefix, after: key))
+    case .changes(_, let revision) where revision > self.revision:
+      // The state is current, so the client has seen changes that a restore has lost.
+      .changes(.tooFarBehind(revision: self.revision))
     case .changes(let prefix, let revision):
       .changes(self.changes(under: prefix, since: revision))
     }
@@ -90,6 +95,8 @@ extension Coordination {
     /// Holders and waiting ones of a name.
     static var claimsOfName: Int { 1024 }
     static var claims: Int { 1_000_000 }
+    /// The names and owners of all claims.
+    static var claimBytes: Int { 1 << 26 }
     /// Conditions and changes of a transaction.
     static var steps: Int { 128 }
     static var transactionBytes: Int { 1 << 20 }

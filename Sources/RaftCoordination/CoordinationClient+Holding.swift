@@ -18,7 +18,8 @@ extension CoordinationClient {
   ///   - limit: How long to wait for the name; with `.zero` it is taken only if it is free now.
   ///   - body: The work; it gets the fencing token.
   /// - Throws: The body's error; ``CoordinationError``; `CancellationError` if the task is cancelled while
-  ///   it waits for the name.
+  ///   it waits for the name. A body that ends after its lease, as in a suspended process, always
+  ///   leads to ``CoordinationError/leaseLost``.
   public func withLock<Value: Sendable>(
     _ name: String, by owner: String = "", permits: Int = 1, lease: Duration = .seconds(15),
     within limit: Duration = .seconds(60),
@@ -122,7 +123,7 @@ extension CoordinationClient {
         }
       }
     } catch {
-      if let claim { await self.release(claim, of: request.name) }
+      if let claim { await self.release(claim, of: request) }
       guard !Task.isCancelled else { throw CancellationError() }
       throw (error as? SessionError).map { CoordinationError.unanswered($0) } ?? error
     }
@@ -136,15 +137,19 @@ extension CoordinationClient {
       await self.clock.sleep(until: min(self.clock.now() + self.pause, end))
       try Task.checkCancellation()
       // If no server answers, the renewal will tell.
-      let holders = try? await self.holders(of: name)
+      let holders = await self.clock.result(before: end) {
+        (try? await self.holders(of: name)) ?? []
+      }
       if holders?.contains(where: { $0.claim == claim }) == true { return }
     }
   }
 
   /// Ends a claim, also in a cancelled task; but not at any cost, since the lease ends by itself.
-  private func release(_ claim: UInt64, of name: String) async {
+  private func release(_ claim: UInt64, of request: Coordination.Acquisition) async {
+    // It may have to wait behind many other writes of the session.
+    let limit = max(.seconds(1), Task.isCancelled ? .zero : min(request.lease / 3, .seconds(5)))
     _ = await Task {
-      try? await self.write(.release(name: name, claim: claim), .seconds(1))
+      try? await self.write(.release(name: request.name, claim: claim), limit)
     }.value
   }
 
@@ -165,7 +170,17 @@ extension CoordinationClient {
     let result: Result<Value?, any Error>
     do {
       let value = try await withThrowingTaskGroup(of: End<Value>.self) { group in
-        group.addTask { .returned(try await body(hold.token)) }
+        group.addTask {
+          // After a suspension, the body may run before the task that watches the lease.
+          func isHeld() -> Bool { self.clock.now() < end.withLock { $0 } }
+          do {
+            let value = try await body(hold.token)
+            return isHeld() ? .returned(value) : .lost
+          } catch {
+            guard isHeld() || Task.isCancelled else { return .lost }
+            throw error
+          }
+        }
         group.addTask { await self.renew(hold, movingTo: end) ? .cancelled : .lost }
         group.addTask { await self.reach(end) ? .lost : .cancelled }
         // The group waits for the body and a request under way.
@@ -183,7 +198,7 @@ extension CoordinationClient {
     } catch {
       result = .failure(error)
     }
-    await self.release(hold.claim, of: hold.request.name)
+    await self.release(hold.claim, of: hold.request)
     return try result.get()
   }
 

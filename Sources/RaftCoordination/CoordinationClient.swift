@@ -145,6 +145,8 @@ public enum CoordinationError: Error, Hashable, Sendable, CustomStringConvertibl
   case unanswered(SessionError)
   /// The client's closures answer another question than was asked; the request may have taken effect.
   case wrongAnswer
+  /// A watch asked for changes, and got no response within 10 seconds.
+  case watchTimedOut
 
   /// The reason, and whether the request took effect.
   public var description: String {
@@ -155,6 +157,7 @@ public enum CoordinationError: Error, Hashable, Sendable, CustomStringConvertibl
     case .notHeld: "the work was not begun: the name was not free in time"
     case .leaseLost: "the work was cancelled: its lease may have ended"
     case .unanswered(let error): "no answer in time: \(error)"
+    case .watchTimedOut: "the watch got no response from a server"
     case .wrongAnswer: "the answer belongs to another request, which may have taken effect"
     }
   }

@@ -1,4 +1,5 @@
 import Raft
+import RaftSessions
 
 /// Who holds and awaits what, and until when.
 struct LockTable: Sendable, Codable {
@@ -22,6 +23,8 @@ struct LockTable: Sendable, Codable {
     var claims: [Claim] = []
 
     var place: Text { Text(self.name) }
+
+    func bytes(of claim: Claim) -> Int { self.name.utf8.count + claim.owner.utf8.count }
 
     /// What the owner of the claim at this place is told.
     func answer(at place: Int) -> Coordination.Response {
@@ -56,6 +59,8 @@ struct LockTable: Sendable, Codable {
   private var last: UInt64 = 0
   /// Follows from the locks.
   private var ends = OrderedParts<End>()
+  /// The bytes of the name and owner of each claim; follows from the locks.
+  private var bytes = 0
 
   /// How many claims there are, with void ones that are not removed yet.
   var count: Int { self.ends.count }
@@ -77,8 +82,11 @@ struct LockTable: Sendable, Codable {
     }
   }
 
-  mutating func acquire(_ request: Coordination.Acquisition) -> Coordination.Response {
+  mutating func acquire(
+    _ request: Coordination.Acquisition, bytesMax: Int
+  ) -> Coordination.Response {
     if let refusal = self.refusal(of: request) { return .refused(refusal) }
+    guard self.bytes < bytesMax else { return .refused(.full) }
     return self.change(request.name, permits: request.permits) { table, lock in
       guard lock.permits == request.permits else { return .refused(.otherPermits) }
       guard lock.claims.count < Coordination.Limits.claimsOfName else { return .refused(.crowded) }
@@ -86,7 +94,7 @@ struct LockTable: Sendable, Codable {
       let claim = Claim(
         number: table.nextNumber(), owner: request.owner,
         lease: UInt64(request.lease.nanoseconds), end: table.end(after: request.lease))
-      table.ends.insert(End(place: claim.place, name: lock.name))
+      table.note(claim, of: lock)
       lock.claims.append(claim)
       table.grant(&lock)
       return lock.answer(at: lock.claims.count - 1)
@@ -110,7 +118,7 @@ struct LockTable: Sendable, Codable {
   mutating func release(_ name: String, _ number: UInt64) -> Coordination.Response {
     self.change(name) { table, lock in
       guard let place = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
-      table.ends.remove(lock.claims.remove(at: place).place)
+      table.forget(lock.claims.remove(at: place), of: lock)
       table.grant(&lock)
       return .released
     }
@@ -146,14 +154,25 @@ struct LockTable: Sendable, Codable {
     // Taken out while it changes, so that its claims are not copied.
     var lock = self.locks.remove(Text(name)) ?? Lock(name: name, permits: permits)
     if lock.claims.contains(where: { $0.end <= self.time }) {
-      for claim in lock.claims where claim.end <= self.time { self.ends.remove(claim.place) }
+      for claim in lock.claims where claim.end <= self.time { self.forget(claim, of: lock) }
       lock.claims.removeAll { $0.end <= self.time }
       self.grant(&lock)
     }
+    lock.claims.releaseSpareCapacity()
     // A lock without claims has no permits of its own.
     if lock.claims.isEmpty { lock = Lock(name: name, permits: permits) }
     defer { if !lock.claims.isEmpty { self.locks.insert(lock) } }
     return body(&self, &lock)
+  }
+
+  private mutating func note(_ claim: Claim, of lock: Lock) {
+    self.ends.insert(End(place: claim.place, name: lock.name))
+    self.bytes += lock.bytes(of: claim)
+  }
+
+  private mutating func forget(_ claim: Claim, of lock: Lock) {
+    self.ends.remove(claim.place)
+    self.bytes -= lock.bytes(of: claim)
   }
 
   /// Gives free permits to the claims that have waited longest.
@@ -191,7 +210,7 @@ struct LockTable: Sendable, Codable {
     self.time = try values.decode(UInt64.self, forKey: .time)
     self.last = try values.decode(UInt64.self, forKey: .last)
     for lock in self.locks.elements {
-      for claim in lock.claims { self.ends.insert(End(place: claim.place, name: lock.name)) }
+      for claim in lock.claims { self.note(claim, of: lock) }
     }
   }
 }

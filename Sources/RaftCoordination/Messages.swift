@@ -1,4 +1,5 @@
 public import Raft
+public import RaftSessions
 
 extension Coordination {
   /// A change of the state.
@@ -80,7 +81,7 @@ extension Coordination {
     case tooManyKeys
     /// A transaction has keys and values of more than 1 MiB.
     case tooLarge
-    /// There are a million claims, a million keys, or 64 MiB of keys and values.
+    /// There are a million claims or keys, 64 MiB of names and owners, or 64 MiB of keys and values.
     case full
   }
 
@@ -141,6 +142,14 @@ extension Coordination {
   }
 }
 
+extension Coordination.Response: SizedResponse {
+  /// About how many bytes the response holds.
+  public var byteCount: Int {
+    guard case .conflict(let key, _) = self else { return MemoryLayout<Self>.stride }
+    return MemoryLayout<Self>.stride + key.utf8.count
+  }
+}
+
 // MARK: Reading
 
 extension Coordination {
@@ -186,7 +195,7 @@ extension Coordination {
   public enum Changes: Hashable, Sendable, Codable {
     /// All changes after the revision that was asked about, through this one.
     case commits([Commit], through: UInt64)
-    /// Some changes are forgotten. Read the keys again, and go on from this revision.
+    /// Some changes are forgotten or lost. Read the keys again, and go on from this revision.
     case tooFarBehind(revision: UInt64)
   }
 
@@ -202,11 +211,11 @@ extension Coordination {
     /// What changed in keys that begin with a prefix.
     case changes(under: String, since: UInt64)
 
-    /// How current the state must be that answers; any state can answer what is asked repeatedly.
+    /// How current the state must be that answers.
     public var consistency: ReadConsistency {
       switch self {
-      case .entry, .entries: .linearizable
-      case .holders, .changes: .local
+      case .entry, .entries, .changes: .linearizable
+      case .holders: .local
       }
     }
   }

@@ -1,3 +1,5 @@
+import RaftSessions
+
 /// What has a place in an order.
 protocol Ordered {
   associatedtype Place: Comparable
@@ -87,6 +89,7 @@ struct OrderedParts<Element: Ordered & Sendable>: Sendable {
     guard isThere else { return nil }
     self.count -= 1
     guard self.parts[part].count > 1 else { return self.parts.remove(at: part)[0] }
+    self.parts[part].releaseSpareCapacity()
     return self.parts[part].remove(at: offset)
   }
 
