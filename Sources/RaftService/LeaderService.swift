@@ -102,13 +102,16 @@ public struct LeaderService<Machine: StateMachine>: Service {
 
   /// Does the work; begins it again after the node did not serve for a while.
   private func serve(_ leadership: RaftNode<Machine>.Leadership) async throws {
-    while !Task.isCancelled {
+    while !Task.isCancelled, !Task.isShuttingDownGracefully {
       do {
         return try await self.work(leadership)
       } catch {
         guard isPassing(error) else { throw error }
-        _ = await self.node.metricsUpdates.first {
-          $0.state == .leader && $0.hasQuorumContact && $0.transferTarget == nil
+        // The quorum may never come back, and the server stops only after this service.
+        await cancelWhenGracefulShutdown {
+          _ = await self.node.metricsUpdates.first {
+            $0.state == .leader && $0.hasQuorumContact && $0.transferTarget == nil
+          }
         }
       }
     }

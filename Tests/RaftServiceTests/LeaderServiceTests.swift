@@ -86,6 +86,32 @@ struct LeaderServiceTests {
     }
   }
 
+  @Test("A leader that waits for a quorum shuts down gracefully")
+  func withoutQuorum() async throws {
+    try await Trio.with { trio in
+      let diary = Diary()
+      let node = trio.servers[0].node
+      let work = LeaderService(on: node) { leadership in
+        _ = await node.metricsUpdates.first { $0.hasQuorumContact }
+        diary.note("serves")
+        _ = await node.metricsUpdates.first { !$0.hasQuorumContact }
+        defer { diary.note("fails") }
+        _ = try await leadership.write([1])
+      }
+      let group = ServiceGroup(services: [trio.servers[0], work], logger: trio.loggers[0])
+      async let end: Void = group.run()
+      try await trio.run(trio.servers[1...]) {
+        try await trio.found()
+        await diary.read(through: "serves")
+      }
+      await diary.read(through: "fails")
+      await #expect(throws: ReadError.self) { try await node.linearizableRead() }
+      await group.triggerGracefulShutdown()
+      try await end
+      #expect(node.metrics.state == .shutdown)
+    }
+  }
+
   @Test("In a group that stops the server first, it waits for its turn to end")
   func order() async throws {
     try await Trio.with { trio in
