@@ -28,10 +28,10 @@ func answer(_ request: HTTPRequest, by node: RaftNode<JobQueue>) async -> HTTPRe
       if let fault = command.fault { return .text("\(fault)\n", .badRequest) }
       if case .take(let worker, _) = command {
         // Workers without a job ask again and again, so a "no" shall need no entry in the log. Only the
-        // leader says it: its clock decides when leases end.
+        // leader says it: it knows the cluster's time, by which leases end.
         try await node.linearizableRead()
-        let now = SystemClock().timestamp()
-        if try await node.read({ $0.next(for: worker, at: now) == nil }) {
+        if let now = node.clusterTime, try await node.read({ $0.next(for: worker, at: now) == nil })
+        {
           return try .json(encoding: JobQueue.Response.empty)
         }
       }
