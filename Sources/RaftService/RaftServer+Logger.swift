@@ -34,7 +34,7 @@ extension RaftServer {
     ) { () throws(ConfigurationError) in
       try RaftNode(
         id: id, machine: machine, logStore: parts.store.log, snapshotStore: parts.store.snapshots,
-        transport: parts.transport, configuration: configuration)
+        transport: parts.transport, configuration: parts.completing(configuration))
     }
     self.node.logEvents(to: logger)
   }
@@ -66,7 +66,7 @@ extension RaftServer {
     ) { () throws(ConfigurationError) in
       try RaftNode(
         id: id, machine: machine, logStore: parts.store.log, snapshotStore: parts.store.snapshots,
-        transport: parts.transport, configuration: configuration)
+        transport: parts.transport, configuration: parts.completing(configuration))
     }
     self.node.logEvents(to: logger)
   }

@@ -45,8 +45,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ///     clients.
   ///   - configuration: Timeouts, limits and policies.
   ///   - security: How connections to other servers are encrypted; `RaftTLS` makes it.
-  ///   - log: Called with what an operator should know: damage that was found in the log, and
-  ///     connections that were refused or ended early. It must not block.
+  ///   - log: Called with what an operator should know: the node's warnings, corruption in the log,
+  ///     and connections that were rejected or ended early. It must not block.
   /// - Throws: `StorageError` if the folder cannot be used, `TCPTransportError` if the port cannot be
   ///   opened, `ConfigurationError` if the configuration breaks a rule. Each says what to do.
   @inlinable
@@ -63,7 +63,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     ) { () throws(ConfigurationError) in
       try RaftNode(
         id: id, machine: machine, logStore: parts.store.log, snapshotStore: parts.store.snapshots,
-        transport: parts.transport, configuration: configuration)
+        transport: parts.transport, configuration: parts.completing(configuration))
     }
   }
 
@@ -81,8 +81,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ///     clients.
   ///   - configuration: Timeouts, limits and policies.
   ///   - security: How connections to other servers are encrypted; `RaftTLS` makes it.
-  ///   - log: Called with what an operator should know: damage that was found in the log, and
-  ///     connections that were refused or ended early. It must not block.
+  ///   - log: Called with what an operator should know: the node's warnings, corruption in the log,
+  ///     and connections that were rejected or ended early. It must not block.
   /// - Throws: `StorageError` if the folder cannot be used, `TCPTransportError` if the port cannot be
   ///   opened, `ConfigurationError` if the configuration breaks a rule. Each says what to do.
   @inlinable
@@ -99,7 +99,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     ) { () throws(ConfigurationError) in
       try RaftNode(
         id: id, machine: machine, logStore: parts.store.log, snapshotStore: parts.store.snapshots,
-        transport: parts.transport, configuration: configuration)
+        transport: parts.transport, configuration: parts.completing(configuration))
     }
   }
 
@@ -114,6 +114,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     do {
       let announced = try AnnouncedAddress(advertised, listeningAt: address)
       let node = try makeNode()
+      if let warn = parts.warn { node.reportWarnings(to: warn) }
       let port = try await parts.transport.open(address, for: node)
       self.node = node
       self.port = port
@@ -218,6 +219,8 @@ private struct AnnouncedAddress {
 struct ServerParts: Sendable {
   @usableFromInline let store: FileStore
   @usableFromInline let transport: TCPTransport
+  let warn: (@Sendable (String) -> Void)?
+  private let folder: String
 
   @usableFromInline
   init<Machine: StateMachine>(
@@ -242,6 +245,16 @@ struct ServerParts: Sendable {
       throw error
     }
     self.store = store
+    self.warn = damage ?? log
+    self.folder = folder
+  }
+
+  /// The configuration with the files that a server keeps in its directory.
+  @usableFromInline
+  func completing(_ configuration: Configuration) -> Configuration {
+    var configuration = configuration
+    configuration.applyMarker = configuration.applyMarker ?? "\(self.folder)/APPLYING"
+    return configuration
   }
 
   func close() async {

@@ -57,6 +57,11 @@ extension EngineDriver {
       self.note(pause)
     case .versionAssumed(let version, let peer):
       self.assume(version, of: peer)
+    case .snapshotFailed(let error):
+      if case EncodingError.invalidValue(_, let context) = error {
+        self.core.warn("no snapshot can be built, so the log grows: \(context.debugDescription)")
+      }
+      self.step(.snapshotBuildFailed)
     case .watched:
       break
     }

@@ -20,7 +20,8 @@ extension EngineDriver {
       return changed
     }
     let core = self.core
-    if changed.contains(.membership), let terms = self.engine.membership.committed.membership?.terms
+    if changed.contains(.membership),
+      let terms = (self.engine.membership.committed.membership ?? self.engine.effective)?.terms
     {
       core.mailbox.adopt(terms)
     }

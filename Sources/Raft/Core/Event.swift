@@ -13,6 +13,8 @@ enum Event: Sendable {
   case snapshotReceived(any StoredSnapshot, Ticket)
   /// An offered snapshot could not be received.
   case receptionFailed(Ticket, StorageError)
+  /// A snapshot could not be built.
+  case snapshotFailed(any Error)
   /// The node has failed, or shall stop.
   case stop(NodeFailure)
   /// The machine applies no more entries.
@@ -54,7 +56,7 @@ extension Event {
     case .append(_, let reply): reply(.failure(.stopped(failure)))
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .worked, .snapshotReceived, .receptionFailed, .stop, .watched, .appendAnswered,
-      .refused, .digested, .paused, .versionAssumed:
+      .refused, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }
   }

@@ -63,8 +63,9 @@ final class Mailbox: Sendable {
     var holdsWrites = false
     /// Whether the core still has a batch of writes that it cannot propose yet.
     var isBlocked = false
-    /// The terms of the committed membership.
-    var terms = Membership.Terms()
+    /// What the terms of the committed membership say.
+    var machineVersion = 1
+    var needsReleasedForms = true
     /// Whether the core takes messages; it does not while it recovers.
     var isServing = false
     /// Why the mailbox is closed; set once.
@@ -190,6 +191,7 @@ final class Mailbox: Sendable {
     encode: (inout PayloadWriter, Int) -> Void
   ) -> WriteError? {
     self.add { state throws(WriteError) in
+      state.batch.writes.payloads.writesReleasedForm = state.needsReleasedForms
       try self.encode(
         count, into: &state.batch.writes, room: try self.room(&state), encode)
       let last = state.batch.writes.ends.count - 1
@@ -199,7 +201,7 @@ final class Mailbox: Sendable {
       if let leadership {
         state.batch.writes.bounds.append((state.batch.writes.writers.count - 1, leadership))
       }
-      if version > 1, version > state.terms.machineVersion {
+      if version > state.machineVersion {
         state.batch.writes.needs.append((state.batch.writes.writers.count - 1, version))
       }
       return form.isAwaited ? state.wakeForWriter() : state.wake()
@@ -211,13 +213,21 @@ final class Mailbox: Sendable {
     -> WriteBatch
   {
     var writes = WriteBatch()
-    let room = try self.state.withLock { state throws(WriteError) in try self.room(&state) }
+    let room = try self.state.withLock { state throws(WriteError) in
+      writes.payloads.writesReleasedForm = state.needsReleasedForms
+      return try self.room(&state)
+    }
     try self.encode(count, into: &writes, room: room, encode)
     return writes
   }
 
   /// Notes the terms of a newly committed membership.
-  func adopt(_ terms: Membership.Terms) { self.state.withLock { $0.terms = terms } }
+  func adopt(_ terms: Membership.Terms) {
+    self.state.withLock { state in
+      state.machineVersion = terms.machineVersion
+      state.needsReleasedForms = terms.needsReleasedForms
+    }
+  }
 
   /// Adds an event that becomes an entry; returns the reason if it is refused.
   func propose(_ event: Event) -> WriteError? {

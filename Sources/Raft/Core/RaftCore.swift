@@ -98,7 +98,7 @@ final class RaftCore: Sendable {
   @usableFromInline
   func propose(
     count: Int, form: Writer.Form, token: ReplyToken, boundTo leadership: LeaderID? = nil,
-    version: Int, encode: (inout PayloadWriter, Int) -> Void
+    version: Int = 1, encode: (inout PayloadWriter, Int) -> Void
   ) -> WriteError? {
     guard self.encodesAhead else {
       return self.mailbox.propose(

@@ -10,6 +10,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var responses: [Machine.Response] = []
   /// The version in force at the next entry, and the library's own level.
   @exclusivity(unchecked) @usableFromInline var levels = (version: 1, feature: 1)
+  @exclusivity(unchecked) @usableFromInline var checksFields = false
   @exclusivity(unchecked) @usableFromInline var marker: ApplyMarker?
 
   @usableFromInline
@@ -32,6 +33,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline
   func adopt(_ terms: Membership.Terms) {
     self.levels = (terms.machineVersion, terms.libraryLevel)
+    self.checksFields = terms.checksFields
   }
 
   @usableFromInline
@@ -41,7 +43,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @inlinable @inline(__always)
   func decode(_ payload: PayloadReader, at index: LogIndex) throws -> Machine.Command {
     do {
-      return try Machine.decode(payload)
+      return try Machine.decode(
+        self.checksFields ? payload.rejectingUnknownFields(of: Machine.self) : payload)
     } catch {
       throw ApplyPause(at: index, decoding: "command", error)
     }

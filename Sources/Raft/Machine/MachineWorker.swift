@@ -307,10 +307,13 @@ final class MachineWorker: Sendable {
       return
     }
     let frozen: any FrozenState
+    let isReleasedForm = position.membership.membership?.terms.needsReleasedForms ?? true
     do {
-      frozen = try await self.machine.freeze()
+      frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
+        try await self.machine.freeze()
+      }
     } catch {
-      report(.input(.snapshotBuildFailed))
+      report(.snapshotFailed(error))
       return
     }
     let meta = SnapshotMeta(
@@ -325,7 +328,11 @@ final class MachineWorker: Sendable {
       do {
         let writer = try await store.begin(meta)
         do {
-          try await frozen.write(to: SnapshotSink(writer))
+          var sink = SnapshotSink(writer)
+          sink.writesReleasedForm = isReleasedForm
+          try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
+            try await frozen.write(to: sink)
+          }
           let stored = try await writer.commit()
           report(.input(.snapshotBuilt(stored.meta)))
         } catch {
@@ -334,7 +341,7 @@ final class MachineWorker: Sendable {
         }
       } catch {
         // The node continues: the log still has all entries, and the next threshold tries again.
-        report(.input(.snapshotBuildFailed))
+        report(.snapshotFailed(error))
       }
     }
   }

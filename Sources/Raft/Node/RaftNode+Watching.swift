@@ -49,7 +49,8 @@ extension RaftNode {
   }
 
   /// Passes what an operator must know to this function instead of standard error: that the node has
-  /// paused applying, that a clock is wrong, or at which entry the previous process ended.
+  /// paused applying, that its state cannot be encoded, that a clock is wrong, or at which entry the
+  /// previous process ended.
   ///
   /// Call it before ``run()``. The function must neither block nor call the node.
   public func reportWarnings(to log: @escaping @Sendable (String) -> Void) {

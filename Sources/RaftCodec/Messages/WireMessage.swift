@@ -53,8 +53,6 @@ public enum WireMessage: Hashable, Sendable {
     case appendReply = 17
     /// See ``WireMessage/heartbeat(_:)``.
     case heartbeat = 18
-    /// A ``WireMessage/appendReply(_:)`` with the member's status.
-    case appendReplyWithStatus = 19
     /// See ``WireMessage/vote(_:)``.
     case vote = 32
     /// See ``WireMessage/voteReply(_:)``.
@@ -85,5 +83,7 @@ public enum WireMessage: Hashable, Sendable {
     case forward = 96
     /// See ``WireMessage/forwardReply(_:)``.
     case forwardReply = 97
+    /// A ``WireMessage/appendReply(_:)`` with the member's status.
+    case appendReplyWithStatus = 19
   }
 }

@@ -28,7 +28,9 @@ extension Engine {
     terms.cluster = cluster
     var wanted = self.incarnation.map { wanted.binding(self.id, to: $0) } ?? wanted
     wanted = self.versioned(wanted, nil)
-    terms.featureLevel = wanted.terms.featureLevel
+    if self.configuration.machineVersion != nil {
+      terms.featureLevel = Membership.Terms.initialFeatureLevel
+    }
     terms.largestPromise = terms.largestPromise ?? self.configuration.promise
     if self.cluster == nil { self.adopt(cluster) }
     self.vote = Vote(leader: LeaderID(term: 0, node: self.id), isCommitted: true)

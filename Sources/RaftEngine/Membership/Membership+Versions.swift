@@ -12,11 +12,20 @@ extension Membership.Terms {
     set { self.featureLevel = UInt32(newValue - 1) << 16 | self.featureLevel & 0xffff }
   }
 
-  /// Which members report a ``MemberStatus``: at level 2 a leader did, at level 3 all do.
+  /// 1 until a node with versions has led; then 3, or 2 while members with an older library may exist.
   package var libraryLevel: Int {
-    get { Int(self.featureLevel & 0xffff) }
-    set { self.featureLevel = self.featureLevel & ~0xffff | UInt32(newValue) }
+    get { Int(self.featureLevel & 0xff) }
+    set { self.featureLevel = self.featureLevel & ~0xff | UInt32(newValue) }
   }
+
+  /// Whether values must be written so that older libraries can read them: a member has one, or the
+  /// cluster began with one and can still roll back.
+  package var needsReleasedForms: Bool {
+    self.libraryLevel < 3 || self.featureLevel & 0x100 == 0 && self.machineVersion == 1
+  }
+
+  /// The feature level of a new cluster.
+  static let initialFeatureLevel: UInt32 = 0x100 | 3
 
   /// Whether a replica must know every field of what is written under this membership.
   package var checksFields: Bool { self.libraryLevel >= 2 }

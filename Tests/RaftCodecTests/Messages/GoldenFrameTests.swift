@@ -18,7 +18,10 @@ struct GoldenFrameTests {
 
   /// One message of each kind, in the order of the kinds' numbers.
   private static func messages() throws -> [WireMessage] {
-    [
+    var response = AppendResponse(outcome: .matched(through: nil))
+    response.status = MemberStatus(
+      time: Timestamp(nanoseconds: 0x0102_0304_0506_0708), machineVersion: 3, isPaused: true)
+    return [
       .refusal(.contact(.wrongNode(meant: 2, reached: 3))),
       .append(AppendMessage(header: header, blocks: [EntryBlockTests.commands])),
       .appendReply(
@@ -49,6 +52,7 @@ struct GoldenFrameTests {
       .farewellReply,
       .forward(ForwardRequest(clientSession: 8, serial: 9, patience: 1000, command: [1, 2])),
       .forwardReply(.applied(logID, response: [7])),
+      .appendReply(AppendReplyMessage(session: 6, response: response)),
     ]
   }
 
@@ -201,6 +205,11 @@ struct GoldenFrameTests {
     f54d53470161000076000000000000003d000000f3e5051d00000000729e4866
     0100000000000000000000000001000000000000000002000000000000000000
     030000000000000001000000000000002a000000000000000100000007
+    """,
+    """
+    f54d53470113000077000000000000003a000000415480bc0000000044a486e9
+    0100000000000000000000000001000000000000000002000000000000000006
+    0000000000000000000000000000000807060504030201030001
     """,
   ]
 }

@@ -39,6 +39,14 @@ extension RandomVocabulary {
     return AppendMessage(header: header, blocks: blocks)
   }
 
+  mutating func appendReplyWithStatus() -> AppendReplyMessage {
+    var message = self.appendReply()
+    message.response.status = MemberStatus(
+      time: Timestamp(nanoseconds: self.number()), machineVersion: UInt16(self.count(65_535)),
+      isPaused: self.count(1) == 1)
+    return message
+  }
+
   mutating func appendReply() -> AppendReplyMessage {
     let outcome: AppendOutcome =
       switch self.count(2) {
@@ -121,6 +129,7 @@ extension RandomVocabulary {
     case .refusal: .refusal(self.refusal())
     case .append: .append(self.append())
     case .appendReply: .appendReply(self.appendReply())
+    case .appendReplyWithStatus: .appendReply(self.appendReplyWithStatus())
     case .heartbeat: .heartbeat(self.appendHeader())
     case .vote: .vote(self.voteRequest())
     case .voteReply: .voteReply(self.voteResponse())

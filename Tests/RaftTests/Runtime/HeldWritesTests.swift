@@ -97,6 +97,27 @@ struct HeldWritesTests {
     }
   }
 
+  @Test("They do not wait for a learner that has stalled")
+  func learner() async throws {
+    let peers = Peers()
+    var configuration = SoloNode.configuration
+    configuration.appendTimeout = .seconds(60)
+    try await withSoloNode(SoloNode(configuration, transport: peers)) { solo, _ in
+      try await solo.lead(with: [])
+      let start = try await solo.node.addLearner(
+        TestCluster.member(2), admission: .whenCaughtUp(lag: 0, within: TestCluster.limit)
+      ).logID.index
+      peers.state.withLock { $0.isHolding = true }
+      for _ in 0..<5 {
+        Self.write(solo.node)
+        try await solo.turn()
+      }
+      try await solo.node.wait(for: .applied(atLeast: start + 5), within: TestCluster.limit)
+      #expect(peers.state.withLock { $0.counts.count } == 1)
+      peers.release()
+    }
+  }
+
   @Test("What waits wakes nobody, goes when there is other news, and is taken once it is much")
   func mailbox() {
     let mailbox = Mailbox(pendingBytesMax: 1 << 30, writeBytesMax: 1 << 20)

@@ -5,6 +5,12 @@ protocol GuestWorkload: Sendable {
   /// An encoded command, drawn by this chance.
   func command(_ chance: Chance) -> [UInt8]
 
+  /// The newest version of the machine.
+  var version: Int { get }
+
+  /// The version that an encoded command needs.
+  func version(of command: [UInt8]) -> Int
+
   /// The machine of a node that starts.
   func guest(of node: NodeID) -> any Guest
 
@@ -14,6 +20,10 @@ protocol GuestWorkload: Sendable {
 }
 
 extension GuestWorkload {
+  var version: Int { 1 }
+
+  func version(of command: [UInt8]) -> Int { 1 }
+
   func client(_ number: Int, of play: NodePlay) -> (any GuestClient)? { nil }
 }
 

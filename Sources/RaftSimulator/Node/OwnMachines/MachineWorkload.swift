@@ -50,6 +50,12 @@ public struct MachineWorkload<Machine: StateMachine>: Sendable {
 }
 
 extension MachineWorkload: GuestWorkload {
+  var version: Int { Machine.version }
+
+  func version(of command: [UInt8]) -> Int {
+    (try? Machine.decode(PayloadReader(command))).map(Machine.version(of:)) ?? 1
+  }
+
   func command(_ chance: Chance) -> [UInt8] {
     var chance = chance
     var writer = PayloadWriter()

@@ -56,9 +56,16 @@ struct NodeClient {
 
   private func command(expected: UInt64? = nil, key: Int, _ dice: inout Dice) -> SimulatedCommand {
     self.play.lastValue += 1
+    let guest = self.world.guests?.command(Chance(seed: dice.next())) ?? []
+    var version = self.world.guests?.version(of: guest) ?? 1
+    // Now and then a command needs the next version.
+    if self.play.lastValue.isMultiple(of: 20), self.world.isChaotic {
+      version =
+        self.world.profile.mixesVersions
+        ? self.world.deployments.inForce + 1 : self.world.guests?.version ?? 1
+    }
     return SimulatedCommand(
-      value: self.play.lastValue, key: key, expected: expected,
-      guest: self.world.guests?.command(Chance(seed: dice.next())) ?? [])
+      value: self.play.lastValue, key: key, expected: expected, guest: guest, version: version)
   }
 
   // MARK: Writes

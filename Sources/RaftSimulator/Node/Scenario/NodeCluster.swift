@@ -41,9 +41,15 @@ final class NodeCluster: @unchecked Sendable {
     var configuration = self.world.profile.configuration(of: station.id)
     // A guest may want to wait.
     if self.world.guests != nil { configuration.inlineApplyEntriesMax = 0 }
+    var version = self.world.guests?.version ?? 1
+    if self.world.profile.mixesVersions {
+      let roll: Int? = self.world.isChaotic ? self.world.draw(0...9) : nil
+      version = self.world.deployments.version(for: station.id, rolling: roll)
+    }
+    configuration.machineVersionMax = version
     do {
       node = try RaftNode(
-        id: station.id, machine: SimulatedMachine(station: station),
+        id: station.id, machine: SimulatedMachine(station: station, supporting: version),
         logStore: self.interposer?.logStore(log, of: station.id) ?? log,
         snapshotStore: snapshots,
         transport: self.interposer?.transport(transport, of: station.id) ?? transport,
@@ -163,6 +169,9 @@ final class NodeCluster: @unchecked Sendable {
         self.compare(metrics, seen)
       }
       if metrics.state == .leader { self.noteLeader(metrics) }
+      if let pause = metrics.pause, !self.world.profile.mixesVersions {
+        self.world.fail(.soundCommands, "node \(station.id) paused by itself: \(pause)")
+      }
       if let divergence = metrics.divergences.first {
         self.world.fail(.stateMachineSafety, "node \(station.id) finds: \(divergence)")
       }

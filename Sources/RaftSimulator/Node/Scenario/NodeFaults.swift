@@ -106,7 +106,10 @@ final class NodeFaults: @unchecked Sendable {
     case .wallClock:
       guard self.world.profile.wallClockError > 0 else { return }
       self.world.coverage.clockChanges += 1
-      station.clock.wallClockOffset += self.world.draw(-5_000_000_000...5_000_000_000)
+      let wrong = self.world.profile.wrongClock.map(self.cluster.network.station)
+      let (station, jump) =
+        wrong.map { ($0, 2 * StationClock.grossError) } ?? (station, 5_000_000_000)
+      station.clock.wallClockOffset += self.world.draw(-jump...jump)
       self.tell("its wall clock jumps", station)
     }
   }

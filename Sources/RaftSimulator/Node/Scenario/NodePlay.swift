@@ -41,8 +41,11 @@ final class NodePlay: @unchecked Sendable {
     self.enter("end")
   }
 
-  /// Starts what has stopped, while faults are being healed.
+  /// Starts what has stopped and upgrades what has paused, while faults are being healed.
   func reviveAll() {
+    for station in self.cluster.stations where station.life?.node.metrics.pause != nil {
+      self.cluster.crash(station)
+    }
     for station in self.cluster.stations where station.life == nil { self.cluster.start(station) }
   }
 

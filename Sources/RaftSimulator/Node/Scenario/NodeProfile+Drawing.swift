@@ -31,6 +31,10 @@ extension NodeProfile {
     default: break
     }
     self.configuration.commitNoticeDelay = .milliseconds(dice.pick([0, 1, 10]))
+    if scenario.kind == .nodes, scenario.profile.name != Profile.calm.name {
+      self.mixesVersions = scenario.seed % 3 == 1
+      if scenario.seed % 4 == 1 { self.wrongClock = NodeID(UInt64(dice.number(in: 1...3))) }
+    }
     if scenario.kind == .coordination {
       // The first one knows neither locks nor keys.
       self.clientCount += 1

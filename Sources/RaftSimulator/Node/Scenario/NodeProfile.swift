@@ -31,6 +31,10 @@ public struct NodeProfile: Sendable {
   public var leadershipRule = LeadershipRule.manyPerTerm
   /// The configuration of all nodes.
   public var configuration = Configuration()
+  /// The node whose wall clock is wrong by days, while all others are exact; `nil` for none.
+  var wrongClock: NodeID?
+  /// Whether nodes start with different versions of the state machine, and commands need new ones.
+  var mixesVersions = false
   /// A machine that goes wrong, to see whether the nodes find out; `nil` for none.
   var stray: Stray?
   /// What a transcript plays by; `nil` where chance brings the troubles.

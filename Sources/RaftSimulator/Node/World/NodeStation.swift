@@ -26,6 +26,9 @@ final class NodeStation: @unchecked Sendable {
       wallClockOffset: world.draw(-world.profile.wallClockError...world.profile.wallClockError))
     self.disk = NodeDisk(world: world, id: id)
     self.clock.station = self
+    if let wrong = world.profile.wrongClock {
+      self.clock.wallClockOffset = wrong == id ? StationClock.grossError : 0
+    }
   }
 
   /// The disk and everything on it is replaced by an empty one.

@@ -21,6 +21,9 @@ final class NodeWorld: @unchecked Sendable {
   private var fault: Int?
   /// Whether troubles come.
   var isChaotic = true
+  var deployments = Deployments()
+  /// Whether the profile's wrong clock was a minority of every configuration so far.
+  private var isWrongClockOutvoted = true
   /// The first rule that was broken, and when.
   private(set) var violation: Violation?
   /// Every command that was applied anywhere, by index.
@@ -35,6 +38,10 @@ final class NodeWorld: @unchecked Sendable {
     self.executor = executor
     self.trace = trace
     self.scenario = scenario
+    var profile = profile
+    // Machines of users run in one version, and get the clocks that their profile asks for.
+    if guests != nil { profile.mixesVersions = false }
+    if guests != nil || profile.wallClockError == 0 { profile.wrongClock = nil }
     self.profile = profile
     self.guests = guests
     self.dice = Dice(seed: scenario.seed ^ 0x5EED_0F_7E57)
@@ -108,10 +115,31 @@ final class NodeWorld: @unchecked Sendable {
 
   /// A node stores entries: a witness positions alone, a replica everything.
   func noteStored(_ run: EntryRun, on id: NodeID) {
+    self.checkTime(of: run)
+    if self.profile.mixesVersions, let membership = run.membership,
+      let wrong = self.deployments.check(membership)
+    {
+      self.fail(wrong.property, wrong.evidence)
+    }
     let role = self.profile.role(of: id)
     if run.kind == .withheld { self.coverage.positionsWithheld += run.count }
     guard run.kind == (role == .witness ? .command : .withheld) else { return }
     self.fail(.wholeCopies, "node \(id), a \(role), stores \(run)")
+  }
+
+  /// A minority's clock does not move the log's time ahead by more than correct clocks can drift.
+  private func checkTime(of run: EntryRun) {
+    guard let wrong = self.profile.wrongClock else { return }
+    for voters in run.membership?.configurations ?? []
+    where voters.count < 3 && voters.contains(wrong) {
+      self.isWrongClockOutvoted = false
+    }
+    let lead = Int64(run.timestamp.nanoseconds) - StationClock.start - self.now
+    guard self.isWrongClockOutvoted,
+      lead > 1_000_000_000 + self.now / 1_000_000 * self.profile.driftPerMillion
+    else { return }
+    self.fail(
+      .soundCommands, "\(run) is \(lead / 1_000_000) ms ahead of all clocks but node \(wrong)'s")
   }
 
   // MARK: State-machine safety
@@ -155,8 +183,9 @@ extension Dice {
 struct AppliedCommand: Hashable {
   let logID: LogID
   let command: SimulatedCommand
+  let version: Int
 }
 
 extension AppliedCommand: CustomStringConvertible {
-  var description: String { "\(self.command) as \(self.logID)" }
+  var description: String { "\(self.command) as \(self.logID) under version \(self.version)" }
 }

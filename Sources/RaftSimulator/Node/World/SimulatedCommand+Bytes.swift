@@ -19,7 +19,7 @@ extension SimulatedCommand {
 
   func write(to writer: inout PayloadWriter) {
     writer.write(self.value)
-    writer.write(UInt64(self.key))
+    writer.write(UInt64(self.key | (self.version - 1) << 32))
     writer.write(self.expected ?? .max)
     writer.write(UInt64(self.guest.count))
     writer.write(self.guest)
@@ -27,7 +27,8 @@ extension SimulatedCommand {
 
   init(reading bytes: inout ArraySlice<UInt8>) {
     self.value = bytes.takeNumber()
-    self.key = Int(bytes.takeNumber())
+    let word = Int(bytes.takeNumber())
+    (self.key, self.version) = (word & 0xffff_ffff, word >> 32 + 1)
     let expected = bytes.takeNumber()
     self.expected = expected == .max ? nil : expected
     let count = Int(bytes.takeNumber())

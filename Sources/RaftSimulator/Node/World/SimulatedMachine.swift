@@ -10,6 +10,8 @@ struct SimulatedCommand: Hashable, Sendable {
   let expected: UInt64?
   /// The command for the user's own machine; empty if the run has none.
   var guest: [UInt8] = []
+  /// The version of the state machine that it needs.
+  var version = 1
 }
 
 /// Some registers, and the list of all commands that ever reached them; beside them the user's own
@@ -32,8 +34,13 @@ struct SimulatedMachine: SynchronousStateMachine {
   struct Failure: Error {}
 
   static let keyCount = 5
+  /// Each start limits its node to a lower one.
+  static let version = Membership.Terms.machineVersions.upperBound
+
+  static func version(of command: SimulatedCommand) -> Int { command.version }
 
   let station: NodeStation
+  private let supported: Int
   private(set) var lines: [Line] = []
   private(set) var registers = [UInt64](repeating: 0, count: SimulatedMachine.keyCount)
   private(set) var guest: (any Guest)?
@@ -42,7 +49,8 @@ struct SimulatedMachine: SynchronousStateMachine {
   private var lastTimestamp = Timestamp.epoch
   private var isRestored = false
 
-  init(station: NodeStation) {
+  init(station: NodeStation, supporting version: Int = 1) {
+    self.supported = version
     self.station = station
     self.guest = station.world.guests?.guest(of: station.id)
   }
@@ -80,7 +88,12 @@ struct SimulatedMachine: SynchronousStateMachine {
       throw Failure()
     }
     self.checkOrder(context)
-    world.noteApplied(AppliedCommand(logID: context.logID, command: command), on: station.id)
+    if let wrong = Deployments.check(command, in: context, supported: self.supported) {
+      world.fail(wrong.property, wrong.evidence)
+    }
+    world.noteApplied(
+      AppliedCommand(logID: context.logID, command: command, version: context.version),
+      on: station.id)
     world.note(.input, station.id, "applied (\(context.logID): \(command))")
     let index = context.logID.index
     let found = self.registers[command.key]

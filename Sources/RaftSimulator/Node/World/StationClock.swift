@@ -17,6 +17,11 @@ final class StationClock: NodeClock, @unchecked Sendable {
     self.wallClockOffset = wallClockOffset
   }
 
+  /// The true time at which every run begins, in nanoseconds since 1970.
+  static let start: Int64 = 1_700_000_000_000_000_000
+  /// How far a clock that is plainly wrong is ahead or behind: a day.
+  static let grossError: Int64 = 86_400_000_000_000
+
   /// The longest that a sleeper of a played transcript does not look at the clock, which may jump.
   private static let nap: Int64 = 10_000_000
 
@@ -32,7 +37,7 @@ final class StationClock: NodeClock, @unchecked Sendable {
 
   func timestamp() -> Timestamp {
     Timestamp(
-      nanoseconds: UInt64(1_700_000_000_000_000_000 + self.world.now + self.wallClockOffset))
+      nanoseconds: UInt64(Self.start + self.world.now + self.wallClockOffset))
   }
 
   func sleep(until deadline: Instant) async {

@@ -1,0 +1,65 @@
+import Raft
+import RaftSimulator
+import RaftStoreTesting
+import TestPace
+import Testing
+
+@Suite("Planted bugs in what members say about themselves", .longRun, .serialized)
+struct MemberStatusTests {
+  @Test("A version that is raised without the support of all members is found", .exitsProcess)
+  func version() async {
+    await #expect(processExitsWith: .success) {
+      let evidence = MemberStatusTests.finding { $0?.machineVersion = .max }
+      #expect(evidence?.contains("never ran") == true)
+    }
+  }
+
+  @Test("A leader that trusts its wrong clock is found", .exitsProcess)
+  func clock() async {
+    await #expect(processExitsWith: .success) {
+      let evidence = MemberStatusTests.finding { $0 = nil }
+      #expect(evidence?.contains("ahead of all clocks") == true)
+    }
+  }
+
+  /// The first violation in seeds that have both mixed versions and a wrong clock.
+  static func finding(_ change: @escaping @Sendable (inout MemberStatus?) -> Void) -> String? {
+    SimulatedExecutor.install()
+    for seed in stride(from: 1, to: 240 as UInt64, by: 12) {
+      let scenario = Scenario(seed: seed, of: .nodes, steps: 5000)
+      let report = NodeSimulation(scenario, interposer: Falsifier(change: change)).run()
+      if let violation = report.violation { return violation.evidence }
+    }
+    return nil
+  }
+}
+
+private struct Falsifier: NodeInterposer {
+  let change: @Sendable (inout MemberStatus?) -> Void
+
+  func transport(_ base: any Transport, of id: NodeID) -> any Transport {
+    Wrapper(base: base, falsifier: self)
+  }
+
+  struct Wrapper: Transport {
+    let base: any Transport
+    let falsifier: Falsifier
+
+    func connection(to member: Member) -> any PeerConnection {
+      Connection(base: self.base.connection(to: member), falsifier: self.falsifier)
+    }
+  }
+
+  struct Connection: PassingConnection {
+    let base: any PeerConnection
+    let falsifier: Falsifier
+
+    func append(_ request: AppendRequest, within limit: Duration) async throws(TransportError)
+      -> AppendResponse
+    {
+      var response = try await self.base.append(request, within: limit)
+      self.falsifier.change(&response.status)
+      return response
+    }
+  }
+}
