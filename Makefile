@@ -1,5 +1,5 @@
-# `make verify` checks everything and writes to no tracked file; `make fix` repairs what it can.
-# Nothing is needed but the Swift toolchain, make, sh and awk. Results go to .build.
+# `make verify` is what CI runs, `make verify-all` adds the long checks; neither writes to a tracked file.
+# The former needs the Swift toolchain, make, bash, awk, curl, git and jq. Results go to .build.
 
 SWIFT ?= swift
 # How long `make soak` goes on.
@@ -8,14 +8,16 @@ SOAK_MINUTES ?= 60
 FUZZ_SECONDS ?= 60
 DECODERS ?=
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
-SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing
+SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
+# The releases before the newest one, which .ci/build-released names.
+OLDER_RELEASES := 971217d
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
 
-.PHONY: help verify lint manifest scripts links build test release crash-suite examples outside docs interface kqueue traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
+.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside docs interface kqueue traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
-	@echo "make verify    everything below that checks; writes to no tracked file"
+	@echo "make verify    what CI checks:"
 	@echo "  make lint      the layout of the Swift sources"
 	@echo "  make manifest  no pinned dependencies"
 	@echo "  make scripts   the syntax of the shell scripts"
@@ -23,18 +25,25 @@ help:
 	@echo "  make build     everything, warnings being errors"
 	@echo "  make test      all tests: swift test"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
+	@echo "  make release   everything, as a release build"
+	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
+	@echo "  make upgrade   rolling upgrades under load: from that release, and of a state machine"
+	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
+	@echo "make verify-all  the above, and the long checks:"
+	@echo "  make older-releases  interface and upgrade for the other releases"
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
 	@echo "  make docs      the documentation, warnings being errors: .build/docs/static/index.html"
-	@echo "  make release   everything, as a release build"
 	@echo "  make simulate  fixed seeds of simulated clusters, in a release build"
-	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
-	@echo "  make bench-smoke  the benchmark runs, in small"
+	@echo "  make demos     the demos of the programs, and the example cluster"
+	@echo "  make chaos-smoke fuzz-smoke bench-smoke  short runs of faults, fuzzers and benchmarks"
+	@echo "  make bench-check  instructions, allocations and memory of fixed workloads; installs valgrind"
+	@echo "  make kqueue    the event loop with kqueue instead of epoll, as on macOS"
+	@echo "  make traits    RocksDB and TLS, with their package traits; installs librocksdb and libssl"
+	@echo "  make memory    the servers under 512 MiB, with the largest requests"
+	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"
 	@echo "make bench     what a write costs: the whole table, with both executors"
 	@echo "make bench-curves  what it costs as members, commands, logs and delays grow"
-	@echo "make bench-check  instructions, allocations and memory of fixed workloads; installs valgrind"
 	@echo "make bench-costs  write the table anew that bench-check compares with: .ci/bench-costs"
-	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"
-	@echo "make traits    RocksDB and TLS, with their package traits; installs librocksdb and libssl"
 	@echo "make soak      new seeds of simulated clusters for SOAK_MINUTES (60)"
 	@echo "make fuzz      every decoder, each for FUZZ_SECONDS (60), or only DECODERS"
 	@echo "make mutants   do the simulator's checkers find known bugs? takes many minutes"
@@ -42,13 +51,32 @@ help:
 	@echo "make demo      a cluster that loses its leader and no data: swift run raft-kv demo"
 	@echo "make rehearse  a sharded store under 20 runs of troubles: swift run sensor-fleet verify"
 	@echo "make chaos     50 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
-	@echo "make upgrade   a cluster of released servers goes over to today's, and back, under load"
-	@echo "make interface  programs written for the released version still compile"
-	@echo "make kqueue    the event loop with kqueue instead of epoll, as on macOS"
 	@echo "make clean     remove everything that was built"
 
-verify: lint manifest scripts links build test examples outside docs release simulate mutants-check bench-smoke
+verify: lint manifest scripts links build test examples release interface upgrade mutants-check
 	@echo "verified"
+
+verify-all: verify older-releases outside docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue traits memory
+	@echo "verified, with the long checks"
+
+older-releases:
+	@for release in $(OLDER_RELEASES); do RELEASED=$$release $(MAKE) interface upgrade || exit; done
+
+demos:
+	@.ci/timed demo $(SWIFT) run raft-kv demo
+	@.ci/timed fleet $(SWIFT) run sensor-fleet demo
+	@.ci/timed rehearsal $(SWIFT) run sensor-fleet verify --runs 2
+	@.ci/timed cluster Examples/test-cluster.sh
+
+chaos-smoke:
+	@.ci/timed chaos-smoke .ci/check-chaos
+
+fuzz-smoke:
+	@.ci/timed fuzz-smoke .ci/fuzz
+
+memory: release
+	@BIN=.build/release .ci/timed kv-memory .ci/check-kv-memory
+	@BIN=.build/release .ci/timed fleet-memory .ci/check-fleet-memory
 
 lint:
 	@.ci/timed lint $(SWIFT) format lint --recursive --strict --parallel $(SWIFT_SOURCES)
@@ -143,9 +171,10 @@ chaos:
 	.build/release/raft-chaos run --rounds 50
 	.build/release/raft-chaos flips --count 60
 
-upgrade:
+upgrade: build
 	@.ci/timed upgrade .ci/check-upgrade
 	@.ci/timed fleet-upgrade .ci/check-fleet-upgrade
+	@.ci/timed machine-upgrade .ci/check-machine-upgrade
 
 clean:
 	$(SWIFT) package clean

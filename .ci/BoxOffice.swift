@@ -1,0 +1,84 @@
+// The application of check-machine-upgrade; `-D SECOND` builds its second version.
+import RaftHTTP
+import RaftService
+
+struct BoxOffice: SynchronousStateMachine, Codable {
+  enum Command: Codable {
+    case sell(order: Int, seats: Int)
+    #if SECOND
+    case refund(order: Int)
+    #endif
+  }
+
+  var orders: [Int: Int] = [:]
+
+  #if SECOND
+  static let version = 2
+  var refunds: Int?
+
+  static func version(of command: Command) -> Int {
+    if case .refund = command { 2 } else { 1 }
+  }
+  #endif
+
+  mutating func apply(_ command: Command, in context: ApplyContext) -> Bool {
+    switch command {
+    case .sell(let order, let seats):
+      precondition(seats > 0, "the bug whose entry the next start names")
+      #if SECOND
+      guard context.version < 2 || seats <= 4 else { return false }
+      #endif
+      self.orders[order] = seats
+    #if SECOND
+    case .refund(let order):
+      self.orders[order] = 0
+      self.refunds = (self.refunds ?? 0) + 1
+    #endif
+    }
+    return true
+  }
+}
+
+@main struct Server {
+  /// Usage: `PROGRAM ID PORT DIRECTORY`; servers use the three ports after this one, clients the next.
+  static func main() async throws {
+    let words = CommandLine.arguments
+    guard let id = UInt64(words[1]), let port = UInt64(words[2]) else { return }
+    var configuration = Configuration()
+    configuration.snapshotAfter = 40
+    configuration.entriesKept = 5
+    let server = try await RaftServer(
+      id: NodeID(id), machine: BoxOffice(), at: "127.0.0.1:\(port + id)", in: words[3],
+      configuration: configuration)
+    let members = (1...3).map { Member(id: NodeID($0), address: "127.0.0.1:\(port + $0)") }
+    let clients = try await HTTPServer.bind(to: "127.0.0.1:\(port + 3 + id)") { request in
+      do {
+        return .text("\(try await Self.respond(to: request, on: server.node))\n")
+      } catch {
+        return .text("\(error)\n", .serviceUnavailable)
+      }
+    }
+    if id == 1 { Task { try await server.node.bootstrapOnce(with: members) } }
+    try await server.runUntilTerminated()
+    withExtendedLifetime(clients) {}
+  }
+
+  static func respond(to request: HTTPRequest, on node: RaftNode<BoxOffice>) async throws -> String
+  {
+    let order = request.queryValue("order").flatMap { Int($0) } ?? 0
+    switch request.path {
+    case "/sell":
+      return "\(try await node.write(.sell(order: order, seats: order == 0 ? 0 : order % 8 + 1)))"
+    #if SECOND
+    case "/refund": return "\(try await node.write(.refund(order: order)))"
+    #endif
+    case "/lead": return "\(try await node.transferLeadership(to: 1))"
+    case "/version": return "\(node.metrics.machineVersion)"
+    default:
+      return try await node.read(.linearizable) { office in
+        office.orders.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(
+          separator: "\n")
+      }
+    }
+  }
+}
