@@ -6,10 +6,11 @@ import RaftPlatform
 enum Main {
   /// Not asynchronous: the executor of the process is chosen before any task is made.
   static func main() {
+    let run = ProgramRun("raft-bench")
     do throws(UsageError) {
       try self.start(Array(CommandLine.arguments.dropFirst()))
     } catch {
-      ProgramRun("raft-bench").refuse(error)
+      run.refuse(error)
     }
   }
 

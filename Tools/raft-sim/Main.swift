@@ -7,6 +7,7 @@ enum Main {
   /// Not asynchronous: the executor of simulated nodes must be there before any task is.
   static func main() {
     SimulatedExecutor.install()
+    let run = ProgramRun("raft-sim")
     do throws(UsageError) {
       switch try Invocation(Array(CommandLine.arguments.dropFirst())) {
       case .help:
@@ -29,7 +30,7 @@ enum Main {
         exit(verb.run())
       }
     } catch {
-      ProgramRun("raft-sim").refuse(error)
+      run.refuse(error)
     }
   }
 }

@@ -21,6 +21,31 @@ extension RaftNode {
     }
   }
 
+  /// Whether this node leads with quorum contact, or has heard such a leader within the shortest
+  /// election timeout (``Configuration/promise``, if that is set).
+  ///
+  /// Use it for health checks: on a node that is cut off, ``leader`` still names the last leader.
+  public var hasLeaderContact: Bool {
+    get async { await self.standing.hasLeaderContact }
+  }
+
+  /// The metrics, with what depends on the present time.
+  package var standing: NodeStanding {
+    get async {
+      var hasContact = false
+      // A node that still reads its stores knows no leader, and would keep the request waiting.
+      if self.metrics.leader != nil {
+        let result = await withUnsafeContinuation {
+          self.core.send(LeaderContactRequest(reply: $0))
+        }
+        hasContact = (try? result.get()) ?? false
+      }
+      return NodeStanding(
+        metrics: self.metrics, now: self.core.timestamp(of: self.core.clock.now()),
+        hasLeaderContact: hasContact)
+    }
+  }
+
   /// The voters of the effective membership, sorted.
   public var voterIDs: [NodeID] { self.metrics.effectiveMembership.membership?.voters ?? [] }
 
@@ -93,5 +118,30 @@ extension RaftNode {
       return metrics.committedHeard.nextIndex >= goal
         && (metrics.applied?.index).nextIndex >= goal
     }
+  }
+}
+
+/// What a monitoring system needs to know about a node.
+package struct NodeStanding: Sendable {
+  package var metrics: Metrics
+  /// The present on the clock of the metrics' timestamps, which does not jump with the date.
+  package var now: Timestamp
+  package var hasLeaderContact: Bool
+}
+
+private struct LeaderContactRequest: Request {
+  let reply: Reply<Bool, ReadError>
+
+  func begin(in driver: inout EngineDriver) {
+    let hasContact = driver.engine.hasLeaderContact(at: driver.now)
+    driver.answers.append { self.reply.resume(returning: .success(hasContact)) }
+  }
+
+  func answer(_ response: Response, in driver: inout EngineDriver) {
+    preconditionFailure("\(response) answers nothing")
+  }
+
+  func stop(_ failure: NodeFailure, isBegun: Bool) {
+    self.reply.resume(returning: .failure(.stopped(failure)))
   }
 }

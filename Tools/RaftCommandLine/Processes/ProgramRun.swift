@@ -13,9 +13,16 @@ package struct ProgramRun: Sendable {
   private let program: String
   private let stop = Promise<ExitCode>()
 
-  /// Creates a run of the program of this name.
+  /// Creates a run of the program of this name; ends the process if an argument is not UTF-8.
+  ///
+  /// `CommandLine.arguments` replaces invalid bytes, which would name another key or file.
   package init(_ program: String) {
     self.program = program
+    for place in (0..<Int(CommandLine.argc)).dropFirst() {
+      guard let word = CommandLine.unsafeArgv[place], String(validatingCString: word) == nil
+      else { continue }
+      self.refuse(UsageError("argument \(place) is not valid UTF-8"))
+    }
   }
 
   /// Writes a line to standard error, after the program's name.

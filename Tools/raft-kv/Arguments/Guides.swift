@@ -171,7 +171,8 @@ extension Guide {
     ],
     text: """
       Each line has a key, a tab and the new value, or the key alone if it was deleted. No change is
-      missed: if the servers have forgotten some, the program ends with exit status 1.
+      missed: if the servers have forgotten some, the cluster was restored from a backup, or no
+      server is current within --timeout, the program ends with exit status 1.
       """,
     examples: ["raft-kv watch colours/", "raft-kv watch '' --since 120 --format json"])
 

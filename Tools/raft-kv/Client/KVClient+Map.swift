@@ -1,4 +1,5 @@
 import Raft
+import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
 
@@ -29,23 +30,47 @@ extension KVClient {
 
   /// Calls `body` with the changes after a revision, or from now on, until the task is cancelled.
   ///
-  /// - Throws: ``ClientError/refused(_:)`` if the servers have forgotten some of them.
+  /// - Throws: ``ClientError/refused(_:)`` if the servers have forgotten some of them, or none of the
+  ///   servers is current within the time limit.
   func watch(
     under prefix: Key, since revision: UInt64?, _ body: (ChangeHistory.Change) -> Void
   ) async throws(ClientError) {
     var request = WatchRequest(under: prefix, since: revision)
+    request.wait = Self.watchWait
     while true {
+      let page = try await self.changes(request)
+      for change in page.changes { body(change) }
+      request.revision = page.revision
+    }
+  }
+
+  /// How long a server may hold a watch; short, since a server that hangs is noticed only afterwards.
+  private static let watchWait: Duration = .seconds(3)
+
+  private func changes(_ request: WatchRequest) async throws(ClientError) -> ChangeHistory.Page {
+    let since = request.revision.map { " after \($0)" } ?? ""
+    let lost = "changes\(since) are forgotten, or the cluster was restored: list the keys"
+    // Each server has its own history, which is short after a restart: all are asked once.
+    var forgetful: Set<SocketAddress> = []
+    do throws(ClientError) {
       let answer: Answer<ChangeHistory.Page> = try await self.ask(
-        "/watch", request.jsonBytes(), isRepeatable: true,
-        attempt: WatchRequest.waitMax + .seconds(5)
+        "/watch", request.jsonBytes(), isRepeatable: true, wait: request.wait
       ) { (error: WatchError) in
         switch error {
-        case .tooFarBehind: .refuse("changes after \(revision ?? 0) are forgotten: list the keys")
+        case .tooFarBehind:
+          forgetful.insert(self.route.current).inserted ? .retry(lost) : .refuse(lost)
         case .unavailable(let reason): .retry(reason)
         }
       }
-      for change in answer.value.changes { body(change) }
-      request.revision = answer.value.revision
+      return answer.value
+    } catch {
+      if Task.isCancelled { throw .cancelled }
+      switch error {
+      case .outOfTime(let last), .outcomeUnknown(let last):
+        throw .refused(
+          forgetful.isEmpty ? "no server delivers the changes\(since); last answer: \(last)" : lost)
+      case .refused, .cancelled: throw error
+      }
     }
   }
 }

@@ -247,15 +247,19 @@ final class KVClient: Sendable {
   /// The number of hints that are followed in a row without a pause; hints may go in circles.
   private static let hintsInARow = 3
 
+  /// Sends a request until a server executes it, or the time is over.
+  ///
+  /// A server may hold the request for `wait`. The time limit then begins with the first failure.
   func ask<Value: JSONShape, Refusal: JSONShape>(
     _ path: String, _ body: [UInt8], isRepeatable: Bool, attempt: Duration? = nil,
+    wait: Duration = .zero,
     advice: (Refusal) -> Advice
   ) async throws(ClientError) -> Answer<Value> {
     // The HTTP client must not repeat the request: the caller must learn of each repetition.
     var request = HTTPRequest(
       .post, path, headers: Self.headers, body: body, repetition: .harmful)
     let clock = ContinuousClock()
-    let deadline = clock.now.advanced(by: self.patience.total)
+    var deadline = wait == .zero ? clock.now + self.patience.total : nil
     var last = "none"
     /// Why the server that a hint named as the leader did not answer.
     var lostLeader: String?
@@ -263,7 +267,7 @@ final class KVClient: Sendable {
     var pause = Self.shortestPause
     var hints = 0
     while true {
-      let rest = clock.now.duration(to: deadline)
+      let rest = deadline.map(clock.now.duration) ?? self.patience.total
       if Task.isCancelled { throw isUnknown ? .outcomeUnknown(last: last) : .cancelled }
       guard rest > min(Self.shortestAttempt, self.patience.total / 2) else {
         let why = [last, lostLeader].compactMap(\.self).joined(separator: "; ")
@@ -271,15 +275,14 @@ final class KVClient: Sendable {
       }
       let address = self.route.current
       let answer = await self.send(
-        request, to: address, within: min(rest, attempt ?? self.patience.attempt))
+        request, to: address, within: wait + min(rest, attempt ?? self.patience.attempt))
+      deadline = deadline ?? clock.now + self.patience.total
       if hints > 0, case .failure(let error) = answer {
         lostLeader = "the leader at \(address) was not reached: \(error)"
       }
-      let outcome: Outcome<Value> = Self.outcome(of: answer, advice: advice)
       var isBusy = false
-      switch outcome {
-      case .done(let value):
-        return Answer(value: value, isRepeated: isUnknown)
+      switch Self.outcome(of: answer, advice: advice) as Outcome<Value> {
+      case .done(let value): return Answer(value: value, isRepeated: isUnknown)
       case .advised(.refuse(let reason)):
         throw isUnknown ? .outcomeUnknown(last: reason) : .refused(reason)
       case .advised(.askLeader(let hint)):

@@ -35,6 +35,9 @@ struct ChangeHistory: Sendable {
   /// The revision of the last change.
   private(set) var revision: UInt64
 
+  /// The bytes of all keys and values that the history keeps in memory.
+  var retainedBytes: Int { self.changes.reduce(0) { $0 + $1.byteCount } }
+
   /// Begins after this revision.
   init(after revision: UInt64 = 0) {
     self.forgotten = revision
@@ -49,6 +52,8 @@ struct ChangeHistory: Sendable {
     while self.changes.count - self.start > Self.countMax || self.byteCount > Self.bytesMax {
       self.forgotten = self.changes[self.start].revision
       self.byteCount -= self.changes[self.start].byteCount
+      // The slot is removed later, with many others; its key and value are released now.
+      self.changes[self.start] = Change(revision: self.forgotten, key: Key(""), value: nil)
       self.start += 1
     }
     if self.start > Self.countMax {
@@ -58,14 +63,16 @@ struct ChangeHistory: Sendable {
   }
 
   /// The changes after a revision of keys with this beginning; `nil` if some are forgotten.
-  func page(under prefix: Key, since revision: UInt64) -> Page? {
+  ///
+  /// The last page reaches at least through `applied`, an index that the map has applied.
+  func page(under prefix: Key, since revision: UInt64, applied: UInt64 = 0) -> Page? {
     guard revision >= self.forgotten else { return nil }
     var (low, high) = (self.start, self.changes.count)
     while low < high {
       let middle = (low + high) / 2
       if self.changes[middle].revision <= revision { low = middle + 1 } else { high = middle }
     }
-    var page = Page(revision: max(revision, self.revision))
+    var page = Page(revision: max(revision, self.revision, applied))
     var byteCount = 0
     for change in self.changes[low...] where change.key.begins(with: prefix) {
       if page.changes.count >= Self.pageCount || byteCount >= Self.pageBytes,

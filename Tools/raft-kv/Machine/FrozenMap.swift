@@ -5,6 +5,8 @@ import RaftJSON
 struct FrozenMap: FrozenState {
   /// What stands before the map of an extended machine, and makes earlier versions refuse it.
   static let mark = "[2,"
+  /// Entries that are larger together are written one by one.
+  private static let pieceBytesMax = 1 << 20
 
   let values: SortedMap
   var isExtended = false
@@ -15,8 +17,11 @@ struct FrozenMap: FrozenState {
     if self.isExtended { try await sink.write(Array(Self.mark.utf8)) }
     var separator = UInt8(ascii: "{")
     for entries in self.values.pieces {
-      try await sink.write(Self.members(of: entries, after: separator))
-      separator = UInt8(ascii: ",")
+      let size = entries.reduce(0) { $0 + $1.key.text.utf8.count + $1.value.value.utf8.count }
+      for part in size > Self.pieceBytesMax ? entries.map({ [$0] }) : [entries] {
+        try await sink.write(Self.members(of: part, after: separator))
+        separator = UInt8(ascii: ",")
+      }
     }
     try await sink.write(separator == UInt8(ascii: "{") ? Array("{}".utf8) : Array("}".utf8))
     if self.isExtended { try await sink.write(Array("]".utf8)) }

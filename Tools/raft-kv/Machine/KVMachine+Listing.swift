@@ -1,7 +1,7 @@
 extension KVMachine {
   /// Keys with their values, and the revision that they show.
   struct Listing: Sendable {
-    /// The last change before; watch from here on to stay current.
+    /// The index of a log entry that left the keys like this; watch from here on to stay current.
     let revision: UInt64
     var entries: [SortedMap.Entry] = []
     /// Whether no key follows.
@@ -12,8 +12,12 @@ extension KVMachine {
   private static let listingBytes = 1 << 20
 
   /// The keys with this beginning, in order, after the given one.
-  func list(under prefix: Key, after last: Key?, atMost count: Int) -> Listing {
-    var listing = Listing(revision: self.history.revision)
+  ///
+  /// The revision is at least `applied`, an index that the map has applied. That of the last change
+  /// would not do: the history of another server can begin at a snapshot after it.
+  func list(under prefix: Key, after last: Key?, atMost count: Int, applied: UInt64 = 0) -> Listing
+  {
+    var listing = Listing(revision: max(self.history.revision, applied))
     var byteCount = 0
     self.values.visit(from: max(prefix, last ?? prefix)) { entry in
       guard entry.key.begins(with: prefix) else { return false }

@@ -12,7 +12,7 @@ struct KVResponse: Equatable, Sendable {
     case transaction(isMet: Bool, results: [VersionedValue?])
     /// The session that was opened.
     case session(SessionID)
-    /// Why a command of a session had no effect.
+    /// Why a command of a session has no response.
     case refusal(SessionRefusal)
   }
 
@@ -21,6 +21,14 @@ struct KVResponse: Equatable, Sendable {
   /// Of a transaction, the first result.
   let value: VersionedValue?
   let addition: Addition?
+  /// How many of ``values`` are written in full; see ``ResponseBudget``.
+  var fullCount = Int.max
+
+  /// The values in the order of the JSON text.
+  var values: [VersionedValue?] {
+    guard case .transaction(_, let results) = self.addition else { return [self.value] }
+    return [self.value] + results
+  }
 
   /// An answer.
   init(value: VersionedValue?, addition: Addition? = nil) {
@@ -53,16 +61,31 @@ extension KVResponse: JSONShape {
 
   func write(to writer: inout JSONWriter) {
     writer.object { writer in
-      writer.member("value", self.value)
+      self.write(self.value, at: 0, to: &writer)
       switch self.addition {
       case nil: break
       case .transaction(let isMet, let results):
         writer.member("succeeded", isMet)
         writer.member("results") { writer in
-          writer.array(results) { $0.write(KVResponse(value: $1)) }
+          writer.array(results.indices) { writer, place in
+            writer.object { self.write(results[place], at: place + 1, to: &$0) }
+          }
         }
       case .session(let session): writer.member("session", session.rawValue)
       case .refusal(let refusal): writer.member("refused", refusal.rawValue)
+      }
+    }
+  }
+
+  /// An omitted value has no member `value`, so that no client takes it for an empty or absent one.
+  private func write(_ value: VersionedValue?, at place: Int, to writer: inout JSONWriter) {
+    guard place >= self.fullCount, let value, value.value.utf8.count > ResponseBudget.freeBytes
+    else { return writer.member("value", value) }
+    writer.member("value") { writer in
+      writer.object { writer in
+        writer.member("omitted_bytes", value.value.utf8.count)
+        writer.member("version", value.version)
+        if let expiry = value.expiry { writer.member("expires_ms", expiry) }
       }
     }
   }

@@ -12,6 +12,9 @@ struct MapFingerprint: Sendable {
     let isRemoval: Bool
   }
 
+  /// A larger entry is hashed at once, so that it does not stay in memory after its removal.
+  private static let waitingBytesMax = 2 << 20
+
   private var sum: UInt64 = 0
   /// At most three entries.
   private var changes: [Change] = []
@@ -43,8 +46,13 @@ struct MapFingerprint: Sendable {
 
   private mutating func take(_ change: Change) {
     self.changes.append(change)
-    guard self.changes.count == 4 else { return }
-    self.sum = Self.sum(self.sum, with: self.changes)
+    if self.changes.count == 4 {
+      self.sum = Self.sum(self.sum, with: self.changes)
+    } else if change.key.text.utf8.count + change.value.value.utf8.count > Self.waitingBytesMax {
+      self.sum = self.value
+    } else {
+      return
+    }
     self.changes.removeAll(keepingCapacity: true)
   }
 

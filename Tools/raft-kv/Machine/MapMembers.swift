@@ -8,6 +8,9 @@ struct MapMembers {
   /// follows the last one.
   private var rest: [UInt8] = []
   private var count = 0
+  /// The length of the incomplete member at the last attempt; the next attempt waits for twice as
+  /// much, so that a long value is not scanned again for each piece.
+  private var incomplete = 0
   /// Whether the snapshot is that of an extended machine; `nil` if that is not read yet.
   private var hasMark: Bool?
   var isExtended: Bool { self.hasMark == true }
@@ -18,7 +21,8 @@ struct MapMembers {
   /// Reads the members that are complete with this piece.
   mutating func take(_ piece: [UInt8], _ take: Take) {
     self.rest += piece
-    guard !self.isForeign, self.readMark(isComplete: false) else { return }
+    guard !self.isForeign, self.rest.count >= 2 * self.incomplete, self.readMark(isComplete: false)
+    else { return }
     var start = 0
     self.rest.withUnsafeBufferPointer { bytes in
       do throws(CompactReader.Stop) {
@@ -41,6 +45,7 @@ struct MapMembers {
       }
     }
     self.rest.removeFirst(start)
+    self.incomplete = self.rest.count
   }
 
   /// Reads what stands before the map; returns `false` if too little is there.

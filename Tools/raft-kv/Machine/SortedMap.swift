@@ -36,6 +36,11 @@ struct SortedMap: Sendable {
       self.rank = first.rank
       self.elements = elements
     }
+
+    /// Replaces the bound if it is a removed key, which would otherwise stay in memory.
+    mutating func release(_ removed: Key, least: (Element) -> Key) {
+      if self.first == removed { self = Node(from: least(self.elements[0]), self.elements) }
+    }
   }
 
   private typealias Leaf = Node<Entry>
@@ -100,8 +105,14 @@ struct SortedMap: Sendable {
     let entry = self.branches[place.branch].elements[place.leaf].elements.remove(at: place.entry)
     if self.branches[place.branch].elements[place.leaf].elements.isEmpty {
       self.branches[place.branch].elements.remove(at: place.leaf)
+    } else {
+      self.branches[place.branch].elements[place.leaf].release(entry.key) { $0.key }
     }
-    if self.branches[place.branch].elements.isEmpty { self.branches.remove(at: place.branch) }
+    if self.branches[place.branch].elements.isEmpty {
+      self.branches.remove(at: place.branch)
+    } else {
+      self.branches[place.branch].release(entry.key) { $0.elements[0].key }
+    }
     return entry.value
   }
 

@@ -14,6 +14,18 @@ struct VersionedValue: Sendable {
   /// When the key ends, in milliseconds since 1970; `nil` if it stays.
   var expiry: UInt64? { self.end == .max ? nil : self.end }
 
+  /// The length of the text in JSON, where a byte can take up to six.
+  var escapedByteCount: Int {
+    self.value.withBytes { bytes in
+      var count = bytes.count
+      for byte in bytes {
+        let isShort = byte == 0x22 || byte == 0x5C || byte == 0x0A || byte == 0x0D || byte == 0x09
+        count &+= isShort ? 1 : byte < 0x20 ? 5 : 0
+      }
+      return count
+    }
+  }
+
   init(value: String, version: UInt64, expiry: UInt64? = nil) {
     self.value = value
     self.version = version

@@ -30,7 +30,8 @@ extension API {
         return SwitchesReport(self.node.switches)
       }
     case (.get, "/metrics/text"):
-      let gauges = StandingGauges(metrics: self.node.metrics, now: SystemClock().timestamp())
+      let gauges = StandingGauges(
+        standing: await self.node.standing, stateAge: self.measures.stateAge)
       let port = await self.portStatistics().map(Self.text) ?? ""
       return .text(self.measures.text + gauges.text + port)
     default:
@@ -72,6 +73,7 @@ struct ElectionRequest: JSONShape, Sendable {
   }
 
   init(json: JSONNode) throws(JSONError) {
+    try RequestNames.steering.check(json, takes: ["at_once"])
     let isAtOnce = try json.optional("at_once")?.bool() ?? false
     self.start = isAtOnce ? .atOnce : .whenPromising
   }
@@ -90,6 +92,7 @@ struct PurgeRequest: JSONShape, Sendable {
   }
 
   init(json: JSONNode) throws(JSONError) {
+    try RequestNames.steering.check(json, takes: ["through"])
     self.last = LogIndex(try json.member("through", as: UInt64.self))
   }
 
@@ -117,6 +120,7 @@ struct SwitchesReport: JSONShape, Sendable {
   }
 
   init(json: JSONNode) throws(JSONError) {
+    try RequestNames.steering.check(json, takes: Self.all)
     for name in Self.all { self.values[name] = try json.optional(name)?.bool() }
   }
 

@@ -1,7 +1,9 @@
 import Raft
+import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 
 /// Answers the requests of clients and operators.
 ///
@@ -26,6 +28,8 @@ struct API: Sendable {
   /// The counters and measurements of the node.
   let measures: MeasureBoard
   let gate = CommandGate()
+  /// When a watch last confirmed that this server is current; all watches share it.
+  let currentAt = Guarded<Instant?>(nil)
 
   /// Answers one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
@@ -65,8 +69,7 @@ struct API: Sendable {
     case (.get, "/commands"):
       await self.commands()
     case (.get, "/metrics"):
-      Self.response(
-        Envelope<_, JSON>.success(MetricsReport(self.node.metrics, at: SystemClock().timestamp())))
+      Self.response(Envelope<_, JSON>.success(await self.metrics()))
     case (.get, "/list-nodes"):
       Self.response(
         Envelope<_, JSON>.success(
@@ -81,6 +84,13 @@ struct API: Sendable {
   }
 
   // MARK: Operators
+
+  private func metrics() async -> MetricsReport {
+    let standing = await self.node.standing
+    var report = MetricsReport(standing.metrics, at: standing.now)
+    if !standing.hasLeaderContact, report.state != .leader { report.leader = nil }
+    return report
+  }
 
   private func found(_ request: InitRequest) async throws(BootstrapError) -> JSON {
     try await self.node.bootstrap(with: request.members.isEmpty ? [self.member] : request.members)
@@ -228,7 +238,7 @@ struct API: Sendable {
     }
   }
 
-  private func leadersLinearizer() async throws(FollowerReadError) -> Linearizer {
+  func leadersLinearizer() async throws(FollowerReadError) -> Linearizer {
     let metrics = self.node.metrics
     guard let leader = metrics.leader else {
       throw FollowerReadError("no leader is known here: try again")
@@ -267,14 +277,22 @@ struct API: Sendable {
 
   /// How many names and values a request may have; a long value is one.
   private static let entriesMax = 1 << 16
+  /// The longest body of an operator's request; members are copied into all metrics and snapshots.
+  private static let operatorBytesMax = 64 << 10
 
   /// Decodes the request, runs `body`, and puts the outcome into an envelope.
   static func reply<Request: JSONShape, Value: JSONShape, Refusal: JSONShape & Error>(
     to request: HTTPRequest, _ body: (Request) async throws(Refusal) -> Value
   ) async -> HTTPResponse {
+    if let name = request.query.flatMap(RequestNames.parameter(inQuery:)) {
+      return .text("\"\(name)\" belongs in the body, not in the query\n", .badRequest)
+    }
     let input: Request
     do throws(JSONError) {
       let document = try JSONDocument(request.body, sealing: [], entriesMax: Self.entriesMax)
+      if request.body.count > Self.operatorBytesMax, Self.right(for: request) == .operate {
+        return .text("the body exceeds \(Self.operatorBytesMax) bytes\n", .contentTooLarge)
+      }
       input = try Request(json: document.root)
     } catch {
       return .text("the body is not a valid request: \(error)\n", .badRequest)

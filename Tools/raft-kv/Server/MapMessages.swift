@@ -22,16 +22,22 @@ struct WriteRequest: JSONShape, Sendable {
     var members = try json.members()
     switch members.next() {
     case ("Once", let content)?:
+      try RequestNames.write.check(json, takes: ["Once"])
+      try RequestNames.write.check(content, takes: ["session", "serial", "settled", "command"])
       let place = SessionCommand<KVCommand>.Place(
         SessionID(try content["session"].uint64()), serial: try content["serial"].uint64(),
         settled: try content["settled"].uint64())
-      self.command = .once(try KVCommand(json: content["command"]), place)
+      self.command = .once(try KVCommand(request: content["command"]), place)
     case ("OpenSession", let content)?:
+      try RequestNames.write.check(json, takes: ["OpenSession"])
+      try RequestNames.write.check(content, takes: ["lifetime_ms"])
       let lifetime = try content.optional("lifetime_ms")?.uint64() ?? 3_600_000
       self.command = .open(lifetime: .milliseconds(Int64(clamping: lifetime)))
     case ("CloseSession", let content)?:
+      try RequestNames.write.check(json, takes: ["CloseSession"])
+      try RequestNames.write.check(content, takes: ["session"])
       self.command = .close(SessionID(try content["session"].uint64()))
-    default: self.command = .plain(try KVCommand(json: json))
+    default: self.command = .plain(try KVCommand(request: json))
     }
   }
 
@@ -78,6 +84,7 @@ struct ListRequest: JSONShape, Sendable {
   }
 
   init(json: JSONNode) throws(JSONError) {
+    try RequestNames.range.check(json, takes: ["prefix", "after", "limit", "local"])
     self.prefix = Key(try json.optional("prefix")?.string() ?? "")
     if let last = try json.optional("after") { self.last = Key(try last.string()) }
     self.limit = min(max(try json.optional("limit")?.int() ?? Self.limitMax, 1), Self.limitMax)
@@ -139,6 +146,7 @@ struct WatchRequest: JSONShape, Sendable {
   }
 
   init(json: JSONNode) throws(JSONError) {
+    try RequestNames.range.check(json, takes: ["prefix", "since", "wait_ms"])
     self.prefix = Key(try json.optional("prefix")?.string() ?? "")
     self.revision = try json.optional("since")?.uint64()
     let wait = try json.optional("wait_ms")?.uint64()
@@ -184,10 +192,10 @@ extension ChangeHistory.Page: JSONShape {
 
 /// Why there are no changes for a watcher.
 enum WatchError: JSONShape, Error {
-  /// The server has forgotten changes that the watcher lacks: list the keys, and watch from the
-  /// revision of that list.
+  /// The server has forgotten changes that the watcher lacks, or the revision is not of this
+  /// cluster's history: list the keys, and watch from the revision of that list.
   case tooFarBehind
-  /// The server does not answer; another one may.
+  /// The server cannot tell whether there are changes; another one may.
   case unavailable(String)
 
   /// Reads `"TooFarBehind"` or `{"Unavailable":{"message":…}}`.

@@ -13,6 +13,7 @@ final class MeasureBoard: MetricsRecorder {
     var counters: [Measure.Counter: Int] = [:]
     var gauges: [Measure.Gauge: UInt64] = [:]
     var sizes: [Measure.Histogram: Sizes] = [:]
+    var stateChangedAt = ContinuousClock.now
   }
 
   /// The upper bounds of the histogram buckets: 1, 4, 16 … 16384.
@@ -25,8 +26,14 @@ final class MeasureBoard: MetricsRecorder {
   }
 
   func set(_ gauge: Measure.Gauge, to value: UInt64) {
-    self.state.withLock { $0.gauges[gauge] = value }
+    self.state.withLock { state in
+      let old = state.gauges.updateValue(value, forKey: gauge)
+      if gauge == .serverState, old != value { state.stateChangedAt = .now }
+    }
   }
+
+  /// How long the node has had its present server state.
+  var stateAge: Duration { self.state.withLock { $0.stateChangedAt }.duration(to: .now) }
 
   func record(_ size: Int, in histogram: Measure.Histogram) {
     let place = Self.bounds.firstIndex { size <= $0 } ?? Self.bounds.count

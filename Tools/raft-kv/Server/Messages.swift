@@ -14,6 +14,7 @@ struct AddLearnerRequest: JSONShape, Sendable {
   }
 
   init(json: JSONNode) throws(JSONError) {
+    try RequestNames.member.check(json, takes: ["node_id", "api_addr", "raft_addr", "role"])
     let id = try json.member("node_id", as: NodeID.self)
     let address = try json["raft_addr"].address()
     let api = try json["api_addr"].address()
@@ -38,8 +39,21 @@ struct InitRequest: JSONShape, Sendable {
   init(json: JSONNode) throws(JSONError) {
     var members: [Member] = []
     for element in try json.elements() {
-      let member = try NumberedMember(json: element).member
+      var member = try NumberedMember(json: element).member
       _ = try element[1]["raft_addr"].address()
+      try RequestNames.founder.check(
+        element[1],
+        takes: [
+          "raft_addr", "api_addr", "data", "name", "metadata", "role", "incarnation",
+          "promote_when_caught_up",
+        ])
+      // The name that `/join` has for it.
+      if let api = try element[1].optional("api_addr") {
+        let text = try api.string()
+        guard member.metadata.updateValue(text, forKey: NodeInfo.apiKey) ?? text == text else {
+          throw api.mismatch(expected: "the same address as in \"data\"")
+        }
+      }
       members.append(member)
     }
     self.members = members
@@ -89,6 +103,7 @@ struct TransferLeaderRequest: JSONShape, Sendable {
   }
 
   init(json: JSONNode) throws(JSONError) {
+    try RequestNames.steering.check(json, takes: ["to"])
     self.target = try json.optional("to", as: NodeID.self)
   }
 

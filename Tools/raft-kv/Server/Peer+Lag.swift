@@ -10,4 +10,10 @@ extension MetricsReport.Peer {
     let next = self.replacedBy == nil ? self.matched.map(\.index.next) ?? 0 : 0
     return max(0, next.distance(to: last.next))
   }
+
+  /// The lag; `nil` if the peer has not answered this leader, which then knows nothing of its log.
+  func knownLag(behind last: LogIndex) -> Int? {
+    self.acknowledgedAt == nil && self.matched == nil && self.replacedBy == nil
+      ? nil : self.lag(behind: last)
+  }
 }

@@ -4,17 +4,21 @@ import RaftHTTPTransport
 /// The state of a node in its cluster, as gauges in the text format of Prometheus; an alert is a
 /// comparison of one of them with a number.
 struct StandingGauges {
-  /// The metrics of the node.
-  let metrics: Metrics
-  /// The time of the metrics, on their own clock.
-  let now: Timestamp
+  let standing: NodeStanding
+  /// How long the node has had its present state, such as that of the leader.
+  let stateAge: Duration
 
-  /// All values, one a line; values that only a leader has are left out on other servers.
+  private var metrics: Metrics { self.standing.metrics }
+  private var now: Timestamp { self.standing.now }
+
+  /// All values, one a line; values that this server cannot know are left out.
   var text: String {
-    var text = self.gauge("raft_leader_known", self.metrics.leader == nil ? 0 : 1)
-    text += self.gauge(
-      "raft_log_lag",
-      Self.count(self.metrics.clusterCommitted) - Self.count(self.metrics.committed?.index))
+    var text = self.gauge("raft_leader_known", self.standing.hasLeaderContact ? 1 : 0)
+    if self.standing.hasLeaderContact || self.metrics.lastLogID == nil {
+      text += self.gauge(
+        "raft_log_lag",
+        Self.count(self.metrics.clusterCommitted) - Self.count(self.metrics.committed?.index))
+    }
     text += self.gauge("raft_disk_stalled_milliseconds", self.disk.stalled)
     text += self.gauge("raft_disk_short", self.disk.isShort ? 1 : 0)
     guard self.metrics.state == .leader else { return text }
@@ -24,10 +28,11 @@ struct StandingGauges {
     }
     text += self.gauge("raft_states_diverging", self.metrics.divergences.count)
     text += self.gauges("raft_peer_lag") { peer in
-      self.metrics.lastLogID.map { peer.lag(behind: $0.index) }
+      self.metrics.lastLogID.flatMap { peer.knownLag(behind: $0.index) }
     }
     text += self.gauges("raft_peer_acknowledged_age_milliseconds") { peer in
-      peer.acknowledgedAt.map(self.age)
+      // A peer that was down before the election has been silent at least since then.
+      peer.acknowledgedAt.map(self.age) ?? Int(self.stateAge / .milliseconds(1))
     }
     text += self.gauges("raft_peer_trouble") { $0.trouble == nil ? 0 : 1 }
     text += self.gauges("raft_peer_replaced") { $0.replacedBy == nil ? 0 : 1 }

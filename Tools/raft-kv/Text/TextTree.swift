@@ -19,7 +19,11 @@ enum TextTree {
     var files: [String] = []
     var rest = names.map { self.joining(path, $0) }
     while let next = rest.popLast() {
-      guard lstat(next, &status) == 0 else { continue }
+      guard lstat(next, &status) == 0 else {
+        // Such as a name that is not UTF-8: it is counted among the files that cannot be read.
+        files.append(next)
+        continue
+      }
       switch status.st_mode & S_IFMT {
       case S_IFREG: files.append(next)
       case S_IFDIR: rest += (self.names(in: next) ?? []).map { self.joining(next, $0) }

@@ -71,14 +71,24 @@ struct StatusVerb {
     for sight in sights {
       switch sight.metrics {
       case .failure(let error):
-        rows.append(["-", sight.address.description, "no answer"])
+        let address = sight.address.description
+        let members = leader?.effectiveMembership.membership?.members ?? []
+        if let id = members.first(where: { $0.metadata[NodeInfo.apiKey] == address })?.id {
+          rows.append(
+            [
+              "\(id)", address, "no answer", "-", "-", "-", "-", "-",
+              Self.lag(of: id, behind: leader),
+            ])
+        } else {
+          rows.append(["-", address, "no answer"])
+        }
         notes += "\(error)\n"
       case .success(let report):
         rows.append([
           String(describing: report.id), sight.address.description, Self.role(of: report),
           String(describing: report.vote.term), Self.text(report.lastLogIndex),
           Self.text(report.committed?.index), Self.text(report.applied?.index),
-          Self.text(report.snapshot?.index), Self.lag(of: report, behind: leader),
+          Self.text(report.snapshot?.index), Self.lag(of: report.id, behind: leader),
         ])
         if report.removedAt != nil { notes += "node \(report.id): removed from the cluster\n" }
         if let trouble = report.storageTrouble { notes += "node \(report.id): \(trouble)\n" }
@@ -116,11 +126,11 @@ struct StatusVerb {
   }
 
   /// The number of entries of the leader's log that the server lacks, as the leader knows it.
-  private static func lag(of report: MetricsReport, behind leader: MetricsReport?) -> String {
+  private static func lag(of id: NodeID, behind leader: MetricsReport?) -> String {
     guard let leader, let last = leader.lastLogIndex else { return "-" }
-    if report.id == leader.id { return "0" }
-    guard let peer = leader.peers?.first(where: { $0.id == report.id }) else { return "-" }
-    return String(peer.lag(behind: last))
+    if id == leader.id { return "0" }
+    guard let peer = leader.peers?.first(where: { $0.id == id }) else { return "-" }
+    return peer.knownLag(behind: last).map { String($0) } ?? "-"
   }
 
   // MARK: For programs
