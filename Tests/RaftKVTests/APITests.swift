@@ -153,9 +153,10 @@ struct APITests {
     }
   }
 
-  /// The text without the lives of members, which are random.
+  /// The text without the lives of members, which are random, and their recorded versions.
   private static func unnamed(_ text: String) -> String {
     text.replacing(/,"incarnation":"[0-9a-f]{16}"/, with: "")
+      .replacing(#","metadata":{"raft.machine-version":"2"}"#, with: "")
   }
 
   @Test("A server joins in one request and leaves in another, and both may be repeated")

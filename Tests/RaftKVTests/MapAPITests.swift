@@ -87,9 +87,9 @@ struct MapAPITests {
     }
   }
 
-  @Test("What a server may not know is refused, until it is gone or has said that it knows it")
+  @Test("What a server does not know is refused, even while it is down, until it is removed")
   func gate() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
+    try await ServerUnderTest.with([1, 2, 3], outdated: [3]) { servers in
       try await ServerUnderTest.formCluster(servers)
       let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
       _ = try await client.write(.set(key: Key("a"), value: "1"))

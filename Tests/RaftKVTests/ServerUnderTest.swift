@@ -59,7 +59,7 @@ struct ServerUnderTest: Sendable {
   /// Runs servers with these ids while the body runs.
   static func with(
     _ ids: [NodeID], witnesses: [NodeID] = [], electionTimeout: Duration = .seconds(1).patient,
-    writesMax: Int? = nil,
+    writesMax: Int? = nil, outdated: [NodeID] = [],
     _ body: @Sendable ([ServerUnderTest]) async throws -> Void
   ) async throws {
     let loop = try EventLoop.start(named: "test-client")
@@ -74,6 +74,7 @@ struct ServerUnderTest: Sendable {
           var options = ServeOptions(
             id: id, api: ServedAddress(.loopback(port: 0)), raft: ServedAddress(.loopback(port: 0)))
           options.writesMax = writesMax ?? options.writesMax
+          if outdated.contains(id) { options.configuration.machineVersionMax = 1 }
           options.configuration.role = witnesses.contains(id) ? .witness : .replica
           options.configuration.heartbeatInterval = .milliseconds(100).patient
           options.configuration.electionTimeoutMin = electionTimeout

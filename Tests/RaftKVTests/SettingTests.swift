@@ -27,8 +27,8 @@ struct SettingTests {
   @Test("Every field of the configuration is an option of the server, and has its name")
   func everyField() throws {
     let fields = Set(self.fields(Configuration()).keys)
-    #expect(fields.count == 46)
-    #expect(fields == Set(Setting.all.map(\.field) + ["role", "flightRecording"]))
+    #expect(fields.count == 48)
+    #expect(fields == Set(Setting.all.map(\.field) + ["role", "flightRecording", "applyMarker"]))
     let options = Verb.serve.guide.options.map(\.name)
     #expect(Set(options).count == options.count)
     for field in fields { #expect(options.contains(Setting.optionName(of: field)), "\(field)") }
@@ -58,6 +58,7 @@ struct SettingTests {
     "backoffSteps": ("7,8", "[0.007 seconds, 0.008 seconds]"),
     "backoffMax": ("70", "0.07 seconds"),
     "logReversion": ("allowed", "allowed"),
+    "machineVersionMax": ("1", "Optional(1)"),
     "promotionLag": ("0", "0"),
     "readTimeout": ("7", "0.007 seconds"),
     "abandonWritesAfter": ("7", "0.007 seconds"),

@@ -38,6 +38,9 @@ extension MetricsReport: JSONShape {
       if let target = self.transferTarget { writer.member("transfer_target", target) }
       self.writeDivergences(to: &writer)
       if let trouble = self.storageTrouble { writer.member("storage_trouble", trouble) }
+      if self.machineVersion > 1 { writer.member("machine_version", self.machineVersion) }
+      if let pause = self.pause { writer.member("apply_pause", pause) }
+      self.writeClockSkews(to: &writer)
       let replaced = (self.rows ?? []).filter { $0.replacedBy != nil }
       guard !replaced.isEmpty else { return }
       writer.member("replaced") { writer in
@@ -79,6 +82,19 @@ extension MetricsReport: JSONShape {
     }
   }
 
+  private func writeClockSkews(to writer: inout JSONWriter) {
+    guard !self.clockSkews.isEmpty else { return }
+    writer.member("clock_skews_ms") { writer in
+      writer.object { writer in
+        for skew in self.clockSkews {
+          writer.member(
+            String(skew.node.rawValue),
+            Int(clamping: skew.offset.attoseconds / Duration.milliseconds(1).attoseconds))
+        }
+      }
+    }
+  }
+
   /// Reads a report.
   public init(json: JSONNode) throws(JSONError) {
     let running = try JSONVariant(json["running_state"])
@@ -116,6 +132,13 @@ extension MetricsReport: JSONShape {
     self.storageTrouble = try json.optional("storage_trouble")?.string()
     self.cluster = try json.optional("cluster", as: ClusterID.self)
     self.hasQuorumContact = try json.optional("has_quorum_contact")?.bool() ?? false
+    self.pause = try json.optional("apply_pause")?.string()
+    guard let skews = try json.optional("clock_skews_ms") else { return }
+    var offsets: [NodeID: Duration] = [:]
+    for (name, value) in try skews.members() {
+      offsets[try NodeID(name: name, of: skews)] = .milliseconds(try value.int())
+    }
+    self.clockSkews = offsets.map { ClockSkew(node: $0, offset: $1) }.sorted { $0.node < $1.node }
   }
 
   /// Joins the tables by node number.

@@ -12,6 +12,9 @@ public import Raft
 /// - `transfer_target`: the member to which a leader is handing over
 /// - `state_divergences`: replicas whose states differ from those of others
 /// - `storage_trouble`: why the node cannot lead with its storage
+/// - `machine_version`: the version of the state machine in force, if it is above 1
+/// - `apply_pause`: why the node applies no more entries
+/// - `clock_skews_ms`: how far the wrong clocks of members are ahead
 public struct MetricsReport: Hashable, Sendable {
   /// A leader's knowledge about one peer.
   public struct Peer: Hashable, Sendable {
@@ -105,6 +108,12 @@ public struct MetricsReport: Hashable, Sendable {
   public var transferTarget: NodeID?
   /// On a leader: the replicas whose states differ, sorted by number.
   public var divergences: [Divergence] = []
+  /// Why the node applies no more entries, as a text; `nil` if it does.
+  public var pause: String?
+  /// On a leader: the members whose wall clocks are wrong, sorted by number.
+  public var clockSkews: [ClockSkew] = []
+  /// The version of the state machine that is in force.
+  public var machineVersion: Int { self.committedMembership.membership?.terms.machineVersion ?? 1 }
   /// The cluster; `nil` before the node belongs to one.
   public var cluster: ClusterID?
   /// On a leader: whether it has quorum contact.
@@ -147,6 +156,8 @@ public struct MetricsReport: Hashable, Sendable {
     self.divergences = metrics.divergences.map {
       Divergence(id: $0.node, index: $0.index, explanation: $0.description)
     }
+    self.pause = metrics.pause?.description
+    self.clockSkews = metrics.clockSkews
     self.cluster = metrics.cluster
     self.hasQuorumContact = metrics.hasQuorumContact
   }

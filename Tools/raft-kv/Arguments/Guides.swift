@@ -74,6 +74,10 @@ extension Guide {
         "flight-recording", "FILE",
         "The file for the last 8192 steps; none: in memory only. "
           + "Default: flight-recording in the --data folder."),
+      Option(
+        "apply-marker", "FILE",
+        "The file that names the entry being applied, for the log after a crash; or none. "
+          + "Default: beside the flight recording."),
       Option("parent", "PID", "End at once when this process, the parent, ends."),
     ] + Option.serverSecurity + Setting.all.map(\.option),
     text: """

@@ -80,6 +80,7 @@ struct ServeOptions: Equatable, Sendable {
     try self.takeRecording(arguments)
     self.configuration.role = try arguments.role()
     try self.takeSettings(arguments)
+    if self.store == .rocksdb { self.configuration.machineVersionMax = 1 }
     self.transport = try arguments.choice("transport", of: MessageForm.self) ?? .tcp
     if let rate = try arguments.magnitude("snapshot-rate", in: 0...(1 << 40)) {
       self.snapshotRate = rate > 0 ? rate : nil
@@ -129,6 +130,13 @@ struct ServeOptions: Equatable, Sendable {
     case "none": self.configuration.flightRecording = nil
     case .some(let path): self.configuration.flightRecording = path
     case nil: self.configuration.flightRecording = self.data.map { "\($0)/flight-recording" }
+    }
+    switch arguments.value("apply-marker") {
+    case "": throw arguments.error("--apply-marker is empty: give a file, or none")
+    case "none": self.configuration.applyMarker = nil
+    case let path:
+      self.configuration.applyMarker =
+        path ?? self.configuration.flightRecording.map { "\($0).applying" }
     }
   }
 

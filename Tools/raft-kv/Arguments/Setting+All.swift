@@ -70,6 +70,9 @@ extension Setting {
       "logReversion", \.logReversion, .sending, of: [("refused", .refused), ("allowed", .allowed)],
       "Whether a server that lost confirmed entries may receive them again."),
     .number(
+      "machineVersionMax", \.machineVersionMax, "N", .sending,
+      "The newest machine version to support; 1: only Set and CompareAndSet; 0: no limit."),
+    .number(
       "digestInterval", \.digestInterval, "N", .sending,
       "The number of entries between two comparisons of the servers' states; 0: never."),
     .number(

@@ -12,11 +12,11 @@ enum KVCommand: Sendable {
   /// Removes keys whose time is over; the leader writes it.
   case expire
 
-  /// Whether all versions of this program know the command.
-  var isBasic: Bool {
+  /// The first version of the state machine that has the command.
+  var version: Int {
     switch self {
-    case .set, .compareAndSet: true
-    case .transaction, .expire: false
+    case .set, .compareAndSet: 1
+    case .transaction, .expire: 2
     }
   }
 }

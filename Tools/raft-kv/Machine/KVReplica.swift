@@ -7,10 +7,18 @@ import RaftRocksDBStore
 
 /// The map of one server: in memory, or kept in RocksDB.
 ///
-/// Both kinds have the same form of snapshots, so a cluster may mix them. But a map in RocksDB knows
-/// only the basic commands, and no sessions: ``CommandGate`` keeps the others away from it.
+/// Both kinds have the same form of snapshots, so a cluster may mix them. But a map in RocksDB supports
+/// only version 1.
 struct KVReplica: SynchronousStateMachine {
   static let mediaType = KVMachine.mediaType
+  /// Version 1 has `Set` and `CompareAndSet`; version 2 adds transactions, lifetimes and sessions.
+  ///
+  /// Commands mean the same under both: logs from before machine versions have all under version 1.
+  static let version = 2
+
+  static func version(of command: SessionCommand<KVCommand>) -> Int {
+    if case .plain(let command) = command { command.version } else { 2 }
+  }
 
   private var memory = SessionMachine(KVMachine())
   #if RocksDB
@@ -26,7 +34,7 @@ struct KVReplica: SynchronousStateMachine {
     return self.memory.machine
   }
 
-  /// Whether a command was applied that not all versions and stores know.
+  /// Whether a command of version 2 was applied.
   var isExtended: Bool { self.memory.hasSessions || self.memory.machine.isExtended }
 
   /// A map in memory.

@@ -8,10 +8,8 @@ extension API {
   func write(
     _ request: WriteRequest
   ) async throws(WriteError) -> ClientWriteResponse<KVResponse> {
-    let receipt =
-      request.isBasic
-      ? try await self.node.write(request.command)
-      : try await self.extendedLeadership().write(request.command)
+    if KVReplica.version(of: request.command) > 1 { try await self.versions.raise() }
+    let receipt = try await self.node.write(request.command)
     // Any other response has one value at most.
     guard case .transaction = receipt.response.addition else {
       return ClientWriteResponse(logID: receipt.logID, data: receipt.response, membership: nil)
@@ -24,10 +22,10 @@ extension API {
     _ requests: [WriteRequest]
   ) async throws(WriteError) -> [ClientWriteResponse<KVResponse>] {
     let commands = requests.map(\.command)
-    let receipts =
-      requests.allSatisfy(\.isBasic)
-      ? try await self.node.write(contentsOf: commands)
-      : try await self.extendedLeadership().write(contentsOf: commands)
+    if commands.contains(where: { KVReplica.version(of: $0) > 1 }) {
+      try await self.versions.raise()
+    }
+    let receipts = try await self.node.write(contentsOf: commands)
     return self.responses(to: receipts)
   }
 
@@ -36,28 +34,6 @@ extension API {
     return receipts.map {
       ClientWriteResponse(logID: $0.logID, data: budget.fit($0.response), membership: nil)
     }
-  }
-
-  /// This node as the leader of servers that all know every command.
-  private func extendedLeadership() async throws(WriteError) -> RaftNode<KVReplica>.Leadership {
-    let leadership: RaftNode<KVReplica>.Leadership
-    do throws(ReadError) {
-      leadership = try self.node.asLeader()
-    } catch {
-      guard case .notLeader(let hint) = error else { throw .noQuorum }
-      throw .notLeader(hint)
-    }
-    if let refusal = await self.gate.refusal(in: self.node, over: self.http) {
-      throw .notEncodable(refusal)
-    }
-    return leadership
-  }
-
-  /// The names of the commands that this server knows.
-  func commands() async -> HTTPResponse {
-    let isInMemory = (try? await self.node.read { $0.map != nil }) ?? true
-    return Self.response(
-      Envelope<_, JSON>.success(isInMemory ? CommandGate.all : CommandGate.basic))
   }
 
   func list(

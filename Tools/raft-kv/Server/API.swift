@@ -27,9 +27,10 @@ struct API: Sendable {
   let portStatistics: @Sendable () async -> HTTPServer.Statistics?
   /// The counters and measurements of the node.
   let measures: MeasureBoard
-  let gate = CommandGate()
   /// When a watch last confirmed that this server is current; all watches share it.
   let currentAt = Guarded<Instant?>(nil)
+
+  var versions: MemberVersions { MemberVersions(node: self.node, http: self.http) }
 
   /// Answers one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
@@ -67,7 +68,7 @@ struct API: Sendable {
     case (.post, "/watch"):
       await Self.reply(to: request, self.watch)
     case (.get, "/commands"):
-      await self.commands()
+      Self.response(Envelope<_, JSON>.success(self.versions.ownCommands))
     case (.get, "/metrics"):
       Self.response(Envelope<_, JSON>.success(await self.metrics()))
     case (.get, "/list-nodes"):
@@ -100,6 +101,7 @@ struct API: Sendable {
   private func addLearner(
     _ request: AddLearnerRequest
   ) async throws(MembershipChangeError) -> ClientWriteResponse<KVResponse> {
+    try await self.versions.admit(voters: [])
     let receipt = try await self.node.addLearner(
       request.member,
       admission: .whenCaughtUp(lag: Self.catchUpLag, within: Self.catchUpTimeout))
@@ -109,7 +111,8 @@ struct API: Sendable {
   private func join(
     _ request: AddLearnerRequest
   ) async throws(MembershipChangeError) -> ClientWriteResponse<KVResponse> {
-    Self.response(
+    try await self.versions.admit(voters: [request.member])
+    return Self.response(
       to: try await self.node.addVoter(request.member, within: Self.catchUpTimeout))
   }
 
@@ -123,7 +126,8 @@ struct API: Sendable {
   private func changeMembership(
     _ request: VotersRequest
   ) async throws(MembershipChangeError) -> ClientWriteResponse<KVResponse> {
-    Self.response(to: try await self.node.changeMembership(.replaceVoters(request.ids)))
+    try await self.versions.admit(voters: request.ids.compactMap(self.node.member(_:)))
+    return Self.response(to: try await self.node.changeMembership(.replaceVoters(request.ids)))
   }
 
   /// Succeeds also if the server that shall lead leads already: a repeated request does no harm.

@@ -107,6 +107,7 @@ enum KVServer {
       log("warning: \(warning)")
     }
     let node = parts.node
+    node.reportWarnings { log("warning: \($0)") }
     let damage = Promise<StorageError>()
     stores.reportDamage { found in
       // A server that rebuilds its data logs the damage then.
@@ -132,7 +133,7 @@ enum KVServer {
           return nil
         }
         group.addTask {
-          await KeyExpiry.run(on: node)
+          await KeyExpiry.run(on: node, MemberVersions(node: node, http: parts.http))
           _ = await stop.value()
           return nil
         }
@@ -302,10 +303,11 @@ enum KVServer {
     return true
   }
 
-  /// Logs each change of role, term and leader until the node stops.
+  /// Logs each change of role, term, leader and machine version until the node stops.
   private static func report(
-    _ node: RaftNode<KVReplica>, to log: @Sendable (String) -> Void
+    _ node: RaftNode<KVReplica>, to log: @escaping @Sendable (String) -> Void
   ) async {
+    async let _: Void = Self.reportVersion(of: node, to: log)
     var last = ""
     for await server in node.watch(\.server) {
       let leader = server.leader.map { "leader \($0)" } ?? "no leader"
@@ -313,6 +315,17 @@ enum KVServer {
       guard line != last else { continue }
       last = line
       log(line)
+    }
+  }
+
+  private static func reportVersion(
+    of node: RaftNode<KVReplica>, to log: @Sendable (String) -> Void
+  ) async {
+    var last = 1
+    for await logged in node.watch(\.committedMembership) {
+      guard let version = logged.membership?.terms.machineVersion, version != last else { continue }
+      last = version
+      log("machine version \(version) is in force")
     }
   }
 }

@@ -10,12 +10,12 @@ enum KeyExpiry {
   private static let pause: Duration = .milliseconds(250)
 
   /// Writes such commands while the node leads, until the task is cancelled.
-  static func run(on node: RaftNode<KVReplica>) async {
+  static func run(on node: RaftNode<KVReplica>, _ versions: MemberVersions) async {
     let clock = SystemClock()
     while !Task.isCancelled {
-      let now = clock.timestamp().nanoseconds / 1_000_000
-      if node.isLeader,
-        let next = try? await node.read({ $0.map?.expiries.next }), next <= now,
+      if let now = node.clusterTime,
+        let next = try? await node.read({ $0.map?.expiries.next }),
+        next <= now.nanoseconds / 1_000_000, (try? await versions.raise()) != nil,
         (try? await node.write(.plain(.expire))) != nil
       {
         continue

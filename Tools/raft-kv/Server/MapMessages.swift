@@ -11,11 +11,6 @@ struct WriteRequest: JSONShape, Sendable {
     self.command = command
   }
 
-  /// Whether all versions of this program know the command.
-  var isBasic: Bool {
-    if case .plain(let command) = self.command { command.isBasic } else { false }
-  }
-
   /// Reads a command of the map, `{"OpenSession":{"lifetime_ms":…}}`, `{"CloseSession":{"session":…}}`,
   /// or `{"Once":{"session":…,"serial":…,"settled":…,"command":{…}}}`.
   init(json: JSONNode) throws(JSONError) {

@@ -21,6 +21,8 @@ struct StandingGauges {
     }
     text += self.gauge("raft_disk_stalled_milliseconds", self.disk.stalled)
     text += self.gauge("raft_disk_short", self.disk.isShort ? 1 : 0)
+    text += self.gauge("raft_machine_version", self.metrics.machineVersion)
+    text += self.gauge("raft_apply_paused", self.metrics.pause == nil ? 0 : 1)
     guard self.metrics.state == .leader else { return text }
     text += self.gauge("raft_quorum_contact", self.metrics.hasQuorumContact ? 1 : 0)
     if let time = self.metrics.quorumAcknowledgedAt {
@@ -36,6 +38,14 @@ struct StandingGauges {
     }
     text += self.gauges("raft_peer_trouble") { $0.trouble == nil ? 0 : 1 }
     text += self.gauges("raft_peer_replaced") { $0.replacedBy == nil ? 0 : 1 }
+    text += self.gauges("raft_peer_machine_version") { peer in
+      self.metrics.replication.first { $0.id == peer.id }?.machineVersion
+    }
+    text += self.gauge("raft_clocks_skewed", self.metrics.clockSkews.count)
+    if !self.metrics.clockSkews.isEmpty { text += "# TYPE raft_clock_skew_seconds gauge\n" }
+    for skew in self.metrics.clockSkews {
+      text += "raft_clock_skew_seconds{node=\"\(skew.node)\"} \(skew.offset.components.seconds)\n"
+    }
     return text
   }
 

@@ -92,6 +92,7 @@ struct StatusVerb {
         ])
         if report.removedAt != nil { notes += "node \(report.id): removed from the cluster\n" }
         if let trouble = report.storageTrouble { notes += "node \(report.id): \(trouble)\n" }
+        if let pause = report.pause { notes += "node \(report.id): \(pause)\n" }
         if let failure = report.failure { notes += "node \(report.id): \(failure)\n" }
       }
     }
@@ -100,6 +101,8 @@ struct StatusVerb {
       let membership = leader.effectiveMembership.membership
       output += "leader \(leader.id), term \(leader.vote.term), voters "
       output += "\(membership.map(String.init(describing:)) ?? "none")\n"
+      if leader.machineVersion > 1 { output += "machine version \(leader.machineVersion)\n" }
+      for skew in leader.clockSkews { notes += "\(skew)\n" }
       for peer in leader.peers ?? [] {
         if let trouble = peer.trouble { notes += "node \(peer.id) is not up to date: \(trouble)\n" }
       }
