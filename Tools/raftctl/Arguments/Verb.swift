@@ -90,8 +90,9 @@ extension Guide {
       format,
     ],
     text: """
-      A payload is shown as text if it is text, otherwise in hexadecimal digits. In JSON, each entry
-      is one object on one line.
+      Codable commands and commands of sessions are shown with their names and values. Another
+      payload is shown as text if it is text, otherwise in hexadecimal digits. In JSON, each entry is
+      one object on one line, with the bytes in "text" or "hex" and the readable form in "command".
 
       \(use)
       """,

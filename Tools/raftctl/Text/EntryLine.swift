@@ -25,7 +25,9 @@ struct EntryLine {
 
   /// The entry as a row of the table, with at most this many bytes of its payload.
   func row(showing byteLimit: Int) -> String {
-    let content = self.membership.map { "\($0)" } ?? self.preview(byteLimit)
+    let content =
+      self.membership.map { "\($0)" } ?? self.command(byteLimit)
+      ?? Self.preview(self.payload, byteLimit)
     return Self.columns("\(self.logID)", "\(self.kind)", "\(self.payload.count)", content)
   }
 
@@ -44,15 +46,20 @@ struct EntryLine {
       } else {
         writer.member("hex", Self.hexadecimal(shown))
       }
+      if let command = self.command(byteLimit) { writer.member("command", command) }
     }
     return String(decoding: writer.finish(), as: UTF8.self) + "\n"
   }
 
+  private func command(_ byteLimit: Int) -> String? {
+    CommandText.of(self.payload, byteLimit: byteLimit) { Self.preview($0, byteLimit) }
+  }
+
   /// The beginning of the payload: in quotes if it is text, otherwise in hexadecimal digits.
-  private func preview(_ byteLimit: Int) -> String {
-    guard !self.payload.isEmpty else { return "" }
-    let shown = self.payload.prefix(byteLimit)
-    let dots = shown.count < self.payload.count ? "…" : ""
+  private static func preview(_ payload: ArraySlice<UInt8>, _ byteLimit: Int) -> String {
+    guard !payload.isEmpty else { return "" }
+    let shown = payload.prefix(byteLimit)
+    let dots = shown.count < payload.count ? "…" : ""
     // The limit may cut a character.
     for cut in 0..<min(4, max(1, shown.count)) {
       guard cut == 0 || !dots.isEmpty,

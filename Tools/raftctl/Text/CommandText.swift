@@ -1,0 +1,41 @@
+import Raft
+
+/// Shows commands in the library's own layouts, which FORMATS.md describes, as text.
+enum CommandText {
+  private static let sessionMagic = [0xF5] + Array("SESSION".utf8)
+
+  /// The text of a `Codable` or session command; `nil` for other bytes.
+  ///
+  /// `other` shows a command of another layout inside a session command.
+  static func of(
+    _ payload: ArraySlice<UInt8>, byteLimit: Int, other: (ArraySlice<UInt8>) -> String
+  ) -> String? {
+    guard payload.starts(with: Self.sessionMagic) else { return Self.value(payload, byteLimit) }
+    var reader = PayloadReader(payload.dropFirst(Self.sessionMagic.count))
+    guard let head = try? Self.sessionHead(&reader) else { return nil }
+    let command = payload.suffix(reader.count)
+    return command.isEmpty ? head : "\(head): \(Self.value(command, byteLimit) ?? other(command))"
+  }
+
+  private static func value(_ payload: ArraySlice<UInt8>, _ byteLimit: Int) -> String? {
+    var reader = PayloadReader(payload)
+    let text = try? reader.describeValue(byteLimit: byteLimit)
+    return reader.isAtEnd ? text : nil
+  }
+
+  private static func sessionHead(_ reader: inout PayloadReader) throws -> String? {
+    func number() throws -> UInt64 { try reader.read() }
+    func place() throws -> String {
+      try "session \(number()), serial \(number()), settled \(number())"
+    }
+    switch try reader.read(UInt8.self) {
+    case 1: return "open a session for \(Duration.nanoseconds(try number()))"
+    case 2: return try place()
+    case 3:
+      let session = try number()
+      return session == .max && !reader.isAtEnd
+        ? "look up \(try place())" : "close session \(session)"
+    default: return nil
+    }
+  }
+}
