@@ -112,7 +112,7 @@ public struct PayloadReader {
     let value = try result.get()
     // A type that is only `Decodable` is a view of some fields.
     if items.unreadCount > 0, let value = value as? any Encodable {
-      try items.requireAllFields(in: value, except: [])
+      try items.requireAllFields(in: value, except: self.machine?.retiredFields ?? [])
     }
     return value
   }

@@ -33,12 +33,70 @@ extension StateMachine where Self: Codable {
   }
 
   /// Decodes the machine from a snapshot of ``freeze()``.
+  ///
+  /// A required property that a snapshot from a build of a lower ``StateMachine/version`` lacks keeps
+  /// its value. That is its initial one, since `apply` must not change it under the lower version.
   public mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
     var reader = try await content.readToEnd()
-    self = try reader.decode()
+    var rest = reader
+    _ = try rest.item()
+    let writerVersion = (try? rest.decode(WriterVersion.self))?.machineVersion ?? 1
+    // A newer build also writes the properties of its version while that is not in force.
+    let terms = snapshot.membership.membership?.terms
+    if terms?.checksFields == true, writerVersion <= Self.version {
+      reader = reader.rejectingUnknownFields(of: Self.self)
+    }
+    // Each property takes another pass; a large dictionary must not take one for each element.
+    var passes = 0
+    while true {
+      passes += 1
+      do {
+        var attempt = reader
+        self = try attempt.decode()
+        return
+      } catch DecodingError.keyNotFound(let key, let context) {
+        let path = (context.codingPath + [key]).map(\.stringValue)
+        guard writerVersion < Self.version, passes <= 100,
+          let bytes = try self.adding(path, to: &reader)
+        else {
+          throw Self.missing(key, in: context.codingPath, writerVersion: writerVersion)
+        }
+        // Otherwise a renamed property would be reset.
+        reader = PayloadReader(bytes).rejectingUnknownFields(of: Self.self)
+      }
+    }
   }
+
+  /// The snapshot with this machine's value of a property; `nil` if it has none there.
+  private func adding(_ path: [String], to snapshot: inout PayloadReader) throws -> [UInt8]? {
+    var own: [UInt8] = []
+    _ = try ItemWriter.append(self, to: &own)
+    return try snapshot.item().adding(path, from: ItemSource(own, own.indices))
+  }
+
+  private static func missing(
+    _ key: any CodingKey, in path: [any CodingKey], writerVersion: Int
+  ) -> DecodingError {
+    let name = (path.suffix(16) + [key]).map(\.stringValue).joined(separator: ".")
+    let advice =
+      if writerVersion > Self.version {
+        "use a build of version \(writerVersion), which wrote the snapshot"
+      } else if writerVersion == Self.version {
+        "to add a property, raise the state machine's version, and change the property only under "
+          + "that ApplyContext.version"
+      } else {
+        "a new property of a collection's elements must be optional, or read with decodeIfPresent"
+      }
+    let text = "the snapshot of \(Self.self) has no \"\(name)\": \(advice)"
+    return .keyNotFound(key, .init(codingPath: path, debugDescription: text))
+  }
+}
+
+/// Follows the state in a snapshot if the build that wrote it has a version above 1.
+private struct WriterVersion: Codable {
+  let machineVersion: Int
 }
 
 /// A machine at one moment.
@@ -61,6 +119,7 @@ private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
       writer.readBack(Machine.self, from: 0) {
         try $0.rejectingUnknownFields(of: Machine.self).check(Machine.self)
       }
+      if Machine.version > 1 { writer.encode(WriterVersion(machineVersion: Machine.version)) }
     }
   }
 }

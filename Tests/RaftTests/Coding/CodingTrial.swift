@@ -56,11 +56,15 @@ enum CodingTrial {
   }
 
   static func snapshot(
-    of machine: some StateMachine, released: Bool = false
+    of machine: some StateMachine, released: Bool = false, checksFields: Bool = true
   ) async throws -> any StoredSnapshot {
     var machine = machine
+    var terms = Membership.Terms()
+    terms.libraryLevel = checksFields ? 2 : 1
+    let membership = try Membership(voters: [Member(id: 1, address: "a")], terms: terms)
+    let logID = LogID(term: 1, node: 1, index: 1)
     let writer = try await MemorySnapshotStore().begin(
-      SnapshotMeta(lastLogID: LogID(term: 1, node: 1, index: 1), membership: .none))
+      SnapshotMeta(lastLogID: logID, membership: .init(logID: logID, membership: membership)))
     var sink = SnapshotSink(writer)
     sink.writesReleasedForm = released
     try await machine.freeze().write(to: sink)
