@@ -7,6 +7,26 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
   let makingMachine: @Sendable () async throws -> Machine
   let makingCommand: @Sendable (Int) -> Machine.Command
   let observing: @Sendable (Machine) async throws -> State
+  /// The version in force until a command needs a higher one.
+  var firstVersion = 1
+
+  /// A command, which raises the version as in a cluster; `nil` if a leader would reject it.
+  func command(_ number: Int, raising version: inout Int) -> Machine.Command? {
+    let command = self.makingCommand(number)
+    let needed = Machine.version(of: command)
+    guard needed <= Machine.version, (try? Machine.validate(command)) != nil else { return nil }
+    version = max(version, needed)
+    return command
+  }
+
+  /// The version in force after the first `count` commands.
+  private func version(after count: Int) -> Int {
+    var version = self.firstVersion
+    for number in 0..<count where version < Machine.version {
+      _ = self.command(number, raising: &version)
+    }
+    return version
+  }
 
   /// A machine after the first `count` commands.
   func machine(after count: Int) async throws -> Machine {
@@ -24,11 +44,13 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
 
   /// Applies the commands with these numbers.
   func apply(_ numbers: Range<Int>, to machine: inout Machine) async throws {
+    var version = self.version(after: numbers.lowerBound)
     for number in numbers {
+      guard let command = self.command(number, raising: &version) else { continue }
       let logID = Self.logID(number)
-      _ = try await machine.apply(
-        self.makingCommand(number),
-        in: ApplyContext(logID: logID, timestamp: EntryMaking.timestamp(at: logID.index)))
+      let context = ApplyContext(
+        logID: logID, timestamp: EntryMaking.timestamp(at: logID.index), version: version)
+      _ = try await machine.apply(command, in: context)
     }
   }
 
@@ -42,10 +64,10 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
   ) async throws -> any StoredSnapshot {
     let meta = SnapshotMeta(
       lastLogID: Self.logID(max(0, count - 1)),
-      membership: LoggedMembership(logID: Self.logID(0), membership: Memberships.simple),
+      membership: try Self.membership(Self.terms(version: self.version(after: count))),
       form: frozen.form)
     let writer = try await MemorySnapshotStore().begin(meta)
-    try await frozen.write(to: SnapshotSink(writer))
+    try await SnapshotEncoding.checking { try await frozen.write(to: SnapshotSink(writer)) }
     return try await writer.commit()
   }
 
@@ -69,7 +91,21 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
       try await self.observe(machine), is: try await self.observe(source), "restored state")
   }
 
-  private static func logID(_ number: Int) -> LogID {
+  static func terms(version: Int) -> Membership.Terms {
+    var terms = Membership.Terms()
+    terms.machineVersion = version
+    terms.libraryLevel = 2
+    return terms
+  }
+
+  static func membership(_ terms: Membership.Terms) throws -> LoggedMembership {
+    let membership = try Membership(
+      configurations: Memberships.simple.configurations, members: Memberships.simple.members,
+      terms: terms)
+    return LoggedMembership(logID: Self.logID(0), membership: membership)
+  }
+
+  static func logID(_ number: Int) -> LogID {
     LogID(term: 1, node: 1, index: LogIndex(UInt64(number)))
   }
 }

@@ -20,6 +20,11 @@ public struct StateMachineCase: Sendable, Identifiable {
     self.body = body
   }
 
+  /// The same case, with the version in its name.
+  func from(version: Int) -> Self {
+    Self("\(self.name), from version \(version)", contract: self.contract, body: self.body)
+  }
+
   /// Tests machines of the suite.
   ///
   /// - Throws: ``StoreFinding`` if they break the rule.

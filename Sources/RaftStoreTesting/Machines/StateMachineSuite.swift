@@ -12,7 +12,7 @@ public import Raft
 /// func conforms(_ rule: StateMachineCase) async throws { try await rule.run() }
 /// ```
 public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendable>: Sendable {
-  private let bench: MachineBench<Machine, State>
+  private(set) var bench: MachineBench<Machine, State>
 
   /// Creates a suite.
   ///
@@ -31,8 +31,26 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
   }
 
   /// The cases.
+  ///
+  /// They begin under version 1, which commands raise as in a cluster; commands that a leader would
+  /// reject are left out. For a machine of a higher version they are repeated from that version and
+  /// from the one before it.
   public var cases: [StateMachineCase] {
-    self.applying + self.freezing + self.restoring + self.failing
+    self.benches.flatMap { bench in
+      var suite = self
+      suite.bench = bench
+      let cases = suite.applying + suite.freezing + suite.restoring + suite.failing
+      return bench.firstVersion == 1 ? cases : cases.map { $0.from(version: bench.firstVersion) }
+    }
+  }
+
+  /// A bench for each version that histories begin under.
+  var benches: [MachineBench<Machine, State>] {
+    Set([1, Machine.version - 1, Machine.version]).filter { $0 >= 1 }.sorted().map { version in
+      var bench = self.bench
+      bench.firstVersion = version
+      return bench
+    }
   }
 
   private var applying: [StateMachineCase] {
