@@ -116,7 +116,7 @@ extension RaftCore {
   private func writeSnapshot(
     _ meta: SnapshotMeta
   ) async throws(NodeFailure) -> (any StoredSnapshot)? {
-    let isReleased = (meta.membership.membership?.terms.libraryLevel ?? 0) < 3
+    let isReleased = meta.membership.membership?.terms.needsReleasedForms ?? true
     var writer: (any SnapshotWriter)?
     do {
       let frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleased) {
@@ -126,8 +126,10 @@ extension RaftCore {
       meta.form = frozen.form
       let begun = try await self.snapshotStore.begin(meta)
       writer = begun
+      var sink = SnapshotSink(begun)
+      sink.writesReleasedForm = isReleased
       try await SnapshotEncoding.checking(writesReleasedForm: isReleased) {
-        try await frozen.write(to: SnapshotSink(begun))
+        try await frozen.write(to: sink)
       }
       return try await begun.commit()
     } catch {
