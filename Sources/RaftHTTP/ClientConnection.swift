@@ -101,7 +101,14 @@ final class ClientConnection: ConnectionHandler {
       while let event = try self.parser.next(in: input, at: &offset) {
         switch event {
         case .head(let head): self.head = head
-        case .body(let range): self.body.append(contentsOf: input[range])
+        case .body(let range):
+          // Doubling would take up to three times the memory of a long body.
+          if self.body.count + range.count > max(self.body.capacity, 256 << 10),
+            let length = self.head?.headers["content-length"].flatMap({ Int($0) })
+          {
+            self.body.reserveCapacity(length)
+          }
+          self.body.append(contentsOf: input[range])
         case .end: return self.complete(isInputUsed: offset == input.count)
         }
       }

@@ -53,7 +53,7 @@ final class FleetClient: Sendable {
       if let problem = outcome.rejected.first(where: { !$0.hasSuffix(tooOld) }) {
         throw .refused(problem)
       }
-      expired += outcome.rejected.count
+      expired += outcome.rejectedCount ?? outcome.rejected.count
       acceptances.formUnion(outcome.acceptances)
       rest = outcome.missing.filter { rest.indices.contains($0) }.map { rest[$0] }
     }
@@ -64,11 +64,12 @@ final class FleetClient: Sendable {
   private struct Outcome {
     var missing: [Int] = []
     var rejected: [String] = []
+    var rejectedCount: Int?
     var acceptances: Set<StoredReadings.Acceptance> = []
   }
 
   private static func outcome(_ root: JSONNode) throws(JSONError) -> Outcome {
-    var outcome = Outcome()
+    var outcome = Outcome(rejectedCount: try root.optional("rejected_count")?.int())
     for row in try root["unacknowledged"].elements() {
       outcome.missing.append(try row.int() - 1)
     }

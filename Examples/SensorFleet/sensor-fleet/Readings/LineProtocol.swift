@@ -41,7 +41,11 @@ enum LineProtocol {
       throw FieldError("line", "it has more than three parts: '\(Self.text(words[3]))'")
     }
     var values: [Reading.Value] = []
-    for part in Self.split(words[1], at: UInt8(ascii: ","), quotesAfter: 0) {
+    let parts = Self.split(words[1], at: UInt8(ascii: ","), quotesAfter: 0)
+    guard parts.count <= Reading.fieldsMax else {
+      throw FieldError("line", "it has more than \(Reading.fieldsMax) fields")
+    }
+    for part in parts {
       let sides = Self.split(part, at: UInt8(ascii: "="), quotesAfter: 1)
       guard sides.count == 2 else {
         throw FieldError("values", "'\(Self.text(part))' is not of the form NAME=NUMBER")
@@ -96,7 +100,8 @@ enum LineProtocol {
     _ bytes: ArraySlice<UInt8>, at separator: UInt8, quotesAfter: Int = .max
   ) -> [ArraySlice<UInt8>] {
     guard bytes.contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "\"") }) else {
-      return bytes.split(separator: separator, omittingEmptySubsequences: false)
+      return bytes.split(
+        separator: separator, maxSplits: Reading.fieldsMax, omittingEmptySubsequences: false)
     }
     var parts: [ArraySlice<UInt8>] = []
     var start = bytes.startIndex
@@ -111,7 +116,7 @@ enum LineProtocol {
         isEscaped = true
       } else if byte == UInt8(ascii: "\""), isQuoted || isValue && parts.count >= quotesAfter {
         isQuoted.toggle()
-      } else if byte == separator, !isQuoted {
+      } else if byte == separator, !isQuoted, parts.count < Reading.fieldsMax {
         parts.append(bytes[start..<place])
         start = place + 1
       }

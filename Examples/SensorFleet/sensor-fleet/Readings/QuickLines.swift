@@ -5,7 +5,7 @@
 struct QuickLines {
   private let now: Int64
   private let moments: MomentReader
-  private(set) var batch = ReadingBatch()
+  private(set) var batch: ReadingBatch
   /// First words of lines that were understood, and their devices in the table.
   private var words = NameIndex()
   private var devices: [Int] = []
@@ -15,8 +15,10 @@ struct QuickLines {
   private var values: [(name: Int, value: Double)] = []
 
   /// Parses all lines of a text in UTF-8.
-  static func parse(_ text: [UInt8], now: Int64, _ moments: MomentReader) -> ReadingBatch {
-    var lines = QuickLines(now: now, moments: moments)
+  static func parse(_ text: [UInt8], now: Int64, _ moments: MomentReader, shardCount: Int = 1)
+    -> ReadingBatch
+  {
+    var lines = QuickLines(ReadingBatch(shardCount: shardCount), now: now, moments: moments)
     text.withUnsafeBytes { text in
       var start = 0
       var number = 0
@@ -25,14 +27,21 @@ struct QuickLines {
         while end < text.count, text[end] != UInt8(ascii: "\n") { end += 1 }
         number += 1
         let line = UnsafeRawBufferPointer(rebasing: text[start..<end])
-        if !lines.takeQuickly(line, number) { lines.takeCarefully(Array(line), number) }
+        if !line.isEmpty, !lines.takeQuickly(line, number) {
+          lines.takeCarefully(Array(line), number)
+        }
+        if lines.batch.isFull {
+          lines.batch.encode()
+          lines = QuickLines(lines.batch, now: now, moments: moments)
+        }
         start = end + 1
       }
     }
     return lines.batch
   }
 
-  private init(now: Int64, moments: MomentReader) {
+  private init(_ batch: ReadingBatch, now: Int64, moments: MomentReader) {
+    self.batch = batch
     self.now = now
     self.moments = moments
   }

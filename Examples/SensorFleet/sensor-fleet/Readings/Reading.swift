@@ -12,6 +12,8 @@ struct Reading: Equatable, Sendable {
   static let nameMax = 255
   /// How many values a reading may have.
   static let valuesMax = 64
+  /// How many fields a row may have, including those that are left out.
+  static let fieldsMax = 4096
 
   /// The name of the device.
   let device: String
@@ -78,8 +80,15 @@ struct FieldError: Error, Equatable, CustomStringConvertible {
   let problem: String
 
   init(_ field: String, _ problem: String) {
-    self.field = field
-    self.problem = problem
+    self.field = Self.shortened(field)
+    self.problem = Self.shortened(problem)
+  }
+
+  /// The text without its middle, if it quotes long input.
+  private static func shortened(_ text: String) -> String {
+    guard text.utf8.count > 600 else { return text }
+    return String(
+      decoding: Array(text.utf8.prefix(200)) + "…".utf8 + text.utf8.suffix(200), as: UTF8.self)
   }
 
   var description: String { "\(self.field): \(self.problem)" }

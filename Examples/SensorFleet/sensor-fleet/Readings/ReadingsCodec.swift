@@ -21,6 +21,7 @@ enum ReadingsCodec {
     var reader = PayloadReader(bytes)
     let count = try reader.read(UInt32.self)
     var readings: [Reading] = []
+    var room = SampleBlock.samplesMax
     for _ in 0..<count {
       let device = try reader.readShort()
       let time = try reader.read(Int64.self)
@@ -29,6 +30,8 @@ enum ReadingsCodec {
         let name = try reader.readShort()
         values.append(.init(name: name, value: Double(bitPattern: try reader.read())))
       }
+      room -= max(1, values.count)
+      guard room >= 0 else { throw .invalid("more values than a block can hold") }
       readings.append(Reading(device: device, time: time, values: values))
     }
     try reader.end()

@@ -25,7 +25,14 @@ extension FleetAPI {
     } catch {
       return .text("\(error)\n", .badRequest)
     }
-    if request.queryValue("routed") != nil { return await self.devicesHere(list, request) }
+    let isRouted = request.queryValue("routed") != nil
+    let budget = isRouted ? self.workload.listedForPeers : self.workload.listed
+    return await budget.use(list.limit, within: Self.queryPatience) {
+      isRouted ? await self.devicesHere(list, request) : await self.devicesOfFleet(list)
+    } ?? Self.busy
+  }
+
+  private func devicesOfFleet(_ list: DeviceList) async -> HTTPResponse {
     let configuration = self.fleet.host.configuration
     // For one device, only its own shard needs an owner.
     let own = list.device.flatMap { configuration.shard(of: $0) }
@@ -98,12 +105,12 @@ extension FleetAPI {
 
   /// The devices of shards that this server owns; `nil` if it does not own all of them.
   private func devices(for list: DeviceList, in shards: [ShardID]) async -> DevicePage? {
-    var devices: [DeviceSummary] = []
-    for shard in shards {
+    var page = DevicePage(list, [])
+    for shard in Set(shards) {
       guard let found = await self.fleet.host.devices(for: list, in: shard) else { return nil }
-      devices += found
+      page = DevicePage(list, page.devices + found, hasMore: page.next != nil)
     }
-    return DevicePage(list, devices)
+    return page
   }
 
   /// Answers another server, for the shards whose numbers it gives.

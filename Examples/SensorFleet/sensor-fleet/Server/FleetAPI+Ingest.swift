@@ -1,3 +1,4 @@
+import RaftConcurrency
 import RaftHTTP
 import RaftJSON
 import SensorFleetModel
@@ -6,8 +7,6 @@ import SensorFleetModel
 extension FleetAPI {
   /// For how long rows are sent to their owner again, while owners change.
   private static let patience: Duration = .seconds(10)
-  /// The largest request: a batch must fit into one message to another replica.
-  private static let bytesMax = 4 << 20
   private static let shardTimeout: Duration = .seconds(4)
   private static let pause: Duration = .milliseconds(40)
   /// The status for a disk without room, as WebDAV has it.
@@ -18,44 +17,57 @@ extension FleetAPI {
   /// The status is 200 only if no row is missing: else it is 400 for rows that must be corrected, and
   /// 503 for rows that are to be sent again.
   func ingest(_ request: HTTPRequest) async -> HTTPResponse {
-    guard request.body.count <= Self.bytesMax else {
-      return .text(
-        "the body has more than \(Self.bytesMax) bytes: send less at once\n", .contentTooLarge)
-    }
     if let coding = request.headers["Content-Encoding"], coding.lowercased() != "identity" {
       return .text(
         "the body is compressed (\(coding)): send it as it is\n", .unsupportedMediaType)
     }
-    let rows: ReadingBatch
-    do {
-      rows = try self.rows(of: request)
-    } catch {
-      return .text("the body holds no readings: \(error)\n", .badRequest)
-    }
     let count = self.fleet.host.configuration.shards.count
-    guard count > 0 else {
-      return .text("the fleet has no shards yet: 'sensor-fleet found'\n", .serviceUnavailable)
-    }
-    let shards = rows.table.series.indices.map { ShardID(of: rows.table.devices[$0], among: count) }
-    var counts: [ShardID: Int] = [:]
-    for row in rows.rows { counts[shards[row.device], default: 0] += 1 }
-    let acceptances = await withTaskGroup(
-      of: (ShardID, Result<StoredReadings.Acceptance, StorageProblem>).self
-    ) { group in
-      for (shard, count) in counts {
-        let block = SampleBlock(rows.table, devices: shards.indices.filter { shards[$0] == shard })
-        group.addTask { (shard, await self.store(block, count: count, in: shard)) }
+    let now = WallClock.now
+    let expiry = self.fleet.host.expiry(at: now)
+    let lane = request.body.count > Workload.shortBytes ? self.workload.long : self.workload.short
+    return await lane.bytes.use(request.body.count, within: .zero) {
+      let rows = await lane.parser.result {
+        Result { try Self.rows(of: request, shardCount: max(1, count), now: now, expiry: expiry) }
       }
-      return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
-    }
-    let missing = rows.rows.filter { row in
-      if case .success? = acceptances[shards[row.device]] { false } else { true }
-    }.map(\.row)
-    return self.report(rows, missing, Array(acceptances.values))
+      switch rows {
+      case nil: return Self.busy
+      case .failure(let error): return .text("the body holds no readings: \(error)\n", .badRequest)
+      case .success(let rows) where count > 0: return await self.store(rows)
+      case .success:
+        return .text("the fleet has no shards yet: 'sensor-fleet found'\n", .serviceUnavailable)
+      }
+    } ?? Self.busy
   }
 
-  /// Parses a body: JSON if it begins as such, or else lines.
-  private func rows(of request: HTTPRequest) throws -> ReadingBatch {
+  /// What became of the rows of a part.
+  private typealias Outcome = (
+    rows: [Int], result: Result<StoredReadings.Acceptance, StorageProblem>
+  )
+
+  /// Stores the parts of each shard in their order, since later readings correct earlier ones.
+  private func store(_ rows: ReadingBatch) async -> HTTPResponse {
+    await withTaskGroup(of: [Outcome].self) { group in
+      for (shard, parts) in rows.parts {
+        group.addTask {
+          var outcomes: [Outcome] = []
+          for (block, rows) in parts {
+            if let last = outcomes.last?.result, case .failure = last {
+              outcomes.append((rows, last))
+            } else {
+              outcomes.append((rows, await self.store(block, count: rows.count, in: shard)))
+            }
+          }
+          return outcomes
+        }
+      }
+      return Self.report(rows, await group.reduce(into: []) { $0 += $1 })
+    }
+  }
+
+  /// Parses and encodes a body: JSON if it begins as such, or else lines.
+  static func rows(
+    of request: HTTPRequest, shardCount: Int, now: Int64, expiry: Int64
+  ) throws -> ReadingBatch {
     var options = try ReadingOptions { request.option($0) }
     options.moments = try MomentReader(request)
     if let word = request.queryValue("precision") {
@@ -63,44 +75,44 @@ extension FleetAPI {
       let unit = ["n": "ns", "u": "us"][word] ?? word
       options.moments.unit = try ReadingOptions.choice("precision") { _ in unit }
     }
-    let now = WallClock.now
-    options.moments.expiry = self.fleet.host.expiry(at: now)
+    options.moments.expiry = expiry
     let start = request.body.first { !" \r\n\t".utf8.contains($0) }
-    let rows: ReadingBatch
+    var rows = ReadingBatch(shardCount: shardCount)
     if request.headers.hasContentType("application/json") || start.map("[{".utf8.contains) == true {
-      rows = ReadingBatch(try JSONReadings.parse(request.body, now: now, options))
+      _ = try JSONReadings.parse(request.body, now: now, options) { parsed in
+        rows.take(parsed)
+        parsed = ParsedRows()
+        if rows.isFull { rows.encode() }
+      }
     } else {
       guard String(validating: request.body, as: UTF8.self) != nil else {
         throw FieldError("text", "it is not UTF-8")
       }
-      rows = QuickLines.parse(request.body, now: now, options.moments)
+      rows = QuickLines.parse(request.body, now: now, options.moments, shardCount: shardCount)
     }
-    guard !rows.isEmpty else {
+    rows.encode()
+    guard !rows.parts.isEmpty || rows.rejectedCount > 0 else {
       throw FieldError("rows", "there is none")
     }
     return rows
   }
 
-  private func report(
-    _ rows: ReadingBatch, _ missing: [Int],
-    _ results: [Result<StoredReadings.Acceptance, StorageProblem>]
-  ) -> HTTPResponse {
-    let problems = results.compactMap { result in
-      if case .failure(let problem) = result { problem.text } else { nil }
+  private static func report(_ rows: ReadingBatch, _ outcomes: [Outcome]) -> HTTPResponse {
+    let missing = outcomes.filter { (try? $0.result.get()) == nil }.flatMap(\.rows).sorted()
+    let problems = outcomes.compactMap { outcome in
+      if case .failure(let problem) = outcome.result { problem.text } else { nil }
     }
     var response = Self.response { writer in
       writer.object { writer in
-        writer.member("acknowledged", rows.rows.count - missing.count)
-        writer.member("rejected") { Self.write(rows.rejected, to: &$0) }
+        writer.member("acknowledged", outcomes.reduce(0) { $0 + $1.rows.count } - missing.count)
+        Self.write("rejected", rows.rejected, of: rows.rejectedCount, to: &writer)
         if !rows.leftOut.isEmpty {
-          writer.member("left_out") {
-            Self.write(rows.leftOut.map { RowError(row: $0.row, $0.error) }, to: &$0)
-          }
+          Self.write("left_out", rows.leftOut, of: rows.leftOutCount, to: &writer)
         }
         writer.member("unacknowledged", missing)
         if !problems.isEmpty { writer.member("problems", Set(problems).sorted()) }
         writer.member("accepted_by") { writer in
-          writer.array(results.compactMap { try? $0.get() }) { writer, acceptance in
+          writer.array(Set(outcomes.compactMap { try? $0.result.get() })) { writer, acceptance in
             writer.object { writer in
               writer.member("shard", acceptance.shard)
               writer.member("epoch", acceptance.epoch)
@@ -115,7 +127,11 @@ extension FleetAPI {
     return response
   }
 
-  private static func write(_ errors: [RowError], to writer: inout JSONWriter) {
+  private static func write(
+    _ name: String, _ errors: [RowError], of count: Int, to writer: inout JSONWriter
+  ) {
+    if count > errors.count { writer.member("\(name)_count", count) }
+    writer.name(name)
     writer.array(errors) { writer, error in
       writer.object { writer in
         writer.member("row", error.row)
@@ -190,7 +206,7 @@ extension FleetAPI {
     guard let place = request.queryValue("shard").flatMap({ Int($0) }),
       let shard = self.fleet.host.configuration.shard(ShardID(max(0, place)))?.shard, place >= 0
     else { return .text("shard: there is no such shard\n", .badRequest) }
-    guard request.body.count <= 4 * Self.bytesMax,
+    guard
       let payload = try? SampleBlock.isBlock(request.body)
         ? SampleBlock(request.body).bytes : SampleBlock.of(former: request.body),
       SampleBlock.extent(of: payload)?.count ?? 0 > 0

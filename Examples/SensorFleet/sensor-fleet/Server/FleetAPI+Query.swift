@@ -71,7 +71,7 @@ extension FleetAPI {
       else { return nil }
       return response
     }
-    let bytesMax = isPassedOn ? HTTPLimits.replication.bodyBytes : .max
+    let bytesMax = HTTPLimits.replication.bodyBytes
     switch await self.fleet.host.answer(query, in: shard, bytesMax: bytesMax) {
     case .answer(let bytes):
       return HTTPResponse(headers: ["Content-Type": "application/json"], body: bytes)

@@ -12,6 +12,14 @@ struct FleetAPI: Sendable {
   let fleet: FleetNode
   /// Whether requests may cut connections to other servers.
   let allowsCuts: Bool
+  let workload: Workload
+
+  /// The response to a request for which there is no memory now.
+  static var busy: HTTPResponse {
+    var response = HTTPServer.LoadLimits().refusal
+    response.headers["Retry-After"] = "1"
+    return response
+  }
 
   /// Answers one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
@@ -141,7 +149,8 @@ struct FleetAPI: Sendable {
     let name = self.fleet.host.configuration.name
     guard message.fleet == name else {
       return .text(
-        "this server belongs to the fleet '\(name)', not '\(message.fleet)'\n", .conflict)
+        "this server belongs to the fleet '\(name)', not '\(String(message.fleet.unicodeScalars.prefix(64)))'\n",
+        .conflict)
     }
     guard let answer = await self.fleet.host.receive(message) else {
       return .text("the disk of this server has no room for records\n", .serviceUnavailable)
@@ -152,9 +161,9 @@ struct FleetAPI: Sendable {
 
   // MARK: Form
 
-  /// The body as JSON; one with more names and values than any request needs is refused.
+  /// The body as JSON.
   static func root(of request: HTTPRequest) throws(JSONError) -> JSONNode {
-    try JSONDocument(request.body, sealing: [], entriesMax: 1 << 20).root
+    try JSONDocument(request.body).root
   }
 
   static func response(_ body: (inout JSONWriter) -> Void) -> HTTPResponse {

@@ -12,17 +12,13 @@ enum QueryOutcome: Sendable {
   /// The answer is longer than its receiver takes.
   case tooLong
 
-  /// The length of a row with a time since 2001 is at least this, in bytes.
-  private static let rowBytes = 16
-
   /// Answers a query from what the device's shard holds.
   init(_ query: SeriesQuery, from content: ShardContent, bytesMax: Int) throws(StoreError) {
-    let rowsMax = query.limit == nil ? bytesMax / Self.rowBytes : .max
-    guard let answer = try SeriesAnswer(to: query, from: content, rowsMax: rowsMax) else {
+    guard let answer = try SeriesAnswer(to: query, from: content, bytesMax: bytesMax) else {
       self = .unknownDevice
       return
     }
-    if answer.count <= rowsMax, case let json = answer.json, json.count <= bytesMax {
+    if answer.textBytes <= bytesMax, case let json = answer.json, json.count <= bytesMax {
       self = .answer(json)
     } else {
       self = .tooLong

@@ -160,17 +160,16 @@ enum FleetServing {
     // Requests of other servers are always served.
     configuration.load.requests = Self.ingestionsMax
     configuration.load.isCounted = { $0.target.hasPrefix("/ingest") }
+    configuration.load.bodyBytes = Workload.bodyBytes
+    configuration.screen = { FleetAPI.screen($0, by: security.access) }
     configuration.security = security.connections
+    let workload: Workload
     do {
+      workload = try Workload()
       apiPort = try await HTTPServer.bind(
         to: options.api.listening, on: loop, configuration
       ) { request in
-        if let refusal = security.access?.refusal(
-          of: request, needing: FleetAPI.right(for: request))
-        {
-          return refusal
-        }
-        return await api.value()?.answer(request) ?? .text("not ready\n", .serviceUnavailable)
+        await api.value()?.answer(request) ?? .text("not ready\n", .serviceUnavailable)
       }
     } catch {
       await raftPort.close(within: .zero)
@@ -186,7 +185,7 @@ enum FleetServing {
       member: member, identity: identity, zone: options.zone, data: options.data,
       node: node, host: host, http: http,
       cuts: cuts)
-    api.keep(FleetAPI(fleet: fleet, allowsCuts: options.allowsCuts))
+    api.keep(FleetAPI(fleet: fleet, allowsCuts: options.allowsCuts, workload: workload))
     return Parts(
       apiPort: apiPort, raftPort: raftPort, transport: transport, fleet: fleet, http: http,
       announcement: announcement, relocation: relocation)

@@ -42,14 +42,15 @@ extension ReplicationMessage {
     var reader = PayloadReader(bytes)
     let fleet = try reader.readShort()
     var parts: [Part] = []
-    for _ in 0..<(try reader.read(UInt32.self)) {
+    var room = Self.itemsMax
+    for _ in 0..<(try Self.count(&reader, &room)) {
       let shard = ShardID(Int(try reader.read(UInt32.self)))
       let epoch = Epoch(try reader.read())
       let sequence = try reader.read(UInt64.self)
       let previous = LogPoint(sequence: sequence, epoch: Epoch(try reader.read()))
       var records: [ShardRecord] = []
       var last = previous
-      for _ in 0..<(try reader.read(UInt32.self)) {
+      for _ in 0..<(try Self.count(&reader, &room)) {
         let (next, isTooMany) = last.sequence.addingReportingOverflow(1)
         let point = LogPoint(sequence: next, epoch: Epoch(try reader.read()))
         guard !isTooMany, point.epoch >= last.epoch, point.epoch <= epoch else {

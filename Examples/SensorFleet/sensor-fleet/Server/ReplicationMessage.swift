@@ -45,12 +45,24 @@ struct ReplicationMessage: Sendable {
     return writer.bytes
   }
 
+  /// More parts and records than a primary puts into one message.
+  static let itemsMax = 1 << 18
+
+  /// Reads a number of parts or records, and subtracts it from the room.
+  static func count(_ reader: inout PayloadReader, _ room: inout Int) throws(DecodingError) -> Int {
+    let count = Int(try reader.read(UInt32.self))
+    room -= count
+    guard room >= 0 else { throw .invalid("more than \(Self.itemsMax) parts and records") }
+    return count
+  }
+
   /// Reads a message of this version.
   init(_ bytes: [UInt8]) throws(DecodingError) {
     var reader = PayloadReader(bytes)
     self.fleet = try reader.read()
     var parts: [Part] = []
-    for _ in 0..<(try reader.read(UInt32.self)) {
+    var room = Self.itemsMax
+    for _ in 0..<(try Self.count(&reader, &room)) {
       let shard = ShardID(Int(try reader.read(UInt32.self)))
       let epoch = Epoch(try reader.read())
       let sequence = try reader.read(UInt64.self)
@@ -58,7 +70,7 @@ struct ReplicationMessage: Sendable {
       let acknowledged = try reader.read(UInt64.self)
       var records: [ShardRecord] = []
       var last = previous
-      for _ in 0..<(try reader.read(UInt32.self)) {
+      for _ in 0..<(try Self.count(&reader, &room)) {
         let point = LogPoint(sequence: try reader.read(), epoch: Epoch(try reader.read()))
         guard point.sequence > last.sequence, point.epoch >= last.epoch, point.epoch <= epoch else {
           throw .invalid("record \(point) after \(last) in epoch \(epoch)")

@@ -15,22 +15,32 @@ struct SeriesAnswer {
 
   private let query: SeriesQuery
   private var rows: [String: [Row]] = [:]
+  /// The final rows of an answer without a limit, as pieces of text that end with a comma.
+  private var texts: [String: [[UInt8]]] = [:]
+  private(set) var textBytes = 0
 
   /// Reads a device's shard; `nil` if it has no reading of the device.
   ///
-  /// - Parameter rowsMax: Reading ends when the answer has more rows.
+  /// - Parameter bytesMax: Reading ends when ``textBytes`` is larger.
   init?(
-    to query: SeriesQuery, from content: ShardContent, rowsMax: Int = .max
+    to query: SeriesQuery, from content: ShardContent, bytesMax: Int = .max
   ) throws(StoreError) {
     self.query = query
     var scan = SeriesScan(content, of: query.device, in: query.from..<query.end, named: query.name)
-    while self.next == nil, self.count <= rowsMax, let piece = try scan.next() {
-      for (name, series) in piece { Self.add(series, to: &self.rows[name, default: []], query) }
+    while self.next == nil, self.textBytes <= bytesMax, let piece = try scan.next() {
+      for (name, series) in piece {
+        Self.add(series, to: &self.rows[name, default: []], query)
+        guard query.limit == nil else { continue }
+        // The last row may still change.
+        let rows = self.rows[name, default: []]
+        self.keep(rows.dropLast(), of: name)
+        self.rows[name] = rows.suffix(1)
+      }
     }
     if self.rows.isEmpty, try !content.knows(query.device) { return nil }
   }
 
-  /// How many rows were read.
+  /// How many rows are not text yet.
   var count: Int { self.rows.values.reduce(0) { $0 + $1.count } }
 
   /// The moment at which all values end, since one has more rows than the limit; the next query
@@ -68,24 +78,35 @@ struct SeriesAnswer {
     }
   }
 
+  private mutating func keep(_ rows: ArraySlice<Row>, of name: String) {
+    guard !rows.isEmpty else { return }
+    var text = Array(self.text(of: rows))
+    text[text.count - 1] = UInt8(ascii: ",")
+    self.texts[name, default: []].append(text)
+    self.textBytes += text.count
+  }
+
+  /// The rows as an array without its opening bracket.
+  private func text(of rows: ArraySlice<Row>) -> ArraySlice<UInt8> {
+    var writer = JSONWriter()
+    writer.array(rows) { self.write($1, to: &$0) }
+    return writer.finish().dropFirst()
+  }
+
   /// The answer as JSON.
   var json: [UInt8] {
     let next = self.next
-    var writer = JSONWriter()
-    writer.object { writer in
-      writer.member("device", self.query.device)
-      writer.member("values") { writer in
-        writer.object { writer in
-          for (name, rows) in self.rows.sorted(by: { $0.key < $1.key }) {
-            let shown = rows.prefix { $0.time < next ?? .max }
-            if shown.isEmpty { continue }
-            writer.member(name) { $0.array(shown) { self.write($1, to: &$0) } }
-          }
-        }
-      }
-      if let next { writer.member("next", next) }
+    var json = Array(#"{"device":\#(JSON.string(self.query.device)),"values":{"#.utf8)
+    json.reserveCapacity(self.rows.keys.reduce(self.textBytes + 1024) { $0 + $1.utf8.count + 64 })
+    for (name, rows) in self.rows.sorted(by: { $0.key < $1.key }) {
+      let shown = rows.prefix { $0.time < next ?? .max }
+      if shown.isEmpty { continue }
+      json += "\(json.last == UInt8(ascii: "{") ? "" : ",")\(JSON.string(name)):[".utf8
+      for text in self.texts[name] ?? [] { json += text }
+      json += self.text(of: shown)
     }
-    return writer.finish()
+    json += (next.map { #"},"next":\#($0)}"# } ?? "}}").utf8
+    return json
   }
 
   private func write(_ row: Row, to writer: inout JSONWriter) {

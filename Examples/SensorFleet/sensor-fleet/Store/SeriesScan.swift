@@ -42,7 +42,7 @@ struct SeriesScan {
   mutating func next() throws(StoreError) -> Piece? {
     if self.unread.isEmpty { return nil }
     // At least as many new values as are left over: sorting those out again stays a constant share.
-    var lacking = max(self.pieceLength, self.parts.reduce(0) { $0 + $1.series.times.count })
+    var lacking = max(self.pieceLength, self.heldCount)
     while lacking > 0, let record = self.unread.popLast() { lacking -= try self.read(record) }
 
     let end = self.unread.last?.first ?? .max
@@ -55,9 +55,28 @@ struct SeriesScan {
       piece[part.name, default: .init(name: early.name)].append(early)
       self.parts[index].series = part.series.part(in: end..<Int64.max)
     }
+    if self.heldCount > 8 * self.pieceLength { self.dropReplaced() }
     self.parts.removeAll { $0.series.times.isEmpty }
     for index in piece.indices { piece.values[index].settle() }
     return piece
+  }
+
+  /// How many values were read and not yet returned.
+  var heldCount: Int { self.parts.reduce(0) { $0 + $1.series.times.count } }
+
+  /// Drops values that a later record replaces, so that repeated readings are in memory once.
+  private mutating func dropReplaced() {
+    self.parts.sort { ($0.name, $0.place) < ($1.name, $1.place) }
+    var seen: (name: String, times: Set<Int64>) = ("", [])
+    for index in self.parts.indices.reversed() {
+      let part = self.parts[index]
+      if part.name != seen.name { seen = (part.name, []) }
+      let kept = zip(part.series.times, part.series.values).filter {
+        seen.times.insert($0.0).inserted
+      }
+      self.parts[index].series.times = kept.map(\.0)
+      self.parts[index].series.values = kept.map(\.1)
+    }
   }
 
   /// Adds the device's values of a record to the parts, and returns how many they are.

@@ -66,8 +66,10 @@ struct ShardContent: Sendable {
     for record in self.records(in: self.keptTimes) {
       try self.read(record) { head, block throws(MalformedBlock) in
         let names = head.names.map { String(decoding: $0, as: UTF8.self) }
+        var taken = 0
+        // The devices of a block are in the order of the list.
         for device in head.devices
-        where list.mayHave(String(decoding: device.name, as: UTF8.self)) {
+        where taken <= list.limit && list.mayHave(String(decoding: device.name, as: UTF8.self)) {
           let outline = try head.outline(of: device, in: block)
           guard outline.last >= self.expiry else { continue }
           var entry = found[device.name] ?? ([], .max, .min)
@@ -75,8 +77,12 @@ struct ShardContent: Sendable {
           entry.first = min(entry.first, max(outline.first, self.expiry))
           entry.last = max(entry.last, outline.last)
           found[device.name] = entry
+          taken += 1
         }
       }
+      guard found.count > 2 * (list.limit + 1) else { continue }
+      let sorted = found.keys.sorted { $0.lexicographicallyPrecedes($1) }
+      for name in sorted.dropFirst(list.limit + 1) { found[name] = nil }
     }
     return list.part(of: found.keys.map { String(decoding: $0, as: UTF8.self) }).compactMap {
       name in

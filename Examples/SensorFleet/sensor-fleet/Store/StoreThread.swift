@@ -95,21 +95,14 @@ final class StoreThread: Sendable {
   /// Runs a body that reads blocks, beside the jobs.
   ///
   /// - Returns: An error only if what was written cannot be read; `nil` if the store has ended, or ends
-  ///   because a block is damaged.
+  ///   because a block is damaged, or if the client has gone.
   func read<Value: Sendable>(
     _ body: @escaping @Sendable () throws(StoreError) -> Value
   ) async -> Result<Value, StoreError>? {
-    await withCheckedContinuation { continuation in
-      let isAccepted = self.reader.submit {
-        let result = Result { () throws(StoreError) in try body() }
-        guard case .failure(let error) = result, !error.isOwnMistake else {
-          return continuation.resume(returning: result)
-        }
-        _ = self.worker.submit { self.fail(error) }
-        continuation.resume(returning: nil)
-      }
-      if !isAccepted { continuation.resume(returning: nil) }
-    }
+    let result = await self.reader.result { Result { () throws(StoreError) in try body() } }
+    guard case .failure(let error)? = result, !error.isOwnMistake else { return result }
+    _ = self.worker.submit { self.fail(error) }
+    return nil
   }
 
   /// Ends the thread after all earlier jobs.

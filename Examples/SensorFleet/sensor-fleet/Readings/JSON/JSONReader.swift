@@ -32,7 +32,8 @@ final class JSONReader: ReadingsFile {
           return rows.readings.isEmpty && rows.rejected.isEmpty ? nil : self.finished(rows)
         }
         do throws(JSONError) {
-          self.waiting = try JSONReading.all(in: JSONDocument(piece).root)[...]
+          self.waiting = []
+          try JSONReading.each(in: JSONDocument(piece).root) { self.waiting.append($0) }
         } catch {
           self.row += 1
           rows.rejected.append(RowError(row: self.row, FieldError("text", "\(error)")))

@@ -11,18 +11,36 @@ struct JSONReading {
     self.series = series
   }
 
-  /// Finds the readings of a text.
+  /// Passes on the readings of a text, one by one.
   ///
-  /// - Throws: ``JSONError`` if it has none.
-  static func all(in root: JSONNode) throws(JSONError) -> [JSONReading] {
-    guard root.kind == .object else { return try root.elements().map { JSONReading($0) } }
-    if let list = try root.member("readings") { return try list.elements().map { JSONReading($0) } }
-    var all: [JSONReading] = []
-    for (name, value) in try root.members() {
-      guard value.kind == .array else { return [JSONReading(root)] }
-      all += try value.elements().map { JSONReading($0, in: name) }
+  /// - Throws: ``JSONError``, before the first one, if it has none.
+  static func each(in root: JSONNode, _ take: (JSONReading) -> Void) throws(JSONError) {
+    if let list = root.kind == .object ? try root.member("readings") : root {
+      for element in try list.elements() { take(JSONReading(element)) }
+    } else if try root.members().allSatisfy({ $0.value.kind == .array }) {
+      for (name, list) in try root.members() {
+        // Each reading checks the name again: keep only enough to find it too long.
+        var name = name.withPlainSpaces
+        if name.utf8.count > Reading.nameMax {
+          name = String(name.unicodeScalars.prefix(Reading.nameMax)) + "..."
+        }
+        for element in try list.elements() { take(JSONReading(element, in: name)) }
+      }
+    } else {
+      take(JSONReading(root))
     }
-    return all
+  }
+
+  private static func members(
+    of node: JSONNode, _ field: String
+  ) throws(FieldError) -> [(name: String, value: JSONNode)] {
+    let members = try JSONReadings.field(field) { () throws(JSONError) in
+      Array(try node.members().prefix(Reading.fieldsMax + 1))
+    }
+    guard members.count <= Reading.fieldsMax else {
+      throw FieldError(field, "it has more than \(Reading.fieldsMax) fields")
+    }
+    return members
   }
 
   /// The members of the object, by what they are.
@@ -60,10 +78,7 @@ struct JSONReading {
 
   private func parts() throws(FieldError) -> Parts {
     var parts = Parts()
-    var members = try JSONReadings.field("reading") { () throws(JSONError) in
-      try self.node.members()
-    }
-    while let (name, value) = members.next() {
+    for (name, value) in try Self.members(of: self.node, "reading") {
       let column = ColumnName(name)
       if name == "values", value.kind == .object {
         parts.values = value
@@ -104,14 +119,7 @@ struct JSONReading {
   }
 
   private func values(_ parts: Parts) throws(FieldError) -> [(name: String, value: JSONNode)] {
-    if let values = parts.values {
-      var members = try JSONReadings.field("values") { () throws(JSONError) in
-        try values.members()
-      }
-      var all: [(name: String, value: JSONNode)] = []
-      while let (name, value) = members.next() { all.append((name, value)) }
-      return all
-    }
+    if let values = parts.values { return try Self.members(of: values, "values") }
     let values = parts.others.filter { ColumnName.values.contains(ColumnName($0.name).common) }
     if let series = self.series, values.count == 1 { return [(series, values[0].value)] }
     // An object may name its only value, as in {"name":"temperature","value":21.5}.

@@ -18,36 +18,45 @@ enum JSONReadings {
   ///   - bytes: The text.
   ///   - now: The present, in milliseconds.
   ///   - options: What the readings do not say.
-  ///   - entriesMax: How many names and values it may have; by default they take up to 256 MiB.
+  ///   - entriesMax: How many names and values it may have; 4 MiB of readings have fewer.
+  ///   - drain: Called after each row; it may remove the rows so far.
   /// - Throws: ``JSONError`` if the text is no JSON, or has no readings.
   static func parse(
     _ bytes: [UInt8], now: Int64, _ options: ReadingOptions = ReadingOptions(),
-    entriesMax: Int = 1 << 23
+    entriesMax: Int = 3 << 19, drain: (inout ParsedRows) -> Void = { _ in }
   ) throws(JSONError) -> ParsedRows {
     var rows = ParsedRows()
+    var row = 0
     do throws(JSONError) {
       let root = try JSONDocument(bytes, sealing: [], entriesMax: entriesMax).root
-      for (place, reading) in try JSONReading.all(in: root).enumerated() {
-        rows.take(place + 1) { leftOut throws(FieldError) in
+      try JSONReading.each(in: root) { reading in
+        row += 1
+        rows.take(row) { leftOut throws(FieldError) in
           try reading.reading(now: now, options, &leftOut)
         }
+        drain(&rows)
       }
     } catch {
       // Several values, one in each line, are no JSON text together.
-      let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
       func document(_ line: ArraySlice<UInt8>) throws(JSONError) -> JSONDocument {
         try JSONDocument(Array(line), sealing: [], entriesMax: entriesMax)
       }
-      guard lines.count > 1, (try? document(lines[0])) != nil else { throw error }
-      rows = ParsedRows()
-      for (place, line) in lines.enumerated()
-      where line.contains(where: { !" \r\t".utf8.contains($0) }) {
-        rows.take(place + 1) { leftOut throws(FieldError) in
+      guard let end = bytes.firstIndex(of: UInt8(ascii: "\n")),
+        (try? document(bytes[..<end])) != nil
+      else { throw error }
+      var rest = bytes[...]
+      while !rest.isEmpty {
+        let line = rest.prefix { $0 != UInt8(ascii: "\n") }
+        rest = rest.dropFirst(line.count + 1)
+        row += 1
+        guard line.contains(where: { !" \r\t".utf8.contains($0) }) else { continue }
+        rows.take(row) { leftOut throws(FieldError) in
           let reading = try Self.field("line") { () throws(JSONError) in
             JSONReading(try document(line).root)
           }
           return try reading.reading(now: now, options, &leftOut)
         }
+        drain(&rows)
       }
     }
     return rows

@@ -24,7 +24,7 @@ struct ColumnName: Equatable {
 
   /// The name in small letters and with plain spaces, as the lists below have it.
   var common: String {
-    let words = self.name.lowercased().split { " _-./".contains($0) }
+    let words = self.name.lowercased().split(maxSplits: Reading.nameMax) { " _-./".contains($0) }
     return words.joined(separator: " ")
   }
 

@@ -56,7 +56,10 @@ extension SampleBlock {
   ) {
     var groups: [[SeriesTable.Series]] = []
     for series in series {
-      if let place = groups.firstIndex(where: { $0[0].times == series.times }) {
+      // A search among all groups would take quadratic time.
+      if let place = groups.suffix(Reading.valuesMax).firstIndex(where: {
+        $0[0].times == series.times
+      }) {
         groups[place].append(series)
       } else {
         groups.append([series])

@@ -98,14 +98,14 @@ struct BlockHead: Sendable {
     var reader = BlockReader(bytes, at: 8)
     (self.count, self.first, self.last) = try Self.extent(&reader)
     var names: [[UInt8]] = []
-    for _ in 0..<(try reader.count(upTo: bytes.count)) {
+    for _ in 0..<(try reader.count(upTo: SampleBlock.samplesMax)) {
       names.append(Array(try reader.counted(upTo: Reading.nameMax)))
     }
     self.names = names
     var devices: [Device] = []
     var name: [UInt8] = []
     var start = bytes.count
-    for _ in 0..<(try reader.count(upTo: bytes.count)) {
+    for _ in 0..<(try reader.count(upTo: SampleBlock.samplesMax)) {
       let shared = try reader.count(upTo: name.count)
       let rest = try reader.counted(upTo: Reading.nameMax - shared)
       let next = name[..<shared] + rest

@@ -60,6 +60,10 @@ struct SeriesTable {
   private(set) var series: [[Series]] = []
   /// How many values there are.
   private(set) var count = 0
+  /// How many series were added.
+  private(set) var seriesCount = 0
+  /// By device and name, the places of series that are too far back for a linear search.
+  private var places: [SIMD2<Int>: Int] = [:]
 
   var isEmpty: Bool { self.count == 0 }
 
@@ -111,12 +115,22 @@ struct SeriesTable {
   }
 
   private mutating func place(of name: Int, in device: Int) -> Int {
-    if let place = self.series[device].firstIndex(where: { $0.name == name }) { return place }
+    let count = self.series[device].count
+    for place in 0..<min(count, Reading.valuesMax) where self.series[device][place].name == name {
+      return place
+    }
+    if count >= Reading.valuesMax {
+      if let place = self.places[SIMD2(device, name)] { return place }
+      self.places[SIMD2(device, name)] = count
+    }
     self.series[device].append(Series(name: name))
-    return self.series[device].count - 1
+    self.seriesCount += 1
+    return count
   }
 
   /// Removes the values before a time; a device may be left without series.
+  ///
+  /// Add none afterwards.
   mutating func forget(before time: Int64) {
     self.series = self.series.map { series in
       series.map { $0.part(in: time..<Int64.max) }.filter { !$0.times.isEmpty }
