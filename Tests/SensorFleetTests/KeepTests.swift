@@ -43,19 +43,31 @@ struct KeepTests {
     #expect(try Self.verb("keep forever").loss(from: 7) == nil)
   }
 
-  @Test("Servers that do not know the command are named, with what to do")
-  func obstacles() {
-    let (one, two, three) = (ServerID(1), ServerID(2), ServerID(3))
-    #expect(FleetAPI.obstacleToKeeping(former: [], silent: []) == nil)
-    let single = FleetAPI.obstacleToKeeping(former: [one], silent: [two])
-    #expect(
-      single?.contains("server 1 is of an older version, and would stop for good: upgrade it")
-        == true)
-    #expect(
-      single?.hasSuffix("; server 2 does not answer: start it, or let it leave") == true)
-    let several = FleetAPI.obstacleToKeeping(former: [], silent: [two, three])
-    #expect(
-      several?.hasSuffix("; servers 2, 3 do not answer: start them, or let them leave") == true)
+  @Test("Only this command needs version 2 of the machine")
+  func version() {
+    #expect(FleetMachine.version(of: .keep(days: nil)) == 2)
+    #expect(FleetMachine.version(of: .balance) == 1)
+  }
+
+  @Test("A minority's clocks make no time")
+  func clocks() {
+    let (now, late): (Int64, Int64) = (1_800_000_000_000, 1_900_000_000_000)
+    #expect(FleetTime.agreed([late, now + 1000, now], voters: 3) == now)
+    #expect(FleetTime.agreed([0, 0, now, now, now], voters: 5) == now)
+    #expect(FleetTime.agreed([late, now], voters: 3) == nil)
+    #expect(FleetTime.agreed([late, late, now], voters: 4) == nil)
+  }
+
+  @Test("Readings expire only by a confirmed time that the own clock has reached, too")
+  func expiry() throws {
+    var state = FleetHost.State(ownership: Ownership(length: .seconds(1)))
+    try state.configuration.apply(.keep(days: 30), at: 1)
+    #expect(state.expiry == .min)
+    let day: Int64 = 86_400_000
+    state.time = FleetTime(confirmed: 1000 * day)
+    #expect(state.expiry == 970 * day && state.time?.skew ?? 0 > 10_000 * day)
+    state.time = FleetTime(confirmed: WallClock.now + 1000 * day)
+    #expect(state.expiry <= WallClock.now - 30 * day && state.time?.skew ?? 0 < -999 * day)
   }
 }
 
@@ -121,6 +133,47 @@ struct KeepingFleetTests {
       #expect(report.code == .noMatch)
       #expect(report.output.hasPrefix("1 reading stored"))
       #expect(report.output.contains("1 reading rejected: older than the fleet keeps readings"))
+    }
+  }
+
+  @Test(
+    "A wrong clock is reported, and neither removes, hides nor rejects readings",
+    arguments: [(1, 5), (2, -5)])
+  func wrongClock(id: Int, years: Int) async throws {
+    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
+    defer { folder.remove() }
+    let program = "\(folder.path)/start"
+    let path = try RigFixture.path()
+    let faults = try FakeDisk(in: folder.path)
+    faults.set(.clockOffset, Int64(years) * 365 * 86_400_000_000_000)
+    try FakeDisk.write(
+      """
+      #!/bin/sh
+      case "$*" in *"--id \(id) "*)
+        export RAFT_FAULTS_CONTROL='\(faults.path)' LD_PRELOAD="$(dirname '\(path)')/libraft-faults.so"
+      esac
+      exec '\(path)' "$@"
+      """, to: program)
+    try await RigFixture.withRig(arguments: ["--recent-size", "0"], program: program) { rig, _ in
+      try await rig.form(servers: 3, shards: 6, replicas: 2, inMotion: 4)
+      let wrong = rig.all[id - 1]
+      try await rig.wait(for: "the skew to be reported") {
+        let fleet = try? await RigFixture.send(.get, "/fleet", to: rig.all[2], rig).text
+        return fleet?.contains("clock skew: node \(id) is") == true
+          && fleet?.ranges(of: #""clock_skew_ms":0"#).count == 2
+      }
+      _ = try await RigFixture.send(.post, "/keep", #"{"days":30}"#, to: wrong, rig)
+      try await Self.wait(for: 30, rig)
+      let now = WallClock.now
+      let lines = (0..<30).map { "d\($0) v=1 \(now - 86_400_000)\nd\($0) v=2\n" }.joined()
+      #expect(try await RigFixture.send(.post, "/ingest", lines, to: wrong, rig).status == .ok)
+      // Its shards move, with whatever it has kept of them.
+      for isGone in [false, true] {
+        if isGone { try await rig.leave(wrong) }
+        let devices = try DevicePage(await rig.client.ask(.get, "/devices").body).devices
+        #expect(
+          devices.count { $0.first == now - 86_400_000 && abs($0.last - now) < 600_000 } == 30)
+      }
     }
   }
 

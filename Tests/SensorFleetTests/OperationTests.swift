@@ -239,13 +239,15 @@ struct OperationTests {
 }
 
 /// The control file of the library `raft-faults`.
-private final class FakeDisk: Sendable {
+final class FakeDisk: Sendable {
   /// A word of the file, by its place.
   enum Word: Int {
     /// How many bytes are left; -1 for what the disk really has.
     case freeBytes = 0
     /// How many syncs fail.
     case failSyncs = 2
+    /// What is added to the wall clock, in nanoseconds.
+    case clockOffset = 4
   }
 
   let path: String

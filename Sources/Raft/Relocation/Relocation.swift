@@ -181,6 +181,8 @@ extension Relocation {
     let transport: any Transport
     let relocation: Relocation
 
+    var commandBytesMax: Int? { self.transport.commandBytesMax }
+
     func connection(to member: Member) -> any PeerConnection {
       let isOver = self.relocation.end.isReached.load(ordering: .acquiring)
       return self.transport.connection(

@@ -5,7 +5,9 @@ import Testing
 
 @Suite("Commands at the limit of the transport", .realTime, .timeLimit(.minutes(5)))
 struct LongCommandTests {
-  @Test("The longest command is replicated, as a frame and as JSON", arguments: [true, false])
+  @Test(
+    "The longest command arrives as a frame and as JSON, and a longer one is rejected",
+    arguments: [true, false])
   func longest(peerUsesFrames: Bool) async throws {
     let change: @Sendable (NodeID, inout TCPTransport.Configuration) -> Void = {
       $1.messageBytesMax = 64 << 10
@@ -15,6 +17,10 @@ struct LongCommandTests {
       let leader = try await found(servers)
       let limit = try #require(servers[0].transport.commandBytesMax)
       #expect(limit > 47 << 10)
+      let error = await #expect(throws: WriteError.self) {
+        try await leader.write(String(repeating: "x", count: limit + 1))
+      }
+      #expect("\(error as Any)".contains("\(limit)"))
       #expect(try await leader.write(String(repeating: "x", count: limit)) == 1)
     }
   }

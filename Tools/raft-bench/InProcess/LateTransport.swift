@@ -12,6 +12,8 @@ struct LateTransport: Transport {
     self.delay = delay
   }
 
+  var commandBytesMax: Int? { self.direct.commandBytesMax }
+
   func connection(to member: Member) -> any PeerConnection {
     let connection = self.direct.connection(to: member)
     guard member.id == self.late, let stream = connection as? any AppendStreaming else {

@@ -22,7 +22,7 @@ package enum FleetCommand: Hashable, Sendable {
   case balance
   /// Sets for how many days readings are kept; `nil` for ever.
   ///
-  /// Servers of the first released version stop at it.
+  /// It needs version 2 of the state machine.
   case keep(days: Int?)
 
   /// The server that this command registers or reports as started; `nil` for other commands.

@@ -58,7 +58,7 @@ extension Guide {
     text: """
       Without this command nothing is ever removed, and 'forever' returns to that. The age of a
       reading counts from its own time, and whole days go at midnight in UTC. Older readings are
-      rejected. All servers must run, and none may be of the first released version, which does not
+      rejected. No member of the fleet may be of the first released version, which does not
       know the command.
       """,
     examples: ["sensor-fleet keep 365 --yes", "sensor-fleet keep forever"])

@@ -18,9 +18,15 @@ enum ReadingsCodec {
   }
 
   static func decode(_ bytes: [UInt8]) throws(DecodingError) -> [Reading] {
+    var readings: [Reading] = []
+    try Self.each(in: bytes) { readings.append($0) }
+    return readings
+  }
+
+  /// Passes on the readings one by one.
+  static func each(in bytes: [UInt8], _ take: (Reading) -> Void) throws(DecodingError) {
     var reader = PayloadReader(bytes)
     let count = try reader.read(UInt32.self)
-    var readings: [Reading] = []
     var room = SampleBlock.samplesMax
     for _ in 0..<count {
       let device = try reader.readShort()
@@ -32,10 +38,9 @@ enum ReadingsCodec {
       }
       room -= max(1, values.count)
       guard room >= 0 else { throw .invalid("more values than a block can hold") }
-      readings.append(Reading(device: device, time: time, values: values))
+      take(Reading(device: device, time: time, values: values))
     }
     try reader.end()
-    return readings
   }
 
   /// The number of readings in the bytes; 0 if they are invalid.

@@ -36,6 +36,8 @@ struct CutTransport: Transport {
   let whole: any Transport
   let cuts: Cuts
 
+  var commandBytesMax: Int? { self.whole.commandBytesMax }
+
   func connection(to member: Member) -> any PeerConnection {
     CutConnection(
       peer: ServerID(member.id.rawValue), whole: self.whole.connection(to: member),

@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftJSON
@@ -22,8 +23,12 @@ extension FleetAPI {
         "the body is compressed (\(coding)): send it as it is\n", .unsupportedMediaType)
     }
     let count = self.fleet.host.configuration.shards.count
-    let now = WallClock.now
-    let expiry = self.fleet.host.expiry(at: now)
+    let compared = self.fleet.hasComparedClocks
+    if count > 0, compared.current == nil, await compared.value(within: Self.patience) == nil {
+      return .text("this server has not reached a majority yet\n", .serviceUnavailable)
+    }
+    let now = WallClock.now - self.fleet.host.clockSkew
+    let expiry = self.fleet.host.expiry
     let lane = request.body.count > Workload.shortBytes ? self.workload.long : self.workload.short
     return await lane.bytes.use(request.body.count, within: .zero) {
       let rows = await lane.parser.result {

@@ -27,6 +27,7 @@ extension FleetAPI {
         }
         try await self.fleet.readdress(member)
       } else {
+        await self.fleet.status(of: member)
         _ = try await self.fleet.node.addVoter(member, within: Self.joinTimeout)
       }
       return Self.response { $0.object { $0.member("joined", member.id.rawValue) } }

@@ -15,15 +15,23 @@ extension FleetAPI {
       for server in configuration.servers {
         group.addTask { (server.id, await self.saying(of: server.id)) }
       }
-      return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+      return await group.reduce(into: [ServerID: JSONFragment]()) { $0[$1.0] = $1.1 }
     }
     let voters = self.fleet.node.voterIDs.map { ServerID($0.rawValue) }
-    let full = sayings.filter { Self.isDiskFull($0.value) }.map(\.key).sorted()
+    let roots = sayings.compactMapValues { try? JSONDocument(Array($0.bytes)).root }
+      .sorted { $0.key < $1.key }
+    let full = roots.filter { (try? $0.value["is_disk_full"].bool()) == true }.map(\.key)
+    // The leader also knows of clocks that differ while no majority agrees.
+    let clocks = roots.compactMap { server, root -> String? in
+      let own = (try? root["clock_skew_ms"].int64()) ?? 0
+      let seen = roots.compactMap { try? $0.value["member_skews_ms"]["\(server)"].int64() }
+      return ([own] + seen).first { $0 != 0 }.map { FleetTime.warning(of: server, skew: $0) }
+    }
     let silent = configuration.servers.map(\.id).filter { sayings[$0] == nil }
     let condition = FleetCondition(of: configuration, voters: voters, silent: silent, full: full)
     return Self.response { writer in
       writer.object { writer in
-        writer.member("risks", condition.risks)
+        writer.member("risks", condition.risks + clocks)
         writer.member("moves", condition.moves)
         writer.member("voters", voters)
         writer.member("servers") { writer in
@@ -43,14 +51,6 @@ extension FleetAPI {
         writer.member("configuration", configuration)
       }
     }
-  }
-
-  /// Whether the status says that the server's disk is full; older versions do not say it.
-  private static func isDiskFull(_ status: JSONFragment?) -> Bool {
-    guard let bytes = status?.bytes, let root = try? JSONDocument(Array(bytes)).root else {
-      return false
-    }
-    return (try? root.optional("is_disk_full")?.bool()) ?? false
   }
 
   private func saying(of server: ServerID) async -> JSONFragment? {

@@ -41,6 +41,14 @@ extension FleetAPI {
       writer.member("file_syncs", tally.syncs)
       writer.member("records_written", tally.recordsWritten)
       writer.member("is_disk_full", tally.isFull || metrics.isDiskShort)
+      writer.member("clock_skew_ms", host.clockSkew)
+      writer.member("cluster_time", self.fleet.clusterTime)
+      writer.name("member_skews_ms")
+      writer.object { writer in
+        for skew in metrics.clockSkews {
+          writer.member("\(skew.node)", 1000 * skew.offset.components.seconds)
+        }
+      }
       guard detail == .whole else { return }
       writer.member("shards") { writer in
         writer.array(state.shards.keys.sorted()) { writer, id in

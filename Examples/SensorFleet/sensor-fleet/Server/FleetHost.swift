@@ -19,6 +19,13 @@ final class FleetHost: Sendable {
     var acknowledgedCount = 0
     /// Whether a tenure could not begin, since the disk had no room for its first record.
     var isAssignmentDue = false
+    /// The fleet's time; `nil` until a majority has agreed on one.
+    var time: FleetTime?
+
+    /// The time before which readings expire: both a majority and this server must find them too old.
+    var expiry: Int64 {
+      self.time.map { self.configuration.expiry(at: min($0.confirmed, WallClock.now)) } ?? .min
+    }
 
     /// Whether this server has applied the log through the start of this process.
     func hasBegun(_ id: ServerID) -> Bool {
@@ -65,9 +72,9 @@ final class FleetHost: Sendable {
   var index: UInt64 { self.state.withLock { $0.index } }
 
   /// The time before which readings are refused; none while a start replays the log.
-  func expiry(at now: Int64) -> Int64 {
-    self.state.withLock { $0.hasBegun(self.id) ? $0.configuration.expiry(at: now) : .min }
-  }
+  var expiry: Int64 { self.state.withLock { $0.hasBegun(self.id) ? $0.expiry : .min } }
+  /// How many milliseconds this server's clock is ahead of the fleet's time.
+  var clockSkew: Int64 { self.state.withLock { $0.time }?.skew ?? 0 }
 
   /// Whether the disk has no room for readings.
   var isFull: Bool { self.store.tally.withLock { $0.isFull } }
@@ -110,8 +117,7 @@ final class FleetHost: Sendable {
         }
         state.ownership.renew(askedAt: askedAt)
         // Only a configuration that is known to be current may remove readings.
-        let expiry = Expiry(
-          time: state.configuration.expiry(at: WallClock.now), confirmedAt: askedAt)
+        let expiry = Expiry(time: state.expiry, confirmedAt: askedAt)
         if state.ownership.holds(at: SteadyClock.now) { store.expiry = expiry }
         defer { state.isAssignmentDue = false }
         return (
@@ -175,10 +181,10 @@ final class FleetHost: Sendable {
       }
       begun.append((assignment.shard, beginning.point.sequence))
     }
-    // A longer time counts at once: older readings are admitted from now on.
-    store.expiry.time = min(store.expiry.time, configuration.expiry(at: WallClock.now))
     self.state.withLock { state in
       state.configuration = configuration
+      // A longer time counts at once: older readings are admitted from now on.
+      store.expiry.time = min(store.expiry.time, state.expiry)
       state.index = max(state.index, index)
       for server in configuration.servers where server.id != self.id {
         if state.bells[server.id] == nil {

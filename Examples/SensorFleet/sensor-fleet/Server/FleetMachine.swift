@@ -5,6 +5,7 @@ import SensorFleetModel
 /// The log's state machine: the fleet's configuration, reported after every change.
 struct FleetMachine: StateMachine {
   static let mediaType = "application/json"
+  static let version = 2
 
   var configuration = FleetConfiguration()
   private let tell: @Sendable (FleetConfiguration, UInt64) -> Void
@@ -18,6 +19,10 @@ struct FleetMachine: StateMachine {
   }
 
   var digest: UInt64? { self.configuration.digest }
+
+  static func version(of command: FleetCommand) -> Int {
+    if case .keep = command { 2 } else { 1 }
+  }
 
   static func encode(_ command: FleetCommand, into writer: inout PayloadWriter) {
     var json = JSONWriter()

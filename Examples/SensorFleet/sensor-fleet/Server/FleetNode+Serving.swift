@@ -15,6 +15,7 @@ extension FleetNode {
       group.addTask { await self.lookAfterFleet() }
       group.addTask { await self.lookAfterMembers() }
       group.addTask { await self.keepOwning(log) }
+      group.addTask { await self.keepTime(log) }
       group.addTask { await self.keepWishing() }
       group.addTask { await self.sendToPeers() }
     }
@@ -43,6 +44,10 @@ extension FleetNode {
         try await self.makeReachable()
         try await self.yieldIfFull()
         try await self.makeKnown(log)
+        if self.hasComparedClocks.current == nil {
+          await self.learnTime()
+          self.hasComparedClocks.keep(true)
+        }
         try await self.renewOwnership()
         self.noteFleet()
         told = ""

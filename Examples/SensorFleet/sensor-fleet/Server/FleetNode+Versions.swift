@@ -1,5 +1,7 @@
+import Raft
 import RaftConcurrency
 import RaftHTTP
+import RaftHTTPTransport
 import RaftJSON
 import SensorFleetModel
 
@@ -18,13 +20,38 @@ extension FleetNode {
       return known.isFormer
     }
     guard let address = self.address(of: server),
-      let response = try? await self.http.send(
-        HTTPRequest(.get, "/status?brief"), to: address, within: .seconds(1)),
-      response.status == .ok, let root = try? JSONDocument(response.body).root
+      let version = await self.status(of: server, at: address, within: .seconds(1))?.version
     else { return nil }
-    let version = (try? root.optional("message_version")?.int()) ?? 1
     let isFormer = version < Self.messageVersion
     self.versions.withLock { $0[server] = (starts, isFormer) }
     return isFormer
+  }
+
+  /// A server's brief status, the version of its messages, and its clock.
+  typealias Status = (root: JSONNode, version: Int, date: String?)
+
+  /// Asks a member for its status, and tells the node its version; `nil` if it does not answer.
+  @discardableResult
+  func status(of member: Member) async -> Status? {
+    let server = ServerID(member.id.rawValue)
+    guard !self.cuts.contains(server),
+      let address = try? SocketAddress(parsing: member.metadata[NodeInfo.apiKey] ?? "")
+    else { return nil }
+    return await self.status(of: server, at: address, within: .milliseconds(500))
+  }
+
+  private func status(of server: ServerID, at address: SocketAddress, within limit: Duration) async
+    -> Status?
+  {
+    guard
+      let response = try? await self.http.send(
+        HTTPRequest(.get, "/status?brief"), to: address, within: limit),
+      response.status == .ok, let root = try? JSONDocument(response.body).root,
+      (try? ServerID(json: root["server"])) == server
+    else { return nil }
+    let version = (try? root.optional("message_version")?.int()) ?? 1
+    // Releases that announce no version of the machine have that of their messages.
+    self.node.assumeMachineVersion(version, of: NodeID(server.rawValue))
+    return (root, version, response.headers["Date"])
   }
 }

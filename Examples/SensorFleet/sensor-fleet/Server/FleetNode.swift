@@ -32,6 +32,8 @@ final class FleetNode: Sendable {
   let isFleetNoted = Guarded(false)
   /// Whether this server has got the log since its start.
   let hasLog = Guarded(false)
+  /// Kept when this server has compared its clock with those of the others.
+  let hasComparedClocks = Promise<Bool>()
   /// Another fleet that has this server as a member.
   let claim = Promise<Claim>()
   /// The end of this server for a reason of the fleet's: an error, or that it has left.
@@ -135,7 +137,9 @@ final class FleetNode: Sendable {
 
   /// The same, if this server leads; notes that the other server was heard from.
   func freshIndexHere(for server: ServerID) async throws(LeaderError) -> UInt64 {
-    self.heard.withLock { $0[server] = SteadyClock.now }
+    if self.node.member(NodeID(server.rawValue)) != nil {
+      self.heard.withLock { $0[server] = SteadyClock.now }
+    }
     do throws(ReadError) {
       return try await self.node.readBarrier().index.rawValue
     } catch {

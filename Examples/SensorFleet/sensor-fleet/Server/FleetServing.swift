@@ -105,6 +105,7 @@ enum FleetServing {
     {
       log("warning: \(warning)")
     }
+    parts.fleet.node.reportWarnings(to: log)
     whenReady(parts.announcement)
     let failure = await Self.run(parts, options, until: stop, log)
     await parts.http.close()
@@ -156,18 +157,11 @@ enum FleetServing {
     // Handlers need the real ports, which are known when both are open.
     let api = Promise<FleetAPI>()
     let apiPort: HTTPServer
-    var configuration = HTTPServer.Configuration(limits: .replication)
-    // Requests of other servers are always served.
-    configuration.load.requests = Self.ingestionsMax
-    configuration.load.isCounted = { $0.target.hasPrefix("/ingest") }
-    configuration.load.bodyBytes = Workload.bodyBytes
-    configuration.screen = { FleetAPI.screen($0, by: security.access) }
-    configuration.security = security.connections
     let workload: Workload
     do {
       workload = try Workload()
       apiPort = try await HTTPServer.bind(
-        to: options.api.listening, on: loop, configuration
+        to: options.api.listening, on: loop, Self.apiConfiguration(security)
       ) { request in
         await api.value()?.answer(request) ?? .text("not ready\n", .serviceUnavailable)
       }
@@ -189,6 +183,19 @@ enum FleetServing {
     return Parts(
       apiPort: apiPort, raftPort: raftPort, transport: transport, fleet: fleet, http: http,
       announcement: announcement, relocation: relocation)
+  }
+
+  private static func apiConfiguration(_ security: SecurityOptions.Parts)
+    -> HTTPServer.Configuration
+  {
+    var configuration = HTTPServer.Configuration(limits: .replication)
+    // Requests of other servers are always served.
+    configuration.load.requests = Self.ingestionsMax
+    configuration.load.isCounted = { $0.path == "/ingest" }
+    configuration.load.bodyBytes = Workload.bodyBytes
+    configuration.screen = { FleetAPI.screen($0, by: security.access) }
+    configuration.security = security.connections
+    return configuration
   }
 
   // MARK: Running

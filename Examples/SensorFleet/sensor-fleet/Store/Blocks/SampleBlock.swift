@@ -28,7 +28,7 @@ struct SampleBlock: Equatable, Sendable {
   static func of(former payload: [UInt8]) throws(DecodingError) -> [UInt8] {
     if payload.isEmpty { return [] }
     var table = SeriesTable()
-    for reading in try ReadingsCodec.decode(payload) { table.add(reading) }
+    try ReadingsCodec.each(in: payload) { table.add($0) }
     return SampleBlock(table).bytes
   }
 
