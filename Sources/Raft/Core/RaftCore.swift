@@ -184,7 +184,7 @@ final class RaftCore: Sendable {
   private func runToEnd(on executor: (any TaskExecutor)?) async -> NodeFailure {
     let start: (Recovery, MachineWorker.Position)
     do throws(NodeFailure) {
-      start = try await self.recover()
+      start = try await self.completeUnsafeRecovery(self.recover())
     } catch {
       return await self.refuseToRun(error)
     }
