@@ -62,11 +62,12 @@ where Machine.Response: Codable {
   /// Returns `nil`.
   ///
   /// - Throws: ``PersistentMachineError`` if the machine keeps its state itself: the sessions would not
-  ///   be kept together with it. A machine that implements `recover()` counts as such, unless it was
-  ///   wrapped by ``init(inMemory:)``.
+  ///   be kept together with it. On a node with an empty log, a machine that implements `recover()`
+  ///   counts as such, unless it was wrapped by ``init(inMemory:)``.
   public mutating func recover() async throws -> LogID? {
-    let (position, isDurable) = try await self.wrapped.recoverReportingDurability()
-    guard position == nil, !isDurable || self.isDeclaredInMemory else {
+    if !self.isDeclaredInMemory {
+      try await VolatileRecovery.require(of: &self.wrapped, else: PersistentMachineError())
+    } else if try await self.wrapped.recover() != nil {
       throw PersistentMachineError()
     }
     return nil

@@ -1,6 +1,8 @@
 import Raft
-import RaftSessions
+import RaftMemoryStore
 import Testing
+
+@testable import RaftSessions
 
 @Suite("What a session machine takes from the wrapped machine")
 struct WrappingTests {
@@ -27,6 +29,27 @@ struct WrappingTests {
     #expect(try await declared.recover() == nil)
     var plain = SessionMachine(Sum())
     #expect(try await plain.recover() == nil)
+  }
+
+  @Test("A node rejects it at its first start, but keeps running over an existing log")
+  func firstStart() async throws {
+    let log = MemoryLogStore()
+    func node(_ machine: SessionMachine<Wrapped>) throws -> RaftNode<SessionMachine<Wrapped>> {
+      try RaftNode(
+        id: 1, machine: machine, logStore: log, snapshotStore: MemorySnapshotStore(),
+        transport: InProcessNetwork().transport(for: 1))
+    }
+    await #expect(throws: NodeFailure.stateMachine("recover threw: \(PersistentMachineError())")) {
+      try await node(SessionMachine(Wrapped())).run()
+    }
+    for machine in [SessionMachine(inMemory: Wrapped()), SessionMachine(Wrapped())] {
+      let node = try node(machine)
+      async let end: Void = node.run()
+      try await node.bootstrapOnce(with: [Member(id: 1, address: "1")])
+      try await node.wait(for: .servingLeader, within: .seconds(300))
+      await node.shutdown()
+      try await end
+    }
   }
 
   @Test("Versions and validation are those of the wrapped machine")

@@ -5,13 +5,13 @@ public struct PayloadWriter: Sendable {
   /// All bytes so far.
   @usableFromInline var buffer: [UInt8] = []
   /// Why the last command cannot be encoded.
-  package var refusal: String?
+  @usableFromInline package var refusal: String?
   /// Whether ``encode(_:)`` writes only what the releases 971217d and 7dc0d24 can read.
   @usableFromInline package var writesReleasedForm = false
   /// Whether ``encode(_:)`` sorts sets and dictionaries, so that equal values have equal bytes.
   @usableFromInline package var isCanonical = false
-  /// Whether ``encode(_:)`` was called, whose values the machine's `decode` has not seen.
-  @usableFromInline var hasUncheckedValues = false
+  /// Whether the caller decodes the whole command afterwards, so that its parts need no check.
+  @usableFromInline var defersReadBack = false
 
   /// All bytes so far.
   public var bytes: [UInt8] { self.buffer }
@@ -56,27 +56,25 @@ public struct PayloadWriter: Sendable {
 
   private mutating func appendAndReadBack<Value: Encodable>(_ value: Value) {
     let start = self.buffer.count
-    self.hasUncheckedValues = true
     guard self.append(value), let type = Value.self as? any Decodable.Type else { return }
     self.readBack(Value.self, from: start) { try $0.check(type) }
   }
 
-  /// Adds a command for the log; one with `Codable` parts must pass the machine's `decode`.
-  @inlinable
+  /// Adds a command for the log, which must pass the machine's `decode`.
+  @inlinable @inline(__always)
   package mutating func encode<Machine: StateMachine>(
     _ command: Machine.Command, of machine: Machine.Type
   ) {
     let start = self.buffer.count
-    self.hasUncheckedValues = false
+    self.defersReadBack = true
     Machine.encode(command, into: &self)
-    if self.hasUncheckedValues { self.readBackCommand(of: machine, from: start) }
-  }
-
-  /// Decodes a command as the servers will.
-  @usableFromInline
-  mutating func readBackCommand<Machine: StateMachine>(of machine: Machine.Type, from start: Int) {
-    self.readBack(Machine.Command.self, from: start) {
-      _ = try Machine.decode($0.rejectingUnknownFields(of: machine))
+    self.defersReadBack = false
+    guard self.refusal == nil else { return }
+    do {
+      _ = try Machine.decode(
+        PayloadReader(self.buffer, start..<self.buffer.count).rejectingUnknownFields(of: machine))
+    } catch {
+      self.reject("\(Machine.Command.self) cannot be read back: \(error)", from: start)
     }
   }
 
@@ -114,7 +112,7 @@ public struct PayloadWriter: Sendable {
   mutating func readBack(
     _ type: Any.Type, from start: Int, _ body: (PayloadReader) throws -> Void
   ) {
-    guard self.refusal == nil else { return }
+    guard self.refusal == nil, !self.defersReadBack else { return }
     do {
       try body(PayloadReader(self.buffer, start..<self.buffer.count))
     } catch {
@@ -123,7 +121,8 @@ public struct PayloadWriter: Sendable {
   }
 
   /// Records a failure, and leaves one byte of the value, which no reader takes for a value.
-  private mutating func reject(_ reason: String, from start: Int) {
+  @usableFromInline
+  mutating func reject(_ reason: String, from start: Int) {
     let reason = String(reason.unicodeScalars.prefix(2000))
     self.buffer.removeLast(max(0, self.buffer.count - start - 1))
     self.refusal = self.refusal ?? reason

@@ -9,7 +9,9 @@ extension EngineDriver {
       let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadership)
       core.machine.refuse(misplaced, .notLeader(self.presentLeader))
     }
-    if self.shortage != nil || self.engine.isPaused, self.engine.isLeader {
+    if self.shortage != nil && self.engine.isLeader
+      || self.engine.isPaused && self.leaderHint == nil
+    {
       self.plan.recorder?.add(1, to: .refusals)
       let error: WriteError = self.pause.map { .stopped($0.failure) } ?? .storageFull
       return core.machine.refuse(self.takeBatch().writers, error)

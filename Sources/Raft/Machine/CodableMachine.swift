@@ -5,7 +5,9 @@ extension StateMachine where Command: Codable {
   public static func encode(_ command: Command, into writer: inout PayloadWriter) {
     let start = writer.buffer.count
     guard writer.append(command, depthMax: ItemLayout.depthMax) else { return }
-    writer.readBackCommand(of: Self.self, from: start)
+    writer.readBack(Command.self, from: start) {
+      _ = try Self.decode($0.rejectingUnknownFields(of: Self.self))
+    }
   }
 
   /// Reads a command that the default of ``StateMachine/encode(_:into:)`` wrote.

@@ -1,8 +1,14 @@
+import RaftConcurrency
+
 extension MachineWorker {
   /// Lets the machine open the state that it persisted itself.
-  func recover() async throws(NodeFailure) -> LogID? {
+  func recover() async throws(NodeFailure) -> (kept: LogID?, objection: (any Error)?) {
+    let objection = Guarded<(any Error)?>(nil)
     do {
-      return try await self.machine.recover()
+      let kept = try await VolatileRecovery.objection.withValue(objection) {
+        try await self.machine.recover()
+      }
+      return (kept, objection.withLock { $0 })
     } catch {
       throw .stateMachine("recover threw: \(error)")
     }

@@ -258,7 +258,8 @@ final class MachineWorker: Sendable {
     position.passed(slice)
   }
 
-  private func applyStored(
+  /// Applies entries of the log store, on the task that owns the machine.
+  func applyStored(
     _ range: ClosedRange<LogIndex>, _ position: inout Position,
     _ report: @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
@@ -297,6 +298,31 @@ final class MachineWorker: Sendable {
     }
   }
 
+  /// Freezes the state; the returned function stores it, unless a value cannot be read back.
+  func freeze(as meta: SnapshotMeta) async throws -> @Sendable () async throws -> any StoredSnapshot
+  {
+    let isReleasedForm = meta.membership.membership?.terms.needsReleasedForms ?? true
+    let frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
+      try await self.machine.freeze()
+    }
+    return { [snapshotStore] in
+      var meta = meta
+      meta.form = frozen.form
+      let writer = try await snapshotStore.begin(meta)
+      do {
+        var sink = SnapshotSink(writer)
+        sink.writesReleasedForm = isReleasedForm
+        try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
+          try await frozen.write(to: sink)
+        }
+        return try await writer.commit()
+      } catch {
+        await writer.abandon()
+        throw error
+      }
+    }
+  }
+
   private func buildSnapshot(
     _ position: Position, _ group: inout DiscardingTaskGroup,
     _ report: @escaping @Sendable (Event) -> Void
@@ -306,39 +332,22 @@ final class MachineWorker: Sendable {
       report(.input(.snapshotBuildFailed))
       return
     }
-    let frozen: any FrozenState
-    let isReleasedForm = position.membership.membership?.terms.needsReleasedForms ?? true
+    let write: @Sendable () async throws -> any StoredSnapshot
     do {
-      frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
-        try await self.machine.freeze()
-      }
+      write = try await self.freeze(
+        as: SnapshotMeta(
+          lastLogID: applied, membership: position.membership, timestamp: position.timestamp))
     } catch {
       report(.snapshotFailed(error))
       return
     }
-    let meta = SnapshotMeta(
-      lastLogID: applied, membership: position.membership, timestamp: position.timestamp,
-      form: frozen.form)
-    let store = self.snapshotStore
     // Simulators control all tasks, so they get no thread. If no thread can be created, the task
     // runs in the global pool.
     let thread =
       self.clock is SystemClock ? try? BackgroundThread(named: "raft-freeze") : nil
     group.addTask(executorPreference: thread) {
       do {
-        let writer = try await store.begin(meta)
-        do {
-          var sink = SnapshotSink(writer)
-          sink.writesReleasedForm = isReleasedForm
-          try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
-            try await frozen.write(to: sink)
-          }
-          let stored = try await writer.commit()
-          report(.input(.snapshotBuilt(stored.meta)))
-        } catch {
-          await writer.abandon()
-          throw error
-        }
+        report(.input(.snapshotBuilt(try await write().meta)))
       } catch {
         // The node continues: the log still has all entries, and the next threshold tries again.
         report(.snapshotFailed(error))

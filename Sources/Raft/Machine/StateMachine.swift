@@ -1,5 +1,3 @@
-import RaftConcurrency
-
 /// The application's replicated state, and the commands that change it in the same way on every
 /// node.
 ///
@@ -134,28 +132,12 @@ extension StateMachine {
 
   /// Returns `nil`: the machine persists nothing.
   public mutating func recover() async throws -> LogID? {
-    DefaultRecovery.reached.get()?.withLock { $0 = true }
+    VolatileRecovery.noteDefault()
     return nil
-  }
-
-  /// Calls ``recover()``; the machine counts as durable unless the call reaches the default.
-  package mutating func recoverReportingDurability() async throws -> (
-    position: LogID?, isDurable: Bool
-  ) {
-    let isReached = Guarded(false)
-    let position = try await DefaultRecovery.reached.withValue(isReached) {
-      try await self.recover()
-    }
-    return (position, position != nil || !isReached.withLock { $0 })
   }
 
   /// No digest: the states of such machines are not compared.
   public var digest: UInt64? { nil }
-}
-
-/// Tells a caller of `recover()` that the default implementation ran.
-private enum DefaultRecovery {
-  static let reached = TaskLocal<Guarded<Bool>?>(wrappedValue: nil)
 }
 
 extension StateMachine where Command == [UInt8] {

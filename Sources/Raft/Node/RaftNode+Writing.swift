@@ -95,13 +95,7 @@ extension RaftNode {
     return self.core.propose(
       count: count, form: form, token: token, boundTo: leadership, version: version
     ) { writer, number in
-      let start = writer.buffer.count
-      Machine.encode(command(number), into: &writer)
-      do {
-        _ = try Machine.decode(PayloadReader(writer.buffer, start..<writer.buffer.count))
-      } catch {
-        writer.reject(unreadable: error)
-      }
+      writer.encode(command(number), of: Machine.self)
     }
   }
 
@@ -114,13 +108,5 @@ extension RaftNode {
       }
     }
     return try result.get()
-  }
-}
-
-extension PayloadWriter {
-  /// Rejects the last command because it cannot be decoded, unless encoding it has failed already.
-  @usableFromInline
-  mutating func reject(unreadable error: any Error) {
-    self.refusal = self.refusal ?? "it cannot be decoded again: \("\(error)".prefix(1000))"
   }
 }

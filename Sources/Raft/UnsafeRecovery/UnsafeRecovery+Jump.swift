@@ -56,9 +56,10 @@ extension RaftCore {
       membership.membership?.member(self.id)?.incarnation == recovery.incarnation
     else { return start }
     do {
-      try await self.replay(through: entry.index, &position)
+      try await self.worker.applyStored(0...entry.index, &position) { _ in }
+      self.worker.standing.byteCount = 0
     } catch {
-      // A paused node does not lead, so the log stays as it is for a build that can apply it.
+      // The only voter does not lead while it is paused, so the log stays for a build that can apply it.
       guard self.worker.standing.pause == nil else { return start }
       throw error
     }
@@ -87,53 +88,13 @@ extension RaftCore {
     return (recovery, position)
   }
 
-  private func replay(
-    through last: LogIndex, _ position: inout MachineWorker.Position
-  ) async throws(NodeFailure) {
-    while case let next = position.applied.nextIndex, next <= last {
-      let slices: [EntrySlice]
-      do {
-        slices = try await self.logStore.entries(from: next, through: last, byteLimit: 1 << 20)
-      } catch {
-        throw .storage(error)
-      }
-      for slice in slices {
-        position.expect(slice)
-        try self.worker.adopt(slice.chunk.run.membership, at: slice.first)
-        if let news = try position.news(in: slice) {
-          do {
-            try await self.worker.applying.waiting(news)
-          } catch {
-            throw self.worker.failure(applying: news, error)
-          }
-        }
-        position.passed(slice)
-      }
-    }
-  }
-
   /// Stores the machine's state; `nil` if the machine declines.
   private func writeSnapshot(
     _ meta: SnapshotMeta
   ) async throws(NodeFailure) -> (any StoredSnapshot)? {
-    let isReleased = meta.membership.membership?.terms.needsReleasedForms ?? true
-    var writer: (any SnapshotWriter)?
     do {
-      let frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleased) {
-        try await self.machine.freeze()
-      }
-      var meta = meta
-      meta.form = frozen.form
-      let begun = try await self.snapshotStore.begin(meta)
-      writer = begun
-      var sink = SnapshotSink(begun)
-      sink.writesReleasedForm = isReleased
-      try await SnapshotEncoding.checking(writesReleasedForm: isReleased) {
-        try await frozen.write(to: sink)
-      }
-      return try await begun.commit()
+      return try await self.worker.freeze(as: meta)()
     } catch {
-      await writer?.abandon()
       if let error = error as? StorageError { throw .storage(error) }
       self.warn(
         """

@@ -3,13 +3,14 @@ extension Engine {
   ///
   /// It must have a vote in the effective membership or in the last one known to be committed
   /// (openraft#2091), or be a learner whose log the voters need. It must not be a witness, be
-  /// installing a snapshot, or have a hanging disk.
+  /// installing a snapshot, have a hanging disk, or have paused with nobody to hand over to.
   ///
   /// It is mutating but changes nothing, as `EnginePicture.swift` explains.
   var canCampaign: Bool {
     mutating get {
       let mayCampaign =
         (self.hasVote || (self.isNeeded && self.isLearner)) && self.stalledSince == nil
+        && !(self.isPaused && self.isAlone)
       guard case .following(let following) = self.role else { return mayCampaign }
       return mayCampaign && following.installing == nil
     }

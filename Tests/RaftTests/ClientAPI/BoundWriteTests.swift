@@ -66,6 +66,8 @@ struct BoundWriteTests {
     #expect(batch.writers.map(\.first) == [0, 1, 3] && batch.writers.map(\.last) == [0, 2, 4])
     #expect(batch.payloads.buffer == [0, 1, 1, 1, 1, 3, 3, 3, 3, 3, 3, 3, 3])
     #expect(batch.ends == [1, 3, 5, 9, 13])
+    // The batch may wait for a later turn, in which the leadership has ended.
+    #expect(batch.takeWriters(boundToOtherThan: nil).map(\.token.raw) == [1])
     #expect(batch.bounds.isEmpty)
   }
 

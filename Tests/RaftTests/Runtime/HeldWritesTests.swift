@@ -34,7 +34,7 @@ struct HeldWritesTests {
 
     static func confirm(_ request: AppendRequest, _ reply: AppendReply) {
       let last = request.entries.last?.lastLogID ?? request.header.previous
-      reply(.success(AppendResponse(outcome: .matched(through: last))))
+      reply(.success(AppendResponse(scripted: .matched(through: last))))
     }
 
     func stream(_ request: consuming AppendRequest, reply: consuming AppendReply) {

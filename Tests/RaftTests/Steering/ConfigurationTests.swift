@@ -74,6 +74,7 @@ struct ConfigurationTests {
     Breach("writeBytesMax") { $0.writeBytesMax = 0 },
     Breach("pendingBytesMax") { $0.pendingBytesMax = 1 },
     Breach("tailBytesMax") { $0.tailBytesMax = -1 },
+    Breach("machineVersionMax") { $0.machineVersionMax = 0 },
     Breach("flightRecords") { $0.flightRecords = -1 },
     Breach("flightRecording") { $0.flightRecording = "" },
   ]
@@ -90,7 +91,7 @@ struct ConfigurationTests {
     let free: Set = [
       "isPreVoteEnabled", "isTickEnabled", "isHeartbeatEnabled", "isElectionEnabled",
       "electionPriority", "isHandoverAtShutdownEnabled", "logReversion", "invariantChecks",
-      "role",
+      "role", "applyMarker",
     ]
     let fields = Mirror(reflecting: Configuration()).children.compactMap(\.label)
     #expect(Set(fields) == Set(Self.breaches.map(\.field)).union(free))

@@ -36,14 +36,14 @@ private struct ScriptedConnection: AppendStreaming {
 
   func stream(_ request: AppendRequest, reply: AppendReply) {
     guard let outcome = self.script.append(request) else { return }
-    reply(.success(AppendResponse(outcome: outcome, incarnation: nil)))
+    reply(.success(AppendResponse(scripted: outcome)))
   }
 
   func append(
     _ request: AppendRequest, within limit: Duration
   ) async throws(TransportError) -> AppendResponse {
     guard let outcome = self.script.append(request) else { throw .timedOut }
-    return AppendResponse(outcome: outcome, incarnation: nil)
+    return AppendResponse(scripted: outcome)
   }
 
   func vote(
@@ -66,4 +66,13 @@ private struct ScriptedConnection: AppendStreaming {
   }
 
   func close() {}
+}
+
+extension AppendResponse {
+  /// The response of a peer with this library, whose clock stands at the start of a `PatientClock`.
+  init(scripted outcome: AppendOutcome) {
+    self.init(outcome: outcome)
+    self.status = MemberStatus(
+      time: Timestamp(nanoseconds: 1_700_000_000_000_000_000), machineVersion: 1)
+  }
 }

@@ -1,0 +1,64 @@
+extension RaftCore {
+  /// Opens the machine and the stores, and restores the newest snapshot.
+  func recover() async throws(NodeFailure) -> (Recovery, MachineWorker.Position) {
+    var recovery: Recovery
+    let (kept, objection) = try await self.worker.recover()
+    do throws(StorageError) {
+      recovery = try await Recovery(
+        logStore: self.logStore, snapshotStore: self.snapshotStore, role: self.configuration.role,
+        kept: kept)
+      try recovery.requireMemory()
+    } catch {
+      throw .storage(error)
+    }
+    if let objection {
+      guard recovery.engine.log.last != nil else {
+        throw .stateMachine("recover threw: \(objection)")
+      }
+      self.warn("this server would not start with an empty log: \(objection)")
+    }
+    self.openApplyMarker()
+    let position = MachineWorker.Position(applied: nil, membership: .none, kept: kept)
+    while let snapshot = recovery.snapshot {
+      do throws(NodeFailure) {
+        return (recovery, try await self.worker.take(snapshot, position))
+      } catch {
+        if self.worker.standing.pause != nil { break }
+        guard let next = await self.recovery(recovery, without: snapshot, after: error, kept) else {
+          throw error
+        }
+        recovery = next
+      }
+    }
+    return (recovery, position)
+  }
+
+  /// Names the entry that the previous process was applying when it ended, and marks those of this one.
+  private func openApplyMarker() {
+    guard let marker = self.configuration.applyMarker.flatMap(ApplyMarker.init) else { return }
+    self.machine.markEntries(in: marker)
+    guard let index = marker.interrupted else { return }
+    self.warn(
+      """
+      the previous process ended while it applied entry \(index); if this one does too, the state \
+      machine traps on that command: see it with `raftctl log dump`, and deploy a build that handles it
+      """)
+  }
+
+  /// Recovers from the snapshot before a damaged one.
+  ///
+  /// It returns `nil` if the newest snapshot is not damaged, if there is no older one, or if the
+  /// log does not continue from that.
+  private func recovery(
+    _ failed: Recovery, without snapshot: any StoredSnapshot, after failure: NodeFailure,
+    _ kept: LogID?
+  ) async -> Recovery? {
+    guard case .storage(let error) = failure, error.kind == .corrupted else { return nil }
+    await self.snapshotStore.setAside(snapshot)
+    guard let earlier = try? await self.snapshotStore.latest(),
+      earlier.meta.lastLogID < snapshot.meta.lastLogID
+    else { return nil }
+    return try? await Recovery(
+      failed, with: earlier, logStore: self.logStore, role: self.configuration.role, kept: kept)
+  }
+}

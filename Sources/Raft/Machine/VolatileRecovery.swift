@@ -1,0 +1,26 @@
+import RaftConcurrency
+
+/// Lets a wrapper reject a machine with a database while that is still empty.
+///
+/// Such a machine returns `nil` from `recover()`, as one in memory does. It differs in that it
+/// implements the method, and in that it returns a position once its node has applied commands.
+package enum VolatileRecovery {
+  private static let isDefault = TaskLocal<Guarded<Bool>?>(wrappedValue: nil)
+  /// Set by a starting node: the error that it throws if its log is empty.
+  static let objection = TaskLocal<Guarded<(any Error)?>?>(wrappedValue: nil)
+
+  /// Notes that the default of `recover()` runs.
+  static func noteDefault() { self.isDefault.get()?.withLock { $0 = true } }
+
+  /// Recovers the machine, and fails with the error if it seems to have a database.
+  package static func require(of machine: inout some StateMachine, else error: any Error)
+    async throws
+  {
+    let isDefault = Guarded(false)
+    let position = try await self.isDefault.withValue(isDefault) { try await machine.recover() }
+    guard position == nil else { throw error }
+    guard !isDefault.withLock({ $0 }) else { return }
+    guard let objection = self.objection.get() else { throw error }
+    objection.withLock { $0 = error }
+  }
+}
