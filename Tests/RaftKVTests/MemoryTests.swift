@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
@@ -55,6 +56,41 @@ struct MemoryTests {
     for whole in [Self.results(response.value?.value ?? "", count: 1), Self.results("a", count: 9)]
     {
       #expect(budget.fit(whole).jsonBytes() == whole.jsonBytes())
+    }
+  }
+
+  @Test("A receipt of a gigabyte is stored as discarded, in a form that all releases read")
+  func receipts() throws {
+    let position = LogID(term: 1, node: 1, index: 9)
+    let huge = KVReceipt(
+      logID: position, response: Self.results(String(repeating: "v", count: 1 << 20), count: 1024))
+    var writer = PayloadWriter()
+    writer.encode(huge)
+    var reader = PayloadReader(writer.bytes)
+    let restored: KVReceipt = try reader.decode()
+    #expect(restored.response.addition == .refusal(.responseDiscarded))
+    #expect(restored.byteCount == huge.byteCount)
+    #expect(
+      String(decoding: writer.bytes, as: UTF8.self).hasSuffix(
+        #""index":9},"data":{"value":null,"discarded":true},"membership":null}"#))
+    let escaped = Self.results(String(repeating: "\u{1}", count: 100), count: 1)
+    #expect(KVReceipt(logID: position, response: escaped).byteCount == 2 * 632)
+  }
+
+  @Test("Long writes take turns, and all get one", arguments: [(6, 2), (17, 1)])
+  func queue(mebibytes: Int, atOnce: Int) async {
+    let (queue, running) = (WriteQueue(), Guarded(0))
+    await withDiscardingTaskGroup { group in
+      for _ in 0..<50 {
+        group.addTask {
+          await queue.withRoom(for: mebibytes << 20) {
+            running.withLock { $0 += 1 }
+            await Task.yield()
+            #expect(running.withLock { $0 } <= atOnce)
+            running.withLock { $0 -= 1 }
+          }
+        }
+      }
     }
   }
 

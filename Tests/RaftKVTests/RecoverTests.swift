@@ -90,6 +90,13 @@ struct RecoverTests {
     #expect(try await run(["get", "k"] + alone).output == "v\n")
     #expect(try await run(["status"] + alone).output.contains("without nodes 2, 3: Ann: burned"))
     #expect(try await run(recover).ending == .exited(2))
+    await servers.killAll()
+    #expect(try await run(recover).ending == .exited(1))
+    #expect(try await run(recover + ["--backup"]).output.contains(" --backup --unsafe --last "))
+    try await one.restart()
+    // A watcher of the lost cluster is told, although the restored one has nothing for it.
+    let watch = try await run(["watch", "", "--since", "500"] + alone)
+    #expect(watch.ending == .exited(1) && watch.errors.contains("the cluster was restored"))
     let two = servers.all[1]
     try await two.restart()
     let join = try await run(["join", "2", "\(two.api)", "\(two.raft)"] + alone)

@@ -15,6 +15,8 @@ struct RecoverOptions: Equatable, Sendable {
   let id: NodeID
   /// The folder of the server.
   let data: String
+  /// Whether the folder is a backup, which needs a recovery even if its server is the only voter.
+  let isBackup: Bool
   /// How the result is printed.
   let format: ClientOptions.Format
   /// The confirmation; `nil` to examine the folder only.
@@ -23,6 +25,7 @@ struct RecoverOptions: Equatable, Sendable {
   init(_ arguments: Arguments) throws(UsageError) {
     self.id = try arguments.nodeID(try arguments.required("id"))
     self.data = try arguments.required("data")
+    self.isBackup = arguments.has("backup")
     self.format = try arguments.choice("format", of: ClientOptions.Format.self) ?? .text
     guard arguments.has("unsafe") else {
       for name in ["last", "reason"] where arguments.has(name) {
@@ -43,6 +46,7 @@ extension Guide {
     options: [
       Option("id", "N", "The server's number. Required."),
       Option("data", "DIR", "The server's folder; the server must not run. Required."),
+      Option("backup", nil, "The folder is a backup: recover it even if it has the only voter."),
       Option("unsafe", nil, "Perform the recovery. Without this option nothing is changed."),
       Option("last", "LOG_ID", "The end of the log, as printed by a call without --unsafe."),
       Option("reason", "TEXT", "Who decided, and why; recorded for good."),

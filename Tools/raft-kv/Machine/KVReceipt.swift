@@ -99,17 +99,46 @@ struct KVReceipt: Equatable, Sendable {
   let response: KVResponse
 }
 
+extension KVReceipt: SizedResponse {
+  /// A size that no session keeps; all larger ones count as this.
+  private static let oversize = 16 << 20 + 1
+
+  /// About the length of the JSON text; the same before and after a snapshot.
+  var byteCount: Int {
+    guard let addition = self.response.addition else {
+      return min(32 + (self.response.value?.escapedByteCount ?? 0), Self.oversize)
+    }
+    let values = self.response.values
+    guard addition != .refusal(.responseDiscarded),
+      values.reduce(0, { $0 + ($1?.value.utf8.count ?? 0) }) < Self.oversize
+    else { return Self.oversize }
+    return min(values.reduce(0) { $0 + 32 + ($1?.escapedByteCount ?? 0) }, Self.oversize)
+  }
+}
+
 /// Sessions keep receipts as JSON text, with the members of an answer to `/write`.
+///
+/// Sessions of a log from an earlier release have no size limit. Their oversized receipts are stored
+/// with `"data":{"value":null,"discarded":true}`, which that release can read too.
 extension KVReceipt: Codable {
   init(from decoder: any Decoder) throws {
-    let text = try decoder.singleValueContainer().decode(String.self)
-    let answer = try ClientWriteResponse<KVResponse>(json: JSONDocument(text).root)
-    self.init(logID: answer.logID, response: answer.data)
+    let root = try JSONDocument(decoder.singleValueContainer().decode(String.self)).root
+    let answer = try ClientWriteResponse<KVResponse>(json: root)
+    let isDiscarded = try root["data"].optional("discarded") != nil
+    self.init(
+      logID: answer.logID,
+      response: isDiscarded
+        ? KVResponse(value: nil, addition: .refusal(.responseDiscarded)) : answer.data)
   }
 
   func encode(to encoder: any Encoder) throws {
-    let answer = ClientWriteResponse(logID: self.logID, data: self.response, membership: nil)
+    func text(_ data: some JSONShape & Sendable) -> String {
+      let answer = ClientWriteResponse(logID: self.logID, data: data, membership: nil)
+      return String(decoding: answer.jsonBytes(), as: UTF8.self)
+    }
     var container = encoder.singleValueContainer()
-    try container.encode(String(decoding: answer.jsonBytes(), as: UTF8.self))
+    try container.encode(
+      self.byteCount < Self.oversize
+        ? text(self.response) : text(["value": .null, "discarded": .bool(true)] as JSON))
   }
 }

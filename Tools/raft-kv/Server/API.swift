@@ -29,11 +29,19 @@ struct API: Sendable {
   let measures: MeasureBoard
   /// When a watch last confirmed that this server is current; all watches share it.
   let currentAt = Guarded<Instant?>(nil)
+  let longWrites = WriteQueue()
 
   var versions: MemberVersions { MemberVersions(node: self.node, http: self.http) }
 
   /// Answers one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
+    guard request.body.count > WriteQueue.freeBytes, Self.right(for: request) == .write else {
+      return await self.route(request)
+    }
+    return await self.longWrites.withRoom(for: request.body.count) { await self.route(request) }
+  }
+
+  private func route(_ request: HTTPRequest) async -> HTTPResponse {
     // HEAD gets the answer to GET; the HTTP server leaves out the body.
     switch (request.method == .head ? .get : request.method, String(request.path)) {
     // The routes are compared in this order: the frequent ones come first.
@@ -126,7 +134,8 @@ struct API: Sendable {
   private func changeMembership(
     _ request: VotersRequest
   ) async throws(MembershipChangeError) -> ClientWriteResponse<KVResponse> {
-    try await self.versions.admit(voters: request.ids.compactMap(self.node.member(_:)))
+    let promoted = self.node.learnerIDs.filter(request.ids.contains)
+    try await self.versions.admit(voters: promoted.compactMap(self.node.member(_:)))
     return Self.response(to: try await self.node.changeMembership(.replaceVoters(request.ids)))
   }
 

@@ -39,7 +39,7 @@ struct MemberVersions: Sendable {
   /// The library keeps outdated servers from voting only if the version that the log uses is in force.
   func admit(voters: [Member]) async throws(MembershipChangeError) {
     guard self.node.isLeader else { return }
-    let candidates = voters.filter { $0.role == .replica && !self.node.voterIDs.contains($0.id) }
+    let candidates = voters.filter { $0.role == .replica }
     if self.node.metrics.machineVersion < 2 {
       do throws(WriteError) {
         guard try await self.isInUse() else { return }

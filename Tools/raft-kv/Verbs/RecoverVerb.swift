@@ -23,8 +23,11 @@ struct RecoverVerb {
       throw Failure(.unusable, "the data folder \(folder) cannot be used: \(error)\(advice)")
     }
     do throws(UnsafeRecoveryError) {
-      let recovery = try await UnsafeRecovery.examine(
-        self.options.id, logStore: store.log, snapshotStore: store.snapshots)
+      let (id, log, snapshots) = (self.options.id, store.log, store.snapshots)
+      let recovery =
+        self.options.isBackup
+        ? try await UnsafeRecovery.examineBackup(id, logStore: log, snapshotStore: snapshots)
+        : try await UnsafeRecovery.examine(id, logStore: log, snapshotStore: snapshots)
       guard let order = self.options.order else {
         await store.log.close()
         return self.report(recovery, performed: nil)
@@ -62,7 +65,8 @@ struct RecoverVerb {
         \(recovery)
         Nothing was changed. Compare all remaining servers, and recover only the one whose log ends
         last. The command for this server:
-          raft-kv recover --id \(self.options.id) --data \(self.options.data) --unsafe \
+          raft-kv recover --id \(self.options.id) --data \(self.options.data) \
+        \(self.options.isBackup ? "--backup " : "")--unsafe \
         --last \(Self.text(recovery.lastLogID)) --reason 'who decided, and why'
 
         """
