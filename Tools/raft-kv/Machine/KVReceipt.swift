@@ -23,6 +23,8 @@ struct KVResponse: Equatable, Sendable {
   let addition: Addition?
   /// How many of ``values`` are written in full; see ``ResponseBudget``.
   var fullCount = Int.max
+  /// The estimated length of the JSON text; 0 unless a ``ResponseBudget`` has measured it.
+  var textBytes = 0
 
   /// The values in the order of the JSON text.
   var values: [VersionedValue?] {

@@ -46,7 +46,7 @@ struct API: Sendable {
     switch (request.method == .head ? .get : request.method, String(request.path)) {
     // The routes are compared in this order: the frequent ones come first.
     case (.post, "/write"):
-      await Self.reply(to: request, self.write)
+      await Self.reply(to: request, self.write) { $0.data.textBytes }
     case (.post, "/read"):
       await Self.reply(to: request, self.read)
     case (.post, "/linearizable_read"):
@@ -70,7 +70,7 @@ struct API: Sendable {
     case (.post, "/allow-log-reversion"):
       await Self.reply(to: request, self.allowLogReversion)
     case (.post, "/write_many"):
-      await Self.reply(to: request, self.writeMany)
+      await Self.reply(to: request, self.writeMany) { $0.reduce(0) { $0 + $1.data.textBytes } }
     case (.post, "/list"):
       await Self.reply(to: request, self.list)
     case (.post, "/watch"):
@@ -294,8 +294,11 @@ struct API: Sendable {
   private static let operatorBytesMax = 64 << 10
 
   /// Decodes the request, runs `body`, and puts the outcome into an envelope.
+  ///
+  /// `size` estimates the text of a value: a buffer that has to grow takes up to three times as much.
   static func reply<Request: JSONShape, Value: JSONShape, Refusal: JSONShape & Error>(
-    to request: HTTPRequest, _ body: (Request) async throws(Refusal) -> Value
+    to request: HTTPRequest, _ body: (Request) async throws(Refusal) -> Value,
+    size: (Value) -> Int = { _ in 0 }
   ) async -> HTTPResponse {
     if let name = request.query.flatMap(RequestNames.parameter(inQuery:)) {
       return .text("\"\(name)\" belongs in the body, not in the query\n", .badRequest)
@@ -310,16 +313,17 @@ struct API: Sendable {
     } catch {
       return .text("the body is not a valid request: \(error)\n", .badRequest)
     }
-    let envelope: Envelope<Value, Refusal>
     do throws(Refusal) {
-      envelope = .success(try await body(input))
+      let value = try await body(input)
+      return Self.response(Envelope<Value, Refusal>.success(value), size: size(value))
     } catch {
-      envelope = .failure(error)
+      return Self.response(Envelope<Value, Refusal>.failure(error))
     }
-    return Self.response(envelope)
   }
 
-  static func response(_ value: some JSONShape) -> HTTPResponse {
-    HTTPResponse(headers: ["Content-Type": "application/json"], body: value.jsonBytes())
+  static func response(_ value: some JSONShape, size: Int = 0) -> HTTPResponse {
+    var writer = JSONWriter(capacity: 512 + size)
+    writer.write(value)
+    return HTTPResponse(headers: ["Content-Type": "application/json"], body: writer.finish())
   }
 }

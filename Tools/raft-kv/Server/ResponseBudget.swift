@@ -18,12 +18,16 @@ struct ResponseBudget {
   /// The response with the values that still fit.
   mutating func fit(_ response: KVResponse) -> KVResponse {
     var response = response
-    for (place, value) in response.values.enumerated() {
-      if self.rest >= 0 { self.rest -= value?.escapedByteCount ?? 0 }
+    let values = response.values
+    response.textBytes = 160 + 96 * values.count
+    for (place, value) in values.enumerated() {
+      let size = self.rest >= 0 ? value?.escapedByteCount ?? 0 : 0
+      self.rest -= size
       guard self.rest >= 0 || place < self.guaranteed else {
         response.fullCount = place
         break
       }
+      response.textBytes += size
     }
     self.guaranteed = 0
     return response
