@@ -315,7 +315,7 @@ let package = Package(
         "RaftPlatform", "raft-kv", "Raft", "RaftMemoryStore", "RaftCommandLine", "RaftServing",
         "RaftFileStore",
         "RaftHTTP",
-        "RaftJSON", "RaftConcurrency", "RaftSessions", .rocksDB("RaftRocksDBStore"),
+        "RaftJSON", "RaftConcurrency", "RaftSessions", "TestPace", .rocksDB("RaftRocksDBStore"),
       ],
       swiftSettings: strict),
   ],

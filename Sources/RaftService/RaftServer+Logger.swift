@@ -28,7 +28,9 @@ extension RaftServer {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     logger: Logger
   ) async throws {
-    let parts = try await ServerParts(id, for: Machine.self, in: folder, security, logger)
+    let parts = try await ServerParts(
+      id, for: Machine.self, in: folder, security, logger,
+      writeBytesMax: configuration.writeBytesMax)
     try await self.init(
       parts, at: address, advertising: advertised, metadata: metadata
     ) { () throws(ConfigurationError) in
@@ -60,7 +62,9 @@ extension RaftServer {
     configuration: Configuration = Configuration(), security: ConnectionSecurity? = nil,
     logger: Logger
   ) async throws where Machine: SynchronousStateMachine {
-    let parts = try await ServerParts(id, for: Machine.self, in: folder, security, logger)
+    let parts = try await ServerParts(
+      id, for: Machine.self, in: folder, security, logger,
+      writeBytesMax: configuration.writeBytesMax)
     try await self.init(
       parts, at: address, advertising: advertised, metadata: metadata
     ) { () throws(ConfigurationError) in
@@ -76,14 +80,12 @@ extension ServerParts {
   @usableFromInline
   init<Machine: StateMachine>(
     _ id: NodeID, for machine: Machine.Type, in folder: String, _ security: ConnectionSecurity?,
-    _ logger: Logger
+    _ logger: Logger, writeBytesMax: Int
   ) async throws {
     let facts: Logger.Metadata = ["raft.node": "\(id)"]
-    try await self.init(id, for: machine, in: folder, security) {
-      logger.info("\($0)", metadata: facts)
-    } damage: {
-      logger.error("\($0)", metadata: facts)
-    }
+    try await self.init(
+      id, for: machine, in: folder, security, { logger.info("\($0)", metadata: facts) },
+      damage: { logger.error("\($0)", metadata: facts) }, writeBytesMax: writeBytesMax)
   }
 }
 #endif

@@ -226,7 +226,7 @@ struct ServerParts: Sendable {
   init<Machine: StateMachine>(
     _ id: NodeID, for machine: Machine.Type, in folder: String, _ security: ConnectionSecurity?,
     _ log: (@Sendable (String) -> Void)?, damage: (@Sendable (String) -> Void)? = nil,
-    writeBytesMax: Int = 0
+    writeBytesMax: Int
   ) async throws {
     let store = try await FileStore.open(directory: folder, node: id)
     if let damage = damage ?? log { store.log.reportDamage { damage(String(describing: $0)) } }

@@ -28,7 +28,7 @@ extension EngineDriver {
   /// Counts a peer as supporting the version while it announces none.
   mutating func assume(_ version: UInt16, of peer: NodeID) {
     self.assumedVersions[peer] = version
-    guard self.engine.lead?.progress(of: peer)?.support?.isAnnounced == false else { return }
+    guard self.engine.lead?.progress(of: peer)?.support?.isAnnounced != true else { return }
     self.step(.supportLearned(PeerSupport(machineVersion: version, isAnnounced: false), of: peer))
   }
 

@@ -45,6 +45,8 @@ extension MachineWorker {
       try await self.machine.restore(from: snapshot.meta, reading: content)
     } catch let error as StorageError {
       throw .storage(error)
+    } catch let pause as ApplyPause {
+      throw self.pause(pause)
     } catch let error as DecodingError {
       throw self.pause(ApplyPause(at: snapshot.meta.lastLogID.index, decoding: "snapshot", error))
     } catch {

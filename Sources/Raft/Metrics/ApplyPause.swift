@@ -8,6 +8,12 @@ public struct ApplyPause: Error, Hashable, Sendable {
   /// What the node does not understand.
   public let reason: String
 
+  /// Creates the error by which `apply` or `restore` pauses the node.
+  package init(at index: LogIndex, reason: String) {
+    self.index = index
+    self.reason = reason
+  }
+
   /// The cluster has a version in force that this build does not support.
   init(at index: LogIndex, version: Int, supported: Int) {
     self.index = index

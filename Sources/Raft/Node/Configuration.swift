@@ -154,6 +154,9 @@ public struct Configuration: Hashable, Sendable {
   /// since; default `nil`, for no such limit.
   public var snapshotInterval: Duration?
   /// How many applied entries before a snapshot stay in the log; default 1000.
+  ///
+  /// Unless this or ``entriesKeptForPeers`` is above its default, the kept entries have at most about
+  /// 64 MiB, or twice the length of the snapshot if that is more.
   public var entriesKept = 1000
   /// How many more entries stay in a leader's log while a peer that answers needs them; default
   /// 10,000.
@@ -281,6 +284,12 @@ public struct Configuration: Hashable, Sendable {
     engine.snapshotInterval = self.snapshotInterval?.nanoseconds
     engine.entriesKept = self.entriesKept
     engine.entriesKeptForPeers = self.entriesKeptForPeers
+    let defaults = Configuration()
+    if self.entriesKept <= defaults.entriesKept,
+      self.entriesKeptForPeers <= defaults.entriesKeptForPeers
+    {
+      engine.keptBytesMax = 64 << 20
+    }
     engine.snapshotsSentMax = self.snapshotsSentMax
     engine.logReversion = self.logReversion
     engine.purgeBatch = self.purgeBatch

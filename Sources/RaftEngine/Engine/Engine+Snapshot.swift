@@ -70,6 +70,7 @@ extension Engine {
       self.snapshot = meta.lastLogID
       self.growth.succeed(snapshotSize: meta.byteCount)
       self.purge()
+      self.purgeLongEntries(before: meta)
     }
     self.snapshotAttempted()
   }
@@ -97,6 +98,17 @@ extension Engine {
     else { return }
     self.log.purge(through: logID)
     self.instructions.append(.purge(through: logID))
+  }
+
+  /// Purges kept entries beyond a limit in bytes; a peer that needs more is better off with the
+  /// snapshot.
+  private mutating func purgeLongEntries(before snapshot: SnapshotMeta) {
+    guard let bytesMax = self.configuration.keptBytesMax else { return }
+    let limit = SnapshotGrowth(byteCountMin: bytesMax).limit(after: snapshot.byteCount)
+    guard let index = self.growth.sizes.index(limit, before: snapshot.lastLogID.index) else {
+      return
+    }
+    self.purgeRequested(through: index)
   }
 
   // MARK: Receiving

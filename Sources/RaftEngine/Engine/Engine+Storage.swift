@@ -32,6 +32,9 @@ extension Engine {
       "applied \(logID) after \(String(describing: self.applied))")
     let count = self.applied.nextIndex.distance(to: logID.index.next)
     self.growth.add(byteCount + count * self.configuration.entryOverhead)
+    if self.configuration.keptBytesMax != nil {
+      self.growth.sizes.add(byteCount, through: logID.index)
+    }
     self.applied = logID
     self.bytesApplied += byteCount
     self.considerSnapshot()

@@ -72,6 +72,8 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var entriesKept = 1000
   /// How many more entries a leader keeps while peers that answer need them.
   package var entriesKeptForPeers = 10_000
+  /// About how many bytes the kept entries may have, unless twice the snapshot is more; `nil` for any.
+  package var keptBytesMax: Int?
   /// How many snapshots are sent at once.
   package var snapshotsSentMax = 2
   /// What the leader does with a peer that lost confirmed entries.

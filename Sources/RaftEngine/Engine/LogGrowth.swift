@@ -32,6 +32,8 @@ struct LogGrowth: Hashable {
   private var tried = 0
   /// `byteCount` at which the next attempt begins.
   private var limit = Int.max
+  /// The sizes of entries before and after the snapshot.
+  var sizes = LogSizes()
 
   /// Starts to count after a snapshot of this size.
   init(_ rule: SnapshotGrowth?, snapshotSize: UInt64) {

@@ -25,7 +25,7 @@ extension Membership.Terms {
   }
 
   /// The feature level of a new cluster.
-  static let initialFeatureLevel: UInt32 = 0x100 | 3
+  package static let initialFeatureLevel: UInt32 = 0x100 | 3
 
   /// Whether a replica must know every field of what is written under this membership.
   package var checksFields: Bool { self.libraryLevel >= 2 }

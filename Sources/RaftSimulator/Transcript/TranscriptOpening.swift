@@ -132,7 +132,8 @@ struct TranscriptOpening {
         configurations: configurations, members: members,
         leavingRule: .drop(except: learners),
         terms: Membership.Terms(
-          cluster: ScriptedPlay.cluster, leadershipRule: self.play.rule))
+          cluster: ScriptedPlay.cluster, leadershipRule: self.play.rule,
+          featureLevel: Membership.Terms.initialFeatureLevel))
     } catch {
       throw CommandFault("\(error)")
     }

@@ -43,6 +43,17 @@ struct SnapshotPolicyTests {
     #expect(self.apply(1, on: &leader) == [.buildSnapshot])
   }
 
+  @Test(
+    "Long entries are kept up to a limit in bytes, or twice the snapshot",
+    arguments: [(0, 4), (48, 6)])
+  func keptBytes(snapshotMiB: Int, kept: Int) throws {
+    var leader = Self.leader { $0.keptBytesMax = 64 << 20 }
+    for _ in 0..<20 { _ = self.apply(16 << 20, on: &leader) }
+    _ = leader.step(.snapshotRequested)
+    _ = self.built(&leader, size: UInt64(snapshotMiB << 20))
+    #expect(try #require(leader.engine.log.purged).index + kept == leader.engine.applied?.index)
+  }
+
   @Test("So long after the last one, if anything was applied since")
   func time() {
     var leader = Self.leader { $0.snapshotInterval = 2000 * milliseconds }

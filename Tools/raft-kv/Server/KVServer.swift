@@ -59,7 +59,7 @@ enum KVServer {
       configuration.usesFrames = options.transport == .tcp
       configuration.snapshotBytesPerSecondMax = options.snapshotRate
       configuration.messageBytesMax = max(
-        configuration.messageBytesMax, Self.requestBytesMax(options.configuration))
+        configuration.messageBytesMax, Self.requestBytesMax(options.configuration) / 3 * 4)
       configuration.security = security.connections
       configuration.log = { log("connection: \($0)") }
       transport = try TCPTransport(for: KVReplica.self, configuration)
