@@ -14,7 +14,7 @@ struct BoxOffice: SynchronousStateMachine, Codable {
 
   #if SECOND
   static let version = 2
-  var refunds: Int?
+  var refunds = 0
 
   static func version(of command: Command) -> Int {
     if case .refund = command { 2 } else { 1 }
@@ -32,7 +32,7 @@ struct BoxOffice: SynchronousStateMachine, Codable {
     #if SECOND
     case .refund(let order):
       self.orders[order] = 0
-      self.refunds = (self.refunds ?? 0) + 1
+      self.refunds += 1
     #endif
     }
     return true

@@ -159,13 +159,13 @@ struct RocksDBTests {
       // What it does not know changes nothing, for the map would no longer be that of the others.
       let context = ApplyContext(
         logID: LogID(term: 1, node: 1, index: 1500), timestamp: .epoch)
-      #expect(throws: StorageError.self) { try again.apply(.plain(.expire), in: context) }
-      #expect(throws: StorageError.self) {
+      #expect(throws: ApplyPause.self) { try again.apply(.plain(.expire), in: context) }
+      #expect(throws: ApplyPause.self) {
         try again.apply(.open(lifetime: .seconds(1)), in: context)
       }
       _ = try memory.apply(.plain(.expire), in: context)
       let extended = try await Self.content(memory)
-      await #expect(throws: StorageError.self) {
+      await #expect(throws: ApplyPause.self) {
         try await again.restore(from: meta, reading: Pieces(extended, of: 999))
       }
       #expect(try await Self.content(again) == content)

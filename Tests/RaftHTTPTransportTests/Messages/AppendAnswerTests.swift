@@ -78,6 +78,14 @@ struct AppendAnswerTests {
       ])
   }
 
+  @Test("The member's status travels as a header")
+  func status() throws {
+    var response = AppendResponse(outcome: .matched(through: Sample.logID(5)))
+    response.status = MemberStatus(
+      time: Timestamp(nanoseconds: 17), machineVersion: 2, isPaused: true)
+    try Self.expect(response, is: #""Success""#, ["Raft-Status": "17:2:true"])
+  }
+
   @Test(
     "Answers that make no sense are refused",
     arguments: [

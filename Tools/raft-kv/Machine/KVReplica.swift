@@ -86,7 +86,7 @@ struct KVReplica: SynchronousStateMachine {
     if self.kept != nil {
       guard case .plain(let command) = command,
         let receipt = try self.kept?.apply(command, in: context)
-      else { throw KeptMap.refusal("a command") }
+      else { throw KeptMap.pause(at: context.logID) }
       return receipt
     }
     #endif

@@ -54,7 +54,7 @@ struct KeptMap: Sendable {
       if replaced?.version == expectedVersion {
         written = VersionedValue(value: value, version: version)
       }
-    case .transaction, .expire: throw Self.refusal("a command")
+    case .transaction, .expire: throw Self.pause(at: context.logID)
     }
     var fingerprint = self.fingerprint
     var changes: [RowChange] = []
@@ -69,11 +69,12 @@ struct KeptMap: Sendable {
   }
 
   /// The error for what this map does not know: to go on without it would change the data.
-  static func refusal(_ part: String) -> StorageError {
-    StorageError(
-      .foreign,
-      "\(part) has a form that a map in RocksDB does not know: serve an empty folder with "
-        + "'--store file' instead")
+  static func pause(at logID: LogID) -> ApplyPause {
+    ApplyPause(
+      at: logID.index,
+      reason:
+        "a map in RocksDB knows only Set and CompareAndSet (use '--store file' and an empty directory)"
+    )
   }
 
   /// The map as it is now.
@@ -99,7 +100,7 @@ struct KeptMap: Sendable {
     var next = try await content.next()
     // An extended map, or sessions.
     if let first = next?.first, first == UInt8(ascii: "[") || first >= 0x80 {
-      throw Self.refusal("the snapshot")
+      throw Self.pause(at: snapshot.lastLogID)
     }
     try self.table.clear()
     while let piece = next {
