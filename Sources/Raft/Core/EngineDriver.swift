@@ -20,7 +20,7 @@ struct EngineDriver {
   var questions: [UInt64: Question] = [:]
   /// The request that is being handled; it is added to `questions` only if it is not answered at
   /// once.
-  var asked: (ticket: UInt64, question: Question)?
+  var asked: Asked?
   /// The reads that wait for the leader, or for the machine.
   var reads = WaitingReads()
   /// The received snapshot that the engine is deciding on.
@@ -303,7 +303,7 @@ struct EngineDriver {
   mutating func ticket(for question: consuming Question) -> Ticket {
     self.keepAsked()
     self.tickets += 1
-    self.asked = (self.tickets, consume question)
+    self.asked = Asked(ticket: self.tickets, question: consume question)
     return Ticket(self.tickets)
   }
 
@@ -314,8 +314,8 @@ struct EngineDriver {
   }
 
   private mutating func moveAsked() {
-    guard let (ticket, question) = self.asked.take() else { return }
-    self.questions[ticket] = question
+    guard let asked = self.asked.take() else { return }
+    self.questions[asked.ticket] = asked.question
   }
 
   /// Removes and returns the request with this ticket.
@@ -375,6 +375,12 @@ struct EngineDriver {
     return self.questions.sorted { $0.key < $1.key }.map(\.value)
       + self.reads.takeAll().map { .request($0) }
   }
+}
+
+/// A request with its ticket; not a tuple, which the runtime would copy by its metadata.
+struct Asked {
+  let ticket: UInt64
+  let question: Question
 }
 
 /// Tells the sender of a submitted command that it is committed.

@@ -8,9 +8,9 @@ extension Engine {
   /// It is mutating but changes nothing, as `EnginePicture.swift` explains.
   var canCampaign: Bool {
     mutating get {
+      if self.isPaused, self.effective?.voters == [self.id] { return false }
       let mayCampaign =
         (self.hasVote || (self.isNeeded && self.isLearner)) && self.stalledSince == nil
-        && !(self.isPaused && self.isAlone)
       guard case .following(let following) = self.role else { return mayCampaign }
       return mayCampaign && following.installing == nil
     }

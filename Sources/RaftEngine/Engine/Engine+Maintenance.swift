@@ -25,6 +25,7 @@ extension Engine {
   }
 
   /// Whether this leader may append a membership of its own accord now.
+  @inline(__always)
   func canMaintain(_ lead: Leadership) -> Bool {
     self.membership.isSettled && self.effective?.isJoint == false
       && self.committed.isAtLeast(lead.first) && lead.deferredChanges.isEmpty
@@ -33,15 +34,16 @@ extension Engine {
 
   /// The membership with the incarnations, versions and promise that this leader adds to each
   /// membership that it appends.
-  func kept(_ membership: Membership, _ lead: Leadership) -> Membership {
-    self.versioned(self.agreeing(self.bound(membership, lead)), lead)
+  mutating func kept(_ membership: Membership, _ lead: Leadership) -> Membership {
+    let kept = self.agreeing(self.bound(membership, lead))
+    return self.configuration.machineVersion == nil ? kept : self.versioned(kept, lead)
   }
 
   /// The next membership on the way to promote a marked learner that has caught up.
   ///
   /// A learner that cannot get a vote yet, such as one witness too many, does not hold up the
   /// others.
-  private func promotion(in membership: Membership, _ lead: Leadership) -> Membership? {
+  private mutating func promotion(in membership: Membership, _ lead: Leadership) -> Membership? {
     for member in membership.members
     where member.isPromotedWhenCaughtUp && !membership.isVoter(member.id)
       && self.hasCaughtUp(member.id, lead) && !self.isOutdated(member.id, in: membership, lead)

@@ -95,6 +95,7 @@ extension NodeProfile {
     self.nodeCount = play.nodeCount
     self.witnesses = play.witnesses
     self.driftPerMillion = 0
+    self.wallClockError = 0
     self.networkDelay = ScriptedPlay.messageDelay...ScriptedPlay.messageDelay
     self.diskLatency = 1000...1000
     self.leadershipRule = play.rule
