@@ -16,13 +16,21 @@ struct ClockLedger: Sendable {
   /// A leader's own clock is used as it is while it is this close to the cluster's time.
   static let tolerance: Int64 = 100_000_000
   private static let second: Int64 = 1_000_000_000
+  /// How far a correct clock can seem to be behind the log.
+  private static let lagMax: Int64 = 5_000_000_000
   /// How long the reading of a member counts that does not respond any more.
   private static let lifetime: Int64 = 10_000_000_000
 
   private let id: NodeID
   private var readings: [Reading] = []
   /// The offset that the log or the last review suggests; it decides where the clocks do not.
-  private var expected = Int64.min
+  private var expected = Int64.min / 4
+  /// The newest timestamp in the log.
+  private var logged = Timestamp.epoch
+  /// Whether a majority's clocks, and at least two, agree with the cluster's time.
+  private(set) var isConfirmed = false
+  /// Whether the log's time was far ahead of the cluster's at the last review.
+  private(set) var isLogAhead = false
   /// The leadership of this node that the ledger serves, and when it began.
   private(set) var leadership: LeaderID?
   private(set) var since = Instant.distantFuture
@@ -56,10 +64,13 @@ struct ClockLedger: Sendable {
     self.since = now
     self.offset = nil
     self.skews = []
+    (self.isConfirmed, self.isLogAhead) = (false, false)
   }
 
   /// Notes that the cluster's time has reached the timestamp of an entry.
   mutating func note(logged time: Timestamp, at now: Instant) {
+    guard time > self.logged else { return }
+    self.logged = time
     self.expected = max(self.expected, Self.offset(of: time, at: now))
   }
 
@@ -97,17 +108,26 @@ struct ClockLedger: Sendable {
     let unheard = membership.voters.count - heard.count
     // Voters that report no time abstain.
     let majority = min((clocks.count + unheard) / 2 + 1, clocks.count)
+    func count(near offset: Int64, within limit: Int64) -> Int {
+      clocks.count { abs(Self.distance(from: offset, to: $0)) <= limit }
+    }
+    let floor = Self.offset(of: self.logged, at: now) - Self.lagMax
     var offset = own.lowerBound
-    if clocks.count(where: { abs(Self.distance(from: offset, to: $0)) <= Self.tolerance })
-      < majority
-    {
+    if count(near: offset, within: Self.tolerance) < majority {
       let earliest = clocks.map(\.lowerBound).sorted(by: >)[majority - 1]
       let latest = clocks.map(\.upperBound).sorted()[majority - 1]
       if self.offset == nil, canWait, unheard > 0, latest - earliest > Self.second { return }
-      offset = min(max(self.expected, earliest), latest)
+      // After a start the log's time may be old. It still shows that the clocks behind it are wrong,
+      // and of the others the slowest is then the best guess.
+      let slowest = clocks.filter { $0.upperBound >= floor }.map(\.lowerBound).min() ?? earliest
+      let guess = self.offset == nil ? max(self.expected, slowest) : self.expected
+      offset = min(max(guess, earliest), latest)
     }
     self.offset = offset
-    self.expected = offset
+    self.isConfirmed = count(near: offset, within: Self.second) >= max(majority, 2)
+    self.isLogAhead = offset < floor
+    // One clock alone is no evidence against those of members that join later.
+    if clocks.count > 1 { self.expected = offset }
     self.skews = self.readings.compactMap { self.skew(of: $0, from: offset) }.sorted {
       $0.node < $1.node
     }
@@ -118,14 +138,16 @@ struct ClockLedger: Sendable {
     guard let clock = reading.offset else { return nil }
     let distance = Self.distance(from: offset, to: clock)
     if let known = self.skews.first(where: { $0.node == reading.node }),
-      abs(distance) > Self.second / 2,
+      known.isCertain == self.isConfirmed, abs(distance) > Self.second / 2,
       abs(known.offset.components.seconds - distance / Self.second) <= 1
     {
       return known
     }
     guard abs(distance) > Self.second else { return nil }
     let seconds = (distance + distance.signum() * Self.second / 2) / Self.second
-    return ClockSkew(node: reading.node, offset: .seconds(seconds))
+    var skew = ClockSkew(node: reading.node, offset: .seconds(seconds))
+    skew.isCertain = self.isConfirmed
+    return skew
   }
 
   /// How far a clock is ahead of an offset, at the least.

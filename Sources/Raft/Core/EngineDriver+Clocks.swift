@@ -13,6 +13,13 @@ extension EngineDriver {
     return ClockLedger.time(offset: self.clocks.offset ?? offset, own: own, at: core.clock.now())
   }
 
+  /// The time for an entry without a command, which keeps that of the log unless a majority confirms a
+  /// later one; so a cluster does not inherit the clock of its first server.
+  mutating func confirmedTime() -> Timestamp {
+    guard let time = self.clusterTime(of: self.core), self.clocks.isConfirmed else { return .epoch }
+    return time
+  }
+
   /// Whether this leadership is so new that running members may not have responded yet.
   mutating func expectsFirstResponses() -> Bool {
     self.now < self.clocks.since + self.core.configuration.electionTimeoutMin
@@ -37,15 +44,22 @@ extension EngineDriver {
   private mutating func reviewClocks() {
     guard let membership = self.engine.effective else { return }
     let core = self.core
-    let before = self.clocks.skews
+    let (before, wasLogAhead) = (self.clocks.skews, self.clocks.isLogAhead)
+    self.clocks.note(logged: self.engine.lastTimestamp, at: self.now)
     let (start, time, end) = (core.clock.now(), core.clock.timestamp(), core.clock.now())
     self.clocks.note(time, of: core.id, readBetween: start, and: end)
     self.clocks.review(in: membership, at: self.now, canWait: self.expectsFirstResponses())
     self.clocks.reviewDue = self.now.advanced(byNanoseconds: core.tickInterval)
     let (offset, skews) = (self.clocks.offset, self.clocks.skews)
     core.clusterOffset.withLock { $0 = offset }
+    if self.clocks.isLogAhead, !wasLogAhead {
+      core.warn(
+        "clock skew: the log has reached the future time \(self.engine.lastTimestamp); nothing expires before then"
+      )
+    }
     guard skews != before else { return }
-    for skew in skews where !before.contains(where: { $0.node == skew.node }) {
+    for skew in skews
+    where !before.contains(where: { $0.node == skew.node && $0.isCertain == skew.isCertain }) {
       core.warn(skew.description)
     }
     if core.events.isWatched { self.tell([.clockSkews(skews)]) }

@@ -24,6 +24,7 @@ extension EngineDriver {
       let terms = (self.engine.membership.committed.membership ?? self.engine.effective)?.terms
     {
       core.mailbox.adopt(terms)
+      self.clocks.reviewDue = self.now
     }
     if isNews, core.events.isWatched { self.tell([.storage(trouble)]) }
     guard self.isMeasuring || core.events.isWatched else { return }

@@ -1,12 +1,14 @@
 /// A member whose wall clock differs from the cluster's time by more than a second.
 ///
-/// The clocks of a minority do not affect the timestamps of entries. Correct this one before another
-/// goes wrong.
+/// It does not affect the timestamps of entries while a majority with correct clocks runs. Correct it
+/// before another server fails.
 public struct ClockSkew: Hashable, Sendable {
   /// The member.
   public let node: NodeID
   /// How far its clock is ahead, to about a second; negative if it is behind.
   public let offset: Duration
+  /// Whether a majority confirms the cluster's time; otherwise another clock may be the wrong one.
+  public package(set) var isCertain = true
 
   /// Describes a member's clock.
   public init(node: NodeID, offset: Duration) {
@@ -20,7 +22,8 @@ extension ClockSkew: CustomStringConvertible {
   public var description: String {
     """
     clock skew: node \(self.node) is \(self.offset.components.seconds.magnitude) s \
-    \(self.offset < .zero ? "behind" : "ahead of") the cluster's time; correct its clock
+    \(self.offset < .zero ? "behind" : "ahead of") the cluster's time; \
+    \(self.isCertain ? "correct its clock" : "no majority of clocks agrees, so check all of them")
     """
   }
 }

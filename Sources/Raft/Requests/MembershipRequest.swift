@@ -7,12 +7,9 @@ struct MembershipRequest: ClientRequest {
   let reply: Reply<MembershipReceipt, MembershipChangeError>
 
   func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
-    // A cluster that grows from one server must not inherit that server's clock.
-    let isConfirmed = driver.engine.effective?.voters.count != 1
-    let time = isConfirmed ? driver.clusterTime(of: driver.core) : nil
-    return .membershipChangeRequested(
+    .membershipChangeRequested(
       self.change, retainingRemoved: self.isRetainingRemoved, expected: self.expected,
-      timestamp: time ?? .epoch, ticket)
+      timestamp: driver.confirmedTime(), ticket)
   }
 
   func result(

@@ -54,8 +54,8 @@ struct BarrierRequest: Request {
 
   func begin(in driver: inout EngineDriver) {
     driver.barrier = [Writer(first: 0, last: 0, form: .barrier, token: self.token)]
-    let time = driver.clusterTime(of: driver.core)
-    driver.step(.barrierProposed(timestamp: time ?? .epoch))
+    let time = driver.confirmedTime()
+    driver.step(.barrierProposed(timestamp: time))
   }
 
   func answer(_ response: Response, in driver: inout EngineDriver) {

@@ -55,6 +55,15 @@ extension RaftCore {
       entry.leader.node == self.id, self.worker.standing.pause == nil,
       membership.membership?.member(self.id)?.incarnation == recovery.incarnation
     else { return start }
+    // Without snapshots, neither the machine's nor their store need work, and the log is the only copy.
+    let policy = self.configuration
+    guard
+      recovery.snapshot != nil || policy.snapshotAfter != nil || policy.snapshotAfterBytes != nil
+        || policy.snapshotInterval != nil
+    else {
+      self.warnOfReusedIndexes("snapshots are turned off")
+      return start
+    }
     do {
       try await self.worker.applyStored(0...entry.index, &position) { _ in }
       self.worker.standing.byteCount = 0
@@ -96,12 +105,16 @@ extension RaftCore {
       return try await self.worker.freeze(as: meta)()
     } catch {
       if let error = error as? StorageError { throw .storage(error) }
-      self.warn(
-        """
-        the state machine wrote no snapshot after the recovery (\(error)), so the indexes of lost \
-        entries are used again: fencing tokens and versions may go back
-        """)
+      self.warnOfReusedIndexes("\(error)")
       return nil
     }
+  }
+
+  private func warnOfReusedIndexes(_ reason: String) {
+    self.warn(
+      """
+      the state machine wrote no snapshot after the recovery (\(reason)), so the indexes of lost \
+      entries are used again: fencing tokens and versions may go back
+      """)
   }
 }

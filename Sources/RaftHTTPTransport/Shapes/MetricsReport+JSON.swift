@@ -84,6 +84,7 @@ extension MetricsReport: JSONShape {
 
   private func writeClockSkews(to writer: inout JSONWriter) {
     guard !self.clockSkews.isEmpty else { return }
+    if !self.clockSkews[0].isCertain { writer.member("clocks_undecided", true) }
     writer.member("clock_skews_ms") { writer in
       writer.object { writer in
         for skew in self.clockSkews {
@@ -139,6 +140,8 @@ extension MetricsReport: JSONShape {
       offsets[try NodeID(name: name, of: skews)] = .milliseconds(try value.int())
     }
     self.clockSkews = offsets.map { ClockSkew(node: $0, offset: $1) }.sorted { $0.node < $1.node }
+    guard try json.optional("clocks_undecided")?.bool() == true else { return }
+    for place in self.clockSkews.indices { self.clockSkews[place].isCertain = false }
   }
 
   /// Joins the tables by node number.

@@ -55,6 +55,39 @@ struct WrongClockTests {
     }
   }
 
+  @Test(
+    "After a restart of two, a clock that is behind the log does not count",
+    arguments: [1, 2] as [NodeID])
+  func restart(wrong: NodeID) async throws {
+    try await MixedCluster.with { cluster in
+      let anHourAgo = Duration.seconds(-3600)
+      let first = try await cluster.start(1, Ledger(), shift: anHourAgo)
+      for id in [2, 3] as [NodeID] { try await cluster.start(id, Ledger(), shift: anHourAgo) }
+      try await cluster.form(at: first)
+      _ = try await first.write([1])
+      for id in [1, 2, 3] as [NodeID] { try await cluster.stop(id) }
+      let leader = try await cluster.start(1, Ledger(), shift: wrong == 1 ? Self.shifts[1] : .zero)
+      try await cluster.start(2, Ledger(), shift: wrong == 2 ? Self.shifts[1] : .zero)
+      try await cluster.elect(leader)
+      try await Self.expectTrueTime(on: leader, of: cluster)
+      try await leader.until { $0.clockSkews.map(\.node) == [wrong] && !$0.clockSkews[0].isCertain }
+    }
+  }
+
+  @Test("A cluster that grows from one server does not inherit its clock")
+  func growing() async throws {
+    try await MixedCluster.with { cluster in
+      let leader = try await cluster.start(1, Ledger(), shift: Self.shifts[0])
+      try await cluster.form(at: leader)
+      for id in [2, 3] as [NodeID] {
+        try await leader.writeBarrier()
+        try await cluster.start(id, Ledger())
+        try await leader.addVoter(TestCluster.member(id))
+      }
+      try await Self.expectTrueTime(on: leader, of: cluster)
+    }
+  }
+
   @Test("Whatever a minority's clocks show, the time lies between the correct ones")
   func anyMinority() throws {
     var random = SeededGenerator(seed: 1)

@@ -37,12 +37,13 @@ struct RestoreTests {
   /// Starts the only voter, writes a command, and stops it.
   @discardableResult
   private static func write<Machine: StateMachine>(
-    _ command: Machine.Command, to machine: Machine, on disk: SimulatedFileSystem
+    _ command: Machine.Command, to machine: Machine, on disk: SimulatedFileSystem,
+    configuration: Configuration = Configuration()
   ) async throws -> Machine.Response {
     let store = try await self.open(disk)
     let node = try RaftNode(
       id: 1, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
-      transport: InProcessNetwork().transport(for: 1))
+      transport: InProcessNetwork().transport(for: 1), configuration: configuration)
     return try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await node.run() }
       defer { group.cancelAll() }
@@ -113,6 +114,20 @@ struct RestoreTests {
     disk = SimulatedFileSystem()
     try await Self.write(0, to: WithoutSnapshots(), on: disk)
     #expect(try await Self.write(0, to: WithoutSnapshots(), on: Self.restore(disk)).count == 2)
+  }
+
+  @Test("With snapshots turned off, the log stays whole")
+  func snapshotsOff() async throws {
+    var configuration = Configuration()
+    configuration.snapshotAfter = nil
+    let backup = SimulatedFileSystem()
+    try await Self.write(0, to: Indexes(), on: backup)
+    let disk = try await Self.restore(backup)
+    #expect(
+      try await Self.write(0, to: Indexes(), on: disk, configuration: configuration).count == 2)
+    let store = try await Self.open(disk)
+    #expect(try await store.log.load().purged == nil)
+    await store.close()
   }
 
   @Test("With any clock the log skips many indexes, and stays below 2^53")
