@@ -28,7 +28,7 @@ extension LoggedMembership {
 }
 
 extension SnapshotMeta {
-  /// Whether this is the snapshot with which a cluster continues after an ``UnsafeRecovery``.
+  /// Whether this is the snapshot with which a cluster continues after an `UnsafeRecovery`.
   ///
   /// Clients may have seen changes before `lastLogID` that the state lacks. A machine that serves
   /// watches should forget its history when it restores this snapshot. Every replica starts from
