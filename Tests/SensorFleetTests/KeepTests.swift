@@ -138,7 +138,7 @@ struct KeepingFleetTests {
 
   @Test(
     "A wrong clock is reported, and neither removes, hides nor rejects readings",
-    arguments: [(1, 5), (2, -5)])
+    arguments: [(1, 5), (2, -5), (3, -5)])
   func wrongClock(id: Int, years: Int) async throws {
     let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
     defer { folder.remove() }
@@ -167,6 +167,18 @@ struct KeepingFleetTests {
       let now = WallClock.now
       let lines = (0..<30).map { "d\($0) v=1 \(now - 86_400_000)\nd\($0) v=2\n" }.joined()
       #expect(try await RigFixture.send(.post, "/ingest", lines, to: wrong, rig).status == .ok)
+      guard id != 3 else {
+        // After a restart, one clock stands against another: readings must not get the wrong time.
+        await rig.all[0].kill()
+        await wrong.kill()
+        try await wrong.restart()
+        try await rig.wait(for: "the configuration") {
+          await rig.client.configuration(of: wrong.api)?.retentionDays == 30
+        }
+        let response = try await RigFixture.send(.post, "/ingest", "a v=1", to: wrong, rig)
+        #expect(response.status == .serviceUnavailable && response.text.contains("clocks agree"))
+        return
+      }
       // Its shards move, with whatever it has kept of them.
       for isGone in [false, true] {
         if isGone { try await rig.leave(wrong) }

@@ -17,11 +17,19 @@ package struct ProgramRun: Sendable {
   ///
   /// `CommandLine.arguments` replaces invalid bytes, which would name another key or file.
   package init(_ program: String) {
+    Self.requireTextArguments(of: program)
     self.program = program
+  }
+
+  // Not part of the initializer: an exit through `self` there crashes in release builds of Swift 6.3.1.
+  @inline(never)
+  private static func requireTextArguments(of program: String) {
     for place in (0..<Int(CommandLine.argc)).dropFirst() {
       guard let word = CommandLine.unsafeArgv[place], String(validatingCString: word) == nil
       else { continue }
-      self.refuse(UsageError("argument \(place) is not valid UTF-8"))
+      let error = UsageError("argument \(place) is not valid UTF-8")
+      Output.complain("\(program): \(error.text(of: program))\n")
+      exit(error.code.rawValue)
     }
   }
 

@@ -10,13 +10,17 @@ struct VersionedValue: Sendable {
   let version: UInt64
   // Without the flag of an optional, a value takes eight bytes less.
   private let end: UInt64
+  /// The escaped length of a long text, else 0: a short request can ask for it thousands of times.
+  private let measured: Int
 
   /// When the key ends, in milliseconds since 1970; `nil` if it stays.
   var expiry: UInt64? { self.end == .max ? nil : self.end }
 
   /// The length of the text in JSON, where a byte can take up to six.
-  var escapedByteCount: Int {
-    self.value.withBytes { bytes in
+  var escapedByteCount: Int { self.measured > 0 ? self.measured : Self.measure(self.value) }
+
+  private static func measure(_ text: String) -> Int {
+    text.withBytes { bytes in
       var count = bytes.count
       for byte in bytes {
         let isShort = byte == 0x22 || byte == 0x5C || byte == 0x0A || byte == 0x0D || byte == 0x09
@@ -30,6 +34,7 @@ struct VersionedValue: Sendable {
     self.value = value
     self.version = version
     self.end = expiry ?? .max
+    self.measured = value.utf8.count > 1024 ? Self.measure(value) : 0
   }
 }
 

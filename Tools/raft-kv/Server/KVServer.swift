@@ -133,7 +133,7 @@ enum KVServer {
           return nil
         }
         group.addTask {
-          await KeyExpiry.run(on: node, MemberVersions(node: node, http: parts.http))
+          await KeyExpiry.run(on: node, MemberVersions(node: node, http: parts.http), log: log)
           _ = await stop.value()
           return nil
         }

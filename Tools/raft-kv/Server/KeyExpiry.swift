@@ -10,15 +10,26 @@ enum KeyExpiry {
   private static let pause: Duration = .milliseconds(250)
 
   /// Writes such commands while the node leads, until the task is cancelled.
-  static func run(on node: RaftNode<KVReplica>, _ versions: MemberVersions) async {
+  static func run(
+    on node: RaftNode<KVReplica>, _ versions: MemberVersions, log: @Sendable (String) -> Void
+  ) async {
     let clock = SystemClock()
+    var obstacle: String?
     while !Task.isCancelled {
       if let now = node.clusterTime,
         let next = try? await node.read({ $0.map?.expiries.next }),
-        next <= now.nanoseconds / 1_000_000, (try? await versions.raise()) != nil,
-        (try? await node.write(.plain(.expire))) != nil
+        next <= now.nanoseconds / 1_000_000
       {
-        continue
+        do throws(WriteError) {
+          try await versions.raise()
+          _ = try await node.write(.plain(.expire))
+          continue
+        } catch {
+          if case .notEncodable(let reason) = error, reason != obstacle {
+            obstacle = reason
+            log("keys do not expire: \(reason)")
+          }
+        }
       }
       await clock.sleep(until: clock.now() + self.pause)
     }

@@ -10,8 +10,8 @@ struct RequestNames {
     Set CompareAndSet Delete Get Transaction Expire Once OpenSession CloseSession key value version \
     expected_version ttl_ms expires_ms if then else session serial settled command lifetime_ms \
     keys prefix revision expected expected_value if_version condition conditions compare success \
-    failure ttl ttl_s ttl_seconds expires expiry lifetime lease
-    """)
+    failure ttl ttl_s ttl_seconds expires expiry lifetime lease iff mod_revision create_revision
+    """, guardsWrites: true)
   static let range = RequestNames(
     "prefix after limit local since wait_ms key keys revision version from wait timeout_ms")
   static let member = RequestNames(
@@ -25,8 +25,10 @@ struct RequestNames {
   static let nameBytesMax = 32
 
   private let names: Set<[UInt8]>
+  private let guardsWrites: Bool
 
-  private init(_ names: String) {
+  private init(_ names: String, guardsWrites: Bool = false) {
+    self.guardsWrites = guardsWrites
     self.names = Set(names.split(separator: " ").map(Self.folded))
   }
 
@@ -36,15 +38,32 @@ struct RequestNames {
   }
 
   private func contains(_ name: Substring) -> Bool {
-    name.utf8.count <= Self.nameBytesMax && self.names.contains(Self.folded(name))
+    guard name.utf8.count <= Self.nameBytesMax else { return false }
+    return self.names.contains(Self.folded(name)) || self.guardsWrites && Self.isCondition(name)
+  }
+
+  /// Whether the name reads like a condition or a lifetime, or like a typing error in one.
+  private static func isCondition(_ name: Substring) -> Bool {
+    let lower = name.lowercased()
+    if ["ttl", "expect", "if_", "if-"].contains(where: lower.hasPrefix) { return true }
+    let folded = Self.folded(name)
+    return ["version", "expectedversion", "ttlms"].contains { known in
+      folded.count == known.utf8.count
+        && (zip(folded, known.utf8).count { $0 != $1 } == 1
+          || folded.sorted() == known.utf8.sorted())
+    }
   }
 
   /// Throws if the object has a member of this family other than those that it takes.
   func check(_ object: JSONNode, takes taken: [String]) throws(JSONError) {
     for (name, value) in try object.members()
     where !taken.contains(name) && self.contains(name[...]) {
-      // `null` says nothing, except as a version, where it says that the key must be absent.
-      if value.isNull, !name.lowercased().hasSuffix("version") { continue }
+      // `null` says nothing, except as a version or value, where it says that the key must be absent.
+      if value.isNull, !name.lowercased().hasSuffix("version"),
+        !name.lowercased().hasPrefix("expect")
+      {
+        continue
+      }
       let list = taken.isEmpty ? "none" : taken.map { "\"\($0)\"" }.joined(separator: ", ")
       throw value.mismatch(expected: "no member \"\(name)\" here (this object takes \(list))")
     }

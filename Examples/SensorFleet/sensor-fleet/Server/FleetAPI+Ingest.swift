@@ -25,7 +25,8 @@ extension FleetAPI {
     let count = self.fleet.host.configuration.shards.count
     let compared = self.fleet.hasComparedClocks
     if count > 0, compared.current == nil, await compared.value(within: Self.patience) == nil {
-      return .text("this server has not reached a majority yet\n", .serviceUnavailable)
+      return .text(
+        "this server has not reached a majority whose clocks agree\n", .serviceUnavailable)
     }
     let now = WallClock.now - self.fleet.host.clockSkew
     let expiry = self.fleet.host.expiry

@@ -44,10 +44,7 @@ extension FleetNode {
         try await self.makeReachable()
         try await self.yieldIfFull()
         try await self.makeKnown(log)
-        if self.hasComparedClocks.current == nil {
-          await self.learnTime()
-          self.hasComparedClocks.keep(true)
-        }
+        if self.hasComparedClocks.current == nil { await self.learnTime() }
         try await self.renewOwnership()
         self.noteFleet()
         told = ""

@@ -26,6 +26,11 @@ struct FleetTime: Sendable {
     return zip(sorted, sorted.dropFirst(voters / 2)).first { $1 - $0 <= Self.tolerance }?.0
   }
 
+  /// Whether the clocks are so far apart that the wrong one would have readings rejected or removed.
+  static func areFarApart(_ clocks: [Int64]) -> Bool {
+    (clocks.max() ?? 0) - (clocks.min() ?? 0) > 3_600_000
+  }
+
   /// Describes a wrong clock.
   static func warning(of server: ServerID, skew: Int64) -> String {
     "\(ClockSkew(node: NodeID(server.rawValue), offset: .milliseconds(skew)))"
@@ -64,6 +69,8 @@ extension FleetNode {
   }
 
   /// Takes the leader's time or, if it has none, compares the `Date` fields of the voters.
+  ///
+  /// Readings wait while this server has never learned the time, and clocks are far apart.
   func learnTime() async {
     var time = self.clusterTime
     if let leader = self.node.leader?.member, leader.id != self.member.id {
@@ -76,6 +83,9 @@ extension FleetNode {
         return await group.reduce(into: [String]()) { $0.append($1 ?? "") }
       }.compactMap { try? MomentReader().milliseconds($0, of: "Date") }
       time = FleetTime.agreed(clocks, voters: voters.count)
+      if time == nil, clocks.count > voters.count / 2, !FleetTime.areFarApart(clocks) {
+        self.hasComparedClocks.keep(true)
+      }
     }
     guard let time else { return }
     self.host.state.withLock { $0.time = FleetTime(confirmed: time) }
