@@ -64,7 +64,15 @@ extension SessionTable {
     do {
       sessions = try self.sessions(in: piece) { reader in
         guard reader.withUnsafeBytes(\.first) == Self.discarded else {
-          return .some(try reader.decode(Response.self))
+          var attempt = reader
+          do {
+            return .some(try reader.decode(Response.self))
+          } catch DecodingError.keyNotFound {
+            // Another build wrote it. Its serial stays, so the command is not applied again.
+            _ = try attempt.describeValue(byteLimit: 0)
+            reader = attempt
+            return nil
+          }
         }
         _ = try reader.read(UInt8.self)
         return nil

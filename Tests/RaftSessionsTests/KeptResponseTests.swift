@@ -36,6 +36,21 @@ struct KeptResponseTests {
     func apply(_ number: Int, in context: ApplyContext) -> Response { Response(number) }
   }
 
+  @Test("A response that lacks a field of this build counts as discarded")
+  func changedResponse() throws {
+    struct Later: Codable { var sold, left: Int }
+    var piece = PayloadWriter()
+    for number in [1, .max, 0, 0] as [UInt64] { piece.write(number) }
+    piece.write(UInt8(2))
+    for (serial, response) in [["sold": 1], ["sold": 2, "left": 3]].enumerated() {
+      for number in [serial, 0] { piece.write(UInt64(number)) }
+      piece.encode(response)
+    }
+    var table = SessionTable<Later>()
+    try table.read(PayloadReader(piece.bytes))
+    #expect(table.parts[1][1]?.answers.map(\.response?.sold) == [nil, 2])
+  }
+
   @Test("A huge response is returned but not kept, and its command is not applied again")
   func huge() async throws {
     var replica = try Replica(Multiplier())

@@ -112,7 +112,9 @@ extension ItemDecoder: SingleValueDecodingContainer {
 
   func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
     if type == [UInt8].self {
-      guard let bytes = self.items.content(of: ItemLayout.byteString, at: self.position),
+      guard
+        let bytes = self.items.content(of: ItemLayout.byteString, at: self.position)
+          ?? self.items.readByteArray(at: self.position),
         let value = Array(bytes) as? Value
       else { throw self.mismatch(type) }
       return value
@@ -278,18 +280,19 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
 private struct ArrayDecoder: UnkeyedDecodingContainer {
   private let items: ItemSource
   private let depth: Int
+  private let start: Int
   private var position: Int
   private(set) var currentIndex = 0
 
   init(_ decoder: ItemDecoder) {
     self.items = decoder.items
     self.depth = decoder.depth
+    self.start = decoder.position
     self.position = decoder.position + 1
   }
 
   var codingPath: [any CodingKey] { self.items.path(toValueAt: self.depth) }
-  /// Arrays are written without their length.
-  var count: Int? { nil }
+  var count: Int? { self.items.count(ofArrayAt: self.start) }
   var isAtEnd: Bool { self.items.first(at: self.position) == ItemLayout.end }
 
   private var element: ItemDecoder {

@@ -6,7 +6,9 @@ extension ItemSource {
     var item: [UInt8] = []
     var depth = 0
     func fault(_ what: String) -> CodingFault {
-      CodingFault("a member runs an earlier version of the library, which cannot read \(what)")
+      CodingFault(
+        "the cluster can still run an earlier version of the library, which cannot read \(what): "
+          + "upgrade all servers, and put version 2 of the state machine into force")
     }
     try self.walk { step in
       guard case .value(let position, let key) = step else {

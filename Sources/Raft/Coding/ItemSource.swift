@@ -9,6 +9,8 @@ final class ItemSource {
   let bytes: [UInt8]
   /// The ends of long containers by their starts; without them, skipping is quadratic in the depth.
   private let ends: [Int: Int]
+  /// The lengths of long arrays that were counted; a type may ask at each element.
+  private var counts: [Int: Int] = [:]
   /// The keys on the way to the value that is being read, as far as they are known.
   @exclusivity(unchecked) private var keys: [ItemKey] = []
   /// A bit for each byte, set where an element starts that was read; empty unless reads are tracked.
@@ -106,6 +108,18 @@ final class ItemSource {
       }
     } while depth > 0
     return position
+  }
+
+  /// The number of elements of an array, which is written without it.
+  func count(ofArrayAt start: Int) -> Int {
+    if let count = self.counts[start] { return count }
+    var (position, count) = (start + 1, 0)
+    while self.bytes[position] != ItemLayout.end {
+      position = self.end(ofItemAt: position)
+      count += 1
+    }
+    if count > 64 { self.counts[start] = count }
+    return count
   }
 
   /// A step of ``walk(_:)``.

@@ -9,6 +9,8 @@ public struct PayloadReader {
   @usableFromInline var range: Range<Int>
   /// Whether ``decode(_:)`` fails if the bytes have a field that the decoded value would lose.
   @usableFromInline package var rejectsUnknownFields = false
+  /// Whether this build has just written the bytes, so that unread fields must keep their values too.
+  @usableFromInline var isReadingBack = false
   /// The state machine whose retired fields may be lost.
   @usableFromInline package var machine: (any StateMachine.Type)?
 
@@ -28,7 +30,8 @@ public struct PayloadReader {
 
   /// Reads the bytes in this range of a batch.
   @inlinable
-  init(_ batch: [UInt8], _ range: Range<Int>) {
+  init(_ batch: [UInt8], _ range: Range<Int>, isReadingBack: Bool = false) {
+    self.isReadingBack = isReadingBack
     precondition(range.upperBound <= batch.count, "a command beyond its batch")
     self.batch = batch
     self.range = range
@@ -80,7 +83,14 @@ public struct PayloadReader {
   ///
   /// - Throws: `DecodingError`, or what the value's `init(from:)` throws.
   public mutating func decode<Value: Decodable>(_ type: Value.Type = Value.self) throws -> Value {
-    try CodingStack.run(CodingStack.reading) { try self.decodeOnThisStack(type) }
+    try self.decode(type, droppingFieldsOf: nil)
+  }
+
+  /// Reads a value, which may lose the fields that are equal in another item.
+  mutating func decode<Value: Decodable>(_ type: Value.Type, droppingFieldsOf other: ItemSource?)
+    throws -> Value
+  {
+    try CodingStack.run(CodingStack.reading) { try self.decodeOnThisStack(type, other) }
   }
 
   /// A copy that rejects the fields that this machine would lose, except for its retired ones.
@@ -99,7 +109,9 @@ public struct PayloadReader {
   }
 
   /// Reads a value; the reader stays before it if the stack is too small.
-  private mutating func decodeOnThisStack<Value: Decodable>(_ type: Value.Type) throws -> Value {
+  private mutating func decodeOnThisStack<Value: Decodable>(
+    _ type: Value.Type, _ droppable: ItemSource? = nil
+  ) throws -> Value {
     let before = self.range
     let items = try self.item()
     let result = Result {
@@ -112,7 +124,9 @@ public struct PayloadReader {
     let value = try result.get()
     // A type that is only `Decodable` is a view of some fields.
     if items.unreadCount > 0, let value = value as? any Encodable {
-      try items.requireAllFields(in: value, except: self.machine?.retiredFields ?? [])
+      try items.requireAllFields(
+        in: value, except: self.machine?.retiredFields ?? [], orEqualIn: droppable,
+        comparingValues: self.isReadingBack)
     }
     return value
   }

@@ -72,7 +72,8 @@ public struct PayloadWriter: Sendable {
     guard self.refusal == nil else { return }
     do {
       _ = try Machine.decode(
-        PayloadReader(self.buffer, start..<self.buffer.count).rejectingUnknownFields(of: machine))
+        PayloadReader(self.buffer, start..<self.buffer.count, isReadingBack: true)
+          .rejectingUnknownFields(of: machine))
     } catch {
       self.reject("\(Machine.Command.self) cannot be read back: \(error)", from: start)
     }
@@ -114,7 +115,7 @@ public struct PayloadWriter: Sendable {
   ) {
     guard self.refusal == nil, !self.defersReadBack else { return }
     do {
-      try body(PayloadReader(self.buffer, start..<self.buffer.count))
+      try body(PayloadReader(self.buffer, start..<self.buffer.count, isReadingBack: true))
     } catch {
       self.reject("\(type) cannot be read back: \(error)", from: start)
     }

@@ -28,27 +28,39 @@ extension StateMachine where Self: Codable {
   /// The snapshot is abandoned unless it can be decoded whole, so the encoded state and a decoded
   /// copy are in memory for a moment.
   public mutating func freeze() async throws -> any FrozenState {
-    guard Self.self is AnyObject.Type else { return CodableState.copied(self) }
+    let origin = SnapshotOrigin(
+      machineVersion: Self.version, initial: InitialStates.item(of: Self.self))
+    guard Self.self is AnyObject.Type else { return CodableState.copied(self, origin) }
     var writer = PayloadWriter()
     _ = writer.append(self)
-    return CodableState<Self>.encoded(writer)
+    return CodableState<Self>.encoded(writer, origin)
   }
 
   /// Decodes the machine from a snapshot of ``freeze()``.
   ///
-  /// A required property that a snapshot from a build of a lower ``StateMachine/version`` lacks keeps
-  /// its value. That is its initial one, since `apply` must not change it under the lower version.
+  /// A property that a build of a lower ``StateMachine/version`` did not have gets its initial value.
+  /// An unknown one from a build of a higher version is dropped only if it still has its initial value.
   public mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
     var reader = try await content.readToEnd()
     var rest = reader
     _ = try rest.item()
-    let writerVersion = (try? rest.decode(WriterVersion.self))?.machineVersion ?? 1
-    // A newer build also writes the properties of its version while that is not in force.
-    let terms = snapshot.membership.membership?.terms
-    if terms?.checksFields == true, writerVersion <= Self.version {
+    let origin = try? rest.decode(SnapshotOrigin.self)
+    let writerVersion = origin?.machineVersion ?? 1
+    let initial = try origin?.initial.map { try ItemSource($0, $0.indices) }
+    let isNewer = writerVersion > Self.version
+    if isNewer ? initial != nil : snapshot.membership.membership?.terms.checksFields == true {
       reader = reader.rejectingUnknownFields(of: Self.self)
+    }
+    // A missing optional would be decoded as `nil`, whatever its initial value is.
+    if writerVersion < Self.version, let initial, let bytes = InitialStates.item(of: Self.self) {
+      let own = try ItemSource(bytes, bytes.indices)
+      for path in own.paths(missingIn: initial) {
+        var copy = reader
+        guard let bytes = try copy.item().adding(path, from: own) else { continue }
+        reader = PayloadReader(bytes).rejectingUnknownFields(of: Self.self)
+      }
     }
     // Each property takes another pass; a large dictionary must not take one for each element.
     var passes = 0
@@ -56,7 +68,7 @@ extension StateMachine where Self: Codable {
       passes += 1
       do {
         var attempt = reader
-        self = try attempt.decode()
+        self = try attempt.decode(Self.self, droppingFieldsOf: isNewer ? initial : nil)
         return
       } catch DecodingError.keyNotFound(let key, let context) {
         let path = (context.codingPath + [key]).map(\.stringValue)
@@ -96,21 +108,23 @@ extension StateMachine where Self: Codable {
   }
 }
 
-/// Follows the state in a snapshot if the build that wrote it has a version above 1.
-private struct WriterVersion: Codable {
+/// Follows the state in a snapshot, and describes the build that wrote it.
+private struct SnapshotOrigin: Codable {
   let machineVersion: Int
+  /// The item of its initial state, if that is known.
+  let initial: [UInt8]?
 }
 
 /// A machine at one moment.
 private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
-  case copied(Machine)
-  case encoded(PayloadWriter)
+  case copied(Machine, SnapshotOrigin)
+  case encoded(PayloadWriter, SnapshotOrigin)
 
   func write(to sink: SnapshotSink) async throws {
     try await sink.write { writer in
       switch self {
-      case .copied(let machine): _ = writer.append(machine)
-      case .encoded(let encoded):
+      case .copied(let machine, _): _ = writer.append(machine)
+      case .encoded(let encoded, _):
         writer.buffer = try encoded.checked()
         do {
           if writer.writesReleasedForm { try writer.convertToReleasedForm(from: 0) }
@@ -121,7 +135,10 @@ private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
       writer.readBack(Machine.self, from: 0) {
         try $0.rejectingUnknownFields(of: Machine.self).check(Machine.self)
       }
-      if Machine.version > 1 { writer.encode(WriterVersion(machineVersion: Machine.version)) }
+      switch self {
+      case .copied(_, let origin), .encoded(_, let origin):
+        if origin.machineVersion > 1 || origin.initial != nil { writer.encode(origin) }
+      }
     }
   }
 }

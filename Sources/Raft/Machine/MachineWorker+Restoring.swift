@@ -6,7 +6,7 @@ extension MachineWorker {
     let objection = Guarded<(any Error)?>(nil)
     do {
       let kept = try await VolatileRecovery.objection.withValue(objection) {
-        try await self.machine.recover()
+        try await self.initialStates.run { try await self.machine.recover() }
       }
       return (kept, objection.withLock { $0 })
     } catch {
@@ -42,7 +42,9 @@ extension MachineWorker {
       throw .storage(error)
     }
     do {
-      try await self.machine.restore(from: snapshot.meta, reading: content)
+      try await self.initialStates.run {
+        try await self.machine.restore(from: snapshot.meta, reading: content)
+      }
     } catch let error as StorageError {
       throw .storage(error)
     } catch let pause as ApplyPause {

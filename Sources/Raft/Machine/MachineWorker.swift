@@ -59,6 +59,7 @@ final class MachineWorker: Sendable {
   /// The newest version of the state machine under which entries are applied.
   let versionMax: Int
   let queue = JobQueue<Job>()
+  let initialStates = InitialStates()
   /// Used by the worker from taking a job until it asks for the next, and by guests between
   /// ``JobQueue/enter()`` and ``JobQueue/leave()``: never by both.
   @exclusivity(unchecked) nonisolated(unsafe) var standing = Standing(
@@ -303,7 +304,7 @@ final class MachineWorker: Sendable {
   {
     let isReleasedForm = meta.membership.membership?.terms.needsReleasedForms ?? true
     let frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
-      try await self.machine.freeze()
+      try await self.initialStates.run { try await self.machine.freeze() }
     }
     return { [snapshotStore] in
       var meta = meta

@@ -133,6 +133,7 @@ extension StateMachine {
   /// Returns `nil`: the machine persists nothing.
   public mutating func recover() async throws -> LogID? {
     VolatileRecovery.noteDefault()
+    InitialStates.note(self)
     return nil
   }
 

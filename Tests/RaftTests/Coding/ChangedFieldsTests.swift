@@ -123,6 +123,29 @@ struct ChangedFieldsTests {
     #expect(try await self.restoring(Retiring(), from: source).sold == 5)
   }
 
+  @Test("A field that comes back with another value is rejected when it is written")
+  func changedValue() {
+    struct Tagged: Codable {
+      var tag = 0
+      init(tag: Int) { self.tag = tag }
+      init(from decoder: any Decoder) {}
+    }
+    struct Machine: StateMachine, Codable {
+      func apply(_ command: Tagged, in context: ApplyContext) {}
+    }
+    var writer = PayloadWriter()
+    writer.encode(Tagged(tag: 0), of: Machine.self)
+    #expect(writer.refusal == nil)
+    writer.encode(Tagged(tag: 1), of: Machine.self)
+    #expect(writer.refusal?.contains("\"tag\"") == true)
+  }
+
+  @Test("Arrays know their length, and numbers are read as bytes")
+  func arrays() throws {
+    #expect(try CodingTrial.copy([SIMD3<Float>(1, 2, 3)]) == [[1, 2, 3]])
+    #expect(try CodingTrial.value([UInt8].self, CodingTrial.bytes([1, 255] as [Int])) == [1, 255])
+  }
+
   @Test("A renamed property is not reset")
   func renamedProperty() async {
     struct Renamed: Idle {

@@ -8,8 +8,10 @@ struct VersionTests {
   private struct Old: StateMachine, Codable {
     struct Order: Codable { var seats: Int }
     var sold = 0
+    var offer: Int? = 1
 
     mutating func apply(_ order: Order, in context: ApplyContext) -> Int {
+      self.offer = nil
       if order.seats <= 8 { self.sold += order.seats }
       return self.sold
     }
@@ -26,6 +28,9 @@ struct VersionTests {
     struct NoSeats: Error {}
     static let version = 2
     var sold = 0
+    var offer: Int? = 1
+    var limit: Int? = 4
+    var notes: [String] = []
 
     static func version(of order: Order) -> Int { order.extra == nil ? 1 : 2 }
 
@@ -34,7 +39,9 @@ struct VersionTests {
     }
 
     mutating func apply(_ order: Order, in context: ApplyContext) -> Int {
-      if order.seats <= (context.version >= 2 ? 4 : 8) {
+      self.offer = nil
+      if let note = order.note { self.notes.append(note) }
+      if order.seats <= (context.version >= 2 ? self.limit ?? 8 : 8) {
         self.sold += order.seats + (order.extra ?? 0)
       }
       return self.sold
@@ -166,6 +173,30 @@ struct VersionTests {
       let old = try await cluster.start(3, Old())
       _ = try await leader.write(.init(seats: 1, note: "aisle"))
       #expect(try await old.until { $0.pause != nil }.pause?.reason.contains("note") == true)
+    }
+  }
+
+  @Test("Snapshots pass between builds while new properties have their initial values")
+  func snapshots() async throws {
+    func snapshot<Machine>(_ node: RaftNode<Machine>) async throws {
+      let index = try await node.writeBarrier().index
+      node.triggers.buildSnapshot()
+      try await node.wait(for: .snapshot(atLeast: index), within: TestCluster.limit)
+    }
+    try await MixedCluster.with { cluster in
+      let old = try await cluster.start(1, Old())
+      try await cluster.form(at: old)
+      _ = try await old.write(.init(seats: 1))
+      try await snapshot(old)
+      for note in [nil, "aisle"] {
+        let new = try await cluster.start(1, New())
+        try await cluster.elect(new)
+        #expect(try await new.read { [$0.offer, $0.limit] } == [nil, 4])
+        _ = try await new.write(.init(seats: 1, note: note))
+        try await snapshot(new)
+        let pause = try await cluster.start(1, Old()).metrics.pause
+        #expect(pause?.reason.contains("notes") == note.map { _ in true })
+      }
     }
   }
 

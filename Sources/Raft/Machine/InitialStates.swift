@@ -1,0 +1,30 @@
+import RaftConcurrency
+
+/// The encoded initial values of a node's `Codable` machines, also of wrapped ones.
+///
+/// A snapshot carries that of its writer. So an older build knows which unknown properties were never
+/// changed, and a newer one which properties the writer did not have.
+final class InitialStates: Sendable {
+  /// Those of the node that is recovering, freezing or restoring its machine.
+  static let current = TaskLocal<InitialStates?>(wrappedValue: nil)
+
+  private let items = Guarded<[ObjectIdentifier: [UInt8]]>([:])
+
+  /// Notes a machine that has applied nothing yet.
+  static func note<Machine>(_ machine: Machine) {
+    guard let states = Self.current.get(), let value = machine as? any Codable else { return }
+    var item: [UInt8] = []
+    guard (try? ItemWriter.append(value, to: &item)) != nil else { return }
+    states.items.withLock { $0[ObjectIdentifier(Machine.self)] = item }
+  }
+
+  /// The item of the machine with this type; `nil` outside a node, and if it implements `recover()`.
+  static func item(of machine: Any.Type) -> [UInt8]? {
+    Self.current.get()?.items.withLock { $0[ObjectIdentifier(machine)] }
+  }
+
+  /// Calls a machine.
+  func run<Value>(_ body: () async throws -> Value) async throws -> Value {
+    try await Self.current.withValue(self) { try await body() }
+  }
+}
