@@ -119,18 +119,19 @@ let package = Package(
     module("RaftPlatform", on: ["CRaftPlatform"]),
     module("RaftConcurrency", on: ["RaftPlatform"]),
     module("RaftEngine"),
-    module("RaftFiles", on: ["RaftPlatform", "RaftConcurrency"]),
+    module("RaftCollections"),
+    module("RaftFiles", on: ["RaftCollections", "RaftPlatform", "RaftConcurrency"]),
     module("RaftJSON"),
-    module("RaftSockets", on: ["RaftPlatform", "RaftConcurrency"]),
+    module("RaftSockets", on: ["RaftCollections", "RaftPlatform", "RaftConcurrency"]),
     // The runtime and the public API; HTTP.
-    module("Raft", on: ["RaftPlatform", "RaftEngine", "RaftConcurrency"]),
+    module("Raft", on: ["RaftCollections", "RaftPlatform", "RaftEngine", "RaftConcurrency"]),
     module("RaftHTTP", on: ["RaftPlatform", "RaftSockets"]),
     // Empty unless the trait is on.
     module("RaftTLS", on: ["RaftPlatform", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
     module("RaftSessions", on: ["Raft", "RaftConcurrency"]),
     module("RaftCoordination", on: ["Raft", "RaftSessions", "RaftConcurrency"]),
     // Formats.
-    module("RaftCodec", on: ["RaftEngine", "CRaftChecksum"]),
+    module("RaftCodec", on: ["RaftCollections", "RaftEngine", "CRaftChecksum"]),
     // Stores and transports.
     module("RaftMemoryStore", on: ["Raft", "RaftCodec", "RaftConcurrency"]),
     module("RaftFileStore", on: ["Raft", "RaftCodec", "RaftFiles", "RaftConcurrency"]),
@@ -153,7 +154,7 @@ let package = Package(
       "RaftService",
       on: [
         "RaftPlatform", "Raft", "RaftFileStore", "RaftTCPTransport", "RaftSockets",
-        "RaftConcurrency",
+        "RaftConcurrency", "RaftFiles", "RaftJSON",
       ] + ecosystem),
     // Products for tests.
     module(
@@ -164,7 +165,7 @@ let package = Package(
       "RaftSimulator",
       on: [
         "RaftPlatform", "Raft", "RaftEngine", "RaftMemoryStore", "RaftConcurrency", "RaftSessions",
-        "RaftCoordination",
+        "RaftCoordination", "RaftJSON",
       ]),
     // Tools: the programs, and what they have in common.
     .target(name: "CRaftMemory", path: "Tools/CRaftMemory"),
@@ -177,7 +178,7 @@ let package = Package(
       "RaftServing",
       on: [
         "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON", "RaftSockets", "RaftTLS",
-        "RaftCommandLine",
+        "RaftCommandLine", "RaftConcurrency", "RaftService",
       ],
       in: "Tools"),
     program(
@@ -211,7 +212,7 @@ let package = Package(
         "Raft", "RaftFileStore", "RaftHTTPTransport", "RaftJSON", "RaftCommandLine", "RaftServing",
       ]),
     // Examples.
-    module("SensorFleetModel", on: ["RaftJSON"], in: "Examples/SensorFleet"),
+    module("SensorFleetModel", on: ["RaftCollections", "RaftJSON"], in: "Examples/SensorFleet"),
     program(
       "sensor-fleet",
       on: [
@@ -225,6 +226,7 @@ let package = Package(
     module("TestPace", on: ["RaftPlatform", "RaftConcurrency"], in: "Tests"),
     tests(of: "RaftPlatform", with: ["RaftConcurrency"]),
     tests(of: "RaftEngine"),
+    tests(of: "RaftCollections"),
     tests(of: "RaftFiles", with: ["RaftStoreTesting"]),
     tests(of: "RaftJSON"),
     tests(of: "RaftSockets"),

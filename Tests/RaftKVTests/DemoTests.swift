@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
 import Synchronization

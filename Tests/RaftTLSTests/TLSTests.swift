@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 #if TLS
 import RaftCommandLine
 import RaftFiles

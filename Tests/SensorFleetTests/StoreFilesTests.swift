@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftConcurrency
 import RaftFiles
 import RaftStoreTesting
 import SensorFleetModel

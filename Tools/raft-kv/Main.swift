@@ -1,6 +1,7 @@
 import CRaftMemory
 import Raft
 import RaftCommandLine
+import RaftConcurrency
 import RaftHTTP
 import RaftServing
 

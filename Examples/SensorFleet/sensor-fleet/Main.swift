@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftConcurrency
 import RaftFileStore
 import RaftServing
 

@@ -47,7 +47,7 @@ final class RaftCore: Sendable {
   private let timer = Guarded<(any TimingExecutor)?>(nil)
   private let life = Guarded(Life.made)
   /// Opened with the reason when the node takes no more requests.
-  private let ended = Latch<NodeFailure>()
+  private let ended = Promise<NodeFailure>()
 
   private enum Life {
     case made
@@ -234,16 +234,16 @@ final class RaftCore: Sendable {
   /// Waits for the end of these tasks; `false` if a machine or a transport hangs beyond the time
   /// limit.
   private func hasJoined(_ tasks: [Task<Void, Never>]) async -> Bool {
-    let joined = Latch<Bool>()
+    let joined = Promise<Bool>()
     Task {
       for task in tasks { await task.value }
-      joined.open(true)
+      joined.keep(true)
     }
     let deadline = self.clock.now()
       .advanced(byNanoseconds: self.configuration.shutdownTimeout.nanoseconds)
     let alarm = Task {
       await self.clock.sleep(until: deadline)
-      joined.open(false)
+      joined.keep(false)
     }
     defer { alarm.cancel() }
     return await joined.wait()
@@ -293,7 +293,7 @@ final class RaftCore: Sendable {
     self.board.publish(metrics)
     self.instruments.end()
     self.events.end(metrics, failure, at: self.timestamp(of: self.clock.now()))
-    self.ended.open(failure)
+    self.ended.keep(failure)
   }
 
   /// Sends the core `.elapsed` when its deadline has passed.

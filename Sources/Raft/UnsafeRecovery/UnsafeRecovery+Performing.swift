@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 extension UnsafeRecovery {
   /// Makes the node the only voter of a cluster of the next generation, and closes the log store.
   ///
@@ -44,10 +46,10 @@ extension UnsafeRecovery {
       leader: leader, first: self.lastLogID.nextIndex, count: 1, byteCount: 0, kind: .membership,
       timestamp: time, membership: membership)
     let vote = Vote(leader: leader, isCommitted: true)
-    let end = Latch<StorageError?>()
+    let end = Promise<StorageError?>()
     @Sendable func completion(_ number: UInt64, _ logID: LogID?) -> IOCompletion {
       IOCompletion(io: IOID(sequence: number, vote: vote, logID: logID)) { io, error in
-        if error != nil || io.sequence == 3 { end.open(error) }
+        if error != nil || io.sequence == 3 { end.keep(error) }
       }
     }
     // The generation is first: the nodes left behind must never accept what follows.
@@ -55,7 +57,7 @@ extension UnsafeRecovery {
     _ = self.logStore.save(vote, completion: completion(2, self.lastLogID))
     let durability = self.logStore.append(
       EntrySlice(EntryChunk(emptyPayloads: run)), completion: completion(3, run.lastLogID))
-    if durability == .flushed { end.open(nil) }
+    if durability == .flushed { end.keep(nil) }
     if let error = await end.wait() { throw .storage(error) }
     return record
   }

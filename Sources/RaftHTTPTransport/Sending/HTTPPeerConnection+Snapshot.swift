@@ -1,4 +1,5 @@
 internal import Raft
+import RaftConcurrency
 
 extension HTTPPeerConnection {
   func installSnapshot(
@@ -10,7 +11,8 @@ extension HTTPPeerConnection {
       // A body also needs space for the description of its bytes.
       let bytesMax = max(1, min(bytesMax, self.bodyBytesMax / 2))
       let closing = self.closing
-      let sender = SnapshotSender(at: self.pace, self.patience, isClosed: { closing.isClosed })
+      let sender = SnapshotSender(
+        at: self.pace, self.patience, isClosed: { closing.current != nil })
       return try await sender.send(request, inPiecesOf: bytesMax, until: deadline) {
         (piece, limit) async throws(TransportError) in
         let reply = try await self.send(

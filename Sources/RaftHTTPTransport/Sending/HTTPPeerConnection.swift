@@ -1,4 +1,5 @@
 internal import Raft
+import RaftConcurrency
 internal import RaftHTTP
 internal import RaftJSON
 internal import RaftSockets
@@ -13,7 +14,7 @@ final class HTTPPeerConnection: PeerConnection {
   let sending: SnapshotSending
   let pace: SnapshotPace
   let patience: PiecePatience
-  let closing = ClosingSignal()
+  let closing = Promise<Void>()
 
   init(
     to member: Member, over client: any HTTPRequestSender, payloads: PayloadForm, bodyBytesMax: Int,
@@ -78,7 +79,7 @@ final class HTTPPeerConnection: PeerConnection {
   }
 
   func close() {
-    self.closing.close()
+    self.closing.keep(())
   }
 
   /// Sends a message and waits for the answer.

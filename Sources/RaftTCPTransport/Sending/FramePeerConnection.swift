@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCodec
+import RaftConcurrency
 internal import RaftHTTPTransport
 internal import RaftSockets
 import Synchronization
@@ -10,7 +11,7 @@ final class FramePeerConnection: AppendStreaming {
   private let lanes: LoopConfined<PeerLanes>
   private let json: any PeerConnection
   private let pace: SnapshotPace
-  private let closing = ClosingSignal()
+  private let closing = Promise<Void>()
   /// How many appends wait for the loop's next turn.
   private let posted = Atomic(0)
 
@@ -25,7 +26,7 @@ final class FramePeerConnection: AppendStreaming {
   }
 
   func close() {
-    self.closing.close()
+    self.closing.keep(())
     self.json.close()
     self.lanes.run { $0.close() }
   }
@@ -124,7 +125,7 @@ final class FramePeerConnection: AppendStreaming {
     defer { lanes.run { $0.snapshots.hangUp() } }
     // A frame also needs space for the description of its bytes.
     let bytesMax = max(1, min(Self.pieceBytesMax, frameBytesMax / 2))
-    let sender = SnapshotSender(at: self.pace, isClosed: { closing.isClosed })
+    let sender = SnapshotSender(at: self.pace, isClosed: { closing.current != nil })
     return try await sender.send(request, inPiecesOf: bytesMax, until: deadline) {
       (piece, limit) async throws(TransportError) in
       let message = WireMessage.snapshotPiece(

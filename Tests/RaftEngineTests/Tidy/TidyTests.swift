@@ -4,7 +4,8 @@ import Testing
 /// Rules that a reader would otherwise have to remember.
 @Suite("The sources are tidy", .longRun)
 struct TidyTests {
-  /// For each target, the targets of lower layers that it may import; all may import RaftPlatform.
+  /// For each target, the targets of lower layers that it may import, beside RaftPlatform and
+  /// RaftCollections.
   private static let layers: [String: Set<String>] = {
     let runtime: Set = ["RaftEngine", "Raft", "RaftConcurrency"]
     let http: Set = ["RaftSockets", "RaftHTTP"]
@@ -20,6 +21,7 @@ struct TidyTests {
       "COpenSSL": [],
       "RaftPlatform": ["CRaftPlatform"],
       "RaftConcurrency": [],
+      "RaftCollections": [],
       "RaftEngine": [],
       "RaftFiles": ["RaftConcurrency"],
       "RaftJSON": [],
@@ -142,7 +144,8 @@ struct TidyTests {
         for module in file.imports {
           let isOurs = targets[module] != nil
           #expect(
-            !isOurs || module == "RaftPlatform" || allowed.contains(module),
+            !isOurs || ["RaftPlatform", "RaftCollections"].contains(module)
+              || allowed.contains(module),
             "\(file) imports \(module)")
           #expect(!Self.heavy.contains(module), "\(file) imports \(module)")
         }

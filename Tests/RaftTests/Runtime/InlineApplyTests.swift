@@ -113,16 +113,16 @@ struct InlineApplyTests {
     let clock = HeldClock()
     let node = try Self.node(on: clock)
     _ = try await Self.serve(node, holding: clock) { node in
-      let (isLent, isBack) = (Latch<Bool>(), Latch<Bool>())
+      let (isLent, isBack) = (Promise<Bool>(), Promise<Bool>())
       async let counted = node.withStateMachine { machine in
-        isLent.open(true)
+        isLent.keep(true)
         _ = await isBack.wait()
         return machine.count
       }
       _ = await isLent.wait()
       let write = outcome { () async throws(WriteError) in try await node.write([1]) }
       try await node.wait(for: .logIndex(atLeast: 2), within: TestCluster.limit)
-      isBack.open(true)
+      isBack.keep(true)
       let count = try await counted
       #expect(count == 0)
       #expect(await write.value == .success(.worker))
@@ -244,10 +244,10 @@ struct InlineApplyTests {
   func order() async throws {
     let node = try Self.node(on: HeldClock())
     let worker = node.core.worker
-    let heard = Latch<Bool>()
+    let heard = Promise<Bool>()
     let run = Task {
       await worker.run(from: .init(applied: nil, membership: .none)) { event in
-        if case .worked = event { heard.open(true) }
+        if case .worked = event { heard.keep(true) }
       }
     }
     var tail = LogTail(end: 0, unapplied: 0, bytesMax: 1000)

@@ -40,11 +40,11 @@ struct QueueTests {
 
   @Test("Everybody who waits for a latch hears of the first opening")
   func latch() async {
-    let latch = Latch<Int>()
+    let latch = Promise<Int>()
     await withTaskGroup(of: Int.self) { group in
       for _ in 0..<20 { group.addTask { await latch.wait() } }
-      latch.open(1)
-      latch.open(2)
+      latch.keep(1)
+      latch.keep(2)
       for await value in group { #expect(value == 1) }
     }
     #expect(await latch.wait() == 1)

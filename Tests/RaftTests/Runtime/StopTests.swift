@@ -105,13 +105,13 @@ struct StopTests {
   func behindTheEnd() async throws {
     let solo = try SoloNode()
     let core = solo.node.core
-    let run = Latch<Task<Result<Void, NodeFailure>, Never>>()
+    let run = Promise<Task<Result<Void, NodeFailure>, Never>>()
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
       core.post(.stop(.shutdown))
       core.send(
         ReadRequest(wish: ReadPolicy.readIndex.wish(within: .seconds(1)), reply: continuation))
-      run.open(solo.run())
+      run.keep(solo.run())
     }
     #expect(result == .failure(.stopped(.shutdown)))
     #expect(await run.wait().value.failure == nil)
@@ -122,9 +122,9 @@ struct StopTests {
     let solo = try SoloNode()
     let error = StorageError(.corrupted, "unreadable")
     solo.log.failLoading(with: error)
-    let isRefused = Latch<Bool>()
+    let isRefused = Promise<Bool>()
     let loan = MachineWorker.Loan(
-      lend: { isRefused.open(false) }, refuse: { isRefused.open(true) })
+      lend: { isRefused.keep(false) }, refuse: { isRefused.keep(true) })
     #expect(solo.node.core.worker.add(.lend(loan)))
     let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
     #expect(await solo.run().value.failure == .storage(error))

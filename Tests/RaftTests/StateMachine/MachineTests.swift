@@ -39,9 +39,9 @@ struct MachineTests {
       await solo.gate.reached()
       let next = outcome { () async throws(WriteError) in try await solo.node.write([3]) }
       try await solo.node.wait(for: .committed(atLeast: 4), within: TestCluster.limit)
-      let isRefused = Latch<Bool>()
+      let isRefused = Promise<Bool>()
       solo.node.core.worker.add(
-        .lend(.init(lend: { isRefused.open(false) }, refuse: { isRefused.open(true) })))
+        .lend(.init(lend: { isRefused.keep(false) }, refuse: { isRefused.keep(true) })))
       await solo.node.shutdown()
       #expect(await run.value.failure == nil)
       #expect(await write.value == .failure(.outcomeUnknown))
@@ -122,9 +122,9 @@ struct MachineTests {
     for items: [LogTail.Item], in box: MachineBox<Ledger>,
     _ body: @escaping @Sendable (MachineBox<Ledger>) async throws -> Void
   ) async -> (Result<LogIndex, WriteError>, Result<[LogIndex], WriteError>) {
-    let first = Latch<Writer>()
+    let first = Promise<Writer>()
     async let one: Result<LogIndex, WriteError> = withUnsafeContinuation { continuation in
-      first.open(Writer(first: 0, last: 0, form: .single, token: ReplyToken(continuation)))
+      first.keep(Writer(first: 0, last: 0, form: .single, token: ReplyToken(continuation)))
     }
     let writer = await first.wait()
     let several: Result<[LogIndex], WriteError> = await withUnsafeContinuation { continuation in

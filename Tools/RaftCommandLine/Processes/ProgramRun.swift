@@ -1,3 +1,4 @@
+package import RaftConcurrency
 import RaftPlatform
 
 /// A run of a program with verbs: performs one verb, handles signals, and exits with a status.

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
 

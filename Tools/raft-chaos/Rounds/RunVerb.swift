@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 
 /// The verb that plays rounds of storms.
 struct RunVerb: Sendable {

@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON

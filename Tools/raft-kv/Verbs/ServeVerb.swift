@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftConcurrency
 
 /// The verb that runs one server.
 struct ServeVerb {

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 import RaftHTTP
 
 /// The verb that shows how a fleet loses servers, but no reading.

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 import SensorFleetModel
 
 /// Clients that send readings until they are stopped, and record the acknowledged ones.

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 import RaftHTTP
 
 /// Prepares a fleet of processes, and cleans up after it.

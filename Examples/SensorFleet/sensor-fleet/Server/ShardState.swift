@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 import SensorFleetModel
 
 /// The outcome of a request to store readings.

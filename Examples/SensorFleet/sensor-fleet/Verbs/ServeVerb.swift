@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 
 /// The verb that runs one server.
 struct ServeVerb {
