@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftSockets
 import Testing
 
@@ -117,7 +118,8 @@ struct ClusterLoadTests {
 
   @Test("A report has the middle of each figure, system by system")
   func medians() throws {
-    var options = try ClusterOptions(["--clients", "8"])
+    let arguments = try Arguments(["--clients", "8"], for: "cluster", .cluster)
+    var options = try ClusterOptions(#require(arguments))
     options.rounds = 3
     var report = ClusterReport(options: options, systems: [.raftKV])
     for operations in [300, 100, 200] {

@@ -50,7 +50,7 @@ struct InvocationTests {
   @Test(
     "What cannot be understood is answered by what was expected",
     arguments: [
-      ("storm", "unknown verb 'storm'"),
+      ("storm", "unknown subcommand 'storm'"),
       ("run --only weather", "--only 'weather': there are certificates, clocks, disks, membership"),
       ("run --only certificates", "--only certificates needs --tls"),
       ("run --rounds 0", "--rounds must be a number from 1 to 100000, not '0'"),

@@ -56,7 +56,7 @@ struct ArgumentsTests {
       ("", "WALL is missing"),
       ("a b", "'b' is one word too many"),
       ("a --color red", "unknown option --color; did you mean --colour?"),
-      ("a --xyz", "unknown option --xyz; this verb knows --colour, --coats, --wet"),
+      ("a --xyz", "unknown option --xyz; the options are --colour, --coats, --wet"),
       ("a --colour", "--colour needs a value: --colour NAME"),
       ("a --wet=yes", "--wet takes no value"),
       ("a --wet --wet", "--wet is given twice"),
@@ -77,14 +77,10 @@ struct ArgumentsTests {
     #expect(try arguments.number("colour", in: 1...9) == nil)
   }
 
-  @Test("Without a guide, operands are as many as come")
-  func withoutGuide() throws {
-    let arguments = try Arguments(
-      ["1", "--to", "4", "2", "--fast"], options: ["to"], flags: ["fast"])
-    #expect(arguments.operands == ["1", "2"])
-    #expect(arguments.value("to") == "4")
-    #expect(arguments.has("fast"))
-    #expect(throws: UsageError("--to needs a value")) { try Arguments(["--to"], options: ["to"]) }
+  @Test("Where options may be repeated, the last value applies")
+  func repeats() throws {
+    let words = ["a", "--coats", "1", "--coats=2"]
+    #expect(try Arguments(words, for: "it", Self.guide, allowsRepeats: true)?.value("coats") == "2")
   }
 
   @Test(
@@ -129,11 +125,17 @@ struct ArgumentsTests {
           paint it north --coats 2
 
         """)
-    #expect(
-      Guide.list(of: [("it", Self.guide), ("all", Self.guide)]) == """
-          it   Paints a wall.
-          all  Paints a wall.
+  }
 
-        """)
+  @Test("Help fills its lines regardless of the breaks in the source, and keeps indented lines")
+  func wrapping() {
+    func words(_ count: Int) -> String {
+      repeatElement("word", count: count).joined(separator: " ")
+    }
+    let text = "\(words(21))\n\(words(2))\n  a  table\nend"
+    let options = [Guide.Option("long", words(8), text)]
+    let help = Guide(summary: "", options: options, text: text, examples: []).help(for: "", of: "")
+    #expect(help.contains("\n\n\(words(20))\n\(words(3))\n  a  table\nend\n\n"))
+    #expect(help.contains("--long \(words(8))\n          \(words(18))\n          \(words(5))\n"))
   }
 }

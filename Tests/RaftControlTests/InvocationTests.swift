@@ -36,9 +36,9 @@ struct InvocationTests {
     "What cannot be understood is told, with the verb that was meant",
     arguments: [
       (["log", "inpect", "n1"], "did you mean 'log inspect'"),
-      (["log", "verify"], "FOLDER is missing"),
+      (["log", "verify"], "DIR is missing"),
       (["log", "verify", "a", "b"], "'b' is one word too many"),
-      (["logs"], "unknown verb 'logs'"),
+      (["logs"], "unknown subcommand 'logs'"),
       (["log", "dump", "n1", "--from", "9", "--through", "3"], "--from 9 is after --through 3"),
       (["log", "dump", "n1", "--frm", "3"], "did you mean --from"),
       (["log", "inspect", "n1", "--format", "text"], "must be table or json"),
@@ -52,13 +52,15 @@ struct InvocationTests {
     }
   }
 
-  @Test("Help is there for the program and for each verb", arguments: Verb.allCases)
-  func helps(_ verb: Verb) throws {
-    let words = verb.rawValue.split(separator: " ").map(String.init)
-    #expect(try Invocation(words + ["--help"]) == .help(verb))
-    #expect(try Invocation(["help"] + words) == .help(verb))
-    #expect(try Invocation(Array(words.prefix(1))) == .help(nil))
-    #expect(verb.help.contains("Usage: raftctl \(verb.rawValue) FOLDER"))
-    #expect(Guide.overview.contains(verb.rawValue))
+  @Test(
+    "Help is there for the program and for each verb", arguments: Invocation.subcommands.map(\.name)
+  )
+  func helps(_ verb: String) {
+    let words = verb.split(separator: " ").map(String.init)
+    #expect(throws: HelpRequest(verb)) { try Invocation(words + ["--help"]) }
+    #expect(throws: HelpRequest(verb)) { try Invocation(["help"] + words) }
+    #expect(throws: HelpRequest(nil)) { try Invocation(Array(words.prefix(1))) }
+    #expect(Invocation.help(on: verb).contains("Usage: raftctl \(verb) DIR"))
+    #expect(Invocation.help().contains(verb))
   }
 }

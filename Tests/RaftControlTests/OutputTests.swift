@@ -15,8 +15,7 @@ struct OutputTests {
   private static func run(_ line: String) async throws -> (status: Int32?, errors: String) {
     let folder = try TemporaryFolder(prefix: "output-tests-")
     defer { folder.remove() }
-    let own = try OwnProgram.path()
-    let programs = "/" + own.split(separator: "/").dropLast().joined(separator: "/")
+    let programs = try OwnProgram.sibling("")
     let errors = "\(folder.path)/errors"
     let shell = try await ChildProcess.start(
       "/bin/sh", ["-c", "PATH=\(programs):$PATH; \(line)"], standardError: errors)

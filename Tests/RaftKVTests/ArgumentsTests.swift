@@ -157,32 +157,28 @@ struct ArgumentsTests {
   @Test(
     "Help is there for the program and for each verb",
     arguments: [
-      (["help"], nil), (["--help"], nil), ([], nil), (["help", "load"], .load),
-      (["put", "-h"], .put), (["serve", "--id", "1", "--help"], .serve),
-      (["demo", "--help"], .demo),
-    ] as [([String], Verb?)])
-  func help(words: [String], topic: Verb?) throws {
-    guard case .help(let verb) = try Invocation(words) else {
-      Issue.record("not understood as help")
-      return
-    }
-    #expect(verb == topic)
+      (["help"], nil), (["--help"], nil), ([], nil), (["help", "load"], "load"),
+      (["put", "-h"], "put"), (["serve", "--id", "1", "--help"], "serve"),
+      (["demo", "--help"], "demo"),
+    ] as [([String], String?)])
+  func help(words: [String], topic: String?) throws {
+    #expect(throws: HelpRequest(topic)) { try Invocation(words) }
   }
 
-  @Test("Each verb's help names all its options and gives an example", arguments: Verb.allCases)
-  func helpTexts(verb: Verb) {
-    let help = verb.help
-    #expect(help.contains("Usage: raft-kv \(verb.rawValue)"))
-    #expect(help.contains("Examples:\n"))
-    for option in verb.guide.options { #expect(help.contains("  --\(option.name)")) }
-    for line in help.split(separator: "\n") { #expect(line.count <= 100, "\(line)") }
-    #expect(Guide.overview.contains(verb.guide.summary))
+  @Test("The help of serve starts with the ten most needed options")
+  func firstOptions() {
+    let lines = Invocation.help(on: "serve").split(separator: "\n").filter { $0.hasPrefix("  --") }
+    #expect(
+      lines.prefix(11).map { $0.dropFirst(4).prefix { $0 != " " } } == [
+        "id", "api-addr", "raft-addr", "data", "advertise-api-addr", "advertise-raft-addr", "tls",
+        "access", "log-level", "log-format", "help",
+      ])
   }
 
   @Test(
     "What makes no sense is refused with what was expected",
     arguments: [
-      ("sevre", "unknown verb 'sevre'; did you mean 'serve'?"),
+      ("sevre", "unknown subcommand 'sevre'; did you mean 'serve'?"),
       ("--verbose", "unknown option '--verbose'"),
       ("get", "KEY is missing"),
       ("put k", "VALUE is missing"),
@@ -190,7 +186,7 @@ struct ArgumentsTests {
       ("get k --clutser a:1", "unknown option --clutser; did you mean --cluster?"),
       (
         "get k --xyz",
-        "unknown option --xyz; this verb knows --cluster, --timeout, --format, "
+        "unknown option --xyz; the options are --cluster, --timeout, --format, "
           + "--tls, --token-file"
       ),
       ("get k --cluster", "--cluster needs a value: --cluster ADDRS"),

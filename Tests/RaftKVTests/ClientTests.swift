@@ -1,6 +1,7 @@
 import Raft
 import RaftConcurrency
 import RaftHTTP
+import RaftServing
 import TestPace
 import Testing
 

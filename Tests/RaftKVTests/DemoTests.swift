@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 import Synchronization
 import TestPace
 import Testing
@@ -24,18 +25,22 @@ struct DemoTests {
     }
   }
 
-  @Test("The demonstration loses its leader and no line, and leaves nothing behind")
-  func demo() async throws {
+  @Test(
+    "The demonstration loses its leader and no line, and leaves nothing behind",
+    arguments: [nil, 600])
+  func demo(lines: Int?) async throws {
     try await Program.withFolder { folder in
-      try Self.writeLines(600, to: "\(folder)/lines.txt")
+      let (count, file) = (lines ?? DemoVerb.lineCount, "\(folder)/lines.txt")
+      try Self.writeLines(count, to: file)
       let outcome = try await Program.run(
-        ["demo", "--load", "\(folder)/lines.txt"], in: folder, within: .seconds(60).patient)
+        ["demo"] + (lines == nil ? [] : ["--load", file]), in: folder, within: .seconds(60).patient)
       let output = outcome.output
       #expect(outcome.ending == .exited(0), "\(output)\(outcome.errors)")
       #expect(output.contains("is killed (SIGKILL)"))
-      #expect(output.contains("all 600 lines are acknowledged"))
-      #expect(output.contains("all 601 acknowledged writes are read back, byte for byte"))
+      #expect(output.contains("all \(count) lines are acknowledged"))
+      #expect(output.contains("all \(count + 1) acknowledged writes are read back, byte for byte"))
       #expect(output.hasSuffix("nothing was lost or changed\n"))
+      #expect(output.count(where: \.isNewline) <= 20)
       let pids = Self.pids(in: output)
       #expect(pids.count >= 3)
       #expect(pids.filter(Program.isRunning) == [])
@@ -81,22 +86,11 @@ struct DemoTests {
   func killAll() async throws {
     try await Program.withFolder { folder in
       try Self.writeLines(3000, to: "\(folder)/lines.txt")
-      let servers = ServerList()
-      do {
-        try await Self.killAll(servers, folder)
-      } catch {
-        await servers.killAll()
-        throw error
-      }
-      await servers.killAll()
+      try await Program.withServers(in: folder) { try await Self.killAll($0, folder) }
     }
   }
 
-  private static func killAll(_ servers: ServerList, _ folder: String) async throws {
-    for id in 1...3 {
-      servers.add(
-        try await ServerProcess.start(.init(UInt64(id)), program: Program.path, folder: folder))
-    }
+  private static func killAll(_ servers: ServerList<NodeID>, _ folder: String) async throws {
     let loop = try EventLoop.start(named: "test-kill")
     let http = HTTPClient(on: loop)
     let patience = KVClient.Patience(
@@ -120,7 +114,7 @@ struct DemoTests {
     #expect(acknowledged.count >= 1000)
     #expect(acknowledged.count < 3000)
 
-    for server in servers.all { try await server.restart() }
+    for server in servers.all { try await server.start() }
     var lost: [Line] = []
     for start in stride(from: 0, to: acknowledged.count, by: 100) {
       let lines = acknowledged[start...].prefix(100)

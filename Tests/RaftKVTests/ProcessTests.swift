@@ -34,7 +34,7 @@ struct ProcessTests {
     try await Program.withFolder { folder in
       let outcome = try await Program.run(["--help"], in: folder)
       #expect(
-        outcome == Program.Outcome(ending: .exited(0), output: Guide.overview, errors: ""))
+        outcome == Program.Outcome(ending: .exited(0), output: Invocation.help(), errors: ""))
     }
   }
 

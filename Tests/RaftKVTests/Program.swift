@@ -1,6 +1,8 @@
+import Raft
 import RaftCommandLine
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 import TestPace
 import Testing
 
@@ -16,19 +18,27 @@ enum Program {
   }
 
   /// Where the program lies: beside the tests that are built together with it.
-  static let path: String = {
-    var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))
-    let count = readlink("/proc/self/exe", &buffer, buffer.count)
-    let own = String(
-      decoding: buffer.prefix(max(count, 0)).map(UInt8.init(bitPattern:)), as: UTF8.self)
-    return "/" + own.split(separator: "/").dropLast().joined(separator: "/") + "/raft-kv"
-  }()
+  static let path = (try? OwnProgram.sibling("raft-kv")) ?? "raft-kv"
 
   /// Lends a folder for data and standard errors, and removes it.
   static func withFolder(_ body: (String) async throws -> Void) async throws {
     let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
     defer { folder.remove() }
     try await body(folder.path)
+  }
+
+  /// Calls `body` with running servers that belong to no cluster yet, and kills them afterwards.
+  static func withServers(
+    _ ids: [NodeID] = [1, 2, 3], in folder: String, _ options: [String] = [],
+    _ body: (ServerList<NodeID>) async throws -> Void
+  ) async throws {
+    let servers = ServerList<NodeID>()
+    let result = await outcome {
+      for id in ids { try await servers.start(id, program: self.path, in: folder, options) }
+      try await body(servers)
+    }
+    await servers.killAll()
+    try result.get()
   }
 
   /// Starts the program; its standard error goes into the folder.
@@ -82,19 +92,17 @@ enum Program {
   }
 }
 
-extension ServerList {
+extension ServerList<NodeID> {
   /// Makes all servers voters of one cluster.
   func found(token: String? = nil) async throws {
-    let loop = try EventLoop.start(named: "test-found")
     var configuration = HTTPClient.Configuration()
     if let token { configuration.headers = { ["Authorization": "Bearer \(token)"] } }
-    let http = HTTPClient(on: loop, configuration)
-    let client = KVClient(self.all.map(\.api), http: http, patience: .ample)
-    try await client.found(at: self.all[0].api)
-    for server in self.all.dropFirst() {
-      try await client.join(server.id, api: server.api, raft: server.raft)
+    try await HTTPClient.with(configuration) { http in
+      let client = KVClient(self.all.map(\.api), http: http, patience: .ample)
+      try await client.found(at: self.all[0].api)
+      for server in self.all.dropFirst() {
+        try await client.join(server.id, api: server.api, raft: server.raft)
+      }
     }
-    await http.close()
-    await loop.shutdown()
   }
 }

@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftServing
 import TestPace
 import Testing
 
@@ -32,22 +33,11 @@ struct RecoverTests {
   @Test("One folder of three is gone on with; the others come back empty")
   func twoOfThreeLost() async throws {
     try await Program.withFolder { folder in
-      let servers = ServerList()
-      do {
-        try await Self.loseTwo(servers, in: folder)
-      } catch {
-        await servers.killAll()
-        throw error
-      }
-      await servers.killAll()
+      try await Program.withServers(in: folder) { try await Self.loseTwo($0, in: folder) }
     }
   }
 
-  private static func loseTwo(_ servers: ServerList, in folder: String) async throws {
-    for id in 1...3 {
-      servers.add(
-        try await ServerProcess.start(.init(UInt64(id)), program: Program.path, folder: folder))
-    }
+  private static func loseTwo(_ servers: ServerList<NodeID>, in folder: String) async throws {
     try await servers.found()
     let one = servers.all[0]
     let data = "\(folder)/node-1"
@@ -85,7 +75,7 @@ struct RecoverTests {
     #expect(
       try await run(["recover", "--id", "1", "--data", "\(folder)/none"]).ending == .exited(2))
 
-    try await one.restart()
+    try await one.start()
     let alone = ["--cluster", "\(one.api)"]
     #expect(try await run(["get", "k"] + alone).output == "v\n")
     #expect(try await run(["status"] + alone).output.contains("without nodes 2, 3: Ann: burned"))
@@ -93,12 +83,12 @@ struct RecoverTests {
     await servers.killAll()
     #expect(try await run(recover).ending == .exited(1))
     #expect(try await run(recover + ["--backup"]).output.contains(" --backup --unsafe --last "))
-    try await one.restart()
+    try await one.start()
     // A watcher of the lost cluster is told, although the restored one has nothing for it.
     let watch = try await run(["watch", "", "--since", "500"] + alone)
     #expect(watch.ending == .exited(1) && watch.errors.contains("the cluster was restored"))
     let two = servers.all[1]
-    try await two.restart()
+    try await two.start()
     let join = try await run(["join", "2", "\(two.api)", "\(two.raft)"] + alone)
     #expect(join.ending == .exited(0))
     #expect(try await run(["get", "k", "--cluster", "\(two.api)"]).output == "v\n")

@@ -2,6 +2,7 @@ import Raft
 import RaftCommandLine
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 import TestPace
 import Testing
 
@@ -54,24 +55,13 @@ struct RefillTests {
   @Test("A server that comes back with an older folder is named, and gets what it lost when told")
   func olderFolder() async throws {
     try await Program.withFolder { folder in
-      let servers = ServerList()
-      do {
-        try await Self.putBack(2, of: servers, in: folder)
-      } catch {
-        await servers.killAll()
-        throw error
-      }
-      await servers.killAll()
+      try await Program.withServers(in: folder) { try await Self.putBack(2, of: $0, in: folder) }
     }
   }
 
   private static func putBack(
-    _ id: NodeID, of servers: ServerList, in folder: String
+    _ id: NodeID, of servers: ServerList<NodeID>, in folder: String
   ) async throws {
-    for id in 1...3 {
-      servers.add(
-        try await ServerProcess.start(.init(UInt64(id)), program: Program.path, folder: folder))
-    }
     let addresses = servers.all.map { String(describing: $0.api) }.joined(separator: ",")
     func run(_ words: String...) async throws -> Program.Outcome {
       try await Program.run(words + ["--cluster", addresses], in: folder)
@@ -81,13 +71,13 @@ struct RefillTests {
     let data = "\(folder)/node-\(id)"
     await server.kill()
     try await Program.command("/bin/cp", "-a", data, "\(data)-older", in: folder)
-    try await server.restart()
+    try await server.start()
     #expect(try await run("put", "k", "v").ending == .exited(0))
     #expect(try await Self.await("0", in: 8, ofNode: id) { try await run("status") })
     await server.kill()
     try await Program.command("/bin/rm", "-r", data, in: folder)
     try await Program.command("/bin/mv", "\(data)-older", data, in: folder)
-    try await server.restart()
+    try await server.start()
 
     let trouble = "node \(id) is not up to date: the peer lost entries"
     #expect(try await Program.await { try await run("status").output.contains(trouble) })

@@ -1,6 +1,7 @@
 import Raft
 import RaftCommandLine
 import RaftHTTP
+import RaftServing
 import TestPace
 import Testing
 
@@ -23,25 +24,17 @@ struct RelocateTests {
   @Test("They form their cluster again, and lose nothing")
   func allMove() async throws {
     try await Program.withFolder { folder in
-      let servers = ServerList()
-      var moved: [ChildProcess] = []
-      do {
+      try await Program.withServers(in: folder) { servers in
         try await Self.found(servers, in: folder)
-        try await Self.move(servers, in: folder, &moved)
-      } catch {
-        await servers.killAll()
+        var moved: [ChildProcess] = []
+        let result = await outcome { try await Self.move(servers, in: folder, &moved) }
         for child in moved { await Self.kill(child) }
-        throw error
+        try result.get()
       }
-      for child in moved { await Self.kill(child) }
     }
   }
 
-  private static func found(_ servers: ServerList, in folder: String) async throws {
-    for id in 1...3 {
-      servers.add(
-        try await ServerProcess.start(.init(UInt64(id)), program: Program.path, folder: folder))
-    }
+  private static func found(_ servers: ServerList<NodeID>, in folder: String) async throws {
     try await servers.found()
     let put = ["put", "k", "v", "--cluster", "\(servers.all[0].api)"]
     #expect(try await Program.run(put, in: folder).ending == .exited(0))
@@ -51,7 +44,7 @@ struct RelocateTests {
   private static func moved(_ address: SocketAddress) -> String { "127.0.0.2:\(address.port)" }
 
   private static func move(
-    _ servers: ServerList, in folder: String, _ moved: inout [ChildProcess]
+    _ servers: ServerList<NodeID>, in folder: String, _ moved: inout [ChildProcess]
   ) async throws {
     let members = servers.all.map { "\($0.id)=\(Self.moved($0.api))/\(Self.moved($0.raft))" }
       .joined(separator: ",")

@@ -23,13 +23,7 @@ struct SecurityTests {
       for word in ["look", "change", "rule"] {
         #expect(Output.write("\(word)\n", toFile: "\(folder)/\(word)"))
       }
-      let servers = ServerList()
-      do {
-        for id in 1...2 {
-          servers.add(
-            try await ServerProcess.start(
-              .init(UInt64(id)), program: Program.path, folder: folder, ["--access", access]))
-        }
+      try await Program.withServers([1, 2], in: folder, ["--access", access]) { servers in
         func run(_ words: String..., as who: String?) async throws -> Program.Outcome {
           try await Program.run(
             words + ["--cluster", "\(servers.all[0].api)"]
@@ -43,11 +37,7 @@ struct SecurityTests {
         #expect(tooLittle.errors.contains("your right is 'read', and this needs 'write'"))
         #expect(try await run("leave", "2", as: "change").errors.contains("needs 'operate'"))
         #expect(try await run("get", "k", as: nil).errors.contains("say who you are"))
-      } catch {
-        await servers.killAll()
-        throw error
       }
-      await servers.killAll()
     }
   }
 
@@ -82,28 +72,15 @@ struct SecurityTests {
   @Test("A running cluster moves from plain text to TLS, and loses no write")
   func move() async throws {
     try await Program.withFolder { folder in
-      let servers = ServerList()
-      let loop = try EventLoop.start(named: "test-client")
-      do {
-        for id in 1...3 {
-          servers.add(
-            try await ServerProcess.start(.init(UInt64(id)), program: Program.path, folder: folder)
-          )
-        }
+      try await Program.withServers(in: folder) { servers in
         try await servers.found()
-        try await Self.move(servers, in: folder, on: loop)
-      } catch {
-        await servers.killAll()
-        await loop.shutdown()
-        throw error
+        try await EventLoop.with { try await Self.move(servers, in: folder, on: $0) }
       }
-      await servers.killAll()
-      await loop.shutdown()
     }
   }
 
   private static func move(
-    _ servers: ServerList, in folder: String, on loop: EventLoop
+    _ servers: ServerList<NodeID>, in folder: String, on loop: EventLoop
   ) async throws {
     let certificates = IssuedCertificates(in: "\(folder)/tls", cluster: "test")
     var encrypted = HTTPClient.Configuration()
@@ -119,9 +96,8 @@ struct SecurityTests {
       for server in servers.all {
         let id = server.id.rawValue
         try certificates.issue(member: id)
-        server.askToStop()
-        #expect(await server.end(within: .seconds(30).patient) == .exited(0))
-        try await server.restart(with: [
+        try await server.stop(within: .seconds(30).patient)
+        try await server.start(with: [
           "--tls", certificates.folder(ofMember: id), "--tls-mode", mode.rawValue,
         ])
         // The next one stops when this one has caught up.

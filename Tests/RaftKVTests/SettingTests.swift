@@ -29,7 +29,7 @@ struct SettingTests {
     let fields = Set(self.fields(Configuration()).keys)
     #expect(fields.count == 48)
     #expect(fields == Set(Setting.all.map(\.field) + ["role", "flightRecording", "applyMarker"]))
-    let options = Verb.serve.guide.options.map(\.name)
+    let options = Guide.serve.options.map(\.name)
     #expect(Set(options).count == options.count)
     for field in fields { #expect(options.contains(Setting.optionName(of: field)), "\(field)") }
   }
@@ -166,7 +166,7 @@ struct SettingTests {
 
   @Test("The help sorts the options by what they are about, with their defaults")
   func help() {
-    let help = Verb.serve.help
+    let help = Invocation.help(on: "serve")
     for group in Setting.Group.allCases { #expect(help.contains("\n\n\(group.rawValue):\n  --")) }
     let elections = help.split(separator: "\nElections and heartbeats:\n").last.map(String.init)
     #expect(elections?.hasPrefix("  --heartbeat-interval MS") == true)

@@ -7,9 +7,7 @@ import Testing
 @Suite("Where a server listens, and where others reach it")
 struct ServedAddressTests {
   private static let guide = Guide(
-    summary: "", operands: [],
-    options: [Guide.Option("api-addr", "HOST:PORT", "")] + Guide.Option.advertisedAddresses,
-    text: "", examples: [])
+    summary: "", options: Guide.Option.server(data: ""), examples: [])
 
   private static func served(_ words: String...) throws -> ServedAddress {
     try #require(try Arguments(words, for: "serve", Self.guide)).servedAddress("api")

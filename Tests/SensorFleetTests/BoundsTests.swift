@@ -1,5 +1,6 @@
 import RaftHTTP
 import RaftJSON
+import RaftServing
 import TestPace
 import Testing
 

@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftHTTP
 import RaftJSON
 import RaftPlatform
+import RaftServing
 import RaftStoreTesting
 import SensorFleetModel
 import TestPace

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftPlatform
+import RaftServing
 import SensorFleetModel
 import TestPace
 import Testing

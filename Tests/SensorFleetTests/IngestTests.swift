@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 import TestPace
 import Testing
 

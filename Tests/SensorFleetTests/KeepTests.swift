@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftHTTP
+import RaftServing
 import SensorFleetModel
 import TestPace
 import Testing

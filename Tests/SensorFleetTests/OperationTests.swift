@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftHTTP
 import RaftJSON
 import RaftPlatform
+import RaftServing
 import SensorFleetModel
 import TestPace
 import Testing
@@ -173,7 +174,8 @@ struct OperationTests {
       await #expect(throws: Failure.self) {
         try await rig.wait(for: "the server to end") { false }
       }
-      #expect(rig.lastWords.contains("empty that folder, and start it with --join 127.0.0.1:9"))
+      #expect(
+        rig.servers.logTails.contains("empty that folder, and start it with --join 127.0.0.1:9"))
     }
   }
 
@@ -213,7 +215,7 @@ struct OperationTests {
       let late = Task { try await Self.store(5, in: rig) }
       try await FleetVerification(rig: rig, ledger: before).run()
       try await rig.wait(for: "the server to say so") {
-        rig.all[0].lastWords.contains("is full: no readings are stored here")
+        rig.all[0].logTail.contains("is full: no readings are stored here")
       }
       disk.set(.freeBytes, -1)
       try await FleetVerification(rig: rig, ledger: try await late.value).run()
@@ -233,7 +235,7 @@ struct OperationTests {
       storing.cancel()
       _ = await storing.value
       #expect(error?.message.hasPrefix("server 1 ended by itself") == true)
-      #expect(rig.lastWords.contains("the device reported an input/output error"))
+      #expect(rig.servers.logTails.contains("the device reported an input/output error"))
     }
   }
 }

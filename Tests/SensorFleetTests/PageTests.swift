@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftPlatform
+import RaftServing
 import TestPace
 import Testing
 

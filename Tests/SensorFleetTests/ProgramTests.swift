@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 import TestPace
 import Testing
 
@@ -63,7 +64,7 @@ struct ProgramTests {
         #expect(try await rig.client.store(batch).missing.isEmpty)
         ledger.note(batch)
       }
-      await rig.killAll()
+      await rig.servers.killAll()
       for server in rig.all { try await server.restart() }
       rig.refreshClient()
       try await rig.settle("all to be in sync again")
@@ -140,18 +141,10 @@ struct ProgramTests {
 
 @Suite("The words of sensor-fleet")
 struct InvocationTests {
-  @Test("Each verb's help names all its options and gives an example", arguments: Verb.allCases)
-  func help(verb: Verb) {
-    #expect(verb.help.contains("Usage: sensor-fleet \(verb.rawValue)"))
-    for option in verb.guide.options { #expect(verb.help.contains("  --\(option.name)")) }
-    for line in verb.help.split(separator: "\n") { #expect(line.count <= 100, "\(line)") }
-    #expect(Guide.overview.contains(verb.guide.summary))
-  }
-
   @Test(
     "What makes no sense is refused with what was expected",
     arguments: [
-      ("sevre", "unknown verb 'sevre'; did you mean 'serve'?"),
+      ("sevre", "unknown subcommand 'sevre'; did you mean 'serve'?"),
       ("serve", "--id is missing"),
       ("serve --id x", "--id must be a number, not 'x'"),
       (

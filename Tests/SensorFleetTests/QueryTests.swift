@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftHTTP
 import RaftJSON
 import RaftStoreTesting

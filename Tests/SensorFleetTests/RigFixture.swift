@@ -1,6 +1,8 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftPlatform
+import RaftServing
+import SensorFleetModel
 import TestPace
 
 @testable import sensor_fleet
@@ -8,10 +10,7 @@ import TestPace
 /// Fleets of processes for tests.
 enum RigFixture {
   /// Where the program lies: beside the tests that are built together with it.
-  static func path() throws -> String {
-    let own = try OwnProgram.path()
-    return "/" + own.split(separator: "/").dropLast().joined(separator: "/") + "/sensor-fleet"
-  }
+  static func path() throws -> String { try OwnProgram.sibling("sensor-fleet") }
 
   /// Lends a folder, and a rig of processes in it; nothing is left.
   static func withRig(
@@ -20,21 +19,14 @@ enum RigFixture {
   ) async throws {
     let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
     defer { folder.remove() }
-    let loop = try EventLoop.start(named: "test-fleet")
-    let http = HTTPClient(on: loop)
-    let rig = FleetRig(
-      program: try program ?? Self.path(), folder: folder.path, arguments: arguments, http: http,
-      timeline: Timeline { _ in })
-    let result: Result<Void, any Error>
-    do {
-      result = .success(try await body(rig, folder.path))
-    } catch {
-      result = .failure(error)
+    try await HTTPClient.with { http in
+      let rig = FleetRig(
+        ServerList(), program: try program ?? Self.path(), folder: folder.path,
+        arguments: arguments, http: http, timeline: Timeline { _ in })
+      let result = await outcome { try await body(rig, folder.path) }
+      await rig.servers.killAll()
+      try result.get()
     }
-    await rig.killAll()
-    await http.close()
-    await loop.shutdown()
-    try result.get()
   }
 
   static func send(

@@ -96,14 +96,13 @@ package struct RelocateVerb: Sendable {
 }
 
 extension Guide {
-  /// The help of the verb.
+  /// The help of the subcommand.
   package static func relocate(of program: String) -> Guide {
     Guide(
       summary: "Gives a stopped server the new addresses of its cluster's servers.",
-      operands: [],
       options: [
-        Option("id", "N", "The server's number. Required."),
-        Option("data", "DIR", "Its folder; the server must not run. Required."),
+        Option("id", "N", "The node ID. Required."),
+        Option("data", "DIR", "The data directory; the server must not run. Required."),
         Option(
           "members", "N=API_ADDR/RAFT_ADDR,…",
           "The servers that moved, with their new addresses. Required."),
@@ -111,9 +110,9 @@ extension Guide {
       text: """
         For a cluster whose servers all have new addresses, so that no leader can be elected. Run it
         on each server with the same --members, then start the servers at their new addresses. The
-        leader puts these into the membership. No data is lost or changed.
-        Servers with host names need no relocation: change the names' addresses. If only one server
-        moved, give its new address to the leader while the cluster runs.
+        leader puts these into the membership. No data is lost or changed. Servers with host names
+        need no relocation: change the names' addresses. If only one server moved, give its new
+        address to the leader while the cluster runs.
         """,
       examples: [
         "\(program) relocate --id 1 --data n1 \\",

@@ -82,16 +82,3 @@ extension Arguments {
     return ServedAddress(listening, advertised: advertised)
   }
 }
-
-extension Guide.Option {
-  /// The options with the addresses at which other machines reach a server.
-  package static let advertisedAddresses = [
-    Guide.Option(
-      "advertise-api-addr", "HOST:PORT",
-      "Where clients reach it, if not at --api-addr: behind published\nports, or when it listens "
-        + "on all addresses (0.0.0.0, [::]).\nPort 0: the port that it listens on."),
-    Guide.Option(
-      "advertise-raft-addr", "HOST:PORT",
-      "Where the other servers reach it, if not at --raft-addr."),
-  ]
-}

@@ -5,7 +5,7 @@ import RaftConcurrency
 import RaftHTTP
 import RaftServing
 
-/// The program: parses the command line, runs the verb, and exits with its status.
+/// The program: parses the command line, runs the subcommand, and exits with its status.
 @main
 enum Main {
   /// The name of the program.
@@ -14,16 +14,14 @@ enum Main {
   /// The main thread only waits for signals; other threads do the work.
   static func main() {
     raft_share_memory()
-    let run = ProgramRun(Self.program)
-    let invocation: Invocation
-    do throws(UsageError) {
-      invocation = try Invocation(Array(CommandLine.arguments.dropFirst()))
-    } catch {
-      run.refuse(error)
-    }
-    run.perform(
-      parent: invocation.parent, invocation.endsInOrder ? .stopsInOrder : .endsAtOnce
-    ) { stop throws(Failure) in
+    let invocation = Invocation.parseOrExit()
+    let (parent, interruption): (Int32?, ProgramRun.Interruption) =
+      switch invocation {
+      case .serve(let options): (options.parent, .stopsInOrder)
+      case .demo: (nil, .stopsInOrder)
+      default: (nil, .endsAtOnce)
+      }
+    ProgramRun(Self.program).perform(parent: parent, interruption) { stop throws(Failure) in
       try await Self.report(on: invocation, until: stop)
     }
   }
@@ -32,49 +30,45 @@ enum Main {
     on invocation: Invocation, until stop: Promise<ExitCode>
   ) async throws(Failure) -> Report {
     switch invocation {
-    case .help(let verb):
-      return Report(output: verb?.help ?? Guide.overview)
     case .serve(let options):
       return try await ServeVerb(options: options).serve(until: stop)
-    case .demo(let options):
-      return try await DemoVerb(options: options).play(until: stop)
+    case .demo(let verb):
+      return try await verb.play(until: stop)
     case .put(let key, let value, let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         try await KeyVerbs(client: client, format: options.format).put(key, value)
       }
     case .get(let key, let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         try await KeyVerbs(client: client, format: options.format).get(key)
       }
     case .compareAndSet(let key, let version, let value, let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         try await KeyVerbs(client: client, format: options.format)
           .compareAndSet(key, version, value)
       }
     case .map(let verb, let options):
-      return try await options.withClient { client throws(ClientError) in
-        try await verb.perform(with: client, as: options.format)
-      }
+      return try await options.withClient { try await verb.perform(with: $0, as: options.format) }
     case .status(let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         await StatusVerb(client: client, format: options.format).status()
       }
     case .join(let id, let api, let raft, let role, let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         try await client.join(id, api: api, raft: raft, as: role)
         return Report(output: "server \(id) is a voter\n")
       }
     case .leave(let id, let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         try await client.leave(id)
         return Report(output: "server \(id) is removed\n")
       }
     case .transfer(let target, let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         try await TransferVerb(client: client, format: options.format).transfer(to: target)
       }
     case .refill(let id, let options):
-      return try await options.withClient { client throws(ClientError) in
+      return try await options.withClient { client in
         try await client.allowLogReversion(of: id)
         return Report(output: "server \(id) may receive the lost entries again\n")
       }
@@ -87,31 +81,12 @@ enum Main {
         return (stores.log, stores.snapshots)
       }
     case .steer(let verb):
-      return try await verb.options.withClient { client throws(ClientError) in
-        try await verb.perform(with: client)
-      }
+      return try await verb.options.withClient { try await verb.perform(with: $0) }
     case .load(let path, let concurrency, let options):
-      return try await options.withClient { client throws(Failure) in
+      return try await options.withClient { client in
         try await LoadVerb(client: client, format: options.format, concurrency: concurrency)
           .load(path)
       }
     }
-  }
-}
-
-extension Invocation {
-  /// Whether the verb stops gracefully when it is interrupted.
-  fileprivate var endsInOrder: Bool {
-    switch self {
-    case .serve, .demo: true
-    case .help, .put, .get, .compareAndSet, .map, .status, .join, .leave, .transfer, .refill,
-      .recover, .relocate, .steer, .load:
-      false
-    }
-  }
-
-  /// The parent process: this one ends when it ends.
-  fileprivate var parent: Int32? {
-    if case .serve(let options) = self { options.parent } else { nil }
   }
 }

@@ -4,23 +4,21 @@ import RaftConcurrency
 import RaftFileStore
 import RaftServing
 
-/// The program: parses the command line, runs the verb, and exits with a status.
+/// The program: parses the command line, runs the subcommand, and exits with a status.
 @main
 enum Main {
   /// The name of the program.
   static let program = "sensor-fleet"
 
   static func main() {
-    let run = ProgramRun(Self.program)
-    let invocation: Invocation
-    do throws(UsageError) {
-      invocation = try Invocation(Array(CommandLine.arguments.dropFirst()))
-    } catch {
-      run.refuse(error)
-    }
-    run.perform(
-      parent: invocation.parent, invocation.endsInOrder ? .stopsInOrder : .endsAtOnce
-    ) { stop throws(Failure) in
+    let invocation = Invocation.parseOrExit()
+    let (parent, interruption): (Int32?, ProgramRun.Interruption) =
+      switch invocation {
+      case .serve(let options): (options.parent, .stopsInOrder)
+      case .demo, .verify, .bench: (nil, .stopsInOrder)
+      default: (nil, .endsAtOnce)
+      }
+    ProgramRun(Self.program).perform(parent: parent, interruption) { stop throws(Failure) in
       try await Self.report(on: invocation, until: stop)
     }
   }
@@ -29,7 +27,6 @@ enum Main {
     on invocation: Invocation, until stop: Promise<ExitCode>
   ) async throws(Failure) -> Report {
     switch invocation {
-    case .help(let verb): return Report(output: verb?.help ?? Guide.overview)
     case .serve(let options): return try await ServeVerb(options: options).serve(until: stop)
     case .found(let options): return try await options.perform()
     case .leave(let options): return try await options.perform()
@@ -49,20 +46,5 @@ enum Main {
     case .verify(let verb): return try await verb.play(until: stop)
     case .bench(let options): return try await BenchVerb(options: options).measure(until: stop)
     }
-  }
-}
-
-extension Invocation {
-  /// Whether the verb must clean up when it is interrupted.
-  fileprivate var endsInOrder: Bool {
-    switch self {
-    case .serve, .demo, .verify, .bench: true
-    case .help, .found, .leave, .keep, .relocate, .ingest, .query, .devices, .export, .status: false
-    }
-  }
-
-  /// The parent process, with which this one shall end.
-  fileprivate var parent: Int32? {
-    if case .serve(let options) = self { options.parent } else { nil }
   }
 }

@@ -13,9 +13,12 @@ struct InvocationTests {
   @Test(
     "What cannot be understood is answered by a sentence",
     arguments: [
-      ("walk", "unknown verb 'walk': it must be run, replay, shrink, soak, failover or transcript"),
-      ("run 7", "run takes no word '7'; seeds are named by --seeds FIRST..LAST"),
-      ("run --seeds", "--seeds needs a value"),
+      (
+        "walk",
+        "unknown subcommand 'walk'; there are run, replay, shrink, soak, failover, transcript, work"
+      ),
+      ("run 7", "'7' is one word too many"),
+      ("run --seeds", "--seeds needs a value: --seeds FIRST..LAST"),
       ("run --seeds 9..3", "--seeds must be one seed or FIRST..LAST, as in 1..2000, not '9..3'"),
       ("run --seeds 1...3", "--seeds must be one seed or FIRST..LAST, as in 1..2000, not '1...3'"),
       ("run --jobs 0", "--jobs must be a number from 1 to 256, not '0'"),
@@ -29,7 +32,9 @@ struct InvocationTests {
       ("run --node --node", "--node is given twice"),
       ("run --nodes 10", "--nodes must be a number from 1 to 9, not '10'"),
       ("run --steps 0", "--steps must be a number from 1 to 1000000000, not '0'"),
-      ("replay", "which seed? It is missing"),
+      ("replay", "SEED|FILE is missing"),
+      ("replay 1 --detail changes", "--detail is for flight recordings, not for seeds"),
+      ("replay x --node", "a seed is a number, not 'x'"),
       ("shrink x", "a seed is a number, not 'x'"),
       ("replay 1 2", "'2' is one word too many: one seed at a time"),
       ("replay 1 --from 5 --to 4", "--from 5 lies behind --to 4"),
@@ -45,11 +50,12 @@ struct InvocationTests {
       (
         "replay 1 --only-calls 3 --without-calls 4", "--only-calls already leaves all others out"
       ),
-      ("soak 7", "soak takes no word '7'; its first seed is named by --first SEED"),
+      ("soak 7", "'7' is one word too many"),
       ("soak --first -7", "--first must be a seed to go on from, not '-7'"),
     ])
   func refusals(line: String, problem: String) {
-    #expect(throws: UsageError(problem)) { try Invocation(Self.words(line)) }
+    let verb = line == "walk" ? nil : Self.words(line)[0]
+    #expect(throws: UsageError(problem, verb: verb)) { try Invocation(Self.words(line)) }
   }
 
   @Test("An unknown option is answered by those that there are")
@@ -57,8 +63,8 @@ struct InvocationTests {
     let error = #expect(throws: UsageError.self) { try Invocation(["soak", "--hours", "1"]) }
     #expect(
       error?.problem
-        == "unknown option --hours; this verb knows --minutes, --first, --steps, --jobs")
-    #expect(error?.text(of: "raft-sim").hasSuffix("\nTry 'raft-sim --help'.") == true)
+        == "unknown option --hours; the options are --minutes, --first, --steps, --jobs")
+    #expect(error?.text(of: "raft-sim").hasSuffix("\nTry 'raft-sim soak --help'.") == true)
   }
 
   @Test("An unknown profile is answered by those that there are")
@@ -69,7 +75,7 @@ struct InvocationTests {
 
   @Test("Help is given for the asking", arguments: ["", "help", "run --help", "replay -h"])
   func help(line: String) throws {
-    #expect(try Invocation(Self.words(line)) == .help)
+    #expect(throws: HelpRequest.self) { try Invocation(Self.words(line)) }
   }
 
   @Test("A run of nodes knows all options that one of engines knows")

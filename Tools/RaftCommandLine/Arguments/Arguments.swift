@@ -1,10 +1,11 @@
 /// The parsed words after a verb: operands, and options with and without a value.
 package struct Arguments {
-  /// The verb, whose help an error points to; `nil` for the program's own help.
-  package let verb: String?
+  /// The subcommand, whose help an error points to.
+  package let verb: String
   /// The words without dashes.
   package private(set) var operands: [String] = []
   private let known: [Guide.Option]
+  private let allowsRepeats: Bool
   private var values: [String: String] = [:]
 
   /// An error lists the known options if there are at most this many.
@@ -15,11 +16,12 @@ package struct Arguments {
   /// - Throws: ``UsageError`` for an unknown or repeated option, a missing value, or operands that
   ///   are missing or too many.
   package init?(
-    _ words: some Sequence<String>, for verb: String, _ guide: Guide
+    _ words: some Sequence<String>, for verb: String, _ guide: Guide, allowsRepeats: Bool = false
   ) throws(UsageError) {
     self.verb = verb
     self.known = guide.options
-    guard try self.take(words, help: ["--help", "-h"]) else { return nil }
+    self.allowsRepeats = allowsRepeats
+    guard try self.take(words) else { return nil }
     let names = guide.operands
     guard self.operands.count >= names.count(where: { !$0.hasPrefix("[") }) else {
       throw self.error("\(names[self.operands.count]) is missing")
@@ -29,21 +31,8 @@ package struct Arguments {
     }
   }
 
-  /// Parses the words; options have values, flags have none, and any number of operands is allowed.
-  ///
-  /// - Throws: ``UsageError`` for an unknown or repeated option, or a missing value.
-  package init(
-    _ words: some Sequence<String>, options: [String], flags: [String] = []
-  ) throws(UsageError) {
-    self.verb = nil
-    self.known = options.map { Guide.Option($0, "", "") } + flags.map { Guide.Option($0, nil, "") }
-    _ = try self.take(words, help: [])
-  }
-
   /// Parses all words; `false` if one asks for help.
-  private mutating func take(
-    _ words: some Sequence<String>, help: [String]
-  ) throws(UsageError) -> Bool {
+  private mutating func take(_ words: some Sequence<String>) throws(UsageError) -> Bool {
     var rest = Array(words)[...]
     var isBehindOptions = false
     while let word = rest.popFirst() {
@@ -51,7 +40,7 @@ package struct Arguments {
         self.operands.append(word)
       } else if word == "--" {
         isBehindOptions = true
-      } else if help.contains(word) {
+      } else if word == "--help" || word == "-h" {
         return false
       } else if word.hasPrefix("--") {
         try self.takeOption(word.dropFirst(2), &rest)
@@ -70,7 +59,9 @@ package struct Arguments {
     guard let option = self.known.first(where: { $0.name == name }) else {
       throw self.error("unknown option --\(name)\(self.hint(for: name))")
     }
-    guard self.values[name] == nil else { throw self.error("--\(name) is given twice") }
+    guard self.allowsRepeats || !self.has(name) else {
+      throw self.error("--\(name) is given twice")
+    }
     switch (option.value, parts.count) {
     case (nil, 1):
       self.values[name] = ""
@@ -80,8 +71,7 @@ package struct Arguments {
       self.values[name] = String(parts[1])
     case (let placeholder?, _):
       guard let value = rest.popFirst() else {
-        let form = placeholder.isEmpty ? "" : ": --\(name) \(placeholder)"
-        throw self.error("--\(name) needs a value\(form)")
+        throw self.error("--\(name) needs a value: --\(name) \(placeholder)")
       }
       self.values[name] = value
     }
@@ -91,7 +81,7 @@ package struct Arguments {
     let names = self.known.map(\.name)
     if let meant = likelyMeant(name, among: names) { return "; did you mean --\(meant)?" }
     guard (1...Self.namedMax).contains(names.count) else { return "" }
-    return "; this verb knows \(names.map { "--\($0)" }.joined(separator: ", "))"
+    return "; the options are \(names.map { "--\($0)" }.joined(separator: ", "))"
   }
 
   /// A usage error that points to this verb's help.
@@ -142,7 +132,13 @@ package struct Arguments {
   package func choice<Choice: RawRepresentable & CaseIterable>(
     _ name: String, of type: Choice.Type = Choice.self
   ) throws(UsageError) -> Choice? where Choice.RawValue == String {
-    guard let text = self.values[name] else { return nil }
+    try self.values[name].map { text throws(UsageError) in try self.choice(text, for: name) }
+  }
+
+  /// A part of the option's value as one of these words.
+  package func choice<Choice: RawRepresentable & CaseIterable>(
+    _ text: String, for name: String
+  ) throws(UsageError) -> Choice where Choice.RawValue == String {
     guard let choice = Choice(rawValue: text) else {
       let words = Choice.allCases.map(\.rawValue).joined(separator: " or ")
       throw self.error("--\(name) must be \(words), not '\(text)'")

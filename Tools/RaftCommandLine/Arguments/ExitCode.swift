@@ -31,6 +31,27 @@ package struct Failure: Error, CustomStringConvertible {
     self.message = message
   }
 
+  /// The failure with which a program ends after this error.
+  package init(_ error: any Error) {
+    self = error as? Failure ?? Failure((error as? any ExitCodeError)?.code ?? .failed, "\(error)")
+  }
+
   /// The message.
   package var description: String { self.message }
+}
+
+/// An error that determines the exit status of the program.
+package protocol ExitCodeError: Error {
+  /// The exit status.
+  var code: ExitCode { get }
+}
+
+/// The result of an operation, for callers that must clean up before they throw.
+package func outcome<Value>(of operation: () async throws -> Value) async -> Result<Value, Failure>
+{
+  do {
+    return .success(try await operation())
+  } catch {
+    return .failure(Failure(error))
+  }
 }

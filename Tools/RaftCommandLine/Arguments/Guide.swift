@@ -1,4 +1,4 @@
-/// The operands and options of a verb, and the text of its help.
+/// The operands and options of a subcommand, and the text of its help.
 package struct Guide: Sendable {
   /// An option: `--name` alone, or followed by a value.
   package struct Option: Sendable {
@@ -18,9 +18,14 @@ package struct Guide: Sendable {
       self.text = text
       self.group = group
     }
+
+    /// The options under a heading.
+    package static func group(_ heading: String, _ options: [Option]) -> [Option] {
+      options.map { Option($0.name, $0.value, $0.text, group: heading) }
+    }
   }
 
-  /// The purpose of the verb, in one line.
+  /// The purpose of the subcommand, in one line.
   package let summary: String
   /// The words without dashes, in order.
   ///
@@ -28,14 +33,15 @@ package struct Guide: Sendable {
   package let operands: [String]
   /// The options, in the order in which the help lists them.
   package let options: [Option]
-  /// Further text for the reader.
+  /// Further paragraphs; the help wraps them, except for indented lines.
   package let text: String
   /// Command lines to try.
   package let examples: [String]
 
   /// Creates a guide.
   package init(
-    summary: String, operands: [String], options: [Option], text: String, examples: [String]
+    summary: String, operands: [String] = [], options: [Option] = [], text: String = "",
+    examples: [String]
   ) {
     self.summary = summary
     self.operands = operands
@@ -45,59 +51,72 @@ package struct Guide: Sendable {
   }
 }
 
-extension Guide.Option {
-  /// The name and the placeholder of the value.
-  fileprivate var form: String { self.name + (self.value.map { " \($0)" } ?? "") }
+extension Guide {
+  private static let lineWidth = 100
+  /// A longer option gets a line of its own.
+  private static let columnWidthMax = 32
 
-  /// The option's lines in the help, with `width` characters for the first column.
-  fileprivate func row(width: Int) -> String {
-    let indent = String(repeating: " ", count: width + 6)
-    let padding = String(repeating: " ", count: width - self.form.count)
-    let lines = self.text.split(separator: "\n").flatMap { Self.wrapped($0, to: 94 - width) }
-    return "  --\(self.form)\(padding)  \(lines.joined(separator: "\n" + indent))\n"
+  /// The complete help of a subcommand of this program.
+  package func help(for subcommand: String, of program: String) -> String {
+    let options = self.options + [Option("help", nil, "This text.")]
+    let rows = options.map { option in
+      Row(
+        option.group ?? "Options", "--\(option.name)" + (option.value.map { " \($0)" } ?? ""),
+        option.text)
+    }
+    return self.page(usage: [program, subcommand] + self.operands, rows, text: self.text)
   }
 
-  /// Breaks the line between words, so that no part is longer than `width`.
-  private static func wrapped(_ line: Substring, to width: Int) -> [String] {
-    var lines: [String] = []
-    for word in line.split(separator: " ") {
-      if let last = lines.last, last.count + 1 + word.count <= width {
-        lines[lines.count - 1] = "\(last) \(word)"
-      } else {
-        lines.append(String(word))
+  /// The help of a whole program.
+  func overview(of program: String, _ subcommands: [(name: String, guide: Guide)]) -> String {
+    self.page(
+      usage: [program, "SUBCOMMAND"] + self.operands,
+      subcommands.map { Row("Subcommands", $0.name, $0.guide.summary) },
+      text: "'\(program) SUBCOMMAND --help' shows options and examples.\n\n\(self.text)")
+  }
+
+  private typealias Row = (heading: String, term: String, text: String)
+
+  private func page(usage: [String], _ rows: [Row], text: String) -> String {
+    var parts = [Self.wrapped(self.summary), "Usage: \(usage.joined(separator: " ")) [options]"]
+    let width = rows.map(\.term.count).filter { $0 <= Self.columnWidthMax }.max() ?? 0
+    var headings: Set<String> = []
+    for heading in rows.map(\.heading) where headings.insert(heading).inserted {
+      let lines = rows.filter { $0.heading == heading }.map { row in
+        let gap =
+          row.term.count > width
+          ? "\n" + Self.spaces(width + 4) : Self.spaces(width + 2 - row.term.count)
+        return "\n  \(row.term)\(gap)\(Self.wrapped(row.text, indent: width + 4))"
+      }
+      parts.append("\(heading):" + lines.joined())
+    }
+    parts += text.split(separator: "\n\n").map { Self.wrapped(String($0)) }
+    parts.append("Examples:" + self.examples.map { "\n  \($0)" }.joined())
+    return parts.joined(separator: "\n\n") + "\n"
+  }
+
+  /// Fills lines with the words of a paragraph that starts at column `indent`; keeps indented lines.
+  private static func wrapped(_ paragraph: String, indent: Int = 0) -> String {
+    var lines: [Substring] = []
+    for line in paragraph.split(separator: "\n") {
+      guard !line.hasPrefix(" ") else {
+        lines.append(line)
+        continue
+      }
+      var words = line.split(separator: " ")[...]
+      while var word = words.popFirst() {
+        if word == "Default:", let value = words.popFirst() { word += " \(value)" }
+        if let last = lines.last, !last.hasPrefix(" "),
+          indent + last.count + word.count < self.lineWidth
+        {
+          lines[lines.count - 1] += " \(word)"
+        } else {
+          lines.append(word)
+        }
       }
     }
-    return lines
-  }
-}
-
-extension Guide {
-  /// The complete help of a verb of this program.
-  package func help(for verb: String, of program: String) -> String {
-    let words = [program, verb] + self.operands + ["[options]"]
-    var help = "\(self.summary)\n\nUsage: \(words.joined(separator: " "))\n\nOptions:\n"
-    let width = (["help"] + self.options.map(\.form)).map(\.count).max() ?? 0
-    let rest = Option("help", nil, "This text.")
-    for option in self.options.filter({ $0.group == nil }) + [rest] {
-      help += option.row(width: width)
-    }
-    var group: String?
-    for option in self.options {
-      guard let own = option.group else { continue }
-      if own != group { help += "\n\(own):\n" }
-      group = own
-      help += option.row(width: width)
-    }
-    if !self.text.isEmpty { help += "\n\(self.text)\n" }
-    help += "\nExamples:\n" + self.examples.map { "  \($0)\n" }.joined()
-    return help
+    return lines.joined(separator: "\n" + self.spaces(indent))
   }
 
-  /// A line for each verb, with its summary.
-  package static func list(of verbs: [(name: String, guide: Guide)]) -> String {
-    let width = verbs.map(\.name.count).max() ?? 0
-    return verbs.map { name, guide in
-      "  \(name)\(String(repeating: " ", count: width - name.count))  \(guide.summary)\n"
-    }.joined()
-  }
+  private static func spaces(_ count: Int) -> String { String(repeating: " ", count: count) }
 }

@@ -15,4 +15,9 @@ package enum OwnProgram {
     }
     return path
   }
+
+  /// The path of a file in the program's directory, such as another program of the same build.
+  package static func sibling(_ name: String) throws(Failure) -> String {
+    try self.path().split(separator: "/").dropLast().map { "/\($0)" }.joined() + "/\(name)"
+  }
 }

@@ -14,3 +14,14 @@ package struct Report: Equatable, Sendable {
     self.code = code
   }
 }
+
+/// How a program prints its results.
+package enum OutputFormat: String, CaseIterable, Sendable {
+  case text
+  case json
+}
+
+extension Guide.Option {
+  /// The option that chooses an ``OutputFormat``.
+  package static let format = Self("format", "text|json", "The output format. Default: text.")
+}

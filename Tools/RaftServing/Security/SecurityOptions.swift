@@ -58,62 +58,22 @@ package struct SecurityOptions: Equatable, Sendable {
   }
 }
 
-/// How a client shows who it is: the options `--tls` and `--token-file`.
-package struct ClientIdentity: Equatable, Sendable {
-  private var certificates: String?
-  private var tokenFile: String?
-
-  /// Nothing is shown, over plain connections.
-  package init() {}
-
-  /// Reads the options of a client.
-  package init(_ arguments: Arguments) {
-    self.certificates = arguments.value("tls")
-    self.tokenFile = arguments.value("token-file")
-  }
-
-  /// Adds the certificates and the token to the settings of a client.
-  package func client(
-    _ configuration: HTTPClient.Configuration
-  ) throws(Failure) -> HTTPClient.Configuration {
-    var configuration = configuration
-    if let certificates = self.certificates {
-      configuration.security = try .opened(certificates, .require)
-    }
-    if let file = self.tokenFile {
-      guard let bytes = FileContent.bytes(of: file),
-        let token = String(validating: bytes, as: UTF8.self)?
-          .split(whereSeparator: \.isWhitespace).first
-      else { throw Failure(.unusable, "--token-file: there is no token in \(file)") }
-      configuration.headers = { ["Authorization": "Bearer \(token)"] }
-    }
-    return configuration
-  }
-}
-
 extension Guide.Option {
-  /// The options of a server for its security.
+  /// The options `--tls` and `--access` of a server.
   package static let serverSecurity = [
-    Guide.Option(
+    Self(
       "tls", "DIR",
-      "Encrypt the connections at both ports. DIR has the server's certificate tls.crt,\nits key "
-        + "tls.key, and the trusted authorities ca.crt.", group: "Security"),
-    Guide.Option(
-      "tls-mode", "allow|prefer|require",
-      "Which connections are encrypted. allow: those of others, as they like; prefer: also\nthe own "
-        + "ones; require: all. Default: require.", group: "Security"),
-    Guide.Option(
+      "Encrypt the connections at both ports. DIR has the server's certificate tls.crt, its key "
+        + "tls.key, and the trusted authorities ca.crt."),
+    Self(
       "access", "FILE",
-      "Who may read, write and operate at the API port. Default: with --tls everybody who\nhas a "
-        + "certificate, otherwise everybody.", group: "Security"),
+      "Who may read, write and operate at the API port. Default: with --tls every client with a "
+        + "certificate, otherwise every client."),
   ]
 
-  /// The options of a client for servers that protect themselves.
-  package static let clientSecurity = [
-    Guide.Option(
-      "tls", "DIR",
-      "Encrypt the connections. DIR has the trusted authorities ca.crt and, if the servers\nwant "
-        + "one, the certificate tls.crt with its key tls.key."),
-    Guide.Option("token-file", "FILE", "The file with the token that is shown to the servers."),
-  ]
+  /// The option for moving a running cluster to TLS.
+  package static let tlsMode = Self(
+    "tls-mode", "allow|prefer|require",
+    "allow: accept TLS and plain text; prefer: also use TLS for outgoing connections; require: "
+      + "TLS only. Default: require.")
 }

@@ -16,11 +16,6 @@ struct InProcessOptions: Sendable {
     static let compared: [Self] = [.loop, .stock]
   }
 
-  enum Format: String, CaseIterable, Sendable {
-    case text
-    case json
-  }
-
   var members = 3
   var clients = 256
   var operations = 1_000_000
@@ -42,7 +37,7 @@ struct InProcessOptions: Sendable {
   /// How many calls the echo takes at the most.
   var echoCalls = 1_000_000
   var executor = Executor.stock
-  var format = Format.text
+  var format = OutputFormat.text
   /// Whether the whole table is measured, in processes of their own.
   var sweeps = false
   /// How often each row of the table is measured.
@@ -50,17 +45,30 @@ struct InProcessOptions: Sendable {
   /// Where the plot of the table goes.
   var plot: String?
 
-  init(_ words: [String]) throws(UsageError) {
-    var rest = words[...]
-    while let word = rest.popFirst() {
-      switch word {
-      case "--kill-leader": self.killsLeader = true
-      case "--keep-log": self.keepsLog = true
-      case "--join": self.hasJoiner = true
-      case "--sweep": self.sweeps = true
-      default: try self.take(word, &rest)
-      }
-    }
+  init() {}
+
+  init(_ arguments: Arguments) throws(UsageError) {
+    self.members = try arguments.magnitude("members", in: 1...9) ?? self.members
+    self.clients = try arguments.magnitude("clients", in: 1...1_000_000) ?? self.clients
+    self.operations =
+      try arguments.magnitude("operations", in: 1...10_000_000_000) ?? self.operations
+    self.batch = try arguments.magnitude("batch", in: 1...100_000) ?? self.batch
+    self.payloadBytes =
+      try arguments.magnitude("payload-bytes", in: 0...(8 << 20)) ?? self.payloadBytes
+    self.delay = try arguments.magnitude("slow-follower", in: 0...100) ?? self.delay
+    self.parts = try arguments.magnitude("parts", in: 1...1000) ?? self.parts
+    self.echoCalls = try arguments.magnitude("echo", in: 0...1_000_000_000) ?? self.echoCalls
+    self.flightRecords = try arguments.magnitude("flight-records", in: 0...1_048_576)
+    self.clockDivisor =
+      try arguments.magnitude("slow-clock", in: 1...1_000_000) ?? self.clockDivisor
+    self.rounds = try arguments.magnitude("rounds", in: 1...1000) ?? self.rounds
+    self.format = try arguments.choice("format") ?? .text
+    self.executor = try arguments.choice("executor") ?? .stock
+    self.plot = arguments.value("plot")
+    self.killsLeader = arguments.has("kill-leader")
+    self.keepsLog = arguments.has("keep-log")
+    self.hasJoiner = arguments.has("join")
+    self.sweeps = arguments.has("sweep")
     guard self.members > 1 || !self.killsLeader else {
       throw UsageError("--kill-leader needs at least three --members: nobody else could lead")
     }
@@ -70,50 +78,6 @@ struct InProcessOptions: Sendable {
     guard !self.killsLeader || !self.hasJoiner else {
       throw UsageError("--join and --kill-leader are measured one at a time")
     }
-  }
-
-  private mutating func take(_ name: String, _ rest: inout ArraySlice<String>) throws(UsageError) {
-    let known = [
-      "--members", "--clients", "--operations", "--batch", "--payload-bytes", "--executor",
-      "--format", "--rounds", "--plot", "--slow-follower", "--parts", "--echo",
-      "--flight-records", "--slow-clock",
-    ]
-    guard known.contains(name) else {
-      throw UsageError(
-        "'\(name)' is no option of in-process; it knows \(known.joined(separator: ", ")), "
-          + "--kill-leader, --keep-log, --join and --sweep")
-    }
-    guard let value = rest.popFirst() else { throw UsageError("\(name) needs a value") }
-    switch name {
-    case "--members": self.members = try Magnitude.number(value, of: name, in: 1...9)
-    case "--clients": self.clients = try Magnitude.number(value, of: name, in: 1...1_000_000)
-    case "--operations":
-      self.operations = try Magnitude.number(value, of: name, in: 1...10_000_000_000)
-    case "--batch": self.batch = try Magnitude.number(value, of: name, in: 1...100_000)
-    case "--payload-bytes":
-      self.payloadBytes = try Magnitude.number(value, of: name, in: 0...(8 << 20))
-    case "--executor": self.executor = try Self.choice(value, of: name)
-    case "--format": self.format = try Self.choice(value, of: name)
-    case "--slow-follower": self.delay = try Magnitude.number(value, of: name, in: 0...100)
-    case "--parts": self.parts = try Magnitude.number(value, of: name, in: 1...1000)
-    case "--echo": self.echoCalls = try Magnitude.number(value, of: name, in: 0...1_000_000_000)
-    case "--flight-records":
-      self.flightRecords = try Magnitude.number(value, of: name, in: 0...1_048_576)
-    case "--slow-clock":
-      self.clockDivisor = try Magnitude.number(value, of: name, in: 1...1_000_000)
-    case "--rounds": self.rounds = try Magnitude.number(value, of: name, in: 1...1000)
-    default: self.plot = value
-    }
-  }
-
-  static func choice<Choice: RawRepresentable & CaseIterable>(
-    _ text: String, of name: String
-  ) throws(UsageError) -> Choice where Choice.RawValue == String {
-    guard let choice = Choice(rawValue: text) else {
-      let all = Choice.allCases.map(\.rawValue).joined(separator: " or ")
-      throw UsageError("\(name) must be \(all), not '\(text)'")
-    }
-    return choice
   }
 
   /// The words that make another process measure the same, but for the format.

@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 
 /// Real servers under a load: each system's cluster of processes, measured in turns.
 struct ClusterBench: Sendable {
@@ -12,68 +13,36 @@ struct ClusterBench: Sendable {
   let options: ClusterOptions
   let progress = ProgressLine()
 
-  init(options: ClusterOptions) {
-    self.options = options
-  }
-
   /// Measures, and reports; no process and no file is left, whatever happens.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    Self.raiseDescriptorLimit()
     let folder: TemporaryFolder
-    let loop: EventLoop
     do {
       folder = TemporaryFolder(existing: try BenchDirectory.make(in: self.options.directory))
-      loop = try EventLoop.start(named: "raft-bench")
     } catch {
       throw Failure(.unusable, "\(error)")
     }
     defer { folder.remove() }
-    let outcome = await withTaskGroup(of: Result<Report, Failure>?.self) { group in
-      group.addTask {
-        do throws(Failure) {
-          return .success(try await self.measure(in: folder.path, on: loop))
-        } catch {
-          return .failure(error)
-        }
-      }
-      group.addTask {
-        await stop.value().map { .failure(Failure($0, "interrupted: all servers are ended")) }
-      }
-      let first = await group.next() ?? nil
-      group.cancelAll()
-      return first
+    let result = try await EventLoop.with { loop in
+      await stop.race { await self.measure(in: folder.path, on: loop) }
     }
-    await loop.shutdown()
-    guard let outcome else { preconditionFailure("neither the end nor a wish to stop came") }
-    return try outcome.get()
+    guard let result else {
+      throw Failure(stop.current ?? .interrupted, "interrupted: all servers were stopped")
+    }
+    return try result.get()
   }
 
-  /// A connection is a descriptor; the servers inherit the limit.
-  private static func raiseDescriptorLimit() {
-    var limit = rlimit()
-    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
-    limit.rlim_cur = limit.rlim_max
-    setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
-  }
-
-  private func measure(
-    in folder: String, on loop: EventLoop
-  ) async throws(Failure) -> Report {
+  private func measure(in folder: String, on loop: EventLoop) async -> Result<Report, Failure> {
     var groups: [ServerGroup] = []
-    let result: Result<Report, Failure>
-    do throws(Failure) {
+    let result = await outcome {
       for system in self.options.systems where system.isInstalled {
-        let group = try await ServerGroup(
-          system, count: self.options.servers, in: folder, on: loop)
+        let group = try ServerGroup(system, self.options, in: folder, on: loop)
         groups.append(group)
-        try await groups[groups.count - 1].start(self.options)
+        try await group.start()
       }
-      result = .success(try await self.measure(groups, on: loop))
-    } catch {
-      result = .failure(error)
+      return try await self.measure(groups, on: loop)
     }
     for group in groups { await group.end() }
-    return try result.get()
+    return result
   }
 
   private func measure(

@@ -21,57 +21,37 @@ struct ClusterOptions: Sendable {
   var serverOptions: [String] = []
   /// Where the servers' folders are made; they are removed afterwards.
   var directory = "."
-  var format = InProcessOptions.Format.text
+  var format = OutputFormat.text
   /// For how many seconds ten times as many clients write; `nil` if that is not measured.
   var overload: Int?
   /// Where the plot goes.
   var plot: String?
 
-  private static let known = [
-    "--servers", "--clients", "--rounds", "--seconds", "--value-bytes", "--keys", "--reads",
-    "--only", "--server", "--server-options", "--directory", "--format", "--plot",
-    "--overload",
-  ]
-
-  init(_ words: [String]) throws(UsageError) {
-    var rest = words[...]
-    while let name = rest.popFirst() {
-      guard Self.known.contains(name) else {
-        throw UsageError(
-          "'\(name)' is no option of cluster; it knows \(Self.known.joined(separator: ", "))")
-      }
-      guard let value = rest.popFirst() else { throw UsageError("\(name) needs a value") }
-      try self.take(name, value)
+  init(_ arguments: Arguments) throws {
+    self.servers = try arguments.magnitude("servers", in: 1...9) ?? self.servers
+    self.rounds = try arguments.magnitude("rounds", in: 1...1000) ?? self.rounds
+    self.seconds = try arguments.magnitude("seconds", in: 1...3600) ?? self.seconds
+    self.valueBytes = try arguments.magnitude("value-bytes", in: 0...500_000) ?? self.valueBytes
+    self.keys = try arguments.magnitude("keys", in: 1...100_000_000) ?? self.keys
+    self.reads = try arguments.magnitude("reads", in: 0...100) ?? self.reads
+    self.overload = try arguments.magnitude("overload", in: 1...3600)
+    self.format = try arguments.choice("format") ?? .text
+    self.program = arguments.value("server")
+    self.serverOptions =
+      arguments.value("server-options")?.split(separator: " ").map(String.init) ?? []
+    self.directory = arguments.value("directory") ?? self.directory
+    self.plot = arguments.value("plot")
+    if let names = arguments.value("only")?.split(separator: ",", omittingEmptySubsequences: false)
+    {
+      self.systems = try names.map { try arguments.choice(String($0), for: "only") }
     }
-    guard self.overload != nil else { return }
-    self.systems = [.raftKV]
-    if !words.contains("--clients") { self.clients = [256] }
-  }
-
-  private mutating func take(_ name: String, _ value: String) throws(UsageError) {
-    switch name {
-    case "--servers": self.servers = try Magnitude.number(value, of: name, in: 1...9)
-    case "--clients":
-      self.clients = []
-      for part in value.split(separator: ",", omittingEmptySubsequences: false) {
-        self.clients.append(try Magnitude.number(String(part), of: name, in: 1...100_000))
+    if self.overload != nil { (self.systems, self.clients) = ([.raftKV], [256]) }
+    if let counts = arguments.value("clients")?.split(
+      separator: ",", omittingEmptySubsequences: false)
+    {
+      self.clients = try counts.map {
+        try Magnitude.number(String($0), of: "--clients", in: 1...100_000)
       }
-    case "--rounds": self.rounds = try Magnitude.number(value, of: name, in: 1...1000)
-    case "--seconds": self.seconds = try Magnitude.number(value, of: name, in: 1...3600)
-    case "--value-bytes": self.valueBytes = try Magnitude.number(value, of: name, in: 0...500_000)
-    case "--keys": self.keys = try Magnitude.number(value, of: name, in: 1...100_000_000)
-    case "--reads": self.reads = try Magnitude.number(value, of: name, in: 0...100)
-    case "--overload": self.overload = try Magnitude.number(value, of: name, in: 1...3600)
-    case "--only":
-      self.systems = []
-      for part in value.split(separator: ",", omittingEmptySubsequences: false) {
-        self.systems.append(try InProcessOptions.choice(String(part), of: name))
-      }
-    case "--server": self.program = value
-    case "--server-options": self.serverOptions = value.split(separator: " ").map(String.init)
-    case "--directory": self.directory = value
-    case "--plot": self.plot = value
-    default: self.format = try InProcessOptions.choice(value, of: name)
     }
   }
 }

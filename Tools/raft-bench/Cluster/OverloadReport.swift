@@ -58,7 +58,7 @@ struct OverloadReport: Sendable {
   }
 
   /// The report, with a status that says whether all was as it should be.
-  func told(as format: InProcessOptions.Format) -> Report {
+  func told(as format: OutputFormat) -> Report {
     let complaints = self.complaints
     return Report(
       output: format == .json ? self.json + "\n" : self.text,

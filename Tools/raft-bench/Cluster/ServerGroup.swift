@@ -7,29 +7,21 @@ import RaftSockets
 
 /// The servers of one system that form a cluster, each a process.
 struct ServerGroup: Sendable {
-  /// Ports that the system gives to nobody who asks for any port.
-  private static let ports: Range<UInt16> = 10_000..<30_000
-  private static let startTimeout: Duration = .seconds(30)
-  private static let stopTimeout: Duration = .seconds(10)
-  private static let requestTimeout: Duration = .seconds(5)
-
   let system: ServerSystem
-  private let places: [ServerSystem.Place]
+  private let places: [ServerPlace]
   /// How connections to the servers are encrypted; `nil` for plain ones.
   let security: ConnectionSecurity?
   private let http: HTTPClient
-  private let folder: String
-  private(set) var processes: [ChildProcess] = []
+  private let servers = ServerList<Int>()
 
   /// A group whose servers are not started yet.
   init(
-    _ system: ServerSystem, count: Int, in folder: String, on loop: EventLoop
-  ) async throws(Failure) {
+    _ system: ServerSystem, _ options: ClusterOptions, in folder: String, on loop: EventLoop
+  ) throws(Failure) {
     self.system = system
-    self.folder = folder
     if system == .encrypted {
       let certificates = ServerSystem.certificates(in: folder)
-      for number in 1...count { try certificates.issue(member: UInt64(number)) }
+      for number in 1...options.servers { try certificates.issue(member: UInt64(number)) }
       self.security = try certificates.issue(client: "bench")
     } else {
       self.security = nil
@@ -37,36 +29,22 @@ struct ServerGroup: Sendable {
     var configuration = HTTPClient.Configuration()
     configuration.security = self.security
     self.http = HTTPClient(on: loop, configuration)
-    var addresses: [SocketAddress] = []
-    while addresses.count < 2 * count {
-      let address = SocketAddress.loopback(port: .random(in: Self.ports))
-      guard !addresses.contains(address) else { continue }
-      do {
-        let listener = try await Listener.bind(to: address, on: loop) { $0.close() }
-        await listener.close()
-        addresses.append(address)
-      } catch {
-        guard case .addressInUse = error else { throw Failure(.failed, "\(error)") }
-      }
+    self.places = try (1...options.servers).map { id throws(Failure) in
+      try ServerPlace(data: "\(folder)/\(system.rawValue)-\(id)")
     }
-    self.places = (0..<count).map { place in
-      ServerSystem.Place(
-        number: place + 1, api: addresses[2 * place], peers: addresses[2 * place + 1])
+    for (id, place) in zip(1..., self.places) {
+      let command = try system.command(of: id, among: self.places, folder: folder, options)
+      self.servers.add(ServerProcess(id, at: place) { _ in command })
     }
   }
 
   /// Starts all servers and waits until one leads the others.
-  mutating func start(_ options: ClusterOptions) async throws(Failure) {
-    for place in self.places {
-      let words = try self.system.command(
-        at: place, among: self.places, folder: self.folder, options)
-      self.processes.append(
-        try await ChildProcess.start(
-          words[0], Array(words.dropFirst()), standardError: self.log(of: place)))
-    }
+  func start() async throws(Failure) {
+    for server in self.servers.all { try await server.launch() }
     if let (path, body) = self.system.founding(self.places) {
-      try await self.wait(for: "is a cluster") {
-        await self.ask(self.places[0], path, body)?.starts(with: self.system.success) ?? false
+      try await self.find("the bootstrap") {
+        await self.ask(self.places[0], path, body)?.starts(with: self.system.success) == true
+          ? () : nil
       }
     }
     _ = try await self.leader()
@@ -75,26 +53,20 @@ struct ServerGroup: Sendable {
   /// The address of the server that leads; waits until there is one.
   func leader() async throws(Failure) -> SocketAddress {
     let (path, body) = self.system.leaderQuestion
-    var leader: SocketAddress?
-    try await self.wait(for: "has a leader") {
+    return try await self.find("a leader") {
       for place in self.places {
-        guard let answer = await self.ask(place, path, body), self.system.isLeader(answer) else {
-          continue
-        }
-        leader = place.api
-        return true
+        guard let response = await self.ask(place, path, body) else { continue }
+        if self.system.isLeader(response) { return place.api }
       }
-      return false
+      return nil
     }
-    guard let leader else { preconditionFailure("a leader was found and is gone") }
-    return leader
   }
 
   /// Opens so many sessions, if that is what the system is about.
   func openSessions(_ count: Int) async throws(Failure) -> [UInt64] {
     var sessions: [UInt64] = []
     guard self.system == .sessions else { return sessions }
-    try await self.wait(for: "has sessions") {
+    return try await self.find("sessions") {
       for place in self.places {
         while sessions.count < count,
           let answer = await self.ask(place, "/write", #"{"OpenSession":{}}"#),
@@ -104,18 +76,18 @@ struct ServerGroup: Sendable {
           sessions.append(session)
         }
       }
-      return sessions.count == count
+      return sessions.count == count ? sessions : nil
     }
-    return sessions
   }
 
   /// The processor time that all servers have used, user and system, in nanoseconds.
   func processorTime() throws(Failure) -> UInt64 {
     var sum: UInt64 = 0
-    for process in self.processes {
+    for process in self.servers.all.compactMap(\.child) {
       var clock = clockid_t()
       guard clock_getcpuclockid(process.pid, &clock) == 0 else {
-        throw Failure(.failed, "a server of \(self.system.rawValue) ended: \(self.lastWords)")
+        throw Failure(
+          .failed, "a server of \(self.system.rawValue) ended:\n\(self.servers.logTails)")
       }
       sum += ProcessFigures.read(clock)
     }
@@ -124,7 +96,7 @@ struct ServerGroup: Sendable {
 
   /// The most memory that one of the servers ever had, in bytes; 0 where the system does not tell.
   var peakMemory: Int {
-    self.processes.map { process in
+    self.servers.all.compactMap(\.child).map { process in
       let status = FileContent.bytes(of: "/proc/\(process.pid)/status") ?? []
       let line = String(decoding: status, as: UTF8.self).split(separator: "\n")
         .first { $0.hasPrefix("VmHWM:") }
@@ -132,50 +104,27 @@ struct ServerGroup: Sendable {
     }.max() ?? 0
   }
 
-  /// Ends all servers.
+  /// Kills all servers; their data is discarded.
   func end() async {
     await self.http.close()
-    for process in self.processes { process.signal(SIGTERM) }
-    // Shielded, so that a cancelled caller leaves no process behind.
-    await Task {
-      for process in self.processes where await process.end(within: Self.stopTimeout) == nil {
-        process.signal(SIGKILL)
-        _ = await process.end(within: Self.stopTimeout)
-      }
-    }.value
+    await self.servers.killAll()
   }
 
   // MARK: Means
 
-  private func ask(_ place: ServerSystem.Place, _ path: String, _ body: String) async -> [UInt8]? {
+  private func ask(_ place: ServerPlace, _ path: String, _ body: String) async -> [UInt8]? {
     let request = HTTPRequest(
       .post, path, headers: ["Content-Type": "application/json"], body: Array(body.utf8))
-    return try? await self.http.send(request, to: place.api, within: Self.requestTimeout).body
+    return try? await self.http.send(request, to: place.api, within: .seconds(5)).body
   }
 
-  /// Looks again and again, as other processes cannot call back.
-  private func wait(for what: String, _ condition: () async -> Bool) async throws(Failure) {
-    let clock = ContinuousClock()
-    let deadline = clock.now.advanced(by: Self.startTimeout)
-    while !(await condition()) {
-      if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
-      guard clock.now < deadline, self.processes.allSatisfy({ $0.ended == nil }) else {
-        throw Failure(
-          .failed, "waited in vain until \(self.system.rawValue) \(what): \(self.lastWords)")
-      }
-      try? await clock.sleep(for: .milliseconds(50))
+  private func find<Value>(_ what: String, _ find: () async -> Value?) async throws(Failure)
+    -> Value
+  {
+    do {
+      return try await self.servers.find(what, within: .seconds(30), find)
+    } catch {
+      throw Failure(error.code, "\(self.system.rawValue): \(error)\n\(self.servers.logTails)")
     }
-  }
-
-  private func log(of place: ServerSystem.Place) -> String {
-    "\(self.folder)/\(self.system.rawValue)-\(place.number).log"
-  }
-
-  /// What each server wrote to its standard error last.
-  private var lastWords: String {
-    self.places.map { place in
-      let text = String(decoding: FileContent.bytes(of: self.log(of: place)) ?? [], as: UTF8.self)
-      return "\nserver \(place.number): \(text.split(separator: "\n").last ?? "it said nothing")"
-    }.joined()
   }
 }

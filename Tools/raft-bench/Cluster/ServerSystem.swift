@@ -13,37 +13,25 @@ enum ServerSystem: String, CaseIterable, Sendable {
   case sessions = "raft-kv-sessions"
   case etcd
 
-  /// Where a server is reached.
-  struct Place: Sendable {
-    let number: Int
-    /// By clients.
-    let api: SocketAddress
-    /// By the other servers.
-    let peers: SocketAddress
-  }
-
   /// A program and its arguments that run a server, which ends when this process does.
   func command(
-    at place: Place, among places: [Place], folder: String, _ options: ClusterOptions
+    of id: Int, among places: [ServerPlace], folder: String, _ options: ClusterOptions
   ) throws(Failure) -> [String] {
-    let data = "\(folder)/\(self.rawValue)-\(place.number)"
+    let place = places[id - 1]
     switch self {
     case .raftKV, .encrypted, .sessions:
       let security =
         self == .encrypted
-        ? ["--tls", Self.certificates(in: folder).folder(ofMember: UInt64(place.number))] : []
-      return [
-        try Self.program(options), "serve", "--id", "\(place.number)", "--api-addr",
-        "\(place.api)", "--raft-addr", "\(place.peers)", "--data", data, "--parent", "\(getpid())",
-      ] + security + options.serverOptions
+        ? ["--tls", Self.certificates(in: folder).folder(ofMember: UInt64(id))] : []
+      return place.serve(try Self.program(options), id: id) + security + options.serverOptions
     case .etcd:
-      let cluster = places.map { "n\($0.number)=http://\($0.peers)" }.joined(separator: ",")
+      let cluster = zip(1..., places).map { "n\($0)=http://\($1.raft)" }.joined(separator: ",")
       // It has no option that binds it to the process which starts it.
       return [
-        "/usr/bin/setpriv", "--pdeathsig", "KILL", "etcd", "--name", "n\(place.number)",
-        "--data-dir", data, "--listen-client-urls", "http://\(place.api)",
+        "/usr/bin/setpriv", "--pdeathsig", "KILL", "etcd", "--name", "n\(id)",
+        "--data-dir", place.data, "--listen-client-urls", "http://\(place.api)",
         "--advertise-client-urls", "http://\(place.api)", "--listen-peer-urls",
-        "http://\(place.peers)", "--initial-advertise-peer-urls", "http://\(place.peers)",
+        "http://\(place.raft)", "--initial-advertise-peer-urls", "http://\(place.raft)",
         "--initial-cluster", cluster, "--log-level", "error",
       ]
     }
@@ -55,8 +43,8 @@ enum ServerSystem: String, CaseIterable, Sendable {
   }
 
   private static func program(_ options: ClusterOptions) throws(Failure) -> String {
-    let folder = try OwnProgram.path().split(separator: "/").dropLast().map { "/" + $0 }.joined()
-    let program = options.program ?? folder + "/raft-kv"
+    let sibling = try OwnProgram.sibling("raft-kv")
+    let program = options.program ?? sibling
     guard access(program, X_OK) == 0 else {
       throw Failure(
         .unusable,
@@ -75,10 +63,10 @@ enum ServerSystem: String, CaseIterable, Sendable {
 
   /// What makes a cluster of servers that belong to none: a path and a body; `nil` if they form it
   /// by themselves.
-  func founding(_ places: [Place]) -> (path: String, body: String)? {
+  func founding(_ places: [ServerPlace]) -> (path: String, body: String)? {
     guard self != .etcd else { return nil }
-    let members = places.map {
-      "[\($0.number),{\"data\":\"\($0.api)\",\"raft_addr\":\"\($0.peers)\"}]"
+    let members = zip(1..., places).map {
+      "[\($0),{\"data\":\"\($1.api)\",\"raft_addr\":\"\($1.raft)\"}]"
     }
     return ("/init", "[\(members.joined(separator: ","))]")
   }

@@ -46,7 +46,7 @@ enum Curve: String, CaseIterable, Sendable {
 
   /// What is measured for it, with this executor.
   func points(_ executor: InProcessOptions.Executor) -> [Point] {
-    var options = InProcessOptions.sample
+    var options = InProcessOptions()
     options.executor = executor
     switch self {
     case .members:
@@ -79,17 +79,6 @@ enum Curve: String, CaseIterable, Sendable {
       options.hasJoiner = true
       options.parts = 12
       return [Point(label: "", options: options)]
-    }
-  }
-}
-
-extension InProcessOptions {
-  /// 256 clients and a million commands.
-  fileprivate static var sample: InProcessOptions {
-    do throws(UsageError) {
-      return try InProcessOptions([])
-    } catch {
-      preconditionFailure("no options at all are wrong: \(error.problem)")
     }
   }
 }

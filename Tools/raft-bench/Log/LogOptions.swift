@@ -21,23 +21,17 @@ struct LogOptions: Sendable {
   var directory = "."
   /// How many entries a log has that is opened again; `nil` measures writing.
   var reopens: Int?
-  var format = InProcessOptions.Format.text
+  var format = OutputFormat.text
 
-  private static let known = [
-    "--store", "--beside", "--entry-bytes", "--writers", "--seconds", "--directory", "--reopen",
-    "--format",
-  ]
-
-  init(_ words: [String]) throws(UsageError) {
-    var rest = words[...]
-    while let name = rest.popFirst() {
-      guard Self.known.contains(name) else {
-        throw UsageError(
-          "'\(name)' is no option of log; it knows \(Self.known.joined(separator: ", "))")
-      }
-      guard let value = rest.popFirst() else { throw UsageError("\(name) needs a value") }
-      try self.take(name, value)
-    }
+  init(_ arguments: Arguments) throws(UsageError) {
+    self.entryBytes = try arguments.magnitude("entry-bytes", in: 0...(8 << 20)) ?? self.entryBytes
+    self.writers = try arguments.magnitude("writers", in: 1...100_000) ?? self.writers
+    self.seconds = try arguments.magnitude("seconds", in: 1...3600) ?? self.seconds
+    self.reopens = try arguments.magnitude("reopen", in: 1...1_000_000_000)
+    self.format = try arguments.choice("format") ?? .text
+    self.store = try arguments.choice("store") ?? .file
+    self.rival = try arguments.choice("beside")
+    self.directory = arguments.value("directory") ?? self.directory
     #if !RocksDB
     guard self.store != .rocksdb, self.rival == nil else {
       throw UsageError(
@@ -47,20 +41,6 @@ struct LogOptions: Sendable {
     #endif
     guard self.reopens == nil || self.rival == nil else {
       throw UsageError("--beside is measured by writing: leave it out with --reopen")
-    }
-  }
-
-  private mutating func take(_ name: String, _ value: String) throws(UsageError) {
-    switch name {
-    case "--store": self.store = try InProcessOptions.choice(value, of: name)
-    case "--beside": self.rival = try InProcessOptions.choice(value, of: name)
-    case "--entry-bytes":
-      self.entryBytes = try Magnitude.number(value, of: name, in: 0...(8 << 20))
-    case "--writers": self.writers = try Magnitude.number(value, of: name, in: 1...100_000)
-    case "--seconds": self.seconds = try Magnitude.number(value, of: name, in: 1...3600)
-    case "--directory": self.directory = value
-    case "--reopen": self.reopens = try Magnitude.number(value, of: name, in: 1...1_000_000_000)
-    default: self.format = try InProcessOptions.choice(value, of: name)
     }
   }
 }

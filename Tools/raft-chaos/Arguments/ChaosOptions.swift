@@ -2,12 +2,6 @@ import RaftCommandLine
 
 /// What all verbs are told.
 struct ChaosOptions: Equatable, Sendable {
-  /// How results are printed.
-  enum Format: String, CaseIterable, Sendable {
-    case text
-    case json
-  }
-
   /// What the ways between servers are made of.
   enum NetworkChoice: String, CaseIterable, Sendable {
     /// Namespaces where the system allows them, else relays.
@@ -20,7 +14,7 @@ struct ChaosOptions: Equatable, Sendable {
   var server: String?
   var network = NetworkChoice.auto
   var seed: UInt64 = 1
-  var format = Format.text
+  var format = OutputFormat.text
   /// Whether the folders of rounds without findings are kept, too.
   var isKept = false
   /// Where the folders of rounds are made; `nil` for a new folder among the temporary files.

@@ -1,114 +1,73 @@
 import RaftCommandLine
 
-/// What can be asked of the program.
-enum Verb: String, CaseIterable, Sendable {
-  case run
-  case flips
-
-  /// What the verb accepts and what its help says.
-  var guide: Guide {
-    switch self {
-    case .run: .run
-    case .flips: .flips
-    }
-  }
-
-  /// The whole help of the verb.
-  var help: String { self.guide.help(for: self.rawValue, of: Main.program) }
-}
-
 extension Guide {
-  /// The help of the whole program.
-  static var overview: String {
-    """
-    Does to real raft-kv servers what happens to servers, and checks that nothing acknowledged is
-    lost and that what clients were told has one order.
+  static let program = Guide(
+    summary: "Injects faults into real raft-kv servers, and checks that no acknowledged write is "
+      + "lost and that the history is linearizable.",
+    text: """
+      The servers are the built program, started with '--store file'. A preloaded library
+      (libraft-faults.so, LD_PRELOAD) separates synced from unsynced data, so that a kill can be a
+      power cut. It also makes the disk fill up, fail or hang, and shifts the wall clock. Monotonic
+      clocks and kernel timers are not shifted.
 
-    Usage: raft-chaos VERB [options]
+      Partitions use network namespaces where the system allows them, as root or in a user
+      namespace, and leave nothing behind. Elsewhere, relays between local ports hold back the
+      traffic. Clients reach all servers at any time.
 
-    \(Guide.list(of: Verb.allCases.map { ($0.rawValue, $0.guide) }))
-    'raft-chaos VERB --help' tells more.
+      Exit status: 0 no violation; 1 a violation, and the directory with logs, data, history and
+      seed is kept and named; 2 a program or library is missing.
+      """,
+    examples: ["raft-chaos run"])
 
-    The servers are the built program, started with '--store file'. A library is loaded before each
-    (libraft-faults.so, LD_PRELOAD): it keeps what was synced apart from what was only written, so
-    that a kill can be a power cut; it has the disk be full, fail or hang; and it shifts the wall
-    clock. Monotonic clocks and what the kernel itself times are not shifted.
-
-    Partitions are made in network namespaces where the system allows them, as root or as a root
-    within a user namespace; nothing of that is left behind. Elsewhere relays between ports of this
-    machine hold back what is sent. Clients reach all servers at any time.
-
-    Exit status: 0 nothing was found; 1 something was, and the folder with logs, data, history and
-    seed is kept and named; 2 a program or library is missing.
-
-    """
-  }
-
-  private static let shared = [
-    Option("seed", "N", "What decides about faults and calls. Default: 1."),
+  private static let shared: [Option] = [
+    Option("seed", "N", "The seed for faults and requests. Default: 1."),
     Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
     Option(
       "network", "auto|namespaces|relays",
-      "What the ways between servers are made of. Default: auto,\nnamespaces where they are allowed."
-    ),
-    Option(
-      "tls", nil,
-      "Encrypt all connections, and replace the certificates during rounds. Needs a build with the "
-        + "trait TLS."),
-    Option("folder", "DIR", "Where to put each round's folder. Default: a temporary one."),
-    Option("keep", nil, "Keep the folders of rounds without findings, too."),
-    Option("format", "text|json", "For people or for programs. Default: text."),
-    Option(
-      "lying-syncs", nil,
-      "A planted mistake, to see that it is noticed: syncs of the servers do nothing, and a power "
-        + "cut takes what they were to keep."),
-    Option(
-      "stale-reads", nil,
-      "Another one: reads that should be linearizable are answered by any server from what it has."
-    ),
-    Option(
-      "forgotten-sessions", nil,
-      "Another one: clients repeat commands that shall take effect once, but without their session."
-    ),
+      "How servers are connected. Default: auto, namespaces where they are allowed."),
+    Option("tls", nil, "Encrypt all connections, and rotate certificates. Needs the trait TLS."),
+    Option("folder", "DIR", "Where to put each round's directory. Default: a temporary one."),
+    Option("keep", nil, "Keep the directories of rounds without violations, too."),
+    .format,
+    Option("lying-syncs", nil, "Planted bug: syncs do nothing, so a power cut loses their data."),
+    Option("stale-reads", nil, "Planted bug: any server serves linearizable reads locally."),
+    Option("forgotten-sessions", nil, "Planted bug: clients retry commands without their session."),
   ]
 
-  fileprivate static let run = Guide(
-    summary: "Rounds of storms: clusters under load and faults of all kinds.",
-    operands: [],
+  static let run = Guide(
+    summary: "Runs clusters under load and faults of all kinds.",
     options: [
-      Option("rounds", "N", "How many rounds, each with a seed of its own. Default: 5."),
-      Option("seconds", "N", "How long each storm lasts. Default: 12."),
+      Option("rounds", "N", "How many rounds, each with its own seed. Default: 5."),
+      Option("seconds", "N", "How long the faults of each round last. Default: 12."),
       Option(
         "only", "WORDS",
-        "Families of faults, with commas between: processes, disks,\nnetwork, clocks, membership,\ncertificates; "
-          + "or single ones, by the names\nthat '--format json' has for them. Default: all."),
+        "Families of faults, separated by commas: processes, disks, network, clocks, "
+          + "membership, certificates; or single faults, as named by '--format json'. Default: "
+          + "all."),
     ] + Self.shared,
     text: """
-      Each round founds a cluster of five voters, and has clients read and write registers, and
-      write keys that nobody else writes, while faults come from three sides at once. Others repeat
-      commands of sessions, which must take effect once, hold a lock in turns, whose tokens must
-      grow, or watch all changes, of which none may be missing. Then
-      everything is healed: the cluster must become whole within a minute, every acknowledged write
-      must be on every member, all members must be alike, and one order of the calls must explain
-      every answer. A server that ends by itself, or speaks of damage that nobody did, is a finding.
+      Each round bootstraps a cluster of five voters. Clients read and write registers and write
+      unique keys, while three sources inject faults concurrently. Other clients retry commands in
+      sessions, which must take effect once, compete for a lock, whose fencing tokens must grow, or
+      watch all changes, of which none may be missing. Then all faults end: the cluster must recover
+      within a minute, every acknowledged write must be on every member, all members must be equal,
+      and the history must be linearizable. A server that exits by itself, or reports corruption
+      that was not injected, is a violation.
 
-      The seed decides which faults come upon whom; the processes' own pace decides what they meet.
+      The seed determines the faults and their targets, but not the timing of the processes.
       """,
     examples: [
       "raft-chaos run --rounds 50 --seconds 15",
       "raft-chaos run --only disks,processes --seed 7 --format json",
     ])
 
-  fileprivate static let flips = Guide(
-    summary: "Flips single bits of one server's sealed data, again and again.",
-    operands: [],
-    options: [
-      Option("count", "N", "How many bits, one after the other. Default: 60.")
-    ] + Self.shared,
+  static let flips = Guide(
+    summary: "Repeatedly flips single bits in one server's sealed data.",
+    options: [Option("count", "N", "How many bits, one at a time. Default: 60.")] + Self.shared,
     text: """
-      Complete files of the log are changed while the server runs, and those and the newest snapshot
-      while it does not. Each time the server must say which file is damaged, and be rebuilt from
-      the others without an operator, while the cluster goes on. In the end everything acknowledged
+      Sealed log segments are changed while the server runs, and those and the newest snapshot while
+      it does not. Each time the server must name the corrupt file, and be rebuilt from its peers
+      without an operator, while the cluster stays available. In the end every acknowledged write
       must be on every member.
       """,
     examples: ["raft-chaos flips --count 60"])

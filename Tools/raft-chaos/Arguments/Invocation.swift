@@ -1,33 +1,16 @@
 import RaftCommandLine
 
 /// What the command line asks for.
-enum Invocation: Sendable {
-  case help(Verb?)
+enum Invocation: Command {
   case run(RunOptions)
   case flips(FlipsOptions)
 
-  /// Reads the words behind the program's name.
-  ///
-  /// - Throws: ``UsageError`` if they cannot be understood.
-  init(_ words: [String]) throws(UsageError) {
-    guard let first = words.first, !["help", "--help", "-h"].contains(first) else {
-      self = .help(words.dropFirst().first.flatMap { Verb(rawValue: $0) })
-      return
-    }
-    guard let verb = Verb(rawValue: first) else {
-      let hint = likelyMeant(first, among: Verb.allCases.map(\.rawValue))
-      throw UsageError(
-        "unknown verb '\(first)'" + (hint.map { "; did you mean '\($0)'?" } ?? ""))
-    }
-    guard let arguments = try Arguments(words.dropFirst(), for: verb.rawValue, verb.guide) else {
-      self = .help(verb)
-      return
-    }
-    switch verb {
-    case .run: self = .run(try RunOptions(arguments))
-    case .flips: self = .flips(try FlipsOptions(arguments))
-    }
-  }
+  static let program = "raft-chaos"
+  static let guide = Guide.program
+  static let subcommands: [Subcommand<Self>] = [
+    .init("run", .run) { try .run(RunOptions($0)) },
+    .init("flips", .flips) { try .flips(FlipsOptions($0)) },
+  ]
 }
 
 /// What `raft-chaos run` is told.

@@ -4,6 +4,7 @@ import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 
 /// The servers of a round; whatever happens, their processes end with it.
 final class ChaosCluster: Sendable {
@@ -15,7 +16,6 @@ final class ChaosCluster: Sendable {
 
   /// How long any step of setting up and recovering may take.
   static let stepTimeout: Duration = .seconds(60)
-  private static let pause: Duration = .milliseconds(50)
 
   let network: any Network
   let client: ServerClient
@@ -136,21 +136,13 @@ final class ChaosCluster: Sendable {
     for what: String, within limit: Duration = ChaosCluster.stepTimeout,
     _ condition: () async -> Bool
   ) async throws(Failure) {
-    let clock = ContinuousClock()
-    let deadline = clock.now.advanced(by: limit)
-    while !(await condition()) {
-      if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
-      guard clock.now < deadline else {
-        throw Failure(.failed, "waited \(limit.forPeople) in vain for \(what)")
-      }
-      try? await clock.sleep(for: Self.pause)
-    }
+    try await poll(for: what, within: limit) { await condition() ? () : nil }
   }
 
   /// Ends all processes at once.
   func killAll() async {
     await withTaskGroup { group in
-      for server in self.everyone { group.addTask { await server.kill() } }
+      for server in self.everyone { group.addTask { await server.process.kill() } }
     }
   }
 }

@@ -22,25 +22,16 @@ final class ChaosServer: Sendable {
   }
 
   private struct State {
-    var child: ChildProcess?
-    /// Whether its end was brought about, or may come from a fault.
-    var isEndExpected = false
     var isRetired = false
-    /// How its processes ended for which nobody was the cause.
-    var surprises: [String] = []
-    /// Where else it can be let in again.
-    var others: [SocketAddress] = []
     var flips: [SealedData.Flip] = []
   }
-
-  private static let startTimeout: Duration = .seconds(30)
-  private static let stopTimeout: Duration = .seconds(30)
 
   let id: NodeID
   let place: NetworkPlace
   /// Everything that belongs to it.
   let folder: String
   let control: FaultControl
+  let process: ServerProcess<NodeID>
   private let launch: Launch
   private let network: any Network
   private let state = Guarded(State())
@@ -58,14 +49,25 @@ final class ChaosServer: Sendable {
       throw Failure(.unusable, "\(folder) cannot be made: \(systemMessage(errno))")
     }
     self.control = try FaultControl(at: folder + "/faults")
+    let place = ServerPlace(api: place.api, raft: place.raft, data: folder + "/data")
+    let environment = [
+      "LD_PRELOAD=\(launch.library)", "RAFT_FAULTS_CONTROL=\(self.control.path)",
+      "RAFT_FAULTS_DATA=\(place.data)", "RAFT_FAULTS_MEDIUM=\(folder)/medium",
+    ]
+    self.process = ServerProcess(id, at: place, log: folder + "/log") { place throws(Failure) in
+      let serve = place.serve(launch.program, id: id) + launch.arguments
+      let words = network.command("env", environment + serve, at: Int(id.rawValue))
+      guard let program = SystemTool.path(of: words[0]) else {
+        throw Failure(.unusable, "'\(words[0])' is not installed")
+      }
+      return [program] + words.dropFirst()
+    }
   }
 
   /// The number by which the network knows it.
   var number: Int { Int(self.id.rawValue) }
-  var data: String { self.folder + "/data" }
+  var data: String { self.process.data }
   private var medium: String { self.folder + "/medium" }
-  /// Where its standard error is kept.
-  var log: String { self.folder + "/log" }
 
   /// Gives it a new certificate, which its next connections use.
   func renewCertificate() throws(Failure) {
@@ -75,31 +77,10 @@ final class ChaosServer: Sendable {
   // MARK: Its process
 
   /// Whether the process runs, be it stopped.
-  var isRunning: Bool {
-    self.state.withLock { $0.child.map { $0.ended == nil } ?? false }
-  }
+  var isRunning: Bool { self.process.isRunning }
 
   /// Whether it was taken out of the cluster for good.
   var isRetired: Bool { self.state.withLock { $0.isRetired } }
-
-  /// How its processes ended for which nobody was the cause.
-  var surprises: [String] {
-    self.state.withLock { state in
-      Self.look(&state, self.id)
-      return state.surprises
-    }
-  }
-
-  /// Notes the end of the process if it came by itself, or was a crash; once for each process.
-  private static func look(_ state: inout State, _ id: NodeID) {
-    guard let ending = state.child?.ended else { return }
-    if case .killed(let signal) = ending, signal != SIGKILL {
-      state.surprises.append("server \(id) crashed: \(ending)")
-    } else if !state.isEndExpected {
-      state.surprises.append("server \(id) ended by itself: \(ending)")
-    }
-    state.child = nil
-  }
 
   /// Starts it, or does nothing if it runs or is retired.
   ///
@@ -107,13 +88,7 @@ final class ChaosServer: Sendable {
   func start(others: [SocketAddress]) async throws(Failure) {
     guard !self.isRunning, !self.isRetired else { return }
     self.control.redirect(self.network.redirections(of: self.number))
-    var words = [
-      "env", "LD_PRELOAD=\(self.launch.library)", "RAFT_FAULTS_CONTROL=\(self.control.path)",
-      "RAFT_FAULTS_DATA=\(self.data)", "RAFT_FAULTS_MEDIUM=\(self.medium)", self.launch.program,
-      "serve", "--id", "\(self.id)", "--api-addr", "\(self.place.api)", "--raft-addr",
-      "\(self.place.raft)", "--data", self.data, "--flight-recording", self.folder + "/flight",
-      "--parent", "\(getpid())",
-    ]
+    var words = ["--flight-recording", self.folder + "/flight"]
     if let certificates = self.launch.certificates {
       try self.renewCertificate()
       words += ["--tls", certificates.folder(ofMember: self.id.rawValue)]
@@ -121,73 +96,13 @@ final class ChaosServer: Sendable {
     if !others.isEmpty {
       words += ["--rebuild-from", others.map(\.description).joined(separator: ",")]
     }
-    words = self.network.command(
-      words[0], words.dropFirst() + self.launch.arguments, at: self.number)
-    guard let program = SystemTool.path(of: words[0]) else {
-      throw Failure(.unusable, "'\(words[0])' is not installed")
-    }
-    let child = try await ChildProcess.start(
-      program, Array(words.dropFirst()), standardError: self.log)
-    self.state.withLock { state in
-      Self.look(&state, self.id)
-      state.child = child
-      state.isEndExpected = false
-    }
-    guard await child.line(within: Self.startTimeout) != nil || self.state.withLock(\.isEndExpected)
-    else {
-      throw Failure(.failed, "server \(self.id) does not start: \(self.lastWords)")
-    }
-  }
-
-  /// Ends the process at once, and waits until it is gone.
-  func kill() async {
-    let child = self.expectEnd()
-    child?.signal(SIGKILL)
-    // Shielded, so that a cancelled caller leaves no process behind.
-    _ = await Task { await child?.end(within: Self.stopTimeout) }.value
-  }
-
-  /// Lets the process stand still, or go on.
-  func signal(_ number: Int32) {
-    self.state.withLock { $0.child }?.signal(number)
-  }
-
-  /// Asks the process to end in order.
-  ///
-  /// - Throws: ``Failure`` if it does not, or not in order.
-  func stop() async throws(Failure) {
-    let child = self.expectEnd()
-    guard let child, child.ended == nil else { return }
-    child.signal(SIGTERM)
-    guard let ending = await child.end(within: Self.stopTimeout) else {
-      if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
-      throw Failure(.failed, "server \(self.id) does not end when asked to")
-    }
-    guard ending == .exited(0) else {
-      throw Failure(.failed, "server \(self.id) did not end in order: \(ending)")
-    }
-  }
-
-  /// From now on its end is no surprise, until it is started again.
-  @discardableResult
-  func expectEnd() -> ChildProcess? {
-    self.state.withLock { state in
-      Self.look(&state, self.id)
-      state.isEndExpected = true
-      return state.child
-    }
-  }
-
-  /// Waits for the end of the process; whether it came within the limit.
-  func hasEnded(within limit: Duration) async -> Bool {
-    guard let child = self.state.withLock({ $0.child }) else { return true }
-    return await child.end(within: limit) != nil
+    try await self.process.start(with: words)
   }
 
   /// Ends it for good: it is no member any more.
   func retire() async {
     self.state.withLock { $0.isRetired = true }
-    await self.kill()
+    await self.process.kill()
     await self.network.remove(self.number)
   }
 
@@ -226,18 +141,6 @@ final class ChaosServer: Sendable {
 
   /// What it said of damage.
   var wordsOnDamage: [String] {
-    self.words.filter { $0.contains(": damage: ") }.map(String.init)
-  }
-
-  // MARK: Its words
-
-  private var words: [Substring] {
-    String(decoding: FileContent.bytes(of: self.log) ?? [], as: UTF8.self).split(separator: "\n")
-  }
-
-  /// What it wrote to its standard error last.
-  var lastWords: String {
-    let lines = self.words.suffix(8)
-    return lines.isEmpty ? "it said nothing" : lines.joined(separator: "\n    ")
+    self.process.logLines.filter { $0.contains(": damage: ") }.map(String.init)
   }
 }

@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
 import RaftPlatform
+import RaftServing
 
 /// Faults of processes and of their disks.
 extension Storm {
@@ -19,22 +20,22 @@ extension Storm {
   ) async throws(Failure) {
     switch kind {
     case .killed:
-      await server.kill()
+      await server.process.kill()
       self.note(kind, "server \(server.id)")
       await self.rest(0...1500, &chance)
     case .powerCut:
-      await server.kill()
+      await server.process.kill()
       try self.cutPower(server, &chance)
       self.note(kind, "server \(server.id)")
       await self.rest(0...1500, &chance)
     case .stopped:
-      server.signal(SIGSTOP)
+      server.process.child?.signal(SIGSTOP)
       self.note(kind, "server \(server.id)")
       await self.rest(Self.standstill, &chance)
-      server.signal(SIGCONT)
+      server.process.child?.signal(SIGCONT)
     case .terminated:
       self.note(kind, "server \(server.id)")
-      try await server.stop()
+      if server.isRunning { try await server.process.stop(within: .seconds(30)) }
       await self.rest(0...800, &chance)
     case .bytesFlipped:
       try await self.flip(server, &chance)
@@ -49,7 +50,7 @@ extension Storm {
     _ servers: [ChaosServer], _ kind: FaultKind, _ chance: inout SeededGenerator
   ) async throws(Failure) {
     await withTaskGroup { group in
-      for server in servers { group.addTask { await server.kill() } }
+      for server in servers { group.addTask { await server.process.kill() } }
     }
     if kind == .allPowerCut {
       for server in servers { try self.cutPower(server, &chance) }
@@ -76,11 +77,11 @@ extension Storm {
     switch kind {
     case .diskFull:
       (seen, effect) = (.seenFull, "writes refused for lack of space")
-      server.expectEnd()
+      server.process.expectEnd()
       control[.freeBytes] = Int64.random(in: 0...40_000, using: &chance)
     case .writeFailed, .syncFailed:
       (seen, effect) = (.seenFailed, "writes and syncs failed")
-      server.expectEnd()
+      server.process.expectEnd()
       control[kind == .writeFailed ? .failWrites : .failSyncs] = 1
     default:
       (seen, effect) = (.seenStalled, "writes and syncs held back")
@@ -96,14 +97,16 @@ extension Storm {
       while control[seen] == before, ContinuousClock.now < deadline, !Task.isCancelled {
         try? await ContinuousClock().sleep(for: .milliseconds(20))
       }
-      let hasEnded = control[seen] > before ? await server.hasEnded(within: Self.surrender) : false
+      let hasEnded =
+        control[seen] > before
+        ? await server.process.child?.end(within: Self.surrender) != nil : false
       control.repairDisk()
       if hasEnded { self.tally.withLock { $0.count("servers that ended for their disk") } }
     }
     let met = Int(control[seen] - before)
     self.tally.withLock { $0.count(effect, met) }
     // Whatever the disk did to it: it starts anew, so that its end is a surprise again.
-    if kind != .diskStalled { await server.kill() }
+    if kind != .diskStalled { await server.process.kill() }
   }
 
   /// Changes bytes of one server's sealed data, while it runs or stands still.
@@ -120,7 +123,7 @@ extension Storm {
     guard isFree, !server.isBeingRebuilt else { return }
     let flip: SealedData.Flip?
     if Bool.random(using: &chance) {
-      await server.kill()
+      await server.process.kill()
       flip = try Self.flip(server, withSnapshot: true, &chance)
     } else {
       flip = try Self.flip(server, withSnapshot: false, &chance)

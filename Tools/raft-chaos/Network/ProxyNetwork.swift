@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 
 /// Ports of this machine, without any right: between two servers stands a relay of this process,
 /// to which the library before each server leads its connections.
@@ -9,10 +10,6 @@ import RaftPlatform
 /// A way is cut by leaving what is sent on it where it is. So nothing gets through, and nothing is
 /// said about it; when the way is healed, what was sent arrives late.
 final class ProxyNetwork: Network {
-  /// Ports that the system gives to nobody who asks for any port.
-  private static let ports: Range<UInt16> = 10_000..<30_000
-  private static let portTries = 200
-
   let explanation = "relays between ports of this machine, which hold back what is sent"
   private let relay: Relay
   private struct State {
@@ -26,7 +23,7 @@ final class ProxyNetwork: Network {
   }
 
   func add(_ server: Int) async throws(Failure) -> NetworkPlace {
-    let place = NetworkPlace(api: try Self.freePort(), raft: try Self.freePort())
+    let place = NetworkPlace(api: try .freePort(), raft: try .freePort())
     for (other, theirs) in self.state.withLock({ $0.places }) where other != server {
       try self.open(Way(from: server, to: other), theirs)
       try self.open(Way(from: other, to: server), place)
@@ -67,17 +64,5 @@ final class ProxyNetwork: Network {
 
   func close() async {
     self.relay.stop()
-  }
-
-  /// A port on which nobody listens.
-  private static func freePort() throws(Failure) -> SocketAddress {
-    for _ in 0..<self.portTries {
-      let port = UInt16.random(in: self.ports)
-      if let socket = LocalSocket.listening(on: port) {
-        Glibc.close(socket.descriptor)
-        return .loopback(port: port)
-      }
-    }
-    throw Failure(.failed, "no port of this machine is free")
   }
 }

@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
+import RaftServing
 import RaftSimulator
 
 /// What must hold when all faults have ended: the cluster is whole again, everything that was
@@ -62,7 +63,7 @@ struct FinalCheck: Sendable {
     var lines: [String] = []
     for server in self.cluster.servers {
       guard let report = await self.cluster.client.metrics(of: server.place.api) else {
-        lines.append("server \(server.id) does not answer: \(server.lastWords)")
+        lines.append("server \(server.id) does not answer: \(server.process.logTail)")
         continue
       }
       let applied = report.applied.map { "\($0)" } ?? "nothing"

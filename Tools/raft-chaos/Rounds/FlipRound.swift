@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
 import RaftHTTPTransport
+import RaftServing
 
 /// One cluster of which one server's disk loses a bit again and again.
 struct FlipRound: Sendable {
@@ -69,7 +70,7 @@ struct FlipRound: Sendable {
     let rebuilt = server.rebuildCount
     let wordCount = server.wordsOnDamage.count
     let isStopped = Bool.random(using: &chance)
-    if isStopped { await server.kill() }
+    if isStopped { await server.process.kill() }
     guard let flip = try Storm.flip(server, withSnapshot: isStopped, &chance) else {
       try await self.cluster.start(server)
       return try await self.damage(server, number, tally, &chance)

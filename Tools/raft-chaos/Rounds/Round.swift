@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 import RaftSimulator
 
 /// One cluster under one storm, and what it must be like afterwards.
@@ -80,7 +81,7 @@ struct Round: Sendable {
 
   /// Ends and words of servers that no fault explains.
   static func surprises(_ cluster: ChaosCluster) -> [String] {
-    var findings = cluster.everyone.flatMap(\.surprises)
+    var findings = cluster.everyone.flatMap(\.process.failures)
     for server in cluster.everyone {
       let flipped = server.flips.map(\.path)
       let unexplained = server.wordsOnDamage.first { line in

@@ -47,16 +47,15 @@ struct Stage: Sendable {
   }
 
   private static func launch(_ options: ChaosOptions) throws(Failure) -> ChaosServer.Launch {
-    let own = try OwnProgram.path()
-    let beside = own.split(separator: "/").dropLast().map { "/" + $0 }.joined()
-    let server = options.server ?? beside + "/raft-kv"
+    let sibling = try OwnProgram.sibling("raft-kv")
+    let server = options.server ?? sibling
     guard access(server, X_OK) == 0 else {
       throw Failure(
         .unusable,
         "no server program at \(server): build it with 'swift build', or name it with "
           + "--server PATH")
     }
-    let library = beside + "/libraft-faults.so"
+    let library = try OwnProgram.sibling("libraft-faults.so")
     guard access(library, R_OK) == 0 else {
       throw Failure(
         .unusable, "\(library) is missing: build it with 'swift build --product raft-faults'")
@@ -93,20 +92,15 @@ struct Stage: Sendable {
     _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
   ) async throws(Failure) -> Report {
     let network = try await self.network()
-    let loop: EventLoop
-    do {
-      loop = try EventLoop.start(named: "raft-chaos")
-    } catch {
-      throw Failure(.failed, String(describing: error))
-    }
     var total = Tally()
     var ending = Ending.finished
-    for seed in seeds {
-      ending = await self.round(seed, in: network, on: loop, until: stop, &total, play)
-      guard case .finished = ending else { break }
+    try await EventLoop.with { loop in
+      for seed in seeds {
+        ending = await self.round(seed, in: network, on: loop, until: stop, &total, play)
+        guard case .finished = ending else { break }
+      }
     }
     await network.close()
-    await loop.shutdown()
     if total.findings.isEmpty, !self.options.isKept, self.options.folder == nil {
       self.folder.remove()
     }
@@ -131,11 +125,6 @@ struct Stage: Sendable {
     case stopped(ExitCode)
   }
 
-  private enum Outcome: Sendable {
-    case played(Result<Tally, Failure>)
-    case stopped(ExitCode)
-  }
-
   private func round(
     _ seed: UInt64, in network: any Network, on loop: EventLoop, until stop: Promise<ExitCode>,
     _ total: inout Tally,
@@ -156,23 +145,23 @@ struct Stage: Sendable {
     let http = HTTPClient(on: loop, configuration)
     let cluster = ChaosCluster(
       in: network, client: ServerClient(http: http), folder: place.path, self.launch)
-    let outcome = await Self.first(cluster, seed, place.path, stop, play)
+    let result = await stop.race { await outcome { try await play(cluster, seed, place.path) } }
     await cluster.killAll()
     for server in cluster.servers { await server.retire() }
     try? await network.cut([])
     await http.close()
-    switch outcome {
-    case .stopped(let code):
+    switch result {
+    case nil:
       self.timeline.tell("interrupted: all servers are ended")
-      return .stopped(code)
-    case .played(.failure(let failure)):
-      let words = cluster.everyone.map { "\nserver \($0.id): \($0.lastWords)" }.joined()
+      return .stopped(stop.current ?? .interrupted)
+    case .failure(let failure):
+      let words = cluster.everyone.map(\.process.logTail).joined()
       return .failed(
         Failure(
           failure.code,
-          "the round with seed \(seed) could not be played: \(failure)\(words)\n"
+          "the round with seed \(seed) could not be played: \(failure)\n\(words)"
             + "what there is is kept in \(place.path)"))
-    case .played(.success(let tally)):
+    case .success(let tally):
       total.add(tally)
       for finding in tally.findings { self.timeline.tell("FOUND: \(finding.what)") }
       if tally.findings.isEmpty, !self.options.isKept {
@@ -183,26 +172,6 @@ struct Stage: Sendable {
         _ = Output.write(report.text, toFile: place.path + "/report")
       }
       return .finished
-    }
-  }
-
-  private static func first(
-    _ cluster: ChaosCluster, _ seed: UInt64, _ folder: String, _ stop: Promise<ExitCode>,
-    _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
-  ) async -> Outcome {
-    await withTaskGroup(of: Outcome?.self) { group in
-      group.addTask {
-        do throws(Failure) {
-          return .played(.success(try await play(cluster, seed, folder)))
-        } catch {
-          return .played(.failure(error))
-        }
-      }
-      group.addTask { await stop.value().map { .stopped($0) } }
-      let first = await group.next() ?? nil
-      group.cancelAll()
-      guard let first else { preconditionFailure("neither the end nor a wish to stop came") }
-      return first
     }
   }
 }

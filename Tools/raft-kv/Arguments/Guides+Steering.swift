@@ -1,10 +1,11 @@
 import RaftCommandLine
+import RaftServing
 
 /// The verbs that concern one server alone.
 extension Guide {
-  private static let options = [
-    Option("timeout", "SECONDS", "The time limit for the server's answer. Default: 15.")
-  ]
+  private static let options =
+    [Option("timeout", "SECONDS", "The timeout of the request. Default: 15.")]
+    + Option.clientSecurity
 
   static let trigger = Guide(
     summary: "Triggers an action of one server.",
@@ -32,8 +33,8 @@ extension Guide {
     options: Self.options,
     text: """
       NAME is tick, heartbeat, elect or pre-vote, STATE is on or off. While tick is off, heartbeat
-      and elect have no effect. Prints the state of all four switches.
-      The change lasts until the server ends; options of 'raft-kv serve' set the initial state.
+      and elect have no effect. Prints the state of all four switches. The change lasts until the
+      server ends; options of 'raft-kv serve' set the initial state.
       """,
     examples: ["raft-kv switch elect off 127.0.0.1:21002"])
 
@@ -43,7 +44,7 @@ extension Guide {
     options: Self.options,
     text: """
       The output is that of GET /metrics/text, in the text format of Prometheus. The page 'Operating
-      a cluster' of the documentation lists the values that deserve an alarm, and their limits.
+      a cluster' of the documentation lists the values that deserve an alert, and their limits.
       """,
     examples: ["raft-kv metrics 127.0.0.1:21001"])
 }

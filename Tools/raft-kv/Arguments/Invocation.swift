@@ -4,8 +4,7 @@ import RaftHTTP
 import RaftServing
 
 /// A parsed command line.
-enum Invocation: Sendable {
-  case help(Verb?)
+enum Invocation: Command {
   case serve(ServeOptions)
   case put(key: String, value: String, ClientOptions)
   case get(key: String, ClientOptions)
@@ -20,137 +19,59 @@ enum Invocation: Sendable {
   case relocate(RelocateVerb)
   case steer(SteeringVerb)
   case load(path: String, concurrency: Int, ClientOptions)
-  case demo(DemoOptions)
+  case demo(DemoVerb)
 
-  /// Parses the words after the program's name.
-  ///
-  /// - Throws: ``UsageError`` if they are not valid.
-  init(_ words: [String]) throws(UsageError) {
-    guard let first = words.first else {
-      self = .help(nil)
-      return
-    }
-    let rest = words.dropFirst()
-    if ["help", "--help", "-h"].contains(first) {
-      self = .help(rest.first.flatMap { Verb(rawValue: $0) })
-      return
-    }
-    guard let verb = Verb(rawValue: first) else {
-      let hint = likelyMeant(first, among: Verb.allCases.map(\.rawValue))
-      let kind = first.hasPrefix("-") ? "option" : "verb"
-      throw UsageError(
-        "unknown \(kind) '\(first)'" + (hint.map { "; did you mean '\($0)'?" } ?? ""))
-    }
-    guard let arguments = try Arguments(rest, for: verb.rawValue, verb.guide) else {
-      self = .help(verb)
-      return
-    }
-    try self.init(verb, arguments)
-  }
-
-  private init(_ verb: Verb, _ arguments: Arguments) throws(UsageError) {
-    let operands = arguments.operands
-    switch verb {
-    case .serve:
-      self = .serve(try ServeOptions(arguments))
-    case .put:
-      let options = try ClientOptions(arguments)
-      self =
-        try arguments.number("ttl", in: 1...(1 << 32)).map {
-          .map(.put(key: operands[0], value: operands[1], seconds: $0), options)
-        } ?? .put(key: operands[0], value: operands[1], options)
-    case .get:
-      self = .get(key: operands[0], try ClientOptions(arguments))
-    case .cas:
-      guard let version = UInt64(operands[1]) else {
-        throw arguments.error("EXPECTED_VERSION must be a number, not '\(operands[1])'")
+  static let program = Main.program
+  static let guide = Guide.program
+  static let subcommands: [Subcommand<Self>] = [
+    .init("serve", .serve) { try .serve(ServeOptions($0)) },
+    .init("put", .put) {
+      let (key, value, options) = ($0.operands[0], $0.operands[1], try ClientOptions($0))
+      guard let seconds: UInt64 = try $0.number("ttl", in: 1...(1 << 32)) else {
+        return .put(key: key, value: value, options)
       }
-      self = .compareAndSet(
-        key: operands[0], expectedVersion: version, value: operands[2],
-        try ClientOptions(arguments))
-    case .delete:
-      self = .map(.delete(key: operands[0]), try ClientOptions(arguments))
-    case .list:
-      self = .map(.list(prefix: operands[0]), try ClientOptions(arguments))
-    case .watch:
-      let revision = try arguments.number("since", in: 0...UInt64.max)
-      self = .map(.watch(prefix: operands[0], since: revision), try ClientOptions(arguments))
-    case .status:
-      self = .status(try ClientOptions(arguments))
-    case .join:
-      self = .join(
-        try arguments.nodeID(operands[0]),
-        api: try arguments.address(operands[1], of: "API_ADDR"),
-        raft: try arguments.address(operands[2], of: "RAFT_ADDR"),
-        as: try arguments.role(), try ClientOptions(arguments))
-    case .leave:
-      self = .leave(try arguments.nodeID(operands[0]), try ClientOptions(arguments))
-    case .transfer:
-      guard let id = UInt64(operands[0]) else {
-        guard operands[0] == "any" else {
-          throw arguments.error("SERVER must be a number or 'any', not '\(operands[0])'")
-        }
-        self = .transfer(to: nil, try ClientOptions(arguments))
-        return
+      return .map(.put(key: key, value: value, seconds: seconds), options)
+    },
+    .init("get", .get) { try .get(key: $0.operands[0], ClientOptions($0)) },
+    .init("cas", .cas) {
+      guard let version = UInt64($0.operands[1]) else {
+        throw UsageError("EXPECTED_VERSION must be a number, not '\($0.operands[1])'")
       }
-      self = .transfer(to: NodeID(id), try ClientOptions(arguments))
-    case .refill:
-      self = .refill(try arguments.nodeID(operands[0]), try ClientOptions(arguments))
-    case .recover:
-      self = .recover(try RecoverOptions(arguments))
-    case .relocate:
-      self = .relocate(try RelocateVerb(arguments))
-    case .trigger, .switch, .metrics:
-      self = .steer(try SteeringVerb(verb, arguments))
-    case .load:
-      self = .load(
-        path: operands[0],
-        concurrency: try arguments.number("concurrency", in: 1...1024) ?? 64,
-        try ClientOptions(arguments))
-    case .demo:
-      self = .demo(
-        DemoOptions(load: arguments.value("load"), isDataKept: arguments.has("keep")))
-    }
-  }
-}
-
-/// The options that all client verbs share.
-struct ClientOptions: Equatable, Sendable {
-  /// How results are printed.
-  enum Format: String, CaseIterable, Sendable {
-    case text
-    case json
-  }
-
-  /// The API addresses of the first servers to ask; at least one.
-  var cluster: [SocketAddress] = [.loopback(port: 21001)]
-  /// The time limit for finding a leader and retrying.
-  var timeout: Duration = .seconds(15)
-  /// How results are printed.
-  var format: Format = .text
-  /// What is shown to servers that protect themselves.
-  var identity = ClientIdentity()
-
-  init(cluster: [SocketAddress]) {
-    self.cluster = cluster
-  }
-
-  init(_ arguments: Arguments) throws(UsageError) {
-    self.cluster = try arguments.addresses("cluster") ?? self.cluster
-    if let seconds = try arguments.number("timeout", in: 1...3600) {
-      self.timeout = .seconds(seconds)
-    }
-    self.format = try arguments.choice("format", of: Format.self) ?? .text
-    self.identity = ClientIdentity(arguments)
-  }
-}
-
-/// The options of the demonstration.
-struct DemoOptions: Equatable, Sendable {
-  /// The path whose lines are loaded; `nil` for the sources of this package.
-  var load: String?
-  /// Whether the folders of the servers are kept at the end.
-  var isDataKept = false
+      return try .compareAndSet(
+        key: $0.operands[0], expectedVersion: version, value: $0.operands[2], ClientOptions($0))
+    },
+    .init("delete", .delete) { try .map(.delete(key: $0.operands[0]), ClientOptions($0)) },
+    .init("list", .list) { try .map(.list(prefix: $0.operands[0]), ClientOptions($0)) },
+    .init("watch", .watch) {
+      let revision = try $0.number("since", in: 0...UInt64.max)
+      return try .map(.watch(prefix: $0.operands[0], since: revision), ClientOptions($0))
+    },
+    .init("status", .status) { try .status(ClientOptions($0)) },
+    .init("join", .join) {
+      try .join(
+        $0.nodeID($0.operands[0]), api: $0.address($0.operands[1], of: "API_ADDR"),
+        raft: $0.address($0.operands[2], of: "RAFT_ADDR"), as: $0.role(), ClientOptions($0))
+    },
+    .init("leave", .leave) { try .leave($0.nodeID($0.operands[0]), ClientOptions($0)) },
+    .init("transfer", .transfer) {
+      let target = UInt64($0.operands[0]).map { NodeID($0) }
+      guard target != nil || $0.operands[0] == "any" else {
+        throw UsageError("SERVER must be a number or 'any', not '\($0.operands[0])'")
+      }
+      return try .transfer(to: target, ClientOptions($0))
+    },
+    .init("refill", .refill) { try .refill($0.nodeID($0.operands[0]), ClientOptions($0)) },
+    .init("recover", .recover) { try .recover(RecoverOptions($0)) },
+    .init("relocate", .relocate(of: program)) { try .relocate(RelocateVerb($0)) },
+    .init("trigger", .trigger) { try .steer(SteeringVerb($0)) },
+    .init("switch", .switch) { try .steer(SteeringVerb($0)) },
+    .init("metrics", .metrics) { try .steer(SteeringVerb($0)) },
+    .init("load", .load) {
+      let concurrency = try $0.number("concurrency", in: 1...1024) ?? 64
+      return try .load(path: $0.operands[0], concurrency: concurrency, ClientOptions($0))
+    },
+    .init("demo", .demo) { .demo(DemoVerb(load: $0.value("load"), isDataKept: $0.has("keep"))) },
+  ]
 }
 
 extension Arguments {

@@ -18,7 +18,7 @@ struct RecoverOptions: Equatable, Sendable {
   /// Whether the folder is a backup, which needs a recovery even if its server is the only voter.
   let isBackup: Bool
   /// How the result is printed.
-  let format: ClientOptions.Format
+  let format: OutputFormat
   /// The confirmation; `nil` to examine the folder only.
   let order: Order?
 
@@ -26,7 +26,7 @@ struct RecoverOptions: Equatable, Sendable {
     self.id = try arguments.nodeID(try arguments.required("id"))
     self.data = try arguments.required("data")
     self.isBackup = arguments.has("backup")
-    self.format = try arguments.choice("format", of: ClientOptions.Format.self) ?? .text
+    self.format = try arguments.choice("format", of: OutputFormat.self) ?? .text
     guard arguments.has("unsafe") else {
       for name in ["last", "reason"] where arguments.has(name) {
         throw arguments.error("--\(name) requires --unsafe; without it nothing is changed")
@@ -41,24 +41,23 @@ struct RecoverOptions: Equatable, Sendable {
 
 extension Guide {
   static let recover = Guide(
-    summary: "Continues a cluster from one server's folder after the majority was lost for good.",
-    operands: [],
+    summary: "Recovers a cluster from one server's data after the permanent loss of its majority.",
     options: [
-      Option("id", "N", "The server's number. Required."),
-      Option("data", "DIR", "The server's folder; the server must not run. Required."),
-      Option("backup", nil, "The folder is a backup: recover it even if it has the only voter."),
+      Option("id", "N", "The node ID. Required."),
+      Option("data", "DIR", "The data directory; the server must not run. Required."),
+      Option("backup", nil, "The data is a backup: recover it even if it has the only voter."),
       Option("unsafe", nil, "Perform the recovery. Without this option nothing is changed."),
       Option("last", "LOG_ID", "The end of the log, as printed by a call without --unsafe."),
-      Option("reason", "TEXT", "Who decided, and why; recorded for good."),
-      Option("format", "text|json", "The form of the output. Default: text."),
+      Option("reason", "TEXT", "Who decided, and why; recorded permanently."),
+      .format,
     ],
     text: """
-      If a majority can still be started with its data, do that instead: nothing is lost then.
-      First call this verb without --unsafe for every remaining server: the one with the highest
+      If a majority can still be started with its data, do that instead: nothing is lost then. First
+      call this subcommand without --unsafe for every remaining server: the one with the highest
       LOG_ID has lost the least. Recover that one, and no other. It becomes the only voter of a
       cluster with the next generation; entries that the others acknowledged without it are lost.
-      All other servers are refused from then on, even with their data: empty their folders, start
-      them, and add them with 'raft-kv join'.
+      All other servers are rejected from then on, even with their data: empty their directories,
+      start them, and add them with 'raft-kv join'.
       """,
     examples: [
       "raft-kv recover --id 1 --data n1",

@@ -12,7 +12,7 @@ extension Setting {
       "How often a leader sends heartbeats."),
     .time(
       "heartbeatMinInterval", \.heartbeatMinInterval, .elections, from: 0,
-      "A server that answered within this time gets no regular heartbeat; 0: always one."),
+      "A server that responded within this time gets no regular heartbeat; 0: always one."),
     .time(
       "electionTimeoutMin", \.electionTimeoutMin, .elections,
       "The shortest time without a leader before an election. Also the default for "
@@ -47,28 +47,29 @@ extension Setting {
   private static let sending: [Setting] = [
     .number(
       "appendEntriesMax", \.appendEntriesMax, "N", .sending, from: 1,
-      "The greatest number of entries in one message."),
+      "The maximum number of entries in one message."),
     .number(
       "appendBytesMax", \.appendBytesMax, "BYTES", .sending, from: 1,
       "The number of bytes after which a message is full."),
     .number(
       "appendWindow", \.appendWindow, "N", .sending, from: 1,
-      "The greatest number of unanswered messages to one server."),
+      "The maximum number of messages in flight to one server."),
     .number(
       "inflightBytesMax", \.inflightBytesMax, "BYTES", .sending, from: 1,
-      "The number of unanswered bytes after which a server gets no further messages."),
+      "The number of bytes in flight after which a server gets no further messages."),
     .time(
       "commitNoticeDelay", \.commitNoticeDelay, .sending, from: 0,
       "How long the notice of a commit waits for the next message; 0: not at all."),
-    .time("appendTimeout", \.appendTimeout, .sending, "The time limit of an append or heartbeat."),
-    .time("backoffMin", \.backoffMin, .sending, "The first pause after a failed message; doubles."),
+    .time("appendTimeout", \.appendTimeout, .sending, "The timeout of an append or heartbeat."),
+    .time(
+      "backoffMin", \.backoffMin, .sending, "The first backoff after a failed message; doubles."),
     .times(
       "backoffSteps", \.backoffSteps, .sending,
-      "A list of the first pauses, instead of --backoff-min."),
-    .time("backoffMax", \.backoffMax, .sending, "The longest pause."),
+      "A list of the first backoff delays, instead of --backoff-min."),
+    .time("backoffMax", \.backoffMax, .sending, "The longest backoff."),
     .word(
       "logReversion", \.logReversion, .sending, of: [("refused", .refused), ("allowed", .allowed)],
-      "Whether a server that lost confirmed entries may receive them again."),
+      "Whether a server that lost acknowledged entries may receive them again."),
     .number(
       "machineVersionMax", \.machineVersionMax, "N", .sending,
       "The newest machine version to support; 1: only Set and CompareAndSet; 0: no limit."),
@@ -92,7 +93,7 @@ extension Setting {
       "writeBytesMax", \.writeBytesMax, "BYTES", .requests, from: 1, "The longest command."),
     .number(
       "pendingBytesMax", \.pendingBytesMax, "BYTES", .requests, from: 1,
-      "How many bytes of writes may wait before further writes are refused."),
+      "How many bytes of writes may wait before further writes are rejected."),
     .number(
       "tailBytesMax", \.tailBytesMax, "BYTES", .requests,
       "How many bytes of recent entries stay in memory."),
@@ -117,16 +118,16 @@ extension Setting {
       "How many more entries a leader keeps for servers that lag."),
     .number(
       "purgeBatch", \.purgeBatch, "N", .snapshots, from: 1,
-      "The least number of entries that a purge removes."),
+      "The minimum number of entries that a purge removes."),
     .number(
       "snapshotsSentMax", \.snapshotsSentMax, "N", .snapshots, from: 1,
-      "The greatest number of snapshots that are sent at once."),
+      "The maximum number of snapshots that are sent at once."),
     .time(
       "snapshotTimeout", \.snapshotTimeout, .snapshots,
-      "The time limit for sending a whole snapshot."),
+      "The timeout for sending a whole snapshot."),
     .time(
       "snapshotPauseMax", \.snapshotPauseMax, .snapshots,
-      "The longest pause between two pieces of a received snapshot."),
+      "The longest pause between two chunks of a received snapshot."),
   ]
 
   private static let stopping: [Setting] = [
@@ -136,7 +137,7 @@ extension Setting {
         + "Default: 3000."),
     .time(
       "transferTimeout", \.transferTimeout, .stopping,
-      "The time limit of a leadership transfer; 0, the default: --election-timeout-max."),
+      "The timeout of a leadership transfer; 0, the default: --election-timeout-max."),
     .choice(
       "isHandoverAtShutdownEnabled", \.isHandoverAtShutdownEnabled, .stopping,
       "Whether a leader transfers leadership before it stops."),

@@ -6,11 +6,11 @@ struct Setting: Sendable {
   /// The headings under which the help lists the options.
   enum Group: String, CaseIterable, Sendable {
     case elections = "Elections and heartbeats"
-    case sending = "Sending"
-    case requests = "Reads, writes and their bounds"
+    case sending = "Replication"
+    case requests = "Reads, writes and their limits"
     case snapshots = "Snapshots and the log"
     case stopping = "Leadership transfer and stopping"
-    case looking = "Diagnosis"
+    case looking = "Diagnostics"
   }
 
   /// The field's name.

@@ -26,13 +26,12 @@ extension ClientError: CustomStringConvertible {
   }
 }
 
-extension Failure {
-  /// The failure of a client verb.
-  init(_ error: ClientError) {
-    switch error {
-    case .outcomeUnknown: self.init(.outcomeUnknown, error.description)
-    case .cancelled: self.init(.interrupted, error.description)
-    case .outOfTime, .refused: self.init(.failed, error.description)
+extension ClientError: ExitCodeError {
+  var code: ExitCode {
+    switch self {
+    case .outcomeUnknown: .outcomeUnknown
+    case .cancelled: .interrupted
+    case .outOfTime, .refused: .failed
     }
   }
 }

@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 
 /// Requests about many keys.
 extension KVClient {

@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 
 /// A client of the cluster: finds the leader, follows it, and retries until the time limit.
 final class KVClient: Sendable {
@@ -241,7 +242,6 @@ final class KVClient: Sendable {
   }
 
   private static let headers: HTTPHeaders = ["Content-Type": "application/json"]
-  private static let shortestPause: Duration = .milliseconds(20)
   /// With less time left, an attempt would only leave its outcome unknown.
   private static let shortestAttempt: Duration = .milliseconds(50)
   /// The number of hints that are followed in a row without a pause; hints may go in circles.
@@ -264,7 +264,7 @@ final class KVClient: Sendable {
     /// Why the server that a hint named as the leader did not answer.
     var lostLeader: String?
     var isUnknown = false
-    var pause = Self.shortestPause
+    var backoff = Backoff(upTo: self.patience.pause)
     var hints = 0
     while true {
       let rest = deadline.map(clock.now.duration) ?? self.patience.total
@@ -309,9 +309,7 @@ final class KVClient: Sendable {
       // Several servers may share one address, and a new connection may reach another one. A busy
       // server prefers connections that it has refused before.
       request.headers["Connection"] = isBusy ? nil : "close"
-      // Half of the pause is random, so that many clients do not return at the same time.
-      try? await clock.sleep(for: pause * Double.random(in: 0.5...1))
-      pause = min(pause * 2, self.patience.pause)
+      try? await clock.sleep(for: backoff.next())
     }
   }
 

@@ -3,9 +3,10 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
+import RaftServing
 
 /// A cluster of processes that loses its leader during a load, and loses no data.
-final class Demo: Sendable {
+struct Demo: Sendable {
   /// The number of concurrent writes, and later reads.
   private static let concurrency = 64
   /// The time limit of each step.
@@ -14,32 +15,13 @@ final class Demo: Sendable {
   private static let patience = KVClient.Patience(
     total: .seconds(40), attempt: .seconds(3), pause: .milliseconds(150))
 
-  /// The processes.
-  let servers = ServerList()
-  private let source: LineSource
-  private let timeline: Timeline
-  private let program: String
-  private let folder: String
-  private let http: HTTPClient
+  let servers: ServerList<NodeID>
+  let source: LineSource
+  /// The directory for the data and the logs of the servers.
+  let directory: String
+  let http: HTTPClient
+  let timeline: Timeline
   private let ledger = Ledger()
-
-  /// Creates a demonstration.
-  ///
-  /// - Parameters:
-  ///   - source: The lines to load.
-  ///   - program: The path of this program.
-  ///   - folder: The folder for the data of the servers.
-  ///   - http: The client that reaches the servers.
-  ///   - timeline: Prints the events.
-  init(
-    source: LineSource, program: String, folder: String, http: HTTPClient, timeline: Timeline
-  ) {
-    self.source = source
-    self.program = program
-    self.folder = folder
-    self.http = http
-    self.timeline = timeline
-  }
 
   /// Runs the whole demonstration.
   ///
@@ -47,43 +29,22 @@ final class Demo: Sendable {
   func play() async throws(Failure) {
     let client = try await self.formCluster()
     let start = ContinuousClock.now
-    let loading = Task { () -> Result<Void, ClientError> in
-      // Releases the steps that wait for further lines.
-      defer { self.ledger.end() }
-      do throws(ClientError) {
-        return .success(try await self.load(client))
-      } catch {
-        return .failure(error)
-      }
-    }
-    do throws(Failure) {
-      try await self.loseLeader(client)
-      try await self.addFourth(client)
-    } catch {
-      loading.cancel()
-      _ = await loading.value
-      throw error
-    }
-    do throws(ClientError) {
-      try await withTaskCancellationHandler {
-        await loading.value
-      } onCancel: {
-        loading.cancel()
-      }.get()
-    } catch {
+    async let loading = outcome { try await self.load(client) }
+    try await self.loseLeader(client)
+    try await self.addFourth(client)
+    if case .failure(let error) = await loading {
       throw Failure(.failed, "a line could not be written: \(error)")
     }
     let (total, repeated) = (self.source.census.lines, self.ledger.repeatedCount)
     let rate = (Double(total) / (start.duration(to: .now) / .seconds(1))).rounded(to: 0)
     self.timeline.tell("all \(total) lines are acknowledged, \(rate) a second")
     if repeated > 0 {
-      self.timeline.tell(
-        "\(repeated) of them were sent again, as the kill left their outcome unknown")
+      self.timeline.tell("\(repeated) of them were retried, as their outcome was unknown")
     }
     try await Verification(self.ledger.lines, client: client)
       .run(concurrency: Self.concurrency, timeline: self.timeline)
     try await self.compareLogs(client)
-    try await self.servers.stopAll()
+    try await self.servers.concurrently { try await $0.stop(within: .seconds(5)) }
   }
 
   // MARK: Acts
@@ -109,6 +70,8 @@ final class Demo: Sendable {
   }
 
   private func load(_ client: KVClient) async throws(ClientError) {
+    // Releases the steps that wait for further lines.
+    defer { self.ledger.end() }
     let total = self.source.census.lines
     let loader = Loader(client: client, source: self.source, concurrency: Self.concurrency)
     try await loader.run { line, receipt in
@@ -141,14 +104,13 @@ final class Demo: Sendable {
     _ = await self.ledger.reaching(total * 3 / 5).value(within: Self.stepTimeout)
     let target = try await self.leader(client).committed
     let restart = ContinuousClock.now
-    try await victim.restart()
-    try await self.wait(for: "node \(old.id) to catch up") {
+    try await victim.start()
+    try await self.servers.wait(for: "node \(old.id) to catch up") {
       guard let report = try? await client.metrics(of: victim.api) else { return false }
       return (report.applied?.index ?? 0) >= (target?.index ?? 0)
     }
     self.timeline.tell(
-      "node \(old.id) is started again, and caught up in "
-        + "\(restart.duration(to: .now).forPeople)")
+      "node \(old.id) has restarted, and caught up in \(restart.duration(to: .now).forPeople)")
   }
 
   /// Writes one line that certainly comes after the kill.
@@ -170,7 +132,7 @@ final class Demo: Sendable {
       let learned = start.duration(to: .now)
       try await client.changeMembership([1, 2, 3, 4])
       self.timeline.tell(
-        "node 4 has joined: caught up as a learner in \(learned.forPeople), a voter after "
+        "node 4 caught up as a learner in \(learned.forPeople), and was a voter after "
           + "\(start.duration(to: .now).forPeople)")
     } catch {
       throw Failure(.failed, "node 4 could not join: \(error)")
@@ -180,47 +142,20 @@ final class Demo: Sendable {
   // MARK: Means
 
   @discardableResult
-  private func start(_ id: NodeID) async throws(Failure) -> ServerProcess {
-    let server = try await ServerProcess.start(id, program: self.program, folder: self.folder)
-    self.servers.add(server)
-    self.timeline.tell("node \(id) runs at \(server.api) (process \(server.pid))")
+  private func start(_ id: NodeID) async throws(Failure) -> ServerProcess<NodeID> {
+    let server = try await self.servers.start(id, program: OwnProgram.path(), in: self.directory)
+    self.timeline.tell("node \(id) runs at \(server.api) (\(server.status))")
     return server
   }
 
   /// The metrics of the leader that has quorum contact.
   private func leader(_ client: KVClient) async throws(Failure) -> MetricsReport {
-    let found = Guarded<MetricsReport?>(nil)
-    try await self.wait(for: "a leader") {
+    try await self.servers.find("a leader") {
       for server in self.servers.all {
-        guard let report = try? await client.metrics(of: server.api),
-          report.state == .leader, report.hasQuorumContact
-        else { continue }
-        found.withLock { $0 = report }
-        return true
+        guard let report = try? await client.metrics(of: server.api) else { continue }
+        if report.state == .leader, report.hasQuorumContact { return report }
       }
-      return false
-    }
-    guard let report = found.withLock({ $0 }) else {
-      preconditionFailure("the leader that was found is not stored")
-    }
-    return report
-  }
-
-  /// Checks the condition repeatedly: other processes cannot call back.
-  private func wait(
-    for what: String, _ condition: () async -> Bool
-  ) async throws(Failure) {
-    let clock = ContinuousClock()
-    let deadline = clock.now.advanced(by: Self.stepTimeout)
-    while !(await condition()) {
-      if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
-      if let failure = self.servers.all.compactMap(\.failure).first {
-        throw Failure(.failed, failure)
-      }
-      guard clock.now < deadline else {
-        throw Failure(.failed, "the time limit was reached while waiting for \(what)")
-      }
-      try? await clock.sleep(for: .milliseconds(30))
+      return nil
     }
   }
 
@@ -228,11 +163,23 @@ final class Demo: Sendable {
   private func compareLogs(_ client: KVClient) async throws(Failure) {
     let last = try await self.leader(client).lastLogIndex ?? 0
     for server in self.servers.all {
-      try await self.wait(for: "node \(server.id) to apply the log through \(last)") {
+      try await self.servers.wait(for: "node \(server.id) to apply the log through \(last)") {
         guard let report = try? await client.metrics(of: server.api) else { return false }
         return (report.applied?.index ?? 0) >= last
       }
     }
     self.timeline.tell("all four servers have applied the same log, through entry \(last)")
+  }
+}
+
+extension ServerList<NodeID> {
+  /// Starts a server with timeouts that make a failover take about a second.
+  @discardableResult
+  func start(_ id: NodeID, program: String, in directory: String, _ options: [String] = [])
+    async throws(Failure) -> ServerProcess<NodeID>
+  {
+    try await self.serve(
+      id, program: program, data: "\(directory)/node-\(id)",
+      options: ["--election-timeout-min", "500", "--election-timeout-max", "900"], once: options)
   }
 }

@@ -57,6 +57,14 @@ final class LineSource: Sendable {
     self.state = Guarded(State(files: texts[...]))
   }
 
+  /// Generates this many lines, the same ones on every call.
+  init(count: Int) {
+    let lines = (1...count).map { Line(key: "demo:\($0)", text: "line \($0) of \(count)") }
+    self.path = ""
+    self.census = Census(lines: count)
+    self.state = Guarded(State(files: [], lines: lines[...]))
+  }
+
   /// The next line; `nil` when there are no more.
   func next() -> Line? {
     self.state.withLock { state in

@@ -5,7 +5,7 @@ import RaftJSON
 /// The verbs that concern one key.
 struct KeyVerbs {
   let client: KVClient
-  let format: ClientOptions.Format
+  let format: OutputFormat
 
   /// Sets the value, whatever the present one is.
   func put(_ key: String, _ value: String) async throws(ClientError) -> Report {

@@ -5,7 +5,7 @@ import RaftJSON
 /// The verb that writes every line of every text file under a path.
 struct LoadVerb {
   let client: KVClient
-  let format: ClientOptions.Format
+  let format: OutputFormat
   let concurrency: Int
   var progress = ProgressLine()
 

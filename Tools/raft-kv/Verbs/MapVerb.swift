@@ -12,7 +12,7 @@ enum MapVerb: Equatable, Sendable {
   case watch(prefix: String, since: UInt64?)
 
   func perform(
-    with client: KVClient, as format: ClientOptions.Format
+    with client: KVClient, as format: OutputFormat
   ) async throws(ClientError) -> Report {
     switch self {
     case .put(let key, let value, let seconds):
@@ -45,7 +45,7 @@ enum MapVerb: Equatable, Sendable {
   }
 
   private static func report(
-    _ key: String, _ value: VersionedValue?, as format: ClientOptions.Format,
+    _ key: String, _ value: VersionedValue?, as format: OutputFormat,
     text: (VersionedValue) -> String
   ) -> Report {
     switch format {
@@ -56,7 +56,7 @@ enum MapVerb: Equatable, Sendable {
 
   /// `key<tab>value`, or the key alone if it was removed; or an object.
   private static func line(
-    _ key: Key, _ value: VersionedValue?, as format: ClientOptions.Format
+    _ key: Key, _ value: VersionedValue?, as format: OutputFormat
   ) -> String {
     guard format == .json else {
       return key.text + (value.map { "\t\($0.value)" } ?? "") + "\n"

@@ -3,11 +3,12 @@ import RaftCommandLine
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 
 /// The verb that shows the leader and the progress of each server.
 struct StatusVerb {
   let client: KVClient
-  let format: ClientOptions.Format
+  let format: OutputFormat
 
   /// The metrics of one server, or the reason why there are none.
   private struct Sight {

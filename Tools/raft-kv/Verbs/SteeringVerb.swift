@@ -27,17 +27,13 @@ struct SteeringVerb: Equatable, Sendable {
   let address: SocketAddress
   let options: ClientOptions
 
-  init(_ verb: Verb, _ arguments: Arguments) throws(UsageError) {
+  init(_ arguments: Arguments) throws(UsageError) {
     let operands = arguments.operands
     self.address = try arguments.address(operands[operands.count - 1], of: "API_ADDR")
-    var options = ClientOptions(cluster: [self.address])
-    if let seconds = try arguments.number("timeout", in: 1...3600) {
-      options.timeout = .seconds(seconds)
-    }
-    self.options = options
-    switch verb {
-    case .trigger: self.wish = try Self.trigger(operands[0], arguments)
-    case .switch: self.wish = try Self.turn(operands[0], operands[1], arguments)
+    self.options = try ClientOptions(arguments, server: self.address)
+    switch arguments.verb {
+    case "trigger": self.wish = try Self.trigger(operands[0], arguments)
+    case "switch": self.wish = try Self.turn(operands[0], operands[1], arguments)
     default: self.wish = .measures
     }
   }

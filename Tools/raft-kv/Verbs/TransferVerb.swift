@@ -5,7 +5,7 @@ import RaftJSON
 /// The verb that transfers leadership.
 struct TransferVerb {
   let client: KVClient
-  let format: ClientOptions.Format
+  let format: OutputFormat
 
   /// Transfers leadership to this server, or to one that the leader chooses.
   func transfer(to target: NodeID?) async throws(ClientError) -> Report {

@@ -2,8 +2,7 @@ import RaftCommandLine
 import RaftSimulator
 
 /// What the command line asks for.
-enum Invocation: Equatable {
-  case help
+enum Invocation: Command, Equatable {
   case run(RunOptions)
   case replay(ReplayOptions)
   /// Show what nodes recorded.
@@ -15,56 +14,33 @@ enum Invocation: Equatable {
   case transcripts(TranscriptVerb)
   case failover(FailoverVerb)
 
-  /// Reads the words behind the program's name.
-  init(_ words: [String]) throws(UsageError) {
-    guard let verb = words.first, !words.contains(where: { $0 == "--help" || $0 == "-h" }),
-      verb != "help"
-    else {
-      self = .help
-      return
-    }
-    let rest = words.dropFirst()
-    switch verb {
-    case "run": self = .run(try RunOptions(rest))
-    case "replay" where RecordingOptions.isMeant(by: rest):
-      self = .replayRecordings(try RecordingOptions(rest))
-    case "replay": self = .replay(try ReplayOptions(rest))
-    case "shrink":
-      self = .shrink(
-        try Scenario(Arguments(rest, options: Scenario.options, flags: Scenario.flags)))
-    case "soak": self = .soak(try SoakOptions(rest))
-    case "failover": self = .failover(try FailoverVerb(rest))
-    case "transcript": self = .transcripts(try TranscriptVerb(rest))
-    case "work": self = .work(try RunOptions(rest))
-    default:
-      throw UsageError(
-        "unknown verb '\(verb)': it must be run, replay, shrink, soak, failover or transcript")
-    }
-  }
+  static let program = "raft-sim"
+  static let guide = Guide.program
+  static let subcommands: [Subcommand<Self>] = [
+    .init("run", .run) { try .run(RunOptions($0)) },
+    .init("replay", .replay) {
+      try RecordingOptions.isMeant(by: $0)
+        ? .replayRecordings(RecordingOptions($0)) : .replay(ReplayOptions($0))
+    },
+    .init("shrink", .shrink) { try .shrink(Scenario($0)) },
+    .init("soak", .soak) { try .soak(SoakOptions($0)) },
+    .init("failover", .failover) { try .failover(FailoverVerb($0)) },
+    .init("transcript", .transcript) { .transcripts(TranscriptVerb($0)) },
+    .init("work", .work) { try .work(RunOptions($0)) },
+  ]
 }
 
 /// What `raft-sim run` is to do.
 struct RunOptions: Equatable {
-  /// How results are written.
-  enum Format: String, CaseIterable {
-    case text
-    case json
-  }
-
   var seeds: ClosedRange<UInt64> = 1...100
   /// What every run has in common; the seed is the first of the seeds.
   var scenario = Scenario(seed: 1)
   var jobs = 1
-  var format = Format.text
+  var format = OutputFormat.text
 
   init() {}
 
-  init(_ rest: some Sequence<String>) throws(UsageError) {
-    let words = try Arguments(
-      rest, options: ["seeds", "jobs", "format"] + Scenario.options, flags: Scenario.flags)
-    if let operand = words.operands.first {
-      throw UsageError("run takes no word '\(operand)'; seeds are named by --seeds FIRST..LAST")
-    }
+  init(_ words: Arguments) throws(UsageError) {
     if let text = words.value("seeds") { self.seeds = try Self.seeds(text) }
     self.scenario = try Scenario(seed: self.seeds.lowerBound, words)
     self.jobs = try words.number("jobs", in: 1...256) ?? 1
@@ -88,16 +64,13 @@ struct ReplayOptions: Equatable {
   var scenario: Scenario
   /// The steps to print; the run itself always begins at its beginning.
   var shown: ClosedRange<Int>
-  var format = RunOptions.Format.text
+  var format = OutputFormat.text
   /// Where to write the run as a web page, if it is wanted.
   var page: String?
   /// Where to write the trace in the place of standard output.
   var trace: String?
 
-  init(_ rest: some Sequence<String>) throws(UsageError) {
-    let words = try Arguments(
-      rest, options: ["from", "to", "html", "trace", "format"] + Scenario.options,
-      flags: Scenario.flags)
+  init(_ words: Arguments) throws(UsageError) {
     self.page = words.value("html")
     self.trace = words.value("trace")
     self.format = try words.choice("format") ?? .text
@@ -105,6 +78,7 @@ struct ReplayOptions: Equatable {
       throw UsageError("--html and --trace are two replays: ask for one after the other")
     }
     self.scenario = try Scenario(words)
+    if words.has("detail") { throw UsageError("--detail is for flight recordings, not for seeds") }
     let from = try words.number("from", in: 0...Int.max) ?? 0
     let to = try words.number("to", in: 0...Int.max) ?? Int.max
     guard from <= to else { throw UsageError("--from \(from) lies behind --to \(to)") }
@@ -120,11 +94,7 @@ struct SoakOptions: Equatable {
   var steps: Int?
   var jobs = 1
 
-  init(_ rest: some Sequence<String>) throws(UsageError) {
-    let words = try Arguments(rest, options: ["minutes", "first", "steps", "jobs"])
-    if let operand = words.operands.first {
-      throw UsageError("soak takes no word '\(operand)'; its first seed is named by --first SEED")
-    }
+  init(_ words: Arguments) throws(UsageError) {
     if let text = words.value("first") {
       guard let seed = UInt64(text), seed <= .max / 2 else {
         throw UsageError("--first must be a seed to go on from, not '\(text)'")

@@ -2,17 +2,9 @@ import RaftCommandLine
 import RaftSimulator
 
 extension Scenario {
-  /// The options that name a scenario beside its seed.
-  static let options =
-    ["profile", "steps", "nodes"]
-    + Piece.allCases.flatMap { ["only-\($0.rawValue)", "without-\($0.rawValue)"] }
-
-  /// The flags that do.
-  static let flags = ["engine", "node", "coordination"]
-
   /// The scenario that one operand, the seed, and the options name.
   init(_ words: Arguments) throws(UsageError) {
-    guard let text = words.operands.first else { throw UsageError("which seed? It is missing") }
+    let text = words.operands[0]
     guard words.operands.count == 1 else {
       throw UsageError("'\(words.operands[1])' is one word too many: one seed at a time")
     }
@@ -21,7 +13,7 @@ extension Scenario {
   }
 
   init(seed: UInt64, _ words: Arguments) throws(UsageError) {
-    let flags = Self.flags.filter { words.has($0) }
+    let flags = ["engine", "node", "coordination"].filter { words.has($0) }
     guard flags.count <= 1 else {
       throw UsageError("a run is of one kind, not both --\(flags[0]) and --\(flags[1])")
     }

@@ -8,18 +8,10 @@ struct FailoverVerb: Equatable {
   var configuration = Configuration()
   var nodeCount = 5
   var networkDelay = 1
-  var format = RunOptions.Format.text
+  var format = OutputFormat.text
 
   /// Reads the words behind the verb; times are in milliseconds.
-  init(_ rest: some Sequence<String>) throws(UsageError) {
-    let words = try Arguments(
-      rest,
-      options: [
-        "seeds", "nodes", "election-timeout", "heartbeat", "promise", "network-delay", "format",
-      ])
-    if let operand = words.operands.first {
-      throw UsageError("failover takes no word '\(operand)'; it measures every trouble")
-    }
+  init(_ words: Arguments) throws(UsageError) {
     if let text = words.value("seeds") { self.seeds = try RunOptions.seeds(text) }
     self.nodeCount = try words.number("nodes", in: 3...9) ?? 5
     self.networkDelay = try words.number("network-delay", in: 1...10_000) ?? 1

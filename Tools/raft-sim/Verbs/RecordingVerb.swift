@@ -14,15 +14,11 @@ struct RecordingOptions: Equatable {
   var detail = TextTimeline.Detail.changes
 
   /// Whether the words behind `replay` name recordings, and not a seed.
-  static func isMeant(by rest: some Sequence<String>) -> Bool {
-    guard let words = try? Arguments(rest, options: Self.options) else { return false }
-    return words.operands.first.map { UInt64($0) == nil } ?? false
+  static func isMeant(by words: Arguments) -> Bool {
+    UInt64(words.operands[0]) == nil && !Guide.seedOptions.contains { words.has($0.name) }
   }
 
-  private static let options = ["from", "to", "html", "detail"]
-
-  init(_ rest: some Sequence<String>) throws(UsageError) {
-    let words = try Arguments(rest, options: Self.options)
+  init(_ words: Arguments) throws(UsageError) {
     self.files = words.operands
     self.page = words.value("html")
     let from = try words.number("from", in: 1...Int.max) ?? 1

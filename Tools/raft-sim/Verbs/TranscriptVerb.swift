@@ -11,20 +11,12 @@ struct TranscriptVerb: Equatable {
   /// Whether files get the replies that came.
   var isRecording = false
 
-  /// Reads the words behind the verb.
-  init(_ rest: some Sequence<String>) throws(UsageError) {
-    for word in rest {
-      switch word {
-      case "--engines": self.simulator = .engines
-      case "--nodes": self.simulator = .nodes
-      case "--record": self.isRecording = true
-      case _ where word.hasPrefix("--"):
-        throw UsageError(
-          "unknown option \(word); this verb knows --engines, --nodes, --record")
-      default: self.files.append(word)
-      }
+  init(_ words: Arguments) {
+    self.files = words.operands
+    self.isRecording = words.has("record")
+    if words.has("engines") != words.has("nodes") {
+      self.simulator = words.has("nodes") ? .nodes : .engines
     }
-    guard !self.files.isEmpty else { throw UsageError("which transcript? No file is named") }
   }
 
   /// Plays all files; returns the exit status.

@@ -2,63 +2,28 @@ import Raft
 import RaftCommandLine
 
 /// A parsed command line.
-enum Invocation: Equatable, Sendable {
-  case help(Verb?)
+enum Invocation: Command, Equatable {
   case inspectLog(FolderOptions)
   case verifyLog(FolderOptions)
   case dumpLog(DumpOptions)
   case inspectSnapshots(FolderOptions, content: ContentCheck)
   case makeCertificates(CertificatesVerb)
 
-  /// Parses the words after the program's name.
-  ///
-  /// - Throws: ``UsageError`` if they are not valid.
-  init(_ words: [String]) throws(UsageError) {
-    let help: Set = ["help", "--help", "-h"]
-    var names = words[...]
-    guard let first = names.popFirst() else {
-      self = .help(nil)
-      return
-    }
-    if help.contains(first) {
-      self = .help(Verb(rawValue: names.prefix(2).joined(separator: " ")))
-      return
-    }
-    let nouns = Set(Verb.allCases.compactMap { $0.rawValue.split(separator: " ").first })
-    guard nouns.contains(first[...]) else { throw Self.unknown(first) }
-    guard let second = names.popFirst(), !help.contains(second) else {
-      self = .help(nil)
-      return
-    }
-    guard let verb = Verb(rawValue: "\(first) \(second)") else {
-      throw Self.unknown("\(first) \(second)")
-    }
-    guard let arguments = try Arguments(names, for: verb.rawValue, verb.guide) else {
-      self = .help(verb)
-      return
-    }
-    switch verb {
-    case .inspectLog: self = .inspectLog(try FolderOptions(arguments))
-    case .verifyLog: self = .verifyLog(try FolderOptions(arguments))
-    case .dumpLog: self = .dumpLog(try DumpOptions(arguments, FolderOptions(arguments)))
-    case .inspectSnapshots:
-      self = .inspectSnapshots(
-        try FolderOptions(arguments), content: arguments.has("content") ? .checked : .unread)
-    case .makeCertificates: self = .makeCertificates(try CertificatesVerb(arguments))
-    }
-  }
-
-  private static func unknown(_ words: String) -> UsageError {
-    let names = Verb.allCases.map(\.rawValue)
-    let hint = likelyMeant(words, among: names).map { "; did you mean '\($0)'?" }
-    return UsageError(
-      "unknown verb '\(words)'" + (hint ?? "; there are \(names.joined(separator: ", "))"))
-  }
+  static let program = "raftctl"
+  static let guide = Guide.program
+  static let subcommands: [Subcommand<Self>] = [
+    .init("log inspect", .inspectLog) { try .inspectLog(FolderOptions($0)) },
+    .init("log verify", .verifyLog) { try .verifyLog(FolderOptions($0)) },
+    .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, FolderOptions($0))) },
+    .init("snapshot inspect", .inspectSnapshots) {
+      try .inspectSnapshots(FolderOptions($0), content: $0.has("content") ? .checked : .unread)
+    },
+    .init("certificates make", .makeCertificates) { try .makeCertificates(CertificatesVerb($0)) },
+  ]
 
   /// Runs the verb.
   func perform() throws(Failure) -> Report {
     switch self {
-    case .help(let verb): Report(output: verb?.help ?? Guide.overview)
     case .inspectLog(let options): try LogVerb(options: options).inspect()
     case .verifyLog(let options): try LogVerb(options: options).verify()
     case .dumpLog(let options): try DumpVerb(options: options).dump()

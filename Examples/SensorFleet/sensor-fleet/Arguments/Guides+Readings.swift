@@ -27,22 +27,22 @@ extension Guide {
         "time-column", "NAME",
         "The column with the time, or those with date and time: DATE,TIME. Default: time, or other "
           + "usual names."),
-      Option("skip", "NAMES", "Columns that are no values, separated by commas."),
+      Option("skip", "NAMES", "Columns to ignore, separated by commas."),
     ] + Self.timeOptions + [
       Option("decimal", "WORD", "The mark before the fraction of numbers: point or comma."),
       Option(
         "encoding", "NAME",
         "The encoding, such as latin1 or gb18030. Default: UTF-8, or UTF-16 where it shows."),
       Option("batch", "N", "How many readings are sent at once. Default: 500."),
-      Option("concurrency", "N", "How many batches are under way. Default: 8."),
+      Option("concurrency", "N", "How many batches are in flight. Default: 8."),
     ],
     text: """
-      Reads tables as programs export them, also packed by gzip; '-' is standard input. Cells are
-      separated by commas, semicolons, tabs or bars. Titles may stand above the head, and units in
-      it or below. Each column with numbers is a value; in a long table, one column names the value
-      of each row. What has several meanings is refused, with the option that says which is right.
-      Rows that cannot be stored are listed; the others are stored. If a device has two readings of
-      one moment, the later row counts, so a corrected table can be stored again.
+      Reads tables as programs export them, also compressed with gzip; '-' is standard input. Cells
+      are separated by commas, semicolons, tabs or bars. Titles may be above the header, and units
+      in it or below. Each column with numbers is a value; in a long table, one column names the
+      value of each row. Ambiguous input is rejected, and the error names the option that resolves
+      it. Rows that cannot be stored are listed; the others are stored. If a device has two readings
+      with the same timestamp, the later row counts, so a corrected table can be stored again.
       """,
     examples: [
       "sensor-fleet ingest readings.csv --device-column moteid",
@@ -53,13 +53,13 @@ extension Guide {
     summary: "Sets for how many days the fleet keeps readings.",
     operands: ["DAYS"],
     options: Self.clientOptions + [
-      Option("yes", nil, "Agree that older readings are removed for good.")
+      Option("yes", nil, "Confirm that older readings are removed permanently.")
     ],
     text: """
       Without this command nothing is ever removed, and 'forever' returns to that. The age of a
       reading counts from its own time, and whole days go at midnight in UTC. Older readings are
-      rejected. No member of the fleet may be of the first released version, which does not
-      know the command.
+      rejected. No member of the fleet may be of the first released version, which does not know the
+      command.
       """,
     examples: ["sensor-fleet keep 365 --yes", "sensor-fleet keep forever"])
 
@@ -67,8 +67,8 @@ extension Guide {
     summary: "Prints what a device measured within a window of time.",
     operands: ["DEVICE"],
     options: Self.clientOptions + [
-      Option("from", "TIME", "The first moment. Required."),
-      Option("to", "TIME", "The moment after the last one. Required."),
+      Option("from", "TIME", "The start time. Required."),
+      Option("to", "TIME", "The end time, exclusive. Required."),
       Option("value", "NAME", "Only this value."),
       Option("aggregate", "WORD", "none, count, min, max, mean, sum or last. Default: none."),
       Option("every", "MS", "Aggregate parts of the window of this length, not the whole."),
@@ -94,8 +94,8 @@ extension Guide {
     operands: ["[DEVICE…]"],
     options: Self.clientOptions + [
       Option("prefix", "NAME", "The devices whose names begin like this. Default: all."),
-      Option("from", "TIME", "The first moment. Default: that of the first reading."),
-      Option("to", "TIME", "The moment after the last one. Default: no end."),
+      Option("from", "TIME", "The start time. Default: that of the first reading."),
+      Option("to", "TIME", "The end time, exclusive. Default: no end."),
       Option("out", "FILE", "Where the table goes, once it is complete. Default: standard output."),
     ] + Self.timeOptions,
     text: """

@@ -1,10 +1,8 @@
 import RaftCommandLine
-import RaftHTTP
 import RaftServing
 
 /// A parsed command line.
-enum Invocation: Sendable {
-  case help(Verb?)
+enum Invocation: Command {
   case serve(ServeOptions)
   case found(FoundVerb)
   case leave(LeaveVerb)
@@ -19,64 +17,21 @@ enum Invocation: Sendable {
   case verify(VerifyVerb)
   case bench(BenchOptions)
 
-  /// Parses the words after the program's name.
-  ///
-  /// - Throws: ``UsageError`` if they are invalid.
-  init(_ words: [String]) throws(UsageError) {
-    guard let first = words.first else {
-      self = .help(nil)
-      return
-    }
-    let rest = words.dropFirst()
-    if ["help", "--help", "-h"].contains(first) {
-      self = .help(rest.first.flatMap { Verb(rawValue: $0) })
-      return
-    }
-    guard let verb = Verb(rawValue: first) else {
-      let hint = likelyMeant(first, among: Verb.allCases.map(\.rawValue))
-      throw UsageError(
-        "unknown verb '\(first)'" + (hint.map { "; did you mean '\($0)'?" } ?? ""))
-    }
-    guard let arguments = try Arguments(rest, for: verb.rawValue, verb.guide) else {
-      self = .help(verb)
-      return
-    }
-    switch verb {
-    case .serve: self = .serve(try ServeOptions(arguments))
-    case .found: self = .found(try FoundVerb(arguments))
-    case .leave: self = .leave(try LeaveVerb(arguments))
-    case .keep: self = .keep(try KeepVerb(arguments))
-    case .relocate: self = .relocate(try RelocateVerb(arguments))
-    case .ingest: self = .ingest(try IngestVerb(arguments))
-    case .query: self = .query(try QueryVerb(arguments))
-    case .devices: self = .devices(try DevicesVerb(arguments))
-    case .export: self = .export(try ExportVerb(arguments))
-    case .status: self = .status(try StatusVerb(arguments))
-    case .demo: self = .demo(try DemoOptions(arguments))
-    case .verify: self = .verify(try VerifyVerb(arguments))
-    case .bench: self = .bench(try BenchOptions(arguments))
-    }
-  }
-}
-
-/// The options that all verbs of clients have.
-struct ClientOptions: Equatable, Sendable {
-  /// The API addresses of servers to try first; at least one.
-  var cluster: [SocketAddress] = [.loopback(port: 23001)]
-  /// How long to try.
-  var timeout: Duration = .seconds(20)
-  /// What is shown to servers that protect themselves.
-  var identity = ClientIdentity()
-
-  init(cluster: [SocketAddress]) {
-    self.cluster = cluster
-  }
-
-  init(_ arguments: Arguments) throws(UsageError) {
-    self.cluster = try arguments.addresses("cluster") ?? self.cluster
-    if let seconds = try arguments.number("timeout", in: 1...3600) {
-      self.timeout = .seconds(seconds)
-    }
-    self.identity = ClientIdentity(arguments)
-  }
+  static let program = Main.program
+  static let guide = Guide.program
+  static let subcommands: [Subcommand<Self>] = [
+    .init("serve", .serve) { try .serve(ServeOptions($0)) },
+    .init("found", .found) { try .found(FoundVerb($0)) },
+    .init("leave", .leave) { try .leave(LeaveVerb($0)) },
+    .init("keep", .keep) { try .keep(KeepVerb($0)) },
+    .init("relocate", .relocate(of: program)) { try .relocate(RelocateVerb($0)) },
+    .init("ingest", .ingest) { try .ingest(IngestVerb($0)) },
+    .init("query", .query) { try .query(QueryVerb($0)) },
+    .init("devices", .devices) { try .devices(DevicesVerb($0)) },
+    .init("export", .export) { try .export(ExportVerb($0)) },
+    .init("status", .status) { try .status(StatusVerb($0)) },
+    .init("demo", .demo) { try .demo(DemoOptions($0)) },
+    .init("verify", .verify) { try .verify(VerifyVerb($0)) },
+    .init("bench", .bench) { try .bench(BenchOptions($0)) },
+  ]
 }

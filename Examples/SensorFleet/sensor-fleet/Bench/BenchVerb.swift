@@ -3,6 +3,7 @@ import RaftConcurrency
 import RaftHTTP
 import RaftJSON
 import RaftPlatform
+import RaftServing
 import SensorFleetModel
 
 /// The verb that measures how many readings a second are stored.
@@ -133,9 +134,11 @@ extension BenchVerb {
   private static func measureInfluxDB(
     _ program: String, _ load: LineLoad, _ rig: FleetRig
   ) async -> Result<StoreFigures, Failure> {
-    let server = MeasuredInfluxDB(program: program, folder: rig.folder, http: rig.http)
-    let result = await StoreMeasurement(store: server, load: load).result()
-    await server.kill()
-    return result
+    await outcome {
+      let store = try MeasuredInfluxDB(program: program, folder: rig.folder, http: rig.http)
+      let result = await outcome { try await StoreMeasurement(store: store, load: load).run() }
+      await store.server.kill()
+      return try result.get()
+    }
   }
 }

@@ -1,104 +1,59 @@
 import RaftCommandLine
-import RaftConcurrency
 import RaftHTTP
 import RaftJSON
 import RaftPlatform
+import RaftServing
 
 /// One server of InfluxDB 1.x, as its package configures it, but without reports about itself.
 final class MeasuredInfluxDB: MeasuredStore {
-  /// The process and its port change when it starts anew.
-  private struct State {
-    var child: ChildProcess?
-    var port: UInt16 = 1
-  }
-
-  /// Ports that the system does not assign by itself; the next one is for backups.
-  private static let ports: Range<UInt16> = 10_000..<29_999
-  private static let portTries = 10
-  private static let startTimeout: Duration = .seconds(30)
-  private static let stopTimeout: Duration = .seconds(120)
   private static let database = "bench"
 
-  private let program: String
-  private let folder: String
+  let server: ServerProcess<String>
   private let http: HTTPClient
-  private let state = Guarded(State())
 
   let name = "InfluxDB"
   let copies = 1
-  var addresses: [SocketAddress] { [.loopback(port: self.state.withLock { $0.port })] }
-  var processes: [pid_t] { self.state.withLock { $0.child.map { [$0.pid] } ?? [] } }
-  var folders: [String] { ["\(self.folder)/influxdb"] }
+  var addresses: [SocketAddress] { [self.server.api] }
+  var processes: [pid_t] { self.server.child.map { [$0.pid] } ?? [] }
+  var folders: [String] { [self.server.data] }
 
   /// - Parameters:
   ///   - program: The path of `influxd`.
   ///   - folder: Where its data, its configuration and its log go.
   ///   - http: The client that creates the database.
-  init(program: String, folder: String, http: HTTPClient) {
-    self.program = program
-    self.folder = folder
+  init(program: String, folder: String, http: HTTPClient) throws(Failure) {
+    let (place, path) = (try ServerPlace(data: "\(folder)/influxdb"), "\(folder)/influxdb.conf")
+    guard Output.write(Self.configuration(at: place), toFile: path) else {
+      throw Failure(.unusable, "\(path) cannot be written")
+    }
+    self.server = ServerProcess("influxd", at: place) { _ in [program, "-config", path] }
     self.http = http
   }
 
-  /// Starts it on free ports, and creates the database.
+  /// Starts it, and creates the database.
   func start() async throws(Failure) {
     let request = HTTPRequest(
       .post, "/query?q=\("create database \(Self.database)".percentEncoded)")
-    for _ in 0..<Self.portTries {
-      self.state.withLock { $0.port = .random(in: Self.ports) }
-      try await self.restart()
-      let deadline = SteadyClock.now + Self.startTimeout
-      while self.isRunning, SteadyClock.now < deadline, !Task.isCancelled {
-        let answer = try? await self.http.send(request, to: self.addresses[0], within: .seconds(5))
-        if answer?.status == .ok { return }
-        try? await ContinuousClock().sleep(for: .milliseconds(50))
+    try await self.server.launch()
+    try await poll(for: "InfluxDB to start", within: .seconds(60)) { () throws(Failure) -> Void? in
+      guard self.server.isRunning else {
+        throw Failure(.failed, "InfluxDB does not start: \(self.server.logTail)")
       }
-      await self.kill()
-      if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
-    }
-    throw Failure(.failed, "\(self.program) does not start: \(self.lastWords)")
-  }
-
-  func restart() async throws(Failure) {
-    let path = "\(self.folder)/influxdb.conf"
-    guard Output.write(self.configuration, toFile: path) else {
-      throw Failure(.unusable, "\(path) cannot be written")
-    }
-    let child = try await ChildProcess.start(
-      self.program, ["-config", path], standardError: "\(self.folder)/influxdb.log")
-    self.state.withLock { $0.child = child }
-  }
-
-  func stop() async throws(Failure) {
-    guard let child = self.state.withLock({ $0.child }) else { return }
-    child.signal(SIGTERM)
-    guard await child.end(within: Self.stopTimeout) != nil else {
-      throw Failure(.failed, "\(self.program) does not end")
+      let response = try? await self.http.send(request, to: self.server.api, within: .seconds(5))
+      return response?.status == .ok ? () : nil
     }
   }
 
-  /// Kills the process and waits for its end, also in a cancelled task.
-  func kill() async {
-    guard let child = self.state.withLock({ $0.child }) else { return }
-    child.signal(SIGKILL)
-    _ = await Task { await child.end(within: .seconds(10)) }.value
-  }
+  func restart() async throws(Failure) { try await self.server.launch() }
 
-  private var isRunning: Bool { self.state.withLock { $0.child?.ended == nil } }
-
-  private var lastWords: String {
-    let log = FileContent.bytes(of: "\(self.folder)/influxdb.log") ?? []
-    return String(decoding: log, as: UTF8.self).split(separator: "\n").suffix(3)
-      .joined(separator: "\n")
-  }
+  func stop() async throws(Failure) { try await self.server.stop(within: .seconds(120)) }
 
   /// What differs from the defaults: places, and what would write beside the readings.
-  private var configuration: String {
-    let port = self.state.withLock { $0.port }
-    let data = self.folders[0]
+  private static func configuration(at place: ServerPlace) -> String {
+    let data = place.data
     return """
       reporting-disabled = true
-      bind-address = "127.0.0.1:\(port + 1)"
+      bind-address = "\(place.raft)"
       [meta]
         dir = "\(data)/meta"
       [data]
@@ -108,7 +63,7 @@ final class MeasuredInfluxDB: MeasuredStore {
       [monitor]
         store-enabled = false
       [http]
-        bind-address = "127.0.0.1:\(port)"
+        bind-address = "\(place.api)"
         log-enabled = false
 
       """

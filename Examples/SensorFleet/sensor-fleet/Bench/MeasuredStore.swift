@@ -4,6 +4,7 @@ import RaftFiles
 import RaftHTTP
 import RaftJSON
 import RaftPlatform
+import RaftServing
 
 /// A question about one device, which each system puts into its own words.
 struct SeriesQuestion: Equatable, Sendable {
@@ -94,7 +95,7 @@ struct MeasuredFleet: MeasuredStore {
   var name: String { "sensor-fleet" }
   var copies: Int { self.options.replicas }
   var addresses: [SocketAddress] { self.rig.all.map(\.api) }
-  var processes: [pid_t] { self.rig.all.map(\.pid) }
+  var processes: [pid_t] { self.rig.all.compactMap(\.child?.pid) }
   var folders: [String] { self.rig.all.map(\.data) }
 
   func start() async throws(Failure) {
@@ -109,21 +110,7 @@ struct MeasuredFleet: MeasuredStore {
 
   /// Starts all servers at once, as after a power failure.
   func restart() async throws(Failure) {
-    let failure = await withTaskGroup(of: Failure?.self) { group in
-      for server in self.rig.all { group.addTask { await Self.restart(server) } }
-      return await group.reduce(nil) { $0 ?? $1 }
-    }
-    if let failure { throw failure }
-  }
-
-  /// Returns its failure, as tasks of a group do.
-  private static func restart(_ server: FleetProcess) async -> Failure? {
-    do throws(Failure) {
-      try await server.restart()
-      return nil
-    } catch {
-      return error
-    }
+    try await self.rig.servers.concurrently { try await $0.start() }
   }
 
   func request(storing lines: [UInt8]) -> HTTPRequest {

@@ -14,15 +14,6 @@ struct StoreMeasurement: Sendable {
   let store: any MeasuredStore
   let load: LineLoad
 
-  /// As ``run()``, for callers that must clean up in any case.
-  func result() async -> Result<StoreFigures, Failure> {
-    do throws(Failure) {
-      return .success(try await self.run())
-    } catch {
-      return .failure(error)
-    }
-  }
-
   /// Leaves the servers running; if it fails, it tells what it has measured, maybe for hours.
   func run() async throws(Failure) -> StoreFigures {
     var figures = StoreFigures(name: self.store.name, readings: self.load.readings.count)

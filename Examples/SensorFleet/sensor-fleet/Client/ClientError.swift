@@ -1,7 +1,7 @@
 import RaftCommandLine
 
 /// Why a request to the fleet failed.
-enum ClientError: Error, Sendable, CustomStringConvertible {
+enum ClientError: ExitCodeError, CustomStringConvertible {
   /// No server handled the request within the time limit.
   case outOfTime(last: String)
   /// The requested data does not exist.
@@ -17,13 +17,7 @@ enum ClientError: Error, Sendable, CustomStringConvertible {
     }
   }
 
-  /// The failure with which a verb ends.
-  var failure: Failure {
-    switch self {
-    case .notFound: Failure(.noMatch, self.description)
-    case .outOfTime, .refused: Failure(.failed, self.description)
-    }
-  }
+  var code: ExitCode { if case .notFound = self { .noMatch } else { .failed } }
 }
 
 extension String {

@@ -1,36 +1,24 @@
 import RaftConcurrency
 import RaftHTTP
 import RaftJSON
+import RaftServing
 import SensorFleetModel
 
 /// A client of the fleet; it sends requests to any server, and tries another one if that fails.
 final class FleetClient: Sendable {
-  private struct State {
-    var addresses: [SocketAddress]
-    var current = 0
-  }
-
   /// How long one server may take to answer.
   private static let attemptTimeout: Duration = .seconds(12)
-  private static let pause: Duration = .milliseconds(100)
-
   private static let ingestTarget = "/ingest?time-unit=ms"
 
   let http: HTTPClient
   private let patience: Duration
-  private let state: Guarded<State>
+  /// The known servers.
+  let route: Route
 
   init(_ addresses: [SocketAddress], http: HTTPClient, patience: Duration) {
-    precondition(!addresses.isEmpty, "a client needs at least one server")
     self.http = http
     self.patience = patience
-    self.state = Guarded(State(addresses: addresses))
-  }
-
-  /// Sends further requests to these servers.
-  func use(_ addresses: [SocketAddress]) {
-    guard !addresses.isEmpty else { return }
-    self.state.withLock { $0 = State(addresses: addresses) }
+    self.route = Route(addresses)
   }
 
   /// Stores readings, and repeats those that no server has confirmed.
@@ -103,8 +91,9 @@ final class FleetClient: Sendable {
   ) async throws(ClientError) -> HTTPResponse {
     let deadline = end ?? SteadyClock.now + self.patience
     var last = "no server was asked"
+    var backoff = Backoff(upTo: .milliseconds(150))
     while !Task.isCancelled {
-      let address = self.state.withLock { $0.addresses[$0.current % $0.addresses.count] }
+      let address = self.route.current
       let request = HTTPRequest(method, target, body: body, repetition: .harmful)
       do {
         let response = try await self.http.send(
@@ -126,9 +115,9 @@ final class FleetClient: Sendable {
       } catch {
         last = "\(error)"
       }
-      self.state.withLock { $0.current += 1 }
+      self.route.leave(address)
       guard SteadyClock.now < deadline else { throw .outOfTime(last: last) }
-      try? await ContinuousClock().sleep(for: Self.pause)
+      try? await ContinuousClock().sleep(for: backoff.next())
     }
     throw .outOfTime(last: "interrupted")
   }

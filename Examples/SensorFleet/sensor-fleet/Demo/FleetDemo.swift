@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
+import RaftServing
 import SensorFleetModel
 
 /// Kills, adds, removes and restarts servers of a fleet under load.
@@ -144,13 +145,13 @@ struct FleetDemo: Sendable {
         && Self.isPlaced(fleet)
     }
     self.timeline.tell(
-      "server \(number) has joined (process \(server.pid)) and holds its share after "
+      "server \(number) has joined (\(server.status)) and holds its share after "
         + "\(start.duration(to: .now).forPeople)")
   }
 
   private func leave(_ id: ServerID) async throws(Failure) {
     let start = ContinuousClock.now
-    guard let server = self.rig.server(id), !server.isEnded else {
+    guard let server = self.rig.server(id), !server.isEndExpected else {
       return try await self.leave(ServerID(id.rawValue + 1))
     }
     try await self.rig.leave(server)

@@ -1,15 +1,13 @@
 import RaftCommandLine
-import RaftConcurrency
 import RaftHTTP
 import RaftJSON
-import RaftPlatform
+import RaftServing
 import SensorFleetModel
 
 /// A fleet of processes of this program, which end with it in any case.
 final class FleetRig: Sendable {
   /// The time limit of each step.
   static let stepTimeout: Duration = .seconds(45)
-  private static let pause: Duration = .milliseconds(40)
 
   let client: FleetClient
   let http: HTTPClient
@@ -18,11 +16,13 @@ final class FleetRig: Sendable {
   /// Holds everything that the rig's processes write.
   let folder: String
   private let arguments: [String]
-  private let servers = Guarded<[FleetProcess]>([])
+  let servers: ServerList<ServerID>
 
   init(
-    program: String, folder: String, arguments: [String], http: HTTPClient, timeline: Timeline
+    _ servers: ServerList<ServerID>, program: String, folder: String, arguments: [String],
+    http: HTTPClient, timeline: Timeline
   ) {
+    self.servers = servers
     self.arguments = arguments
     self.program = program
     self.folder = folder
@@ -32,30 +32,30 @@ final class FleetRig: Sendable {
   }
 
   /// All servers that were started, in that order.
-  var all: [FleetProcess] { self.servers.withLock { $0 } }
+  var all: [FleetProcess] { self.servers.all }
 
   /// The running servers.
-  var running: [FleetProcess] { self.all.filter { !$0.isEnded } }
+  var running: [FleetProcess] { self.all.filter { !$0.isEndExpected } }
 
   /// The server with this number.
-  func server(_ id: ServerID) -> FleetProcess? { self.all.first { $0.id == id } }
+  func server(_ id: ServerID) -> FleetProcess? { self.servers.server(id) }
 
   // MARK: Servers
 
   /// Starts a server; the first one founds the cluster, the others join it.
   @discardableResult
   func start(_ number: UInt64) async throws(Failure) -> FleetProcess {
-    let server = try await FleetProcess.start(
-      ServerID(number), joining: self.running.first?.api, self.arguments,
-      program: self.program, folder: self.folder)
-    self.servers.withLock { $0.append(server) }
+    let server = try await self.servers.serve(
+      ServerID(number), program: self.program, data: "\(self.folder)/server-\(number)",
+      options: self.arguments,
+      once: self.running.first.map { ["--join", "\($0.api)"] } ?? ["--found"])
     self.refreshClient()
     return server
   }
 
   /// Lets the client use the running servers.
   func refreshClient() {
-    self.client.use(self.running.map(\.api).shuffled())
+    self.client.route.use(self.running.map(\.api).shuffled())
   }
 
   /// Starts this many servers and creates the shards.
@@ -83,29 +83,20 @@ final class FleetRig: Sendable {
 
   /// Has a server leave the fleet, and waits until its process has ended.
   func leave(_ server: FleetProcess) async throws(Failure) {
+    server.expectEnd()
     do throws(ClientError) {
       try await self.client.ask(.post, "/leave?server=\(server.id)").checkForRefusal()
     } catch {
       throw Failure(.failed, "server \(server.id) may not leave: \(error)")
     }
-    try await server.leave(within: Self.stepTimeout)
+    try await server.waitForExit(within: Self.stepTimeout)
     self.refreshClient()
   }
 
-  /// Kills all processes.
-  func killAll() async {
-    await withTaskGroup { group in
-      for server in self.all { group.addTask { await server.kill() } }
-    }
-  }
-
-  /// Stops all processes gracefully.
+  /// Stops all processes gracefully, one after the other.
   func stopAll() async throws(Failure) {
     for server in self.running { try await server.stop() }
   }
-
-  /// The last lines of all servers' standard errors.
-  var lastWords: String { self.all.map(\.lastWords).joined() }
 
   // MARK: Status
 
@@ -143,21 +134,13 @@ final class FleetRig: Sendable {
 
   /// The server that leads the log.
   func leader() async throws(Failure) -> FleetProcess {
-    let found = Guarded<FleetProcess?>(nil)
-    try await self.wait(for: "a leader of the log") {
+    try await self.servers.find("a leader of the log", within: Self.stepTimeout) {
       for server in self.running {
-        guard let status = await self.status(of: server),
-          (try? status["raft"]["state"].string()) == "leader"
-        else { continue }
-        found.withLock { $0 = server }
-        return true
+        let state = try? await self.status(of: server)?["raft"]["state"].string()
+        if state == "leader" { return server }
       }
-      return false
+      return nil
     }
-    guard let server = found.withLock({ $0 }) else {
-      preconditionFailure("a leader was found and is gone")
-    }
-    return server
   }
 
   /// Waits until every shard has all its replicas and none is moving.
@@ -195,13 +178,6 @@ final class FleetRig: Sendable {
 
   /// Checks a condition repeatedly, since other processes cannot report changes.
   func wait(for what: String, _ condition: () async -> Bool) async throws(Failure) {
-    let clock = ContinuousClock()
-    let deadline = clock.now.advanced(by: Self.stepTimeout)
-    while !(await condition()) {
-      if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
-      if let failure = self.all.compactMap(\.failure).first { throw Failure(.failed, failure) }
-      guard clock.now < deadline else { throw Failure(.failed, "timed out waiting for \(what)") }
-      try? await clock.sleep(for: Self.pause)
-    }
+    try await self.servers.wait(for: what, within: Self.stepTimeout, condition)
   }
 }

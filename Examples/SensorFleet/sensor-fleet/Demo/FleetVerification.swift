@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftJSON
+import RaftServing
 import SensorFleetModel
 
 /// Reads all acknowledged readings back, and compares the servers' histories.

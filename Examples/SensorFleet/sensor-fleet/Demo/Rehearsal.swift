@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 import SensorFleetModel
 
 /// One run of faults under load, after which all acknowledged readings must exist.
@@ -127,9 +128,9 @@ struct Rehearsal: Sendable {
     case .primaryStopped:
       guard let server = shard.primary.flatMap(self.rig.server) else { return }
       self.rig.timeline.tell("server \(server.id), a primary, is suspended (SIGSTOP)")
-      server.signal(SIGSTOP)
+      server.child?.signal(SIGSTOP)
       try? await ContinuousClock().sleep(for: Self.standstill)
-      server.signal(SIGCONT)
+      server.child?.signal(SIGCONT)
       self.rig.timeline.tell("server \(server.id) continues")
     case .partition:
       await self.partition(shard, fleet, &chance)

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftJSON
+import RaftServing
 
 /// The verb that lists the devices.
 struct DevicesVerb: Equatable, Sendable {

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftHTTP
+import RaftServing
 
 /// The verb that writes readings as a table.
 struct ExportVerb: Equatable, Sendable {

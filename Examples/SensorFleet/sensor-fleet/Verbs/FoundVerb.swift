@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftJSON
+import RaftServing
 
 /// The verb that creates the shards.
 struct FoundVerb: Equatable, Sendable {

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
+import RaftServing
 
 /// The verb that stores the rows of a table.
 struct IngestVerb: Equatable, Sendable {

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftJSON
+import RaftServing
 import SensorFleetModel
 
 /// The verb that sets how long the fleet keeps readings.

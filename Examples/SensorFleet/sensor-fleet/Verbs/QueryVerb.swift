@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftJSON
+import RaftServing
 
 /// The verb that prints the readings of a device.
 struct QueryVerb: Equatable, Sendable {

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftJSON
+import RaftServing
 import SensorFleetModel
 
 /// The verb that shows the servers and the shards.

@@ -1,10 +1,10 @@
 import RaftConcurrency
-import RaftHTTP
+package import RaftSockets
 
 /// The servers that a client knows, and the one that it takes for the leader.
 ///
 /// All tasks of a client share the route: when one has found the leader, all send to it.
-final class Route: Sendable {
+package final class Route: Sendable {
   private struct State {
     var addresses: [SocketAddress]
     var current = 0
@@ -16,21 +16,26 @@ final class Route: Sendable {
   private let state: Guarded<State>
 
   /// Starts with the first of these servers.
-  init(_ addresses: [SocketAddress]) {
+  package init(_ addresses: [SocketAddress]) {
     precondition(!addresses.isEmpty, "a client needs at least one server")
     self.state = Guarded(State(addresses: addresses))
   }
 
   /// The server that gets the next request.
-  var current: SocketAddress {
+  package var current: SocketAddress {
     self.state.withLock { $0.addresses[$0.current] }
   }
 
   /// All known servers.
-  var all: [SocketAddress] { self.state.withLock { $0.addresses } }
+  package var all: [SocketAddress] { self.state.withLock { $0.addresses } }
+
+  /// Replaces the known servers, unless there would be none.
+  package func use(_ addresses: [SocketAddress]) {
+    if !addresses.isEmpty { self.state.withLock { $0 = State(addresses: addresses) } }
+  }
 
   /// Makes this server the next one to ask: it leads.
-  func lead(to address: SocketAddress) {
+  package func lead(to address: SocketAddress) {
     self.state.withLock { state in
       if let place = state.addresses.firstIndex(of: address) {
         state.current = place
@@ -44,7 +49,7 @@ final class Route: Sendable {
   }
 
   /// Moves on from this server to the next one, unless another task has already done so.
-  func leave(_ address: SocketAddress) {
+  package func leave(_ address: SocketAddress) {
     self.state.withLock { state in
       guard state.addresses[state.current] == address else { return }
       state.current = (state.current + 1) % state.addresses.count

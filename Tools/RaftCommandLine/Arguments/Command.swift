@@ -1,0 +1,101 @@
+import RaftPlatform
+
+/// The parsed command line of a program with subcommands.
+package protocol Command: SendableMetatype {
+  /// The name of the program.
+  static var program: String { get }
+  /// The help of the whole program, apart from the list of subcommands.
+  static var guide: Guide { get }
+  /// The subcommands, in the order of the help.
+  static var subcommands: [Subcommand<Self>] { get }
+  /// Whether an option may be repeated, so that its last value applies; `false` by default.
+  static var allowsRepeatedOptions: Bool { get }
+}
+
+/// A subcommand: its name, its help, and how its arguments are read.
+package struct Subcommand<Parsed>: Sendable {
+  /// One or several words, such as `serve` or `log dump`.
+  package let name: String
+  /// The arguments that it accepts, and its help.
+  package let guide: Guide
+  fileprivate let parse: @Sendable (Arguments) throws -> Parsed
+
+  /// Creates a subcommand; an error of `parse` is reported as a usage error.
+  package init(
+    _ name: String, _ guide: Guide, _ parse: @escaping @Sendable (Arguments) throws -> Parsed
+  ) {
+    self.name = name
+    self.guide = guide
+    self.parse = parse
+  }
+
+  fileprivate var words: [String] { self.name.split(separator: " ").map(String.init) }
+}
+
+/// A command line that asks for help.
+package struct HelpRequest: Error, Equatable {
+  /// The name of a subcommand; `nil` for the whole program.
+  package let topic: String?
+
+  /// Creates a request.
+  package init(_ topic: String?) { self.topic = topic }
+}
+
+extension Command {
+  package static var allowsRepeatedOptions: Bool { false }
+
+  /// Parses the words after the program's name.
+  ///
+  /// - Throws: ``HelpRequest`` if they ask for help, or ``UsageError`` if they are not valid.
+  package init(_ words: [String]) throws {
+    guard let subcommand = Self.subcommands.first(where: { words.starts(with: $0.words) }) else {
+      throw Self.error(withoutSubcommand: words)
+    }
+    let arguments = try Arguments(
+      words.dropFirst(subcommand.words.count), for: subcommand.name, subcommand.guide,
+      allowsRepeats: Self.allowsRepeatedOptions)
+    guard let arguments else { throw HelpRequest(subcommand.name) }
+    do {
+      self = try subcommand.parse(arguments)
+    } catch let error as UsageError {
+      throw arguments.error(error.problem, code: error.code)
+    }
+  }
+
+  private static func error(withoutSubcommand words: [String]) -> any Error {
+    // In `log dump`, the first word only names a group.
+    let count = self.subcommands.first { $0.words.first == words.first }?.words.count ?? 1
+    guard words.count >= count, !["help", "--help", "-h"].contains(words[count - 1]) else {
+      return HelpRequest(self.subcommands.first { words.dropFirst().starts(with: $0.words) }?.name)
+    }
+    let name = words.prefix(count).joined(separator: " ")
+    guard !name.hasPrefix("-") else { return UsageError("unknown option '\(name)'") }
+    let names = self.subcommands.map(\.name)
+    let hint = likelyMeant(name, among: names).map { "did you mean '\($0)'?" }
+    return UsageError(
+      "unknown subcommand '\(name)'; \(hint ?? "there are \(names.joined(separator: ", "))")")
+  }
+
+  /// The help of a subcommand, or of the whole program.
+  package static func help(on topic: String? = nil) -> String {
+    guard let subcommand = self.subcommands.first(where: { $0.name == topic }) else {
+      return self.guide.overview(of: self.program, self.subcommands.map { ($0.name, $0.guide) })
+    }
+    return subcommand.guide.help(for: subcommand.name, of: self.program)
+  }
+
+  /// Parses the arguments of this process; prints help or a usage error, and exits, if they name
+  /// nothing to run.
+  package static func parseOrExit() -> Self {
+    let run = ProgramRun(self.program)
+    do {
+      return try Self(Array(CommandLine.arguments.dropFirst()))
+    } catch let request as HelpRequest {
+      signal(SIGPIPE, SIG_IGN)
+      Output.write(self.help(on: request.topic))
+      exit(ExitCode.done.rawValue)
+    } catch {
+      run.refuse(error as? UsageError ?? UsageError("\(error)"))
+    }
+  }
+}

@@ -1,0 +1,67 @@
+package import RaftCommandLine
+import RaftConcurrency
+import RaftPlatform
+package import RaftSockets
+
+/// The addresses and the data directory of a server process.
+package struct ServerPlace: Sendable {
+  /// The address for clients.
+  package let api: SocketAddress
+  /// The address for peers.
+  package let raft: SocketAddress
+  /// The data directory.
+  package var data: String
+
+  /// Creates a place with given addresses.
+  package init(api: SocketAddress, raft: SocketAddress, data: String) {
+    (self.api, self.raft, self.data) = (api, raft, data)
+  }
+
+  /// Creates a place on free loopback ports.
+  package init(data: String) throws(Failure) {
+    self.init(api: try .freePort(), raft: try .freePort(), data: data)
+  }
+
+  /// The command that runs raft-kv or sensor-fleet here, at most as long as this process runs.
+  package func serve(_ program: String, id: some Sendable) -> [String] {
+    [
+      program, "serve", "--id", "\(id)", "--api-addr", "\(self.api)", "--raft-addr", "\(self.raft)",
+      "--data", self.data, "--parent", "\(getpid())",
+    ]
+  }
+}
+
+extension SocketAddress {
+  /// Below the ephemeral ports, which the system could give away while a server is down.
+  private static let serverPorts: Range<UInt16> = 10_000..<30_000
+  private static let chosenPorts = Guarded<Set<UInt16>>([])
+
+  /// A loopback address on which nothing listens, and which no recent call has returned.
+  package static func freePort() throws(Failure) -> SocketAddress {
+    for _ in 0..<200 {
+      let port = UInt16.random(in: self.serverPorts)
+      let isNew = self.chosenPorts.withLock { chosen in
+        if chosen.count > self.serverPorts.count / 2 { chosen = [] }
+        return chosen.insert(port).inserted
+      }
+      if isNew, self.canBind(port) { return .loopback(port: port) }
+    }
+    throw Failure(.failed, "no loopback port is free")
+  }
+
+  private static func canBind(_ port: UInt16) -> Bool {
+    let probe = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    guard probe >= 0 else { return false }
+    defer { close(probe) }
+    // A child that is being spawned shares the probe briefly, which must not block the port.
+    var isOn: Int32 = 1
+    setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
+    var address = sockaddr_in()
+    address.sin_family = sa_family_t(AF_INET)
+    address.sin_port = port.bigEndian
+    address.sin_addr.s_addr = INADDR_LOOPBACK.bigEndian
+    return withUnsafeBytes(of: address) {
+      bind(probe, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count)) == 0
+    }
+  }
+}

@@ -1,0 +1,139 @@
+import RaftCommandLine
+
+extension Guide {
+  static let program = Guide(
+    summary: "Benchmarks the library. Numbers may have a suffix, as in 500k or 20m.",
+    text: """
+      Exit status: 0 success; 1 nodes disagreed or something failed; 64 an invalid command line.
+      """,
+    examples: ["raft-bench in-process"])
+
+  static let inProcess = Guide(
+    summary: "Measures a cluster in one process, without disk or network.",
+    options: [
+      Option("members", "N", "Nodes, 1 to 9. Default: 3."),
+      Option("clients", "N", "Clients. Default: 256."),
+      Option("operations", "N", "Commands in all. Default: 1m."),
+      Option("batch", "N", "Commands in one call. Default: 1."),
+      Option("payload-bytes", "N", "The size of a command. Default: 0."),
+      Option(
+        "executor", "NAME",
+        "stock, the default: Swift's thread pool; loop: the thread of one event loop; single: "
+          + "all tasks on one thread, by an experimental interface, for counting instructions."),
+      Option("kill-leader", nil, "Stop the leader when half of the commands are written."),
+      Option("keep-log", nil, "Build no snapshots, so that nothing is purged."),
+      Option("slow-follower", "MS", "Delay the messages to and from the last node."),
+      Option("join", nil, "Add a learner when a third of the commands is written."),
+      Option("parts", "N", "Also report each of N equal parts of the commands."),
+      Option("flight-records", "N", "Steps that each flight recorder keeps. Default: 8192."),
+      Option(
+        "slow-clock", "N", "Slow the nodes' clocks N times, to fire fewer timers. Default: 1."),
+      Option("echo", "N", "Calls of the echo baseline, at most the clients' calls. Default: 1m."),
+      .format,
+      Option(
+        "sweep", nil,
+        "The whole table: 1 to 4096 clients and batches of four, with the executors loop and "
+          + "stock; medians of interleaved processes."),
+      Option("rounds", "N", "How often --sweep measures each row. Default: 5."),
+      Option("plot", "FILE", "Where --sweep draws its table (SVG)."),
+    ],
+    text: """
+      The stores are in memory, and the state machine does nothing. Each client has one write in
+      flight. Time runs from the start of the first node until all is applied; then all nodes must
+      agree.
+      """,
+    examples: ["raft-bench in-process --clients 64 --operations 200k --executor loop"])
+
+  static let cluster = Guide(
+    summary: "Measures real servers: raft-kv, and etcd where it is installed.",
+    options: [
+      Option("servers", "N", "Servers in each cluster, 1 to 9. Default: 3."),
+      Option("clients", "LIST", "The numbers of clients to measure. Default: 1,16,64,256."),
+      Option("rounds", "N", "How often each number is measured. Default: 3."),
+      Option("seconds", "N", "The length of each measurement. Default: 3."),
+      Option("value-bytes", "N", "The size of a value. Default: 256."),
+      Option("keys", "N", "Keys to choose from; all are written beforehand. Default: 100k."),
+      Option("reads", "PERCENT", "The share of linearizable reads. Default: 0."),
+      Option(
+        "only", "NAMES",
+        "The systems, separated by commas: raft-kv, raft-kv-tls, etcd (the default is these "
+          + "three), or raft-kv-sessions, where writes take effect once."),
+      Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
+      Option(
+        "server-options", "WORDS", "Further options of raft-kv, such as '--snapshot-after 0'."),
+      Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
+      Option(
+        "overload", "SECONDS",
+        "Instead, overload raft-kv with ten times --clients (256 by default), which retry at "
+          + "once when rejected. Exit status 1 if throughput is below 80 % of its best, then or "
+          + "two seconds later, if a request gets neither a result nor a proper rejection, or if "
+          + "the leader changes."),
+      .format,
+      Option("plot", "FILE", "Where latency is drawn against throughput (SVG)."),
+    ],
+    text: """
+      Each server is a process with its data on disk. Clients on one thread send HTTP requests to
+      the leader, each with one in flight. The systems take turns, and results are medians. CPU is
+      that of all servers of a system, per request.
+      """,
+    examples: ["raft-bench cluster --only raft-kv --clients 1,64"])
+
+  static let curves = Guide(
+    summary: "Measures how costs grow with the work.",
+    options: [
+      Option("only", "NAME", "One curve: members, payload, log, slow or learner."),
+      Option("rounds", "N", "How often each point is measured. Default: 5."),
+      .format,
+      Option("plot", "FILE", "Where the curves are drawn (SVG)."),
+    ],
+    text: """
+      With 256 clients and the executors loop and stock: by the number of members, by the size of a
+      command, as a log grows to ten million entries, with a slow follower, and while a learner
+      catches up. Each point is the median of interleaved processes.
+      """,
+    examples: ["raft-bench curves --only members --plot curves.svg"])
+
+  static let engine = Guide(
+    summary: "Measures steps of the pure engine, without threads, disk or network.",
+    options: [
+      Option("members", "N", "Voters, 3 to 9. Default: 3."),
+      Option("rounds", "N", "How often each scenario runs. Default: 2000."),
+      Option(
+        "scenario", "NAME",
+        "write, heartbeat, read, election, membership, transfer or snapshot. Default: all."),
+      .format,
+    ],
+    text: """
+      64 equal clusters run a scenario in lockstep. Blocks of 64 equal steps are timed on the
+      thread's own clock, and reported as medians by input and state. All nodes must commit all
+      entries, and equal inputs must give equal engines.
+      """,
+    examples: ["raft-bench engine --scenario write"])
+
+  static let encoding = Guide(
+    summary: "Compares size and median time of a handwritten and a Codable command encoding.",
+    examples: ["raft-bench encoding"])
+
+  static let log = Guide(
+    summary: "Measures a log store alone.",
+    options: [
+      Option("store", "file|rocksdb", "The store; rocksdb needs the trait RocksDB. Default: file."),
+      Option(
+        "beside", "rocksdb",
+        "Also measure plain RocksDB: a thread for each writer, synced writes with group "
+          + "commit, no deletions. Needs the trait RocksDB."),
+      Option("entry-bytes", "N", "The size of an entry. Default: 256."),
+      Option("writers", "N", "Writers. Default: 64."),
+      Option("seconds", "N", "How long they write. Default: 5."),
+      Option("directory", "DIR", "Where the temporary log goes. Default: the working directory."),
+      Option("reopen", "N", "Instead, measure opening a log of N entries, each in its own record."),
+      .format,
+    ],
+    text: """
+      Each writer appends one entry and waits until it is durable; one thread acts for all, as a
+      node's core does. Entries 64 MiB behind are purged. In turns with it, the bare disk is
+      measured: pwrite and fdatasync on a prewritten file, with the size of one append, 1 MiB and 4
+      MiB.
+      """,
+    examples: ["raft-bench log --writers 8", "raft-bench log --reopen 10m"])
+}

@@ -1,0 +1,23 @@
+import RaftCommandLine
+
+/// A parsed command line.
+enum Invocation: Command {
+  case inProcess(InProcessOptions)
+  case cluster(ClusterOptions)
+  case curves(CurvesOptions)
+  case engine(EngineOptions)
+  case encoding
+  case log(LogOptions)
+
+  static let program = "raft-bench"
+  static let guide = Guide.program
+  static let allowsRepeatedOptions = true
+  static let subcommands: [Subcommand<Self>] = [
+    .init("in-process", .inProcess) { try .inProcess(InProcessOptions($0)) },
+    .init("cluster", .cluster) { try .cluster(ClusterOptions($0)) },
+    .init("curves", .curves) { try .curves(CurvesOptions($0)) },
+    .init("engine", .engine) { try .engine(EngineOptions($0)) },
+    .init("encoding", .encoding) { _ in .encoding },
+    .init("log", .log) { try .log(LogOptions($0)) },
+  ]
+}
