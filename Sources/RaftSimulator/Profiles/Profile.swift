@@ -53,7 +53,7 @@ public struct Profile: Hashable, Sendable {
 
   /// No troubles but the delays of a good network and good disks.
   public static let calm = Profile(
-    "calm", "no troubles: what the protocol does when nothing goes wrong", [], losses: [0],
+    "calm", "no faults: the protocol when nothing goes wrong", [], losses: [0],
     drifts: [0, 100], diskDelays: [0, 1, 10])
 
   /// A network that falls apart in every way.
@@ -84,7 +84,7 @@ public struct Profile: Hashable, Sendable {
 
   /// Short logs, many snapshots, and followers that fall behind them.
   public static let snapshots = Profile(
-    "snapshots", "short logs, many snapshots, followers that fall behind them",
+    "snapshots", "short logs, many snapshots, lagging followers",
     [
       (.snapshot, 4), (.crash, 3), (.isolate, 2), (.pause, 2), (.heal, 4), (.membership, 3),
       (.stallDisk, 1), (.weather, 1),
@@ -100,7 +100,7 @@ public struct Profile: Hashable, Sendable {
 
   /// Nodes that stand still, and clocks that run apart.
   public static let pauses = Profile(
-    "pauses", "nodes that stand still, clocks that run apart",
+    "pauses", "paused nodes, drifting clocks",
     [
       (.pause, 4), (.pauseLeader, 4), (.brokenConnections, 4), (.drift, 4), (.stallDisk, 1),
       (.hold, 2), (.unleash, 2),
@@ -109,7 +109,7 @@ public struct Profile: Hashable, Sendable {
 
   /// Nodes that lose their disks and come back under their old number.
   public static let wipes = Profile(
-    "wipes", "nodes that lose their disks and come back under their old number",
+    "wipes", "nodes that lose their disks and keep their node ID",
     [
       (.wipe, 6), (.rebuild, 10), (.crash, 2), (.crashLeader, 2), (.split, 2), (.isolate, 2),
       (.heal, 5), (.hold, 1), (.unleash, 2), (.pause, 1), (.election, 2), (.membership, 2),

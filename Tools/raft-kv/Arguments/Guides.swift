@@ -100,7 +100,7 @@ extension Guide {
     ],
     text: """
       Finds the leader, and retries until the timeout. It also retries after a broken connection,
-      because a repeated put does no harm, and reports that: if another client wrote the same key
+      because a retried put does no harm, and reports that: if another client wrote the same key
       meanwhile, its value may be replaced. Exit status 4: the request timed out, and the value may
       or may not be set.
       """,
