@@ -5,7 +5,6 @@ import RaftStoreTesting
 
 @testable import RaftCodec
 @testable import RaftFileStore
-@testable import RaftHTTPTransport
 
 extension Decoder {
   /// Files by their paths, as the snapshot of a directory has them.
@@ -29,7 +28,7 @@ extension Decoder {
         Task {
           do throws(StorageError) {
             let snapshot = DirectorySnapshot(fileSystem: disk)
-            try await snapshot.unpack(ReceivedContent(content), as: "/it")
+            try await snapshot.unpack(PieceReader(content), as: "/it")
             outcome.withLock { $0 = .success(()) }
           } catch {
             outcome.withLock { $0 = .failure(error) }

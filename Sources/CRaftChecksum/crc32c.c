@@ -152,5 +152,3 @@ uint32_t raft_crc32c(uint32_t seed, const void *bytes, size_t count) {
   return accelerated ? by_instruction(seed, bytes, count)
                      : raft_crc32c_portable(seed, bytes, count);
 }
-
-bool raft_crc32c_is_accelerated(void) { return accelerated; }

@@ -12,6 +12,3 @@ uint32_t raft_crc32c(uint32_t seed, const void *_Nullable bytes, size_t count);
 
 /// The same by tables, eight bytes at a step: for processors without the instruction.
 uint32_t raft_crc32c_portable(uint32_t seed, const void *_Nullable bytes, size_t count);
-
-/// Whether this processor has the instruction that `raft_crc32c` then uses.
-bool raft_crc32c_is_accelerated(void);

@@ -5,11 +5,6 @@ extension SnapshotRequest {
     meta.form = .withheld
     meta.byteCount = 0
     meta.contentHash = 0
-    self.init(contact: contact, vote: vote, snapshot: meta, content: EmptyContent())
+    self.init(contact: contact, vote: vote, snapshot: meta, content: PieceReader([]))
   }
-}
-
-/// The content of a snapshot that has none.
-final class EmptyContent: SnapshotReader {
-  func next() async throws(StorageError) -> [UInt8]? { nil }
 }

@@ -47,7 +47,4 @@ public enum CRC32C {
   ) -> UInt32 {
     raft_crc32c_portable(earlier, bytes.baseAddress, bytes.count)
   }
-
-  /// Whether the processor's instruction is used.
-  static var isAccelerated: Bool { raft_crc32c_is_accelerated() }
 }

@@ -33,16 +33,12 @@ public enum WireMessage: Hashable, Sendable {
   case snapshotProgress(UInt64)
   /// The answer to the last piece, or to any piece if the receiver does not need the snapshot.
   case snapshotReply(SnapshotResponse)
-  /// A leader's message to a removed node.
-  case farewell(Farewell)
-  /// The answer to a farewell.
-  case farewellReply
   /// A client's command, forwarded to the leader.
   case forward(ForwardRequest)
   /// The answer to a forwarded command.
   case forwardReply(ForwardReply)
 
-  /// The numbers of the kinds in the format.
+  /// The numbers of the kinds in the format; 80 and 81 are reserved.
   @nonexhaustive
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
     /// See ``WireMessage/refusal(_:)``.
@@ -75,10 +71,6 @@ public enum WireMessage: Hashable, Sendable {
     case snapshotProgress = 65
     /// See ``WireMessage/snapshotReply(_:)``.
     case snapshotReply = 66
-    /// See ``WireMessage/farewell(_:)``.
-    case farewell = 80
-    /// See ``WireMessage/farewellReply``.
-    case farewellReply = 81
     /// See ``WireMessage/forward(_:)``.
     case forward = 96
     /// See ``WireMessage/forwardReply(_:)``.

@@ -20,8 +20,6 @@ extension WireMessage {
     case .snapshotPiece: .snapshotPiece
     case .snapshotProgress: .snapshotProgress
     case .snapshotReply: .snapshotReply
-    case .farewell: .farewell
-    case .farewellReply: .farewellReply
     case .forward: .forward
     case .forwardReply: .forwardReply
     }
@@ -44,8 +42,6 @@ extension ByteWriter {
     case .snapshotPiece(let piece): self.write(piece)
     case .snapshotProgress(let byteCount): self.write(byteCount)
     case .snapshotReply(let response): self.write(response)
-    case .farewell(let farewell): self.write(farewell)
-    case .farewellReply: break
     case .forward(let request): self.write(request)
     case .forwardReply(let reply): self.write(reply)
     }
@@ -72,8 +68,6 @@ extension ByteReader {
     case .snapshotProgress:
       .snapshotProgress(try self.readUInt64("the received length of a snapshot"))
     case .snapshotReply: .snapshotReply(try self.readSnapshotResponse())
-    case .farewell: .farewell(try self.readFarewell())
-    case .farewellReply: .farewellReply
     case .forward: .forward(try self.readForwardRequest())
     case .forwardReply: .forwardReply(try self.readForwardReply())
     }

@@ -1,5 +1,4 @@
 internal import Raft
-import RaftConcurrency
 internal import RaftJSON
 
 /// The body of a snapshot that is sent in one message: `[vote, meta, [bytes as numbers]]`.
@@ -30,26 +29,7 @@ extension SnapshotRequest {
       else { throw node.mismatch(expected: "[vote, snapshot meta, [bytes]]") }
       return SnapshotRequest(
         contact: contact, vote: try Vote(json: vote), snapshot: try SnapshotMeta(json: meta),
-        content: ReceivedContent(try content.bytes()))
-    }
-  }
-}
-
-/// The content of a snapshot that arrived in one message.
-final class ReceivedContent: SnapshotReader {
-  private static let pieceBytes = 1 << 18
-
-  private let rest: Guarded<ArraySlice<UInt8>>
-
-  init(_ bytes: [UInt8]) {
-    self.rest = Guarded(bytes[...])
-  }
-
-  func next() async throws(StorageError) -> [UInt8]? {
-    self.rest.withLock { rest in
-      guard !rest.isEmpty else { return nil }
-      defer { rest = rest.dropFirst(Self.pieceBytes) }
-      return Array(rest.prefix(Self.pieceBytes))
+        content: PieceReader(try content.bytes()))
     }
   }
 }

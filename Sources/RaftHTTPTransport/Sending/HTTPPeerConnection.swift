@@ -18,7 +18,7 @@ final class HTTPPeerConnection: PeerConnection {
 
   init(
     to member: Member, over client: any HTTPRequestSender, payloads: PayloadForm, bodyBytesMax: Int,
-    sending: SnapshotSending, pace: SnapshotPace, patience: PiecePatience = PiecePatience()
+    sending: SnapshotSending, pace: SnapshotPace, patience: PiecePatience = .standard
   ) {
     self.member = member.id.rawValue
     self.address = Result { () throws(SocketAddressError) in

@@ -1,3 +1,4 @@
+internal import Raft
 package import RaftJSON
 
 /// One of several alternatives in JSON: `"Name"`, or `{"Name":content}`.
@@ -32,6 +33,11 @@ package struct JSONVariant {
     return content
   }
 
+  /// The node ID of `{"Name":{"node_id":…}}`.
+  func nodeID() throws(JSONError) -> NodeID {
+    try self.required().member("node_id", as: NodeID.self)
+  }
+
   /// The error for an unknown name.
   package func unknown(_ what: String) -> JSONError {
     self.node.mismatch(expected: what)
@@ -47,6 +53,11 @@ extension JSONWriter {
   /// Writes `{"Name":{…}}`; the body writes the inner members.
   mutating func variant(_ name: String, _ members: (inout JSONWriter) -> Void) {
     self.object { writer in writer.member(name) { $0.object(members) } }
+  }
+
+  /// Writes `{"Name":{"node_id":…}}`.
+  mutating func variant(_ name: String, node id: NodeID) {
+    self.variant(name) { $0.member("node_id", id) }
   }
 
   /// Writes `{"Name":{"message":"…"}}`.

@@ -6,7 +6,7 @@ extension LogReversionError: JSONShape {
   public func write(to writer: inout JSONWriter) {
     switch self {
     case .notLeader(let hint): writer.write(ForwardToLeader(hint))
-    case .nothingLost(let id): writer.variant("NothingLost") { $0.member("node_id", id) }
+    case .nothingLost(let id): writer.variant("NothingLost", node: id)
     case .stopped(let failure): writer.variant(NodeFailure.name, failure)
     }
   }
@@ -17,8 +17,7 @@ extension LogReversionError: JSONShape {
     switch variant.name {
     case ForwardToLeader.name:
       self = .notLeader(try ForwardToLeader(content: try variant.required()).leader)
-    case "NothingLost":
-      self = .nothingLost(try variant.required().member("node_id", as: NodeID.self))
+    case "NothingLost": self = .nothingLost(try variant.nodeID())
     case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))
     default: throw variant.unknown("the reason why a peer was not let start over")
     }

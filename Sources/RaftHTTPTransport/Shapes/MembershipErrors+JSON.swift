@@ -5,23 +5,20 @@ extension MembershipError: JSONShape {
   /// Writes `{"EmptyMembership":{}}`, `{"LearnerNotFound":{"node_id":4}}` or another name with its
   /// content.
   public func write(to writer: inout JSONWriter) {
-    func named(_ name: String, _ id: NodeID) {
-      writer.variant(name) { $0.member("node_id", id) }
-    }
     switch self {
     case .configurationCount(let count):
       writer.variant("ConfigurationCount") { $0.member("count", count) }
     case .emptyConfiguration: writer.variant("EmptyMembership") { _ in }
-    case .duplicateVoter(let id): named("DuplicateVoter", id)
-    case .duplicateMember(let id): named("DuplicateMember", id)
-    case .unknownVoter(let id): named("LearnerNotFound", id)
-    case .removedVoter(let id): named("RemovedVoter", id)
-    case .replacedMember(let id): named("ReplacedMember", id)
-    case .exchangedIncarnation(let id): named("ExchangedIncarnation", id)
+    case .duplicateVoter(let id): writer.variant("DuplicateVoter", node: id)
+    case .duplicateMember(let id): writer.variant("DuplicateMember", node: id)
+    case .unknownVoter(let id): writer.variant("LearnerNotFound", node: id)
+    case .removedVoter(let id): writer.variant("RemovedVoter", node: id)
+    case .replacedMember(let id): writer.variant("ReplacedMember", node: id)
+    case .exchangedIncarnation(let id): writer.variant("ExchangedIncarnation", node: id)
     case .witnessMajority(let ids):
       writer.variant("WitnessMajority") { $0.member("node_ids", ids) }
-    case .outdatedMember(let id): named("OutdatedMember", id)
-    case .exchangedRole(let id): named("ExchangedRole", id)
+    case .outdatedMember(let id): writer.variant("OutdatedMember", node: id)
+    case .exchangedRole(let id): writer.variant("ExchangedRole", node: id)
     }
   }
 
@@ -32,18 +29,16 @@ extension MembershipError: JSONShape {
     switch variant.name {
     case "ConfigurationCount": self = .configurationCount(try content["count"].int())
     case "EmptyMembership": self = .emptyConfiguration
-    case "DuplicateVoter": self = .duplicateVoter(try content.member("node_id", as: NodeID.self))
-    case "DuplicateMember": self = .duplicateMember(try content.member("node_id", as: NodeID.self))
-    case "LearnerNotFound": self = .unknownVoter(try content.member("node_id", as: NodeID.self))
-    case "RemovedVoter": self = .removedVoter(try content.member("node_id", as: NodeID.self))
-    case "ReplacedMember":
-      self = .replacedMember(try content.member("node_id", as: NodeID.self))
-    case "ExchangedIncarnation":
-      self = .exchangedIncarnation(try content.member("node_id", as: NodeID.self))
+    case "DuplicateVoter": self = .duplicateVoter(try variant.nodeID())
+    case "DuplicateMember": self = .duplicateMember(try variant.nodeID())
+    case "LearnerNotFound": self = .unknownVoter(try variant.nodeID())
+    case "RemovedVoter": self = .removedVoter(try variant.nodeID())
+    case "ReplacedMember": self = .replacedMember(try variant.nodeID())
+    case "ExchangedIncarnation": self = .exchangedIncarnation(try variant.nodeID())
     case "WitnessMajority":
       self = .witnessMajority(try content.member("node_ids", as: [NodeID].self))
-    case "OutdatedMember": self = .outdatedMember(try content.member("node_id", as: NodeID.self))
-    case "ExchangedRole": self = .exchangedRole(try content.member("node_id", as: NodeID.self))
+    case "OutdatedMember": self = .outdatedMember(try variant.nodeID())
+    case "ExchangedRole": self = .exchangedRole(try variant.nodeID())
     default: throw variant.unknown("the reason why there can be no such membership")
     }
   }
@@ -83,7 +78,7 @@ extension MembershipChangeError: JSONShape {
       }
     case .invalid(let error): writer.variant("ChangeMembershipError", error)
     case .outcomeUnknown: writer.variant("OutcomeUnknown", message: self)
-    case .notCaughtUp(let id): writer.variant("NotCaughtUp") { $0.member("node_id", id) }
+    case .notCaughtUp(let id): writer.variant("NotCaughtUp", node: id)
     case .stopped(let failure): writer.variant(NodeFailure.name, failure)
     }
   }
@@ -114,8 +109,7 @@ extension MembershipChangeError: JSONShape {
         expected: try content.member("expected", as: LogID.self),
         actual: try content.optional("actual", as: LogID.self))
     case "OutcomeUnknown": self = .outcomeUnknown
-    case "NotCaughtUp":
-      self = .notCaughtUp(try variant.required().member("node_id", as: NodeID.self))
+    case "NotCaughtUp": self = .notCaughtUp(try variant.nodeID())
     case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))
     default: throw variant.unknown("the reason why a membership was not changed")
     }

@@ -125,7 +125,7 @@ extension BootstrapError: JSONShape {
           }
         }
       }
-    case .witness(let id): writer.variant("Witness") { $0.member("node_id", id) }
+    case .witness(let id): writer.variant("Witness", node: id)
     case .invalid(let error): writer.variant("Invalid", error)
     case .stopped(let failure): writer.variant(NodeFailure.name, failure)
     }
@@ -142,9 +142,9 @@ extension BootstrapError: JSONShape {
         vote: try content.member("vote", as: Vote.self))
     case "NotInMembers":
       self = .notVoter(
-        try content.member("node_id", as: NodeID.self),
+        try variant.nodeID(),
         try Membership.members(try content["membership"]["nodes"]))
-    case "Witness": self = .witness(try content.member("node_id", as: NodeID.self))
+    case "Witness": self = .witness(try variant.nodeID())
     case "Invalid": self = .invalid(try MembershipError(json: content))
     case NodeFailure.name: self = .stopped(try NodeFailure(json: content))
     default: throw variant.unknown("a bootstrap error such as {\"NotAllowed\":…}")

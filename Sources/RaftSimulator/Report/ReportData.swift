@@ -1,4 +1,5 @@
 import Raft
+package import RaftJSON
 
 /// A timeline as data of a page; the script on the page reads the same places.
 struct ReportData {
@@ -11,43 +12,39 @@ struct ReportData {
   }
 
   /// The data as JSON that may stand in a script element.
-  var text: String {
-    var text = ""
-    self.value.write(to: &text)
-    return text
-  }
+  var text: String { self.value.text().escapedForScript }
 
-  private var value: ReportJSON {
+  private var value: JSON {
     .object([
-      ("title", .string(self.timeline.title)),
-      ("end", .number(self.timeline.end)),
-      ("nodes", .array(self.timeline.nodes.map { .string("\($0)") })),
-      ("before", .array(self.timeline.nodes.map(self.firstState))),
-      ("steps", .array(self.timeline.steps.map(self.value))),
-      ("messages", .array(self.timeline.messages.map(self.value))),
-      ("faults", .array(self.timeline.faults.map(self.value))),
-      ("spans", .array(self.timeline.spans.map(self.value))),
-      ("calls", .array(self.timeline.calls.map(self.value))),
-      ("violation", self.violation),
+      "title": .string(self.timeline.title),
+      "end": .integer(self.timeline.end),
+      "nodes": .array(self.timeline.nodes.map { .string("\($0)") }),
+      "before": .array(self.timeline.nodes.map(self.firstState)),
+      "steps": .array(self.timeline.steps.map(self.value)),
+      "messages": .array(self.timeline.messages.map(self.value)),
+      "faults": .array(self.timeline.faults.map(self.value)),
+      "spans": .array(self.timeline.spans.map(self.value)),
+      "calls": .array(self.timeline.calls.map(self.value)),
+      "violation": self.violation,
     ])
   }
 
-  private func place(_ node: NodeID?) -> ReportJSON {
-    .number(node.flatMap { self.places[$0] } ?? -1)
+  private func place(_ node: NodeID?) -> JSON {
+    .integer(node.flatMap { self.places[$0] } ?? -1)
   }
 
-  private func moment(_ moment: Timeline.Moment?) -> [ReportJSON] {
+  private func moment(_ moment: Timeline.Moment?) -> [JSON] {
     guard let moment else { return [-1, -1, -1] }
-    return [.number(moment.order), .number(moment.step), .number(Int(moment.time))]
+    return [.integer(moment.order), .integer(moment.step), .integer(moment.time)]
   }
 
-  private func firstState(of node: NodeID) -> ReportJSON {
+  private func firstState(of node: NodeID) -> JSON {
     self.value(self.timeline.steps.first { $0.node == node }?.before)
   }
 
-  private func value(_ state: Timeline.State?) -> ReportJSON {
+  private func value(_ state: Timeline.State?) -> JSON {
     guard let state else { return nil }
-    func text(_ value: (some CustomStringConvertible)?) -> ReportJSON {
+    func text(_ value: (some CustomStringConvertible)?) -> JSON {
       .string(value.map(\.description) ?? "-")
     }
     return [
@@ -58,33 +55,33 @@ struct ReportData {
     ]
   }
 
-  private func value(_ step: Timeline.Step) -> ReportJSON {
+  private func value(_ step: Timeline.Step) -> JSON {
     .array(
       self.moment(step.moment) + [
         self.place(step.node), .string(step.kind), .string(step.text),
-        .number(step.message ?? -1), .array(step.commands.map { .string($0) }),
+        .integer(step.message ?? -1), .array(step.commands.map { .string($0) }),
         .array(step.changes.map { .string($0) }),
         // What did not change is not repeated.
         step.after == step.before && step.after != nil ? 0 : self.value(step.after),
       ])
   }
 
-  private func value(_ message: Timeline.Message) -> ReportJSON {
+  private func value(_ message: Timeline.Message) -> JSON {
     .array(
       self.moment(message.sent) + [
-        .number(message.number), .string(message.name), .string(message.text),
+        .integer(message.number), .string(message.name), .string(message.text),
         self.place(message.from), self.place(message.to),
         .array(message.arrivals.map { .array(self.moment($0)) }),
-        message.lost.map { .array(self.moment($0)) } ?? nil,
+        message.lost.map { .array(self.moment($0)) } ?? .null,
       ])
   }
 
-  private func value(_ fault: Timeline.Fault) -> ReportJSON {
+  private func value(_ fault: Timeline.Fault) -> JSON {
     .array(
       self.moment(fault.moment) + [self.place(fault.node), .string(self.timeline.text(of: fault))])
   }
 
-  private func value(_ span: Timeline.Span) -> ReportJSON {
+  private func value(_ span: Timeline.Span) -> JSON {
     let groups = Timeline.groups(of: self.timeline.nodes, without: span.links)
     let groupOfNode = self.timeline.nodes.map { node in
       groups.firstIndex { $0.contains(node) } ?? 0
@@ -94,24 +91,29 @@ struct ReportData {
       return lost.map { "n\($0.from) \u{2192} n\($0.to)" }.joined(separator: ", ")
     }
     return [
-      .string(span.kind.rawValue), self.place(span.node), .number(span.from), .number(span.upTo),
-      .array(span.kind == .cut ? groupOfNode.map { .number($0) } : []),
+      .string(span.kind.rawValue), self.place(span.node), .integer(span.from), .integer(span.upTo),
+      .array(span.kind == .cut ? groupOfNode.map { .integer($0) } : []),
       .array(span.kind == .cut ? deaf.map { .string($0) } : []),
     ]
   }
 
-  private func value(_ call: Timeline.Call) -> ReportJSON {
+  private func value(_ call: Timeline.Call) -> JSON {
     .array(
       self.moment(call.asked) + [
-        .number(call.number), self.place(call.node), .string(call.question),
+        .integer(call.number), self.place(call.node), .string(call.question),
         .string(call.answer), .string(call.ending?.rawValue ?? "pending"),
-        call.ended.map { .array(self.moment($0)) } ?? nil,
+        call.ended.map { .array(self.moment($0)) } ?? .null,
       ])
   }
 
-  private var violation: ReportJSON {
+  private var violation: JSON {
     guard let violation = self.timeline.violation else { return nil }
     return .array(
       self.moment(violation.moment) + [.string(violation.title), .string(violation.explanation)])
   }
+}
+
+extension JSON {
+  /// A number without a fraction.
+  package static func integer(_ value: some BinaryInteger) -> JSON { .number(JSONNumber(value)) }
 }

@@ -14,7 +14,6 @@ public struct TimelineRecorder {
   private let stepsMax: Int
   private var timeline: Timeline
   private var order = 0
-  private var lastMoment = Timeline.Moment(order: 0, step: 0, time: 0)
   private var states: [NodeID: Timeline.State] = [:]
   /// Places of messages and calls in the timeline, by number.
   private var messagePlaces: [Int: Int] = [:]

@@ -20,9 +20,7 @@ public enum FailureSuite {
   private static let reports: [StoreCase] = [
     rule("A write to a failing device is reported as failed", contract: told) { bench in
       bench.append(count: 3)
-      try await bench.settle()
-      let durable = bench.completions.durable
-      try bench.setBroken(true)
+      let durable = try await bench.settleAndBreak()
       bench.append(count: 1)
       try await bench.settleAsFailed(durableAtMost: durable)
     },
@@ -41,9 +39,7 @@ public enum FailureSuite {
       contract: "truncate reports nothing: its failure is that of the write that follows"
     ) { bench in
       bench.append(count: 9)
-      try await bench.settle()
-      let durable = bench.completions.durable
-      try bench.setBroken(true)
+      let durable = try await bench.settleAndBreak()
       bench.truncate(after: 4)
       bench.append(count: 1)
       try await bench.settleAsFailed(durableAtMost: durable)
@@ -53,9 +49,7 @@ public enum FailureSuite {
       contract: "purge reports nothing: its failure is that of the write that follows"
     ) { bench in
       bench.append(count: 9)
-      try await bench.settle()
-      let durable = bench.completions.durable
-      try bench.setBroken(true)
+      let durable = try await bench.settleAndBreak()
       bench.note(committed: 6)
       bench.purge(through: 4)
       bench.save(Vote(leader: bench.leader, isCommitted: true))
@@ -66,9 +60,7 @@ public enum FailureSuite {
       contract: "all writes form one ordered sequence: if one fails, all later ones fail"
     ) { bench in
       bench.append(count: 1)
-      try await bench.settle()
-      let durable = bench.completions.durable
-      try bench.setBroken(true)
+      let durable = try await bench.settleAndBreak()
       for round in 0..<30 {
         bench.append(count: 1 + round % 3)
         if round % 4 == 3 { bench.save(Vote(leader: bench.leader, isCommitted: true)) }
@@ -82,9 +74,7 @@ public enum FailureSuite {
     rule("After a failure writes are refused, though the device works again", contract: final) {
       bench in
       bench.append(count: 1)
-      try await bench.settle()
-      let durable = bench.completions.durable
-      try bench.setBroken(true)
+      let durable = try await bench.settleAndBreak()
       bench.append(count: 1)
       try await bench.settleAsFailed(durableAtMost: durable)
       try bench.setBroken(false)
@@ -122,10 +112,8 @@ public enum FailureSuite {
       bench.adopt(ClusterID(high: 1, low: 2))
       bench.save(Vote(leader: bench.leader, isCommitted: true))
       bench.append(byteCounts: [10, 0, 5000])
-      try await bench.settle()
+      let durable = try await bench.settleAndBreak()
       let before = bench.model
-      let durable = bench.completions.durable
-      try bench.setBroken(true)
       bench.save(Vote(leader: LeaderID(term: 9, node: 2), isCommitted: false))
       bench.append(count: 2)
       try await bench.settleAsFailed(durableAtMost: durable)
@@ -147,6 +135,14 @@ public enum FailureSuite {
 }
 
 extension StoreBench {
+  /// Waits until all writes are durable, then lets the device fail; returns the last write's number.
+  fileprivate func settleAndBreak() async throws -> UInt64 {
+    try await self.settle()
+    let durable = self.completions.durable
+    try self.setBroken(true)
+    return durable
+  }
+
   /// Lets the device fail, or repairs it.
   fileprivate func setBroken(_ isBroken: Bool) throws {
     guard let set = self.device.setBroken else {

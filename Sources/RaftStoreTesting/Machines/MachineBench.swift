@@ -110,26 +110,6 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
   }
 }
 
-/// Returns content in pieces of one size.
-final class PieceReader: SnapshotReader {
-  private let rest: Guarded<ArraySlice<UInt8>>
-  private let size: Int
-
-  init(_ content: [UInt8], size: Int) {
-    self.rest = Guarded(content[...])
-    self.size = size
-  }
-
-  func next() async throws(StorageError) -> [UInt8]? {
-    self.rest.withLock { rest in
-      guard !rest.isEmpty else { return nil }
-      let piece = Array(rest.prefix(self.size))
-      rest.removeFirst(piece.count)
-      return piece
-    }
-  }
-}
-
 /// Returns the first half of the content, then throws.
 final class BreakingReader: SnapshotReader {
   private let half: Guarded<[UInt8]?>

@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftCodec
 internal import RaftHTTP
-internal import RaftHTTPTransport
 internal import RaftSockets
 
 /// The server's side of a connection with frames: hands messages to the node and sends its answers.

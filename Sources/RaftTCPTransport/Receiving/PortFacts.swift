@@ -1,5 +1,4 @@
 internal import Raft
-internal import RaftHTTPTransport
 internal import RaftSockets
 
 /// The state that all connections of a raft port share.

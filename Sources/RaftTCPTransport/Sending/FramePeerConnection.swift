@@ -1,7 +1,6 @@
 internal import Raft
 internal import RaftCodec
 import RaftConcurrency
-internal import RaftHTTPTransport
 internal import RaftSockets
 import Synchronization
 

@@ -108,7 +108,8 @@ enum Samples {
         membership: LoggedMembership(logID: self.position(800), membership: self.membership),
         timestamp: Timestamp(nanoseconds: 1_700_000_002_000_000_001), form: form,
         byteCount: UInt64(content.count), contentHash: content.isEmpty ? 0 : 0xFEDC_BA98_7654_3210),
-      content: PieceReader(content))
+      // An odd size, so that pieces do not line up with messages.
+      content: PieceReader(content, size: 100_003))
   }
 }
 

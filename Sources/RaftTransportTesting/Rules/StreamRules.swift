@@ -14,6 +14,20 @@ enum StreamRules {
 
   private typealias Reply = (number: Int, result: Result<AppendResponse, TransportError>)
 
+  /// A case that passes at once if the transport does not stream appends.
+  private static func rule(
+    _ name: String, contract: String,
+    body:
+      @escaping @Sendable (TransportBench, any AppendStreaming, TestServer, Inbox<Reply>)
+      async throws -> Void
+  ) -> TransportCase {
+    TransportCase(name, contract: contract) { bench in
+      let (connection, peer) = try await bench.pair()
+      guard let connection = connection as? any AppendStreaming else { return }
+      try await body(bench, connection, peer, Inbox())
+    }
+  }
+
   /// Appends of different lengths; the session is the number.
   private static func append(_ number: Int) -> AppendRequest {
     let payload = [UInt8](repeating: UInt8(number % 256), count: number % 7 == 0 ? 40_000 : 10)
@@ -28,12 +42,9 @@ enum StreamRules {
       digest: StateDigest(index: 1, value: UInt64(number)))
   }
 
-  private static let order = TransportCase(
+  private static let order = Self.rule(
     "Streamed appends arrive in the order of the calls", contract: Self.orderly
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard let connection = connection as? any AppendStreaming else { return }
-    let replies = Inbox<Reply>()
+  ) { bench, connection, peer, replies in
     let count = 200
     try await Self.stream(0..<count, over: connection, replies, on: bench)
     for number in 0..<count {
@@ -47,12 +58,9 @@ enum StreamRules {
     try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: bench)
   }
 
-  private static let ownAnswers = TransportCase(
+  private static let ownAnswers = Self.rule(
     "Each streamed append gets its own answer, exactly once", contract: Self.once
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard let connection = connection as? any AppendStreaming else { return }
-    let replies = Inbox<Reply>()
+  ) { bench, connection, peer, replies in
     let count = 5
     try await Self.stream(0..<count, over: connection, replies, on: bench)
     // The transport may send the next append only when one is answered.
@@ -74,13 +82,10 @@ enum StreamRules {
     try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: bench)
   }
 
-  private static let failures = TransportCase(
+  private static let failures = Self.rule(
     "A streamed append to a peer that is down fails, exactly once", contract: Self.once
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard let connection = connection as? any AppendStreaming else { return }
+  ) { bench, connection, peer, replies in
     await bench.stop(peer)
-    let replies = Inbox<Reply>()
     try await Self.stream(1..<2, over: connection, replies, on: bench)
     guard let reply = await replies.next(within: bench.patience) else {
       throw Deviation(expected: "a failure of the append", found: "no reply")
@@ -92,14 +97,11 @@ enum StreamRules {
     try expect(replies.count, is: 0, "further replies")
   }
 
-  private static let refusals = TransportCase(
+  private static let refusals = Self.rule(
     "The refusal of a streamed append reaches the sender as the node gave it",
     contract: "refused: pass on the ContactRefusal unchanged"
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard let connection = connection as? any AppendStreaming else { return }
+  ) { bench, connection, peer, replies in
     let refusal = ContactRefusal.wrongNode(meant: 2, reached: 9)
-    let replies = Inbox<Reply>()
     try await Self.stream(0..<1, over: connection, replies, on: bench)
     try await peer.next("an append").fail(.refused(refusal))
     guard case .failure(let error)? = await replies.next(within: bench.patience)?.result else {
@@ -108,13 +110,10 @@ enum StreamRules {
     try expect(error, is: .refused(refusal), "error of the append")
   }
 
-  private static let heartbeats = TransportCase(
+  private static let heartbeats = Self.rule(
     "Streamed heartbeats do not wait for a streamed append that the peer is still storing",
     contract: "Heartbeats must not wait for appends"
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard let connection = connection as? any AppendStreaming else { return }
-    let replies = Inbox<Reply>()
+  ) { bench, connection, peer, replies in
     try await Self.stream(0..<1, over: connection, replies, on: bench)
     let stored = try await peer.next("an append")
     for number in 1...3 {
@@ -132,13 +131,10 @@ enum StreamRules {
       await replies.next(within: bench.patience)?.number, is: 0, "number of the last reply")
   }
 
-  private static let closing = TransportCase(
+  private static let closing = Self.rule(
     "Streamed appends get one reply also when the connection closes, and later ones fail",
     contract: Self.once
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard let connection = connection as? any AppendStreaming else { return }
-    let replies = Inbox<Reply>()
+  ) { bench, connection, peer, replies in
     try await Self.stream(0..<1, over: connection, replies, on: bench)
     let stored = try await peer.next("an append")
     connection.close()

@@ -29,7 +29,8 @@ struct FrameTests {
   }
 
   private static let seal = Frame(
-    contact: Contact(cluster: nil, sender: 1, receiver: 2), exchange: 9, message: .farewellReply)
+    contact: Contact(cluster: nil, sender: 1, receiver: 2), exchange: 9,
+    message: .snapshotProgress(0))
 
   @Test("Messages come back as they were", arguments: WireMessage.Kind.allCases)
   func roundTrip(kind: WireMessage.Kind) throws {

@@ -48,8 +48,6 @@ struct GoldenFrameTests {
           offset: 2, bytes: [3, 4, 5])),
       .snapshotProgress(5),
       .snapshotReply(SnapshotResponse(vote: vote)),
-      .farewell(Farewell(vote: vote, membership: try self.logged())),
-      .farewellReply,
       .forward(ForwardRequest(clientSession: 8, serial: 9, patience: 1000, command: [1, 2])),
       .forwardReply(.applied(logID, response: [7])),
       .appendReply(AppendReplyMessage(session: 6, response: response)),
@@ -66,7 +64,9 @@ struct GoldenFrameTests {
           senderIncarnation: Incarnation(0xCAFE), receiver: 2,
           receiverIncarnation: Incarnation(0xF00D))
         : Contact(cluster: nil, sender: 1, receiver: 2)
-      return Frame(contact: contact, exchange: UInt64(100 + place), message: message)
+      // The fixtures skip two exchange numbers, for the reserved kinds 80 and 81.
+      let exchange = UInt64(place < 15 ? 100 + place : 102 + place)
+      return Frame(contact: contact, exchange: exchange, message: message)
     }
   }
 
@@ -183,18 +183,6 @@ struct GoldenFrameTests {
     f54d5347014200007200000000000000310000003fb38a19000000007906cd23
     0100000000000000000000000001000000000000000002000000000000000003
     0000000000000001000000000000000100
-    """,
-    """
-    f54d534701500000730000000000000085000000fc90d03d00000000ba5e1462
-    0100000000000000000000000001000000000000000002000000000000000003
-    0000000000000001000000000000000101010000000000000001000000000000
-    0000000000000000003800000001000000000000010000000001000000010000
-    0001000000000000000100000001000000000000000100000061000000000000
-    0000000000
-    """,
-    """
-    f54d53470151000074000000000000001f0000008cc48c840000000061b13564
-    01000000000000000000000000010000000000000000020000000000000000
     """,
     """
     f54d53470160000075000000000000003d00000097381bbf00000000efbd5520

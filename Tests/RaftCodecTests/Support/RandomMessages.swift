@@ -146,9 +146,6 @@ extension RandomVocabulary {
     case .snapshotReply:
       .snapshotReply(
         SnapshotResponse(vote: self.vote(), incarnation: self.maybe { $0.incarnation() }))
-    case .farewell:
-      .farewell(Farewell(vote: self.vote(), membership: self.loggedMembership()))
-    case .farewellReply: .farewellReply
     case .forward:
       .forward(
         ForwardRequest(

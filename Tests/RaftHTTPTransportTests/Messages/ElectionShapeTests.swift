@@ -124,7 +124,7 @@ struct ElectionShapeTests {
   @Test("The content of a snapshot is handed on in pieces")
   func pieces() async throws {
     let bytes = (0..<600_000).map { UInt8(truncatingIfNeeded: $0) }
-    let content = ReceivedContent(bytes)
+    let content = PieceReader(bytes)
     var pieces: [[UInt8]] = []
     while let piece = try await content.next() { pieces.append(piece) }
     #expect(pieces.map(\.count) == [262_144, 262_144, 75_712])

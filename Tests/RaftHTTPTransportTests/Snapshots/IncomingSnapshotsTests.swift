@@ -1,7 +1,7 @@
-import Raft
 import RaftConcurrency
 import Testing
 
+@testable import Raft
 @testable import RaftHTTPTransport
 
 @Suite("Snapshots that come in pieces")

@@ -1,7 +1,7 @@
-import Raft
 import RaftCodec
 import Testing
 
+@testable import Raft
 @testable import RaftHTTPTransport
 
 @Suite("Pieces of a snapshot")

@@ -1,10 +1,10 @@
-import Raft
 import RaftConcurrency
 import RaftHTTP
 import RaftSockets
 import TestPace
 import Testing
 
+@testable import Raft
 @testable import RaftHTTPTransport
 
 @Suite("Sending snapshots in pieces", .realTime, .serialized)
@@ -91,15 +91,12 @@ struct SnapshotSendingTests {
   private static func request(
     _ content: [UInt8] = Self.content, announced: Int? = nil
   ) -> SnapshotRequest {
-    let pieces = stride(from: 0, to: content.count, by: 2300).map {
-      Result<[UInt8], StorageError>.success(Array(content[$0..<min($0 + 2300, content.count)]))
-    }
-    return SnapshotRequest(
+    SnapshotRequest(
       contact: Sample.contact, vote: Sample.vote,
       snapshot: SnapshotMeta(
         lastLogID: Sample.logID(4), membership: .none,
         byteCount: UInt64(announced ?? content.count)),
-      content: Pieces(pieces))
+      content: PieceReader(content, size: 2300))
   }
 
   @Test("All bytes arrive once, in order, in messages that are smaller than the snapshot")

@@ -1,21 +1,12 @@
 import Raft
 import RaftConcurrency
 import RaftSimulator
-import RaftStoreTesting
 
 /// Transports that ask a leader once for a read of a follower, and then give the same answer ten
 /// times.
 struct ForgetfulTransports: NodeInterposer {
   func transport(_ base: any Transport, of id: NodeID) -> any Transport {
-    ForgetfulTransport(base: base)
-  }
-}
-
-private struct ForgetfulTransport: Transport {
-  let base: any Transport
-
-  func connection(to member: Member) -> any PeerConnection {
-    ForgetfulConnection(base: self.base.connection(to: member))
+    WrappingTransport(base) { connection, _ in ForgetfulConnection(base: connection) }
   }
 }
 

@@ -1,6 +1,5 @@
 import Raft
 import RaftSimulator
-import RaftStoreTesting
 import TestPace
 import Testing
 
@@ -38,16 +37,7 @@ private struct Falsifier: NodeInterposer {
   let change: @Sendable (inout MemberStatus?) -> Void
 
   func transport(_ base: any Transport, of id: NodeID) -> any Transport {
-    Wrapper(base: base, falsifier: self)
-  }
-
-  struct Wrapper: Transport {
-    let base: any Transport
-    let falsifier: Falsifier
-
-    func connection(to member: Member) -> any PeerConnection {
-      Connection(base: self.base.connection(to: member), falsifier: self.falsifier)
-    }
+    WrappingTransport(base) { connection, _ in Connection(base: connection, falsifier: self) }
   }
 
   struct Connection: PassingConnection {

@@ -56,19 +56,11 @@ private struct EarlyStores: NodeInterposer {
 
 private struct InventiveTransports: NodeInterposer {
   func transport(_ base: any Transport, of id: NodeID) -> any Transport {
-    InventiveTransport(base: base)
+    WrappingTransport(base) { connection, _ in InventiveConnection(base: connection) }
   }
 }
 
-private struct InventiveTransport: Transport {
-  let base: any Transport
-
-  func connection(to member: Member) -> any PeerConnection {
-    InventiveConnection(base: self.base.connection(to: member))
-  }
-}
-
-private struct InventiveConnection: PeerConnection {
+private struct InventiveConnection: PassingConnection {
   let base: any PeerConnection
 
   func append(
@@ -83,24 +75,4 @@ private struct InventiveConnection: PeerConnection {
         outcome: .matched(through: last), incarnation: request.contact.receiverIncarnation)
     }
   }
-
-  func vote(
-    _ request: VoteRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> VoteResponse {
-    try await self.base.vote(request, contact: contact, within: limit)
-  }
-
-  func installSnapshot(
-    _ request: SnapshotRequest, within limit: Duration
-  ) async throws(TransportError) -> SnapshotResponse {
-    try await self.base.installSnapshot(request, within: limit)
-  }
-
-  func transferLeadership(
-    _ request: TransferRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> TransferResponse {
-    try await self.base.transferLeadership(request, contact: contact, within: limit)
-  }
-
-  func close() { self.base.close() }
 }

@@ -5,6 +5,15 @@ import Testing
 
 @Suite("Commands at the limit of the transport", .realTime, .timeLimit(.minutes(5)))
 struct LongCommandTests {
+  @Test("A wrapping transport has the limit of the one that it wraps")
+  func wrapped() async throws {
+    let base = try TCPTransport(for: Journal.self)
+    let limit = try #require(base.commandBytesMax)
+    #expect(WrappingTransport(base) { connection, _ in connection }.commandBytesMax == limit)
+    #expect(Relocation([]).transport(over: base).commandBytesMax == limit)
+    await base.close()
+  }
+
   @Test(
     "The longest command arrives as a frame and as JSON, and a longer one is rejected",
     arguments: [true, false])

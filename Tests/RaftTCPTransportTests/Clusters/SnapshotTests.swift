@@ -82,15 +82,11 @@ struct SnapshotTests {
           contact: Contact(cluster: cluster, sender: 2, receiver: 1), vote: vote,
           snapshot: SnapshotMeta(
             lastLogID: logID, membership: LoggedMembership(logID: logID, membership: membership)),
-          content: NoContent()),
+          content: PieceReader([])),
         within: RaftServer.limit)
       #expect(response.vote == vote)
       #expect(try await servers[0].node.read { $0.lines } == [])
       connection.close()
     }
-  }
-
-  private final class NoContent: SnapshotReader {
-    func next() async throws(StorageError) -> [UInt8]? { nil }
   }
 }

@@ -109,7 +109,7 @@ struct PeerTests {
       try await connection.write(StagedPeer.consent)
       try await Self.serve(connection) { frame in
         switch frame.exchange {
-        case 1: return .farewellReply
+        case 1: return .snapshotProgress(0)
         case 2: return .refusal(.overloaded)
         default:
           try await connection.write([UInt8](repeating: 7, count: 100))
@@ -118,7 +118,7 @@ struct PeerTests {
       }
     } _: { staged in
       await #expect(
-        throws: TransportError.malformed("an unexpected answer of the kind farewellReply")
+        throws: TransportError.malformed("an unexpected answer of the kind snapshotProgress")
       ) { try await staged.vote() }
       await #expect(throws: TransportError.remote("it is busy")) { try await staged.vote() }
       await #expect {

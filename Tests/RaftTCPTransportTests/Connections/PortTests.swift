@@ -100,7 +100,7 @@ struct PortTests {
       let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
       var contact = Sample.contact
       contact.protocolVersion = 2
-      try await peer.connection.write(RawFrame.bytes(.farewellReply, contact))
+      try await peer.connection.write(RawFrame.bytes(.snapshotProgress(0), contact))
       #expect(
         try await peer.nextMessage()
           == .refusal(.contact(.unknownProtocol(version: 2, newestKnown: 1))))
@@ -111,10 +111,10 @@ struct PortTests {
         return
       }
       // One that is known, but is no question.
-      try await peer.connection.write(RawFrame.bytes(.farewellReply))
+      try await peer.connection.write(RawFrame.bytes(.snapshotProgress(0)))
       #expect(
         try await peer.nextMessage()
-          == .refusal(.unsupported("messages of the kind farewellReply")))
+          == .refusal(.unsupported("messages of the kind snapshotProgress")))
       try await peer.connection.write(RawFrame.bytes())
       guard case .refusal(.contact(.wrongIncarnation))? = try await peer.nextMessage() else {
         Issue.record("a message after those is not heard")
@@ -124,11 +124,28 @@ struct PortTests {
     }
   }
 
+  @Test(
+    "Append responses carry the status only if the client asked for it", arguments: [true, false])
+  func status(isRequested: Bool) async throws {
+    try await withLoop { loop in
+      try await withServers(2) { servers in
+        let peer = try await RawPeer(to: servers[1].port, on: loop)
+        try await peer.askForFrames(withStatus: isRequested)
+        let heartbeat = WireMessage.heartbeat(Sample.append([]).header)
+        try await peer.connection.write(
+          RawFrame.bytes(heartbeat, Contact(cluster: nil, sender: 1, receiver: 2)))
+        let response = try await peer.nextMessage()
+        #expect(response?.kind == (isRequested ? .appendReplyWithStatus : .appendReply))
+        await peer.connection.close()
+      }
+    }
+  }
+
   @Test("A peer that never reads its answers is let go")
   func neverReads() async throws {
     try await Self.besideCluster { server, loop in
       let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
-      let question = RawFrame.bytes(.farewellReply)
+      let question = RawFrame.bytes(.snapshotProgress(0))
       let many = Array(repeatElement(question, count: 2000).joined())
       // The network holds some of the answers, and the port a mebibyte.
       while (try? await peer.connection.write(many)) != nil {}
@@ -169,7 +186,7 @@ struct PortTests {
         let consent = Task { try await third.askForFrames() }
         // Both are served while the third one waits.
         for peer in [first, second] {
-          try await peer.connection.write(RawFrame.bytes(.farewellReply))
+          try await peer.connection.write(RawFrame.bytes(.snapshotProgress(0)))
           #expect(try await peer.nextMessage() != nil)
         }
         await first.connection.close()

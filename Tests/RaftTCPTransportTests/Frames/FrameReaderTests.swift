@@ -8,7 +8,7 @@ import Testing
 struct FrameReaderTests {
   private static let frames = [
     Frame(contact: Sample.contact, exchange: 1, message: .heartbeat(Sample.append([]).header)),
-    Frame(contact: Sample.contact, exchange: 2, message: .farewellReply),
+    Frame(contact: Sample.contact, exchange: 2, message: .snapshotProgress(0)),
     Frame(
       contact: Sample.contact, exchange: 3,
       message: .append(Sample.append([Sample.slice(from: 1, ["a", "bc", ""])]).message)),

@@ -22,9 +22,10 @@ struct RawPeer {
   }
 
   /// Asks for frames, and reads the server's consent.
-  func askForFrames() async throws {
-    let address = self.connection.peer
-    try await self.connection.write(FrameUpgrade.request(to: address, from: Sample.contact))
+  func askForFrames(withStatus: Bool = true) async throws {
+    var request = FrameUpgrade.request(to: self.connection.peer, from: Sample.contact)
+    if !withStatus { request.replace("Raft-Accept-Status: 1\r\n".utf8, with: []) }
+    try await self.connection.write(request)
     var reply = FrameUpgrade.Reply()
     while let bytes = try await self.connection.read() {
       var offset = 0

@@ -28,7 +28,7 @@ struct SlowPeerTests {
     var configuration = TestCluster.steady
     configuration.appendTimeout = .milliseconds(100)
     let hanging: @Sendable (any Transport) -> any Transport = {
-      HangingTransport(base: $0, hung: 3, gate)
+      WrappingTransport($0) { $1.id == 3 ? HangingConnection(base: $0, gate: gate) : $0 }
     }
     try await withCluster(configuration, through: hanging) { cluster in
       defer { gate.open() }
@@ -46,63 +46,10 @@ struct SlowPeerTests {
   }
 }
 
-/// Another transport, whose connections to one node answer nothing while the gate is closed.
-private struct HangingTransport: Transport {
-  let base: any Transport
-  let hung: NodeID
-  let gate: Gate
-
-  init(base: any Transport, hung: NodeID, _ gate: Gate) {
-    self.base = base
-    self.hung = hung
-    self.gate = gate
-  }
-
-  func connection(to member: Member) -> any PeerConnection {
-    let connection = self.base.connection(to: member)
-    guard member.id == self.hung else { return connection }
-    return HangingConnection(base: connection, gate: self.gate)
-  }
-}
-
-private struct HangingConnection: PeerConnection {
+/// A connection that sends nothing while the gate is closed.
+private struct HangingConnection: PassingConnection {
   let base: any PeerConnection
   let gate: Gate
 
-  func append(
-    _ request: AppendRequest, within limit: Duration
-  ) async throws(TransportError) -> AppendResponse {
-    await self.gate.pass()
-    return try await self.base.append(request, within: limit)
-  }
-
-  func vote(
-    _ request: VoteRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> VoteResponse {
-    await self.gate.pass()
-    return try await self.base.vote(request, contact: contact, within: limit)
-  }
-
-  func preVote(
-    _ request: VoteRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> VoteResponse {
-    await self.gate.pass()
-    return try await self.base.preVote(request, contact: contact, within: limit)
-  }
-
-  func installSnapshot(
-    _ request: SnapshotRequest, within limit: Duration
-  ) async throws(TransportError) -> SnapshotResponse {
-    await self.gate.pass()
-    return try await self.base.installSnapshot(request, within: limit)
-  }
-
-  func transferLeadership(
-    _ request: TransferRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> TransferResponse {
-    await self.gate.pass()
-    return try await self.base.transferLeadership(request, contact: contact, within: limit)
-  }
-
-  func close() { self.base.close() }
+  func willSend() async { await self.gate.pass() }
 }

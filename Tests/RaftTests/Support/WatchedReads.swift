@@ -1,5 +1,4 @@
 import Raft
-import RaftStoreTesting
 
 /// Another transport, with a function of the test between nodes and the leaders that they ask for
 /// their reads.

@@ -23,54 +23,19 @@ struct LateTransport: Transport {
   }
 }
 
-private struct LateConnection: AppendStreaming {
+private struct LateConnection: AppendStreaming, PassingConnection {
   let direct: any AppendStreaming
   let delay: Duration
 
+  var base: any PeerConnection { self.direct }
+
   func stream(_ request: AppendRequest, reply: AppendReply) {
     Task {
-      await self.wait()
+      await self.willSend()
       self.direct.stream(request, reply: reply)
     }
   }
 
-  func append(
-    _ request: AppendRequest, within limit: Duration
-  ) async throws(TransportError) -> AppendResponse {
-    await self.wait()
-    return try await self.direct.append(request, within: limit)
-  }
-
-  func vote(
-    _ request: VoteRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> VoteResponse {
-    await self.wait()
-    return try await self.direct.vote(request, contact: contact, within: limit)
-  }
-
-  func preVote(
-    _ request: VoteRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> VoteResponse {
-    await self.wait()
-    return try await self.direct.preVote(request, contact: contact, within: limit)
-  }
-
-  func installSnapshot(
-    _ request: SnapshotRequest, within limit: Duration
-  ) async throws(TransportError) -> SnapshotResponse {
-    await self.wait()
-    return try await self.direct.installSnapshot(request, within: limit)
-  }
-
-  func transferLeadership(
-    _ request: TransferRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> TransferResponse {
-    await self.wait()
-    return try await self.direct.transferLeadership(request, contact: contact, within: limit)
-  }
-
-  func close() { self.direct.close() }
-
   /// A task that is cancelled waits no longer.
-  private func wait() async { try? await ContinuousClock().sleep(for: self.delay) }
+  func willSend() async { try? await ContinuousClock().sleep(for: self.delay) }
 }

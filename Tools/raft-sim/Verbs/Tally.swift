@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftJSON
 import RaftSimulator
 
 /// What the runs so far have met.
@@ -59,13 +60,17 @@ struct Tally {
 
   /// One line for programs.
   var json: String {
-    """
-    {"simulated":"\(self.scenario.subject.rawValue)","profile":\
-    \(JSONText.quoted(self.scenario.profile.name)),"runs":\(self.runCount),"steps":\(self.steps),\
-    "stepsPerSecond":\(self.speed),\
-    "simulatedSeconds":\(self.coverage.simulatedTime / 1_000_000_000),\
-    "violations":\(self.violationCount),"coverage":\(JSONText.object(self.coverage.counts(in: self.scenario))),\
-    "faults":\(JSONText.object(self.coverage.faultCounts))}
-    """
+    func object(_ counts: [(name: String, count: Int)]) -> JSON {
+      .object(counts.reduce(into: JSONObject()) { $0[$1.name] = .integer($1.count) })
+    }
+    return JSON.object([
+      "simulated": .string(self.scenario.subject.rawValue),
+      "profile": .string(self.scenario.profile.name), "runs": .integer(self.runCount),
+      "steps": .integer(self.steps), "stepsPerSecond": .integer(self.speed),
+      "simulatedSeconds": .integer(self.coverage.simulatedTime / 1_000_000_000),
+      "violations": .integer(self.violationCount),
+      "coverage": object(self.coverage.counts(in: self.scenario)),
+      "faults": object(self.coverage.faultCounts),
+    ]).text()
   }
 }

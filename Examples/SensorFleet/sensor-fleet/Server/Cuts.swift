@@ -40,57 +40,18 @@ struct CutTransport: Transport {
 
   func connection(to member: Member) -> any PeerConnection {
     CutConnection(
-      peer: ServerID(member.id.rawValue), whole: self.whole.connection(to: member),
+      peer: ServerID(member.id.rawValue), base: self.whole.connection(to: member),
       cuts: self.cuts)
   }
 }
 
 /// A connection to one server that can be cut.
-private struct CutConnection: PeerConnection {
+private struct CutConnection: PassingConnection {
   let peer: ServerID
-  let whole: any PeerConnection
+  let base: any PeerConnection
   let cuts: Cuts
 
-  private func check() throws(TransportError) {
+  func willSend() async throws(TransportError) {
     if self.cuts.contains(self.peer) { throw .unreachable("the way to \(self.peer) is cut") }
-  }
-
-  func append(
-    _ request: AppendRequest, within limit: Duration
-  ) async throws(TransportError) -> AppendResponse {
-    try self.check()
-    return try await self.whole.append(request, within: limit)
-  }
-
-  func vote(
-    _ request: VoteRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> VoteResponse {
-    try self.check()
-    return try await self.whole.vote(request, contact: contact, within: limit)
-  }
-
-  func preVote(
-    _ request: VoteRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> VoteResponse {
-    try self.check()
-    return try await self.whole.preVote(request, contact: contact, within: limit)
-  }
-
-  func installSnapshot(
-    _ request: SnapshotRequest, within limit: Duration
-  ) async throws(TransportError) -> SnapshotResponse {
-    try self.check()
-    return try await self.whole.installSnapshot(request, within: limit)
-  }
-
-  func transferLeadership(
-    _ request: TransferRequest, contact: Contact, within limit: Duration
-  ) async throws(TransportError) -> TransferResponse {
-    try self.check()
-    return try await self.whole.transferLeadership(request, contact: contact, within: limit)
-  }
-
-  func close() {
-    self.whole.close()
   }
 }

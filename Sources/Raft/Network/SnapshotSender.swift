@@ -1,7 +1,7 @@
-package import Raft
-
 /// The time limits for the pieces of a snapshot.
 package struct PiecePatience: Sendable {
+  package static let standard = PiecePatience()
+
   /// How long a piece without an answer is sent again.
   ///
   /// By default, a receiver keeps the beginning of a snapshot for the same time.
@@ -25,7 +25,7 @@ package struct SnapshotSender: Sendable {
   private let isClosed: @Sendable () -> Bool
 
   package init(
-    at pace: SnapshotPace, _ patience: PiecePatience = PiecePatience(),
+    at pace: SnapshotPace, _ patience: PiecePatience = .standard,
     isClosed: @escaping @Sendable () -> Bool
   ) {
     self.pace = pace

@@ -2,39 +2,11 @@ package import Raft
 internal import RaftCodec
 package import RaftJSON
 
-/// A piece of a snapshot's content.
-///
-/// The body is a line of JSON followed by the bytes:
-/// ```
-/// {"vote":…,"snapshot":…,"offset":1048576,"crc32c":1234}
-/// ```
-/// Each piece is described completely, so it may be sent twice, over another connection, and out of
-/// order.
-package struct PieceBody: Hashable {
-  /// The leader's committed vote.
-  package let vote: Vote
-  /// The description of the whole snapshot.
-  package let snapshot: SnapshotMeta
-  /// The offset of the piece in the content, in bytes.
-  package let offset: UInt64
-  /// The bytes of the piece; empty only if the snapshot is, and never beyond the size stated in
-  /// `snapshot`.
-  package let content: [UInt8]
-
-  package init(vote: Vote, snapshot: SnapshotMeta, offset: UInt64, content: [UInt8]) {
-    self.vote = vote
-    self.snapshot = snapshot
-    self.offset = offset
-    self.content = content
-  }
-
-  /// Where the next piece begins.
-  var end: UInt64 { self.offset + UInt64(self.content.count) }
-
-  /// Whether this is the last piece.
-  var isLast: Bool { self.end == self.snapshot.byteCount }
-
-  /// The body of the message.
+extension PieceBody {
+  /// The body of the message: a line of JSON followed by the bytes.
+  /// ```
+  /// {"vote":…,"snapshot":…,"offset":1048576,"crc32c":1234}
+  /// ```
   func bytes() -> [UInt8] {
     var writer = JSONWriter()
     writer.object { writer in
@@ -45,17 +17,14 @@ package struct PieceBody: Hashable {
     }
     return writer.finish() + [UInt8(ascii: "\n")] + self.content
   }
-}
 
-extension PieceBody {
   /// Reads the body of a message.
   init(body: [UInt8]) throws(MessageFault) {
     guard let newline = body.firstIndex(of: UInt8(ascii: "\n")) else {
       throw MessageFault("the body has no line that describes the piece of a snapshot")
     }
     let content = Array(body[(newline + 1)...])
-    let checksum: UInt64
-    (self, checksum) = try MessageFault.reading(Array(body[..<newline])) {
+    let (piece, checksum) = try MessageFault.reading(Array(body[..<newline])) {
       root throws(JSONError) in
       let piece = PieceBody(
         vote: try root.member("vote", as: Vote.self),
@@ -63,6 +32,7 @@ extension PieceBody {
         offset: try root["offset"].uint64(), content: content)
       return (piece, try root["crc32c"].uint64())
     }
+    self = piece
     guard CRC32C.checksum(of: content) == checksum else {
       throw MessageFault(
         "the \(content.count) bytes at \(self.offset) were changed in transit: their checksum is "
@@ -75,14 +45,6 @@ extension PieceBody {
           + "\(self.snapshot.byteCount) bytes")
     }
   }
-}
-
-/// The answer to a piece of a snapshot.
-package enum PieceAnswer: Hashable {
-  /// The receiver expects the piece that begins here.
-  case awaiting(offset: UInt64)
-  /// The snapshot is installed, or the receiver does not need it.
-  case done(SnapshotResponse)
 }
 
 extension PieceAnswer: JSONShape {

@@ -1,4 +1,3 @@
-internal import Raft
 import RaftConcurrency
 
 /// Limits the rate at which this server sends snapshots, to all members together.

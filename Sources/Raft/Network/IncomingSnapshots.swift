@@ -1,4 +1,3 @@
-package import Raft
 import RaftConcurrency
 
 /// The snapshots that arrive in pieces at a node's raft port.

@@ -1,20 +1,18 @@
-internal import Raft
-
 /// Splits a snapshot's content into pieces for messages.
-struct SnapshotContent {
+package struct SnapshotContent {
   private let reader: any SnapshotReader
   /// Bytes that were read, but belong to later pieces.
   private var rest: ArraySlice<UInt8> = []
   private(set) var offset: UInt64 = 0
 
-  init(_ reader: any SnapshotReader) {
+  package init(_ reader: any SnapshotReader) {
     self.reader = reader
   }
 
   /// The next piece.
   ///
   /// It has `byteCount` bytes unless it is the last one; empty at the end.
-  mutating func next(byteCount: Int) async throws(TransportError) -> [UInt8] {
+  package mutating func next(byteCount: Int) async throws(TransportError) -> [UInt8] {
     var piece: [UInt8] = []
     while piece.count < byteCount, try await self.fill() {
       let part = self.rest.prefix(byteCount - piece.count)

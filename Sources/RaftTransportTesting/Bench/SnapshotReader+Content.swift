@@ -1,24 +1,4 @@
 internal import Raft
-internal import RaftConcurrency
-
-/// Returns content in pieces of an odd size.
-final class PieceReader: SnapshotReader {
-  private static let pieceBytes = 100_003
-  private let rest: Guarded<ArraySlice<UInt8>>
-
-  init(_ content: [UInt8]) {
-    self.rest = Guarded(content[...])
-  }
-
-  func next() async throws(StorageError) -> [UInt8]? {
-    self.rest.withLock { rest in
-      guard !rest.isEmpty else { return nil }
-      let piece = Array(rest.prefix(Self.pieceBytes))
-      rest.removeFirst(piece.count)
-      return piece
-    }
-  }
-}
 
 extension SnapshotReader {
   /// Reads all that is left; throws a deviation if it breaks off.

@@ -1,4 +1,3 @@
-internal import Raft
 import RaftConcurrency
 
 /// A snapshot that arrives in pieces while the node reads it.
