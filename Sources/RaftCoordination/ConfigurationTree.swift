@@ -1,11 +1,12 @@
 import Raft
+import RaftCollections
 
 /// Keys with values and versions, and their last changes.
 struct ConfigurationTree: Sendable, Codable {
   typealias Limits = Coordination.Limits
 
-  private var entries = OrderedParts<Coordination.Entry>()
-  private var history = OrderedParts<Coordination.Commit>()
+  private var entries = SortedMap<Text, Coordination.Entry>()
+  private var history = SortedMap<UInt64, Coordination.Commit>()
   /// The log index of the last change.
   private(set) var revision: UInt64 = 0
   /// The last revision that the history lacks.
@@ -48,9 +49,10 @@ struct ConfigurationTree: Sendable, Codable {
   private mutating func apply(_ change: Coordination.Change, at index: UInt64) -> Bool {
     let former: Coordination.Entry?
     if let value = change.value {
-      former = self.entries.insert(.init(key: change.key, value: value, version: index))
+      let entry = Coordination.Entry(key: change.key, value: value, version: index)
+      former = self.entries.updateValue(entry, forKey: Text(change.key))
     } else {
-      former = self.entries.remove(Text(change.key))
+      former = self.entries.removeValue(forKey: Text(change.key))
     }
     self.bytes -= former?.bytes ?? 0
     self.bytes += change.value == nil ? 0 : change.bytes
@@ -59,14 +61,14 @@ struct ConfigurationTree: Sendable, Codable {
 
   private mutating func remember(_ changes: [Coordination.Change], at index: UInt64) {
     // An application's machine may commit several transactions with one entry.
-    let earlier = self.history.remove(index)
-    self.history.insert(.init(revision: index, changes: (earlier?.changes ?? []) + changes))
+    let earlier = self.history[index]?.changes ?? []
+    self.history[index] = .init(revision: index, changes: earlier + changes)
     self.historyChanges += changes.count
     self.historyBytes += changes.bytes
     while self.historyChanges > Limits.historyChanges || self.historyBytes > Limits.historyBytes,
-      let oldest = self.history.first
+      let oldest = self.history.first?.value
     {
-      self.history.remove(oldest.revision)
+      self.history[oldest.revision] = nil
       self.forgotten = oldest.revision
       self.historyChanges -= oldest.changes.count
       self.historyBytes -= oldest.changes.bytes
@@ -81,8 +83,8 @@ struct ConfigurationTree: Sendable, Codable {
     var page = Coordination.Page(revision: self.revision)
     var bytes = 0
     let last = key.map { Text($0) }
-    for entry in self.entries.elements(from: max(last ?? Text(""), Text(prefix))) {
-      if entry.place == last { continue }
+    for (text, entry) in self.entries.elements(from: max(last ?? Text(""), Text(prefix))) {
+      if text == last { continue }
       guard entry.key.begins(with: prefix) else { break }
       guard page.entries.count < Limits.pageEntries, bytes < Limits.pageBytes else {
         page.isComplete = false
@@ -103,7 +105,7 @@ struct ConfigurationTree: Sendable, Codable {
     var through = revision
     var looks = 0
     var bytes = 0
-    for commit in self.history.elements(from: revision + 1) {
+    for (_, commit) in self.history.elements(from: revision + 1) {
       guard looks < Limits.pageEntries, bytes < Limits.pageBytes else { break }
       looks += commit.changes.count
       through = commit.revision
@@ -120,7 +122,7 @@ struct ConfigurationTree: Sendable, Codable {
   /// The log skips the lost indexes, so the history lacks it and continues at a recovered index.
   private func mayBeLost(_ revision: UInt64) -> Bool {
     guard revision > self.forgotten,
-      let next = self.history.elements(from: revision).first(where: { _ in true })
+      let next = self.history.elements(from: revision).first?.value
     else { return false }
     return next.revision >= UnsafeRecovery.indexMin && next.revision - revision > 1
   }
@@ -133,25 +135,32 @@ struct ConfigurationTree: Sendable, Codable {
 
   init(from decoder: any Decoder) throws {
     let values = try decoder.container(keyedBy: CodingKeys.self)
-    self.entries = try values.decode(OrderedParts<Coordination.Entry>.self, forKey: .entries)
-    self.history = try values.decode(OrderedParts<Coordination.Commit>.self, forKey: .history)
+    for entry in try values.decode([Coordination.Entry].self, forKey: .entries) {
+      self.entries[Text(entry.key)] = entry
+    }
+    for commit in try values.decode([Coordination.Commit].self, forKey: .history) {
+      self.history[commit.revision] = commit
+    }
     self.revision = try values.decode(UInt64.self, forKey: .revision)
     self.forgotten = try values.decode(UInt64.self, forKey: .forgotten)
-    for entry in self.entries.elements { self.bytes += entry.bytes }
-    for commit in self.history.elements {
+    for (_, entry) in self.entries { self.bytes += entry.bytes }
+    for (_, commit) in self.history {
       self.historyChanges += commit.changes.count
       self.historyBytes += commit.changes.bytes
     }
   }
+
+  func encode(to encoder: any Encoder) throws {
+    var values = encoder.container(keyedBy: CodingKeys.self)
+    try values.encode(self.entries.map { $0.value }, forKey: .entries)
+    try values.encode(self.history.map { $0.value }, forKey: .history)
+    try values.encode(self.revision, forKey: .revision)
+    try values.encode(self.forgotten, forKey: .forgotten)
+  }
 }
 
-extension Coordination.Entry: Ordered {
-  var place: Text { Text(self.key) }
+extension Coordination.Entry {
   var bytes: Int { self.key.utf8.count + self.value.count }
-}
-
-extension Coordination.Commit: Ordered {
-  var place: UInt64 { self.revision }
 }
 
 extension Coordination.Change {

@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftSessions
 
 /// Who holds and awaits what, and until when.
@@ -13,16 +14,14 @@ struct LockTable: Sendable, Codable {
     /// The fencing token; `nil` while the claim waits.
     var token: UInt64?
 
-    var place: End.Place { .init(time: self.end, number: self.number) }
+    var place: End { .init(time: self.end, number: self.number) }
   }
 
-  struct Lock: Sendable, Codable, Ordered {
+  struct Lock: Sendable, Codable {
     let name: String
     let permits: Int
     /// In the order in which they came.
     var claims: [Claim] = []
-
-    var place: Text { Text(self.name) }
 
     func bytes(of claim: Claim) -> Int { self.name.utf8.count + claim.owner.utf8.count }
 
@@ -35,30 +34,25 @@ struct LockTable: Sendable, Codable {
   }
 
   /// The end of a claim, to find the next one.
-  struct End: Sendable, Ordered {
-    struct Place: Comparable, Sendable {
-      let time: UInt64
-      let number: UInt64
+  struct End: Comparable, Sendable {
+    let time: UInt64
+    let number: UInt64
 
-      static func < (left: Place, right: Place) -> Bool {
-        (left.time, left.number) < (right.time, right.number)
-      }
+    static func < (left: End, right: End) -> Bool {
+      (left.time, left.number) < (right.time, right.number)
     }
-
-    let place: Place
-    let name: String
   }
 
   /// How many void claims a command removes before it stops.
   static var looks: Int { 64 }
 
-  private var locks = OrderedParts<Lock>()
+  private var locks = SortedMap<Text, Lock>()
   /// The time of the last command.
   private(set) var time: UInt64 = 0
   /// The last number of a claim or grant.
   private var last: UInt64 = 0
-  /// Follows from the locks.
-  private var ends = OrderedParts<End>()
+  /// The name of each claim's lock; follows from the locks.
+  private var ends = SortedMap<End, String>()
   /// The bytes of the name and owner of each claim; follows from the locks.
   private var bytes = 0
 
@@ -76,9 +70,9 @@ struct LockTable: Sendable, Codable {
     self.last = max(self.last, max(1, context.logID.index.rawValue) - 1)
     let before = self.ends.count
     while before - self.ends.count < Self.looks, let next = self.ends.first,
-      next.place.time <= self.time
+      next.key.time <= self.time
     {
-      self.change(next.name) { _, _ in }
+      self.change(next.value) { _, _ in }
     }
   }
 
@@ -106,11 +100,11 @@ struct LockTable: Sendable, Codable {
     guard Coordination.Limits.leases.contains(lease) else { return .refused(.leaseOutOfRange) }
     return self.change(name) { table, lock in
       guard let place = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
-      table.ends.remove(lock.claims[place].place)
+      table.ends[lock.claims[place].place] = nil
       lock.claims[place].lease = UInt64(lease.nanoseconds)
       // A request that was long on its way takes no time away.
       lock.claims[place].end = max(lock.claims[place].end, table.end(after: lease))
-      table.ends.insert(End(place: lock.claims[place].place, name: lock.name))
+      table.ends[lock.claims[place].place] = lock.name
       return lock.answer(at: place)
     }
   }
@@ -152,7 +146,7 @@ struct LockTable: Sendable, Codable {
     _ name: String, permits: Int = 1, _ body: (inout LockTable, inout Lock) -> Result
   ) -> Result {
     // Taken out while it changes, so that its claims are not copied.
-    var lock = self.locks.remove(Text(name)) ?? Lock(name: name, permits: permits)
+    var lock = self.locks.removeValue(forKey: Text(name)) ?? Lock(name: name, permits: permits)
     if lock.claims.contains(where: { $0.end <= self.time }) {
       for claim in lock.claims where claim.end <= self.time { self.forget(claim, of: lock) }
       lock.claims.removeAll { $0.end <= self.time }
@@ -161,17 +155,17 @@ struct LockTable: Sendable, Codable {
     lock.claims.releaseSpareCapacity()
     // A lock without claims has no permits of its own.
     if lock.claims.isEmpty { lock = Lock(name: name, permits: permits) }
-    defer { if !lock.claims.isEmpty { self.locks.insert(lock) } }
+    defer { if !lock.claims.isEmpty { self.locks[Text(name)] = lock } }
     return body(&self, &lock)
   }
 
   private mutating func note(_ claim: Claim, of lock: Lock) {
-    self.ends.insert(End(place: claim.place, name: lock.name))
+    self.ends[claim.place] = lock.name
     self.bytes += lock.bytes(of: claim)
   }
 
   private mutating func forget(_ claim: Claim, of lock: Lock) {
-    self.ends.remove(claim.place)
+    self.ends[claim.place] = nil
     self.bytes -= lock.bytes(of: claim)
   }
 
@@ -179,10 +173,10 @@ struct LockTable: Sendable, Codable {
   private mutating func grant(_ lock: inout Lock) {
     var free = lock.permits - lock.claims.count { $0.token != nil }
     for place in lock.claims.indices where free > 0 && lock.claims[place].token == nil {
-      self.ends.remove(lock.claims[place].place)
+      self.ends[lock.claims[place].place] = nil
       lock.claims[place].token = self.nextNumber()
       lock.claims[place].end = self.end(after: .nanoseconds(Int64(lock.claims[place].lease)))
-      self.ends.insert(End(place: lock.claims[place].place, name: lock.name))
+      self.ends[lock.claims[place].place] = lock.name
       free -= 1
     }
   }
@@ -206,11 +200,20 @@ struct LockTable: Sendable, Codable {
 
   init(from decoder: any Decoder) throws {
     let values = try decoder.container(keyedBy: CodingKeys.self)
-    self.locks = try values.decode(OrderedParts<Lock>.self, forKey: .locks)
+    for lock in try values.decode([Lock].self, forKey: .locks) {
+      self.locks[Text(lock.name)] = lock
+    }
     self.time = try values.decode(UInt64.self, forKey: .time)
     self.last = try values.decode(UInt64.self, forKey: .last)
-    for lock in self.locks.elements {
+    for (_, lock) in self.locks {
       for claim in lock.claims { self.note(claim, of: lock) }
     }
+  }
+
+  func encode(to encoder: any Encoder) throws {
+    var values = encoder.container(keyedBy: CodingKeys.self)
+    try values.encode(self.locks.map { $0.value }, forKey: .locks)
+    try values.encode(self.time, forKey: .time)
+    try values.encode(self.last, forKey: .last)
   }
 }

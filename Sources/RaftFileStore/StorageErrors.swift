@@ -47,15 +47,6 @@ extension StorageError {
   static func newerFormat(_ path: String, _ what: String) -> StorageError {
     StorageError(.foreign, "\(path) was written by a newer version: \(what)")
   }
-
-  /// The error for calls after the store was closed.
-  static let storeClosed = StorageError(
-    .closed, "the file store is closed: open its directory again to go on")
-
-  /// The error for calls after this failure.
-  var latched: StorageError {
-    StorageError(.closed, "the file store refuses all calls after a failure: \(self.message)")
-  }
 }
 
 /// Runs file operations, and turns a `FileError` into a `StorageError`.

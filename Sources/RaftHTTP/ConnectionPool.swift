@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftSockets
 
 /// A client's connections to one server, and its waiting requests.
@@ -11,7 +12,7 @@ final class ConnectionPool {
   private var active: [ObjectIdentifier: ClientConnection] = [:]
   /// Connections being made, by the exchange that needs them.
   private var dialing: [ObjectIdentifier: Exchange] = [:]
-  private var waiting = ExchangeQueue()
+  private var waiting = Deque<Exchange>()
 
   init(of address: SocketAddress, core: ClientCore) {
     self.address = address
@@ -40,7 +41,9 @@ final class ConnectionPool {
       return connection.carry(exchange)
     }
     if self.hasCapacity { return self.dial(exchange) }
-    if self.waiting.count >= self.configuration.waitingPerServer { self.waiting.dropDone() }
+    if self.waiting.count >= self.configuration.waitingPerServer {
+      self.waiting.removeAll { $0.isDone }
+    }
     guard self.waiting.count < self.configuration.waitingPerServer else {
       return exchange.fail(.overloaded(self.address, waiting: self.waiting.count))
     }
@@ -133,8 +136,7 @@ final class ConnectionPool {
   }
 
   func close() {
-    while let exchange = self.waiting.first {
-      self.waiting.removeFirst()
+    while let exchange = self.waiting.popFirst() {
       exchange.fail(.closed(.notSent))
     }
     let (idle, active, dialing) = (self.idle, self.active, self.dialing)

@@ -14,11 +14,8 @@ import RaftConcurrency
 public final class MemoryLogStore: LogStore {
   private struct State: Sendable {
     var stored: StoredLog
-    var entries = KeptEntries()
+    var cache = EntryCache()
     var isClosed = false
-
-    /// The last position of the log.
-    var last: LogID? { self.entries.last ?? self.stored.purged }
   }
 
   private let state: Guarded<State>
@@ -34,7 +31,7 @@ public final class MemoryLogStore: LogStore {
     self.state.withLock { state in
       state.isClosed = false
       var stored = state.stored
-      stored.last = state.last
+      (stored.purged, stored.last) = (state.cache.purged, state.cache.last)
       return stored
     }
   }
@@ -53,13 +50,7 @@ public final class MemoryLogStore: LogStore {
   ///
   /// - Precondition: the first entry follows the last one in the store.
   public func append(_ entries: EntrySlice, completion: IOCompletion) -> Durability {
-    self.write(completion) { state in
-      let last = state.last
-      precondition(
-        entries.first == last.nextIndex,
-        "append of \(entries) to a log that ends at \(last.map { "\($0)" } ?? "nothing")")
-      state.entries.append(entries)
-    }
+    self.write(completion) { $0.cache.append(entries) }
   }
 
   /// Removes all entries after this position; all if it is `nil`.
@@ -68,18 +59,15 @@ public final class MemoryLogStore: LogStore {
   ///   this position.
   public func truncate(after last: LogID?) {
     self.change { state in
-      guard let last else {
-        state.entries.removeAll()
-        return
+      if let last {
+        if let purged = state.cache.purged {
+          precondition(last.index >= purged.index, "truncation after \(last), purged to \(purged)")
+        }
+        for entry in state.cache.entries(from: last.index, through: last.index, byteLimit: 0) {
+          precondition(entry.lastLogID == last, "truncation after \(last), which is \(entry)")
+        }
       }
-      if let purged = state.stored.purged {
-        precondition(last.index >= purged.index, "truncation after \(last), purged to \(purged)")
-      }
-      if let leader = state.entries.leader(at: last.index) {
-        precondition(
-          leader == last.leader, "truncation after \(last), where \(leader) wrote the entry")
-      }
-      state.entries.removeAll(after: last.index)
+      state.cache.truncate(after: last)
     }
   }
 
@@ -87,11 +75,7 @@ public final class MemoryLogStore: LogStore {
   ///
   /// Does nothing if they are purged already.
   public func purge(through logID: LogID) {
-    self.change { state in
-      if let purged = state.stored.purged, purged.index >= logID.index { return }
-      state.entries.removeAll(through: logID.index)
-      state.stored.purged = logID
-    }
+    self.change { $0.cache.purge(through: logID) }
   }
 
   /// Notes the committed position.
@@ -112,14 +96,8 @@ public final class MemoryLogStore: LogStore {
     guard first <= last else { return [] }
     return try self.state.withLock { state throws(StorageError) in
       guard !state.isClosed else { throw Self.closed }
-      if let slices = state.entries.slices(from: first, through: last, byteLimit: byteLimit) {
-        return slices
-      }
-      let start = state.stored.purged.nextIndex
-      let extent =
-        state.entries.last.map { "the log holds entries \(start) to \($0.index)" }
-        ?? "the log is empty and continues at \(start)"
-      throw StorageError(.missing, "entry \(first) is not in the log: \(extent)")
+      try state.cache.require(first)
+      return state.cache.entries(from: first, through: last, byteLimit: byteLimit)
     }
   }
 

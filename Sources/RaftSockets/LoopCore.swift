@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftPlatform
 
 /// What a descriptor is watched for, and what it is ready for.
@@ -35,7 +36,7 @@ final class LoopCore {
   let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 128 << 10, alignment: 64)
   private(set) var now = MonotonicClock.now()
   private(set) var isStopping = false
-  private(set) var timers = TimerHeap()
+  private var timers = TimerQueue<() -> Void>()
   /// The watched descriptors; other threads may wake it.
   let queue: raft_queue
   private var slots: [Slot] = []
@@ -119,11 +120,11 @@ final class LoopCore {
   }
 
   func schedule(at deadline: MonotonicTime, _ job: @escaping () -> Void) -> TimerID {
-    self.timers.add(at: deadline, job)
+    TimerID(key: self.timers.add(job, at: Int64(clamping: deadline)))
   }
 
   func cancel(_ timer: TimerID) {
-    self.timers.cancel(timer)
+    _ = self.timers.remove(timer.key)
   }
 
   /// Runs `job` at the end of this turn, outside of all running callbacks.
@@ -160,7 +161,7 @@ final class LoopCore {
 
   private func patience() -> Int32 {
     guard self.putOff.isEmpty else { return 0 }
-    guard let deadline = self.timers.nextDeadline() else { return -1 }
+    guard let deadline = self.timers.nextTime.map({ MonotonicTime($0) }) else { return -1 }
     let now = MonotonicClock.now()
     guard deadline > now else { return 0 }
     // Rounded up, so that the loop does not spin during a timer's last millisecond.
@@ -168,7 +169,7 @@ final class LoopCore {
   }
 
   func serveTimers() {
-    while let job = self.timers.takeDue(at: self.now) { job() }
+    while let (_, job) = self.timers.next(through: Int64(clamping: self.now)) { job() }
   }
 
   func servePutOff() {
@@ -221,6 +222,6 @@ final class LoopCore {
     for resident in self.residents.values { resident.loopIsStopping() }
     self.residents = [:]
     self.servePutOff()
-    self.timers.removeAll()
+    self.timers = TimerQueue()
   }
 }

@@ -1,10 +1,10 @@
+import RaftCollections
 import RaftPlatform
 
 /// Bytes that the socket has not accepted yet, in order.
 struct OutgoingQueue {
-  private var chunks: [[UInt8]] = []
-  /// The first chunk with unsent bytes, and how many of its bytes are sent.
-  private var first = 0
+  private var chunks = Deque<[UInt8]>()
+  /// How many bytes of the first chunk are sent.
   private var sentOfFirst = 0
   private(set) var byteCount = 0
 
@@ -29,8 +29,7 @@ struct OutgoingQueue {
     guard start < bytes.count else { return }
     self.byteCount += bytes.count - start
     let last = self.chunks.count - 1
-    if last >= self.first, self.chunks[last].count + bytes.count - start <= OutgoingQueue.joinBelow
-    {
+    if last >= 0, self.chunks[last].count + bytes.count - start <= OutgoingQueue.joinBelow {
       self.chunks[last].append(contentsOf: bytes[start...])
     } else if self.chunks.isEmpty {
       self.sentOfFirst = start
@@ -48,17 +47,20 @@ struct OutgoingQueue {
   /// Sends until all bytes are sent or the socket accepts no more.
   mutating func flush(to descriptor: Int32) -> Progress {
     var sent = 0
-    while self.first < self.chunks.count {
-      let isLast = self.first == self.chunks.count - 1
+    while !self.chunks.isEmpty {
+      let isLast = self.chunks.count == 1
       let start = self.sentOfFirst
       let result = OutgoingQueue.send(
-        self.chunks[self.first], from: start, to: descriptor, more: isLast ? .no : .yes)
+        self.chunks[0], from: start, to: descriptor, more: isLast ? .no : .yes)
       switch result {
       case .sent(let count):
         sent += count
         self.byteCount -= count
         self.sentOfFirst += count
-        if self.sentOfFirst == self.chunks[self.first].count { self.dropFirst() }
+        if self.sentOfFirst == self.chunks[0].count {
+          self.chunks.removeFirst()
+          self.sentOfFirst = 0
+        }
       case .blocked:
         self.trimFirst()
         return .blocked(sent: sent)
@@ -70,20 +72,10 @@ struct OutgoingQueue {
   }
 
   private mutating func trimFirst() {
-    let rest = self.chunks[self.first][self.sentOfFirst...]
+    let rest = self.chunks[0][self.sentOfFirst...]
     guard rest.count <= min(Self.copyBelow, self.sentOfFirst) else { return }
-    self.chunks[self.first] = Array(rest)
+    self.chunks[0] = Array(rest)
     self.sentOfFirst = 0
-  }
-
-  private mutating func dropFirst() {
-    self.chunks[self.first] = []
-    self.first += 1
-    self.sentOfFirst = 0
-    if self.first == self.chunks.count || self.first > 64 {
-      self.chunks.removeFirst(self.first)
-      self.first = 0
-    }
   }
 
   /// Whether more bytes follow at once, so that the system can avoid a short packet.

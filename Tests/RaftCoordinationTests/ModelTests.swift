@@ -147,33 +147,6 @@ struct ModelTests {
     }
   }
 
-  @Test("A large ordered list stays in order while items come and go")
-  func orderedParts() {
-    struct Item: Ordered, Equatable {
-      let place: Int
-    }
-    var generator = SeededGenerator(seed: 1)
-    var parts = OrderedParts<Item>()
-    var model: Set<Int> = []
-    for round in 0..<8000 {
-      let number = Int.random(in: 0..<3000, using: &generator)
-      // It grows, then shrinks.
-      if Int.random(in: 0..<8000, using: &generator) > round {
-        #expect((parts.insert(Item(place: number)) == nil) == model.insert(number).inserted)
-      } else {
-        #expect((parts.remove(number) == nil) == (model.remove(number) == nil))
-      }
-      #expect((parts[number] != nil) == model.contains(number))
-    }
-    let sorted = model.sorted()
-    #expect(parts.count == sorted.count)
-    #expect(parts.first?.place == sorted.first)
-    #expect(parts.elements.map(\.place) == sorted)
-    for place in stride(from: 0, to: 3000, by: 100) {
-      #expect(parts.elements(from: place).map(\.place) == sorted.filter { $0 >= place })
-    }
-  }
-
   private static let suite = StateMachineSuite(
     makingMachine: { Coordination() },
     makingCommand: { number in

@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftJSON
 import RaftMemoryStore
 import Testing
@@ -71,7 +72,7 @@ struct MachineTests {
       let value = String(repeating: "v\(index)", count: Int(index * 7 % 5))
       _ = machine.apply(.set(key: Key("k\(index % 7)"), value: value), in: self.context(index))
       var expected: UInt64 = 0
-      for entry in machine.values.pieces.joined() {
+      for entry in machine.values {
         var hash: UInt64 = 0xCBF2_9CE4_8422_2325
         let numbers =
           entry.key.text.utf8.map(UInt64.init) + [0xFFFF, entry.value.version]

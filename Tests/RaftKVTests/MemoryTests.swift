@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
@@ -32,8 +33,8 @@ struct MemoryTests {
   func bounds() {
     var map = SortedMap()
     let keys = (100..<300).map { Key($0.isMultiple(of: 7) ? "\($0) kept" : "\($0) removed") }
-    for key in keys { map.update(key, to: VersionedValue(value: "", version: 1)) }
-    for key in keys where key.text.hasSuffix("removed") { map.remove(key) }
+    for key in keys { map[key] = VersionedValue(value: "", version: 1) }
+    for key in keys where key.text.hasSuffix("removed") { map[key] = nil }
     var content = ""
     dump(map, to: &content)
     #expect(content.contains("kept") && !content.contains("removed"))

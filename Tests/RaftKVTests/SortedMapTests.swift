@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftJSON
 import RaftMemoryStore
 import Testing
@@ -32,26 +33,22 @@ struct SortedMapTests {
       let value = VersionedValue(value: "\(step)", version: step)
       // Whole nodes become empty at times.
       if step / (range / 4) % 3 == 2 {
-        #expect(map.remove(key) == model.removeValue(forKey: key))
+        #expect(map.removeValue(forKey: key) == model.removeValue(forKey: key))
       } else {
-        #expect(map.update(key, to: value) == model.updateValue(value, forKey: key))
+        #expect(map.updateValue(value, forKey: key) == model.updateValue(value, forKey: key))
       }
       if random.next() % (range / 3) == 0 { copies.append((map, model)) }
     }
     copies.append((map, model))
     for (map, model) in copies {
-      let entries = map.pieces.joined().map { ($0.key, $0.value) }
+      let entries = map.map { ($0.key, $0.value) }
       #expect(map.count == model.count && entries.count == model.count)
       #expect(zip(entries, entries.dropFirst()).allSatisfy { $0.0 < $1.0 })
       #expect(entries.allSatisfy { model[$0.0] == $0.1 && map[$0.0] == $0.1 })
       #expect(map[Key("not there")] == nil)
       for _ in 0..<10 {
         let start = Self.key(random.next() % range)
-        var next: [Key] = []
-        map.visit(from: start) { entry in
-          next.append(entry.key)
-          return next.count < 40
-        }
+        let next = map.elements(from: start).prefix(40).map { $0.key }
         #expect(next == Array(entries.map(\.0).drop { $0 < start }.prefix(40)))
       }
     }
@@ -62,15 +59,15 @@ struct SortedMapTests {
     let keys = (0..<5000 as Range<UInt64>).map(Self.key)
     var random = SeededGenerator(seed: 9)
     var (one, other, changed) = (SortedMap(), SortedMap(), SortedMap())
-    for key in keys { one.update(key, to: VersionedValue(value: key.text, version: 1)) }
+    for key in keys { one[key] = VersionedValue(value: key.text, version: 1) }
     for key in keys.shuffled(using: &random) {
-      other.update(key, to: VersionedValue(value: key.text, version: 1))
-      changed.update(key, to: VersionedValue(value: key.text, version: 1))
+      other[key] = VersionedValue(value: key.text, version: 1)
+      changed[key] = VersionedValue(value: key.text, version: 1)
     }
     #expect(one == other)
     let content = try await Self.content(one)
     #expect(try await Self.content(other) == content)
-    changed.update(keys[70], to: VersionedValue(value: "", version: 2))
+    changed[keys[70]] = VersionedValue(value: "", version: 2)
     #expect(changed != one)
     // The general parser reads it, with which older servers do.
     let members = try Array(JSONDocument(content).root.members())
@@ -92,7 +89,7 @@ struct SortedMapTests {
     let bytes = Array(text.utf8)
     var expected = SortedMap()
     for (name, value) in try JSONDocument(bytes).root.members() {
-      expected.update(Key(name), to: try VersionedValue(json: value))
+      expected[Key(name)] = try VersionedValue(json: value)
     }
     for size in 1...bytes.count { #expect(try Self.map(of: bytes, inPiecesOf: size) == expected) }
   }
@@ -132,9 +129,9 @@ struct SortedMapTests {
     var map = SortedMap()
     var members = MapMembers()
     for start in stride(from: 0, to: bytes.count, by: size) {
-      members.take(Array(bytes[start...].prefix(size))) { map.update($0, to: $1) }
+      members.take(Array(bytes[start...].prefix(size))) { map[$0] = $1 }
     }
-    try members.finish { map.update($0, to: $1) }
+    try members.finish { map[$0] = $1 }
     return map
   }
 

@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftJSON
 import RaftMemoryStore
 import RaftSessions

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftPlatform
 // The one file that knows how the toolchain lets a program replace its default executor. The
 // interface is experimental: it holds for the toolchain that this package names.
@@ -13,21 +14,10 @@ import RaftPlatform
 final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked Sendable {
   static let shared = SingleThreadExecutor()
 
-  private struct Sleeper {
-    let due: UInt64
-    let number: Int
-    let job: UnownedJob
-  }
-
   // Only the executor's own thread touches these.
   private var thread = pthread_t()
-  private var ring: UnsafeMutablePointer<UnownedJob>
-  private var capacity = 4096
-  private var head = 0
-  private var count = 0
-  /// In order of time, the next one at the end.
-  private var sleepers: [Sleeper] = []
-  private var sleeperCount = 0
+  @exclusivity(unchecked) private var ready = Deque<UnownedJob>()
+  private var sleepers = TimerQueue<UnownedJob>()
   private var taken: [UnownedJob] = []
 
   // Other threads leave jobs here, under the mutex.
@@ -36,7 +26,6 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
   private var inbox: [UnownedJob] = []
 
   private init() {
-    self.ring = .allocate(capacity: self.capacity)
     self.mutex = .allocate(capacity: 1)
     self.mutex.initialize(to: pthread_mutex_t())
     pthread_mutex_init(self.mutex, nil)
@@ -57,7 +46,7 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
 
   func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
-    guard pthread_self() != self.thread else { return self.push(job) }
+    guard pthread_self() != self.thread else { return self.ready.append(job) }
     pthread_mutex_lock(self.mutex)
     self.inbox.append(job)
     pthread_cond_signal(self.arrival)
@@ -84,29 +73,7 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
       pthread_self() == self.thread, "a task of another thread sleeps by this executor")
     let (seconds, attoseconds) = delay.components
     let nanoseconds = max(0, seconds * 1_000_000_000 + attoseconds / 1_000_000_000)
-    let due = ProcessFigures.monotonic() + UInt64(nanoseconds)
-    self.sleeperCount += 1
-    let place = self.sleepers.firstIndex { $0.due <= due } ?? self.sleepers.endIndex
-    self.sleepers.insert(Sleeper(due: due, number: self.sleeperCount, job: job), at: place)
-  }
-
-  private func push(_ job: UnownedJob) {
-    if self.count == self.capacity { self.grow() }
-    let place = (self.head &+ self.count) & (self.capacity &- 1)
-    (self.ring + place).initialize(to: job)
-    self.count &+= 1
-  }
-
-  private func grow() {
-    let larger = UnsafeMutablePointer<UnownedJob>.allocate(capacity: 2 * self.capacity)
-    for place in 0..<self.count {
-      let old = (self.head + place) & (self.capacity - 1)
-      (larger + place).initialize(to: self.ring[old])
-    }
-    self.ring.deallocate()
-    self.ring = larger
-    self.head = 0
-    self.capacity *= 2
+    self.sleepers.add(job, at: Int64(ProcessFigures.monotonic()) + nanoseconds)
   }
 
   /// Runs all jobs, and waits for more, until the process ends.
@@ -114,15 +81,12 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
     // A job runs as on the stock executor: without an executor of its own.
     let generic = unsafeBitCast((0, 0), to: UnownedSerialExecutor.self)
     while true {
-      while self.count > 0 {
-        let job = self.ring[self.head]
-        self.head = (self.head &+ 1) & (self.capacity &- 1)
-        self.count &-= 1
+      while let job = self.ready.popFirst() {
         job.runSynchronously(on: generic)
         self.wakeSleepersNowAndThen()
       }
       self.wakeSleepers()
-      if self.count == 0 { self.takeArrivals(waiting: true) }
+      if self.ready.isEmpty { self.takeArrivals(waiting: true) }
     }
   }
 
@@ -137,28 +101,24 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
   }
 
   private func wakeSleepers() {
-    guard !self.sleepers.isEmpty else { return }
-    let now = ProcessFigures.monotonic()
-    while let next = self.sleepers.last, next.due <= now {
-      self.sleepers.removeLast()
-      self.push(next.job)
-    }
+    guard self.sleepers.count > 0 else { return }
+    let now = Int64(ProcessFigures.monotonic())
+    while let (_, job) = self.sleepers.next(through: now) { self.ready.append(job) }
   }
 
   private func takeArrivals(waiting: Bool) {
     pthread_mutex_lock(self.mutex)
     while waiting, self.inbox.isEmpty {
-      guard let next = self.sleepers.last else {
+      guard let next = self.sleepers.nextTime else {
         pthread_cond_wait(self.arrival, self.mutex)
         continue
       }
-      var due = timespec(
-        tv_sec: Int(next.due / 1_000_000_000), tv_nsec: Int(next.due % 1_000_000_000))
+      var due = timespec(tv_sec: Int(next / 1_000_000_000), tv_nsec: Int(next % 1_000_000_000))
       if pthread_cond_timedwait(self.arrival, self.mutex, &due) == ETIMEDOUT { break }
     }
     swap(&self.inbox, &self.taken)
     pthread_mutex_unlock(self.mutex)
-    for job in self.taken { self.push(job) }
+    for job in self.taken { self.ready.append(job) }
     self.taken.removeAll(keepingCapacity: true)
   }
 }

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftConcurrency
 import Synchronization
 
@@ -8,49 +9,9 @@ import Synchronization
 /// *guest*.
 final class JobQueue<Job: Sendable>: Sendable {
   private struct State {
-    /// The jobs before the head are taken; their places are `nil`.
-    private var jobs: [Job?] = []
-    private var head = 0
+    var jobs = Deque<Job>()
     var waiter: UnsafeContinuation<Void, Never>?
     var isClosed = false
-
-    var isEmpty: Bool { self.head == self.jobs.count }
-
-    mutating func add(_ job: Job) {
-      self.jobs.append(job)
-    }
-
-    /// Replaces the last waiting job by `merge(last)`; `false` if there is none or `merge` returns
-    /// `nil`.
-    mutating func mergeLast(_ merge: (Job) -> Job?) -> Bool {
-      guard !self.isEmpty, let last = self.jobs[self.jobs.count - 1], let merged = merge(last)
-      else { return false }
-      self.jobs[self.jobs.count - 1] = merged
-      return true
-    }
-
-    mutating func take() -> Job? {
-      guard !self.isEmpty else { return nil }
-      let job = self.jobs[self.head]
-      self.jobs[self.head] = nil
-      self.head += 1
-      if self.isEmpty {
-        self.jobs.removeAll(keepingCapacity: self.jobs.count <= 1024)
-        self.head = 0
-      } else if self.head * 2 > self.jobs.count {
-        self.jobs.removeFirst(self.head)
-        self.head = 0
-      }
-      return job
-    }
-
-    mutating func takeAll() -> [Job] {
-      defer {
-        self.jobs = []
-        self.head = 0
-      }
-      return self.jobs[self.head...].compactMap { $0 }
-    }
   }
 
   /// Which thread may do the worker's work.
@@ -102,7 +63,11 @@ final class JobQueue<Job: Sendable>: Sendable {
   func add(_ job: Job, mergedBy merge: (Job) -> Job?) -> Bool {
     let (isAdded, waiter) = self.state.withLock { state in
       guard !state.isClosed else { return (false, nil as UnsafeContinuation<Void, Never>?) }
-      if !state.mergeLast(merge) { state.add(job) }
+      if let merged = state.jobs.last.flatMap(merge) {
+        state.jobs[state.jobs.count - 1] = merged
+      } else {
+        state.jobs.append(job)
+      }
       return (true, self.takeWaiter(&state))
     }
     waiter?.resume()
@@ -133,8 +98,8 @@ final class JobQueue<Job: Sendable>: Sendable {
   func replaceAll(with job: Job) {
     let waiter = self.state.withLock { state -> UnsafeContinuation<Void, Never>? in
       guard !state.isClosed else { return nil }
-      _ = state.takeAll()
-      state.add(job)
+      state.jobs.removeAll()
+      state.jobs.append(job)
       return self.takeWaiter(&state)
     }
     waiter?.resume()
@@ -142,7 +107,10 @@ final class JobQueue<Job: Sendable>: Sendable {
 
   /// Removes and returns all waiting jobs.
   func removeAll() -> [Job] {
-    self.state.withLock { $0.takeAll() }
+    self.state.withLock { state in
+      defer { state.jobs.removeAll() }
+      return Array(state.jobs)
+    }
   }
 
   /// Closes the queue to new jobs; the worker still takes the waiting ones.
@@ -157,11 +125,11 @@ final class JobQueue<Job: Sendable>: Sendable {
   /// Waits for a job and takes it; `nil` when the queue is closed and empty.
   func next() async -> Job? {
     while true {
-      let (job, isClosed) = self.state.withLock { ($0.take(), $0.isClosed) }
+      let (job, isClosed) = self.state.withLock { ($0.jobs.popFirst(), $0.isClosed) }
       if job != nil || isClosed { return job }
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
         let hasNews = self.state.withLock { state in
-          guard state.isEmpty, !state.isClosed else { return true }
+          guard state.jobs.isEmpty, !state.isClosed else { return true }
           state.waiter = continuation
           self.phase.store(.waiting, ordering: .releasing)
           return false

@@ -1,3 +1,5 @@
+import RaftCollections
+
 /// The newest entries of the log in memory, so that the machine and replication need not read the
 /// store.
 struct LogTail {
@@ -7,12 +9,13 @@ struct LogTail {
     var writers: [Writer]
   }
 
-  private var items: [Item] = []
-  private var head = 0
+  private var items = Deque<Item>()
   private var bytes = 0
   private let bytesMax: Int
-  /// The result of the last search: a leader sends the same entries to each of its followers.
-  private var asked: (range: ClosedRange<LogIndex>, bytesMax: Int, slices: [EntrySlice])?
+  /// The last search, and its result unless that is empty: a leader sends the same entries to each
+  /// of its followers.
+  private var cachedQuery: (first: LogIndex, last: LogIndex, bytesMax: Int) = (0, 0, 0)
+  private var cachedSlices: [EntrySlice] = []
   /// The index that follows the last entry.
   private(set) var end: LogIndex
   /// The first index that the machine has not got.
@@ -27,9 +30,7 @@ struct LogTail {
   }
 
   /// The first index in memory.
-  var first: LogIndex {
-    self.head < self.items.count ? self.items[self.head].slice.first : self.end
-  }
+  var first: LogIndex { self.items.isEmpty ? self.end : self.items[0].slice.first }
 
   mutating func append(_ slice: EntrySlice, writers: consuming [Writer]) {
     precondition(slice.first == self.end, "\(slice) appended at \(self.end)")
@@ -42,8 +43,8 @@ struct LogTail {
 
   /// Removes the entries from this index on; no writer may wait for them any more.
   mutating func truncate(from index: LogIndex) {
-    self.asked = nil
-    while self.head < self.items.count, let last = self.items.last, last.slice.last >= index {
+    self.cachedSlices = []
+    while let last = self.items.last, last.slice.last >= index {
       precondition(last.writers.isEmpty, "\(last.slice) cut off although writers wait for it")
       self.items.removeLast()
       if let previous = index.previous,
@@ -61,14 +62,11 @@ struct LogTail {
     let isAhead = self.unapplied < index
     self.unapplied = max(self.unapplied, index)
     if self.end < index {
-      self.asked = nil
+      self.cachedSlices = []
       self.items.removeAll()
-      self.head = 0
       self.end = index
     }
-    while self.head < self.items.count, self.items[self.head].slice.last < index,
-      self.items[self.head].writers.isEmpty
-    {
+    while !self.items.isEmpty, self.items[0].slice.last < index, self.items[0].writers.isEmpty {
       self.releaseFirst()
     }
     if isAhead { self.recount() }
@@ -78,7 +76,7 @@ struct LogTail {
   private mutating func recount() {
     self.bytes = 0
     self.unappliedBytes = 0
-    for place in self.head..<self.items.count {
+    for place in self.items.indices {
       let slice = self.items[place].slice
       self.bytes += slice.byteCount
       if slice.last >= self.unapplied {
@@ -95,12 +93,12 @@ struct LogTail {
     from first: LogIndex, through last: LogIndex, bytesMax: Int
   ) -> [EntrySlice] {
     guard first >= self.first, first <= last else { return [] }
-    if let asked = self.asked, asked.range == first...last, asked.bytesMax == bytesMax {
-      return asked.slices
+    if self.cachedQuery == (first, last, bytesMax), !self.cachedSlices.isEmpty {
+      return self.cachedSlices
     }
     let found = self.find(from: first, through: last, bytesMax: bytesMax)
     // A range beyond the end is not kept, since more of its entries may be appended.
-    if last < self.end { self.asked = (first...last, bytesMax, found) }
+    if last < self.end { (self.cachedQuery, self.cachedSlices) = ((first, last, bytesMax), found) }
     return found
   }
 
@@ -160,7 +158,7 @@ struct LogTail {
   /// Removes the writers of all entries from this index on, unless the machine has them.
   mutating func takeWriters(from index: LogIndex) -> [Writer] {
     var taken: [Writer] = []
-    for place in self.items.indices[self.head...] where self.items[place].slice.last >= index {
+    for place in self.items.indices where self.items[place].slice.last >= index {
       taken.append(contentsOf: self.items[place].writers)
       self.items[place].writers = []
     }
@@ -171,57 +169,29 @@ struct LogTail {
   private func place(of index: LogIndex) -> Int {
     var high = self.items.count
     var step = 1
-    while high - step >= self.head, self.items[high - step].slice.last >= index {
+    while high >= step, self.items[high - step].slice.last >= index {
       high -= step
       if self.items[high].slice.first <= index { return high }
       step *= 2
     }
-    var low = max(self.head, high - step)
-    while low < high {
-      let middle = (low + high) / 2
-      if self.items[middle].slice.last < index { low = middle + 1 } else { high = middle }
-    }
-    return low
+    return (max(0, high - step)..<high).partitioningIndex { self.items[$0].slice.last >= index }
   }
 
   /// Removes the oldest entries beyond the memory limit, as far as the machine has them.
   @inline(__always)
   private mutating func trim() {
-    guard self.bytes > self.bytesMax || self.isLong || self.head * 2 > self.items.count else {
-      return
-    }
-    self.release()
-  }
-
-  private mutating func release() {
-    while self.head < self.items.count, self.bytes > self.bytesMax || self.isLong,
-      self.items[self.head].slice.last < self.unapplied
+    // Without a limit on their number, entries without payloads would pile up.
+    while self.bytes > self.bytesMax || self.items.count > 8192, !self.items.isEmpty,
+      self.items[0].slice.last < self.unapplied
     {
       self.releaseFirst()
     }
-    if self.head * 2 > self.items.count {
-      self.items.removeFirst(self.head)
-      self.head = 0
-    }
   }
 
-  /// Frees the first item's memory now; its place in the array is removed later.
   private mutating func releaseFirst() {
-    self.asked = nil
-    self.bytes -= self.items[self.head].slice.byteCount
-    self.items[self.head] = Self.released
-    self.head += 1
+    if !self.cachedSlices.isEmpty { self.cachedSlices = [] }
+    self.bytes -= self.items.removeFirst().slice.byteCount
   }
-
-  private static let released = Item(
-    slice: EntrySlice(
-      EntryChunk(
-        emptyPayloads: EntryRun(
-          leader: LeaderID(term: 0, node: 0), first: 0, count: 1, byteCount: 0, kind: .blank,
-          timestamp: .epoch))), writers: [])
-
-  /// Whether there are too many items; entries without payloads would otherwise pile up.
-  private var isLong: Bool { self.items.count - self.head > 8192 }
 }
 
 extension EntrySlice {

@@ -1,7 +1,8 @@
+import RaftCollections
+
 /// The writes that the log store has taken but not reported as durable, with their sizes.
 struct UnflushedWrites {
-  private var writes: [(sequence: UInt64, byteCount: Int)] = []
-  private var head = 0
+  private var writes = Deque<(sequence: UInt64, byteCount: Int)>()
   /// The bytes of all these writes.
   private(set) var byteCount = 0
 
@@ -13,13 +14,8 @@ struct UnflushedWrites {
 
   /// Removes all writes through this number, which are durable.
   mutating func flushed(through sequence: UInt64) {
-    while self.head < self.writes.count, self.writes[self.head].sequence <= sequence {
-      self.byteCount -= self.writes[self.head].byteCount
-      self.head += 1
-    }
-    if self.head * 2 > self.writes.count {
-      self.writes.removeFirst(self.head)
-      self.head = 0
+    while !self.writes.isEmpty, self.writes[0].sequence <= sequence {
+      self.byteCount -= self.writes.removeFirst().byteCount
     }
   }
 }

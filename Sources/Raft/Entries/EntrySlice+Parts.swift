@@ -1,3 +1,5 @@
+import RaftCollections
+
 extension EntrySlice {
   /// The slice in parts of at most about so many bytes of payload, each with at least one entry.
   package func parts(ofAbout byteLimit: Int) -> [EntrySlice] {
@@ -17,16 +19,7 @@ extension EntrySlice {
   /// How many entries, from the first on, have at most so many bytes of payload together.
   package func countFitting(_ byteCount: Int) -> Int {
     let start = self.byteRange.lowerBound
-    var low = self.offsets.lowerBound
-    var high = self.offsets.upperBound
-    while low < high {
-      let middle = (low + high) / 2
-      if Int(self.chunk.ends[middle]) - start <= byteCount {
-        low = middle + 1
-      } else {
-        high = middle
-      }
-    }
-    return low - self.offsets.lowerBound
+    let end = self.offsets.partitioningIndex { Int(self.chunk.ends[$0]) - start > byteCount }
+    return end - self.offsets.lowerBound
   }
 }

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftConcurrency
 import Synchronization
 
@@ -14,9 +15,8 @@ final class EventHub: Sendable {
   private struct Watcher {
     let number: UInt64
     let capacity: Int
-    /// The events from `head` on are unread.
-    var buffer: [NodeEvent] = []
-    var head = 0
+    /// The unread events.
+    var buffer = Deque<NodeEvent>()
     /// How many events were lost since the last one in the buffer.
     var missed = 0
     /// Whether it has got its first event, ``NodeEvent/Change/began(_:)``.
@@ -25,9 +25,9 @@ final class EventHub: Sendable {
     var knowsEnd = false
     var waiter: UnsafeContinuation<Void, Never>?
 
-    var hasNews: Bool { self.head < self.buffer.count }
+    var hasNews: Bool { !self.buffer.isEmpty }
 
-    var hasRoom: Bool { self.buffer.count - self.head < self.capacity }
+    var hasRoom: Bool { self.buffer.count < self.capacity }
 
     mutating func add(_ event: NodeEvent) {
       // After a loss, the next event must be the one that reports it.
@@ -36,18 +36,6 @@ final class EventHub: Sendable {
         return
       }
       self.buffer.append(event)
-    }
-
-    mutating func take() -> NodeEvent? {
-      guard self.head < self.buffer.count else { return nil }
-      defer {
-        self.head += 1
-        if self.head * 2 > self.buffer.count {
-          self.buffer.removeFirst(self.head)
-          self.head = 0
-        }
-      }
-      return self.buffer[self.head]
     }
 
     /// Adds the node's current state if this watcher is new or has missed events.
@@ -151,12 +139,12 @@ final class EventHub: Sendable {
   func take(_ number: UInt64) -> Found {
     self.state.withLock { state in
       guard let place = state.place(of: number) else { return .ended }
-      if let event = state.watchers[place].take() { return .event(event) }
+      if let event = state.watchers[place].buffer.popFirst() { return .event(event) }
       guard let end = state.end else {
         return .nothing(isTurnNeeded: state.watchers[place].missed > 0)
       }
       state.watchers[place].settle(end.metrics, at: end.at)
-      if let event = state.watchers[place].take() { return .event(event) }
+      if let event = state.watchers[place].buffer.popFirst() { return .event(event) }
       guard !state.watchers[place].knowsEnd else { return .ended }
       state.watchers[place].knowsEnd = true
       return .event(NodeEvent(at: end.at, change: .stopped(end.failure)))

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftConcurrency
 import Synchronization
 
@@ -27,17 +28,8 @@ struct PlacedWriter: Sendable {
 @usableFromInline
 final class WriterQueue: Sendable {
   private struct State {
-    var writers: [PlacedWriter] = []
-    var head = 0
+    var writers = Deque<PlacedWriter>()
     var isClosed = false
-
-    var count: Int { self.writers.count - self.head }
-
-    mutating func closeUp() {
-      guard self.head == self.writers.count else { return }
-      self.writers.removeAll(keepingCapacity: true)
-      self.head = 0
-    }
   }
 
   private let state = Guarded(State())
@@ -55,7 +47,7 @@ final class WriterQueue: Sendable {
     self.state.withLock { state in
       guard !state.isClosed else { return false }
       for writer in writers { state.writers.append(PlacedWriter(writer, from: first)) }
-      self.count.store(state.count, ordering: .releasing)
+      self.count.store(state.writers.count, ordering: .releasing)
       return true
     }
   }
@@ -64,15 +56,10 @@ final class WriterQueue: Sendable {
   @usableFromInline
   func writer(at index: LogIndex) -> PlacedWriter? {
     self.state.withLock { state in
-      guard state.head < state.writers.count else { return nil }
-      let writer = state.writers[state.head]
-      guard writer.first <= index else { return nil }
-      if writer.last == index {
-        state.head += 1
-        state.closeUp()
-        self.count.store(state.count, ordering: .releasing)
-      }
-      return writer
+      guard !state.writers.isEmpty, state.writers[0].first <= index else { return nil }
+      guard state.writers[0].last == index else { return state.writers[0] }
+      self.count.store(state.writers.count - 1, ordering: .releasing)
+      return state.writers.removeFirst()
     }
   }
 
@@ -80,9 +67,7 @@ final class WriterQueue: Sendable {
   @usableFromInline
   func isAwaited(through index: LogIndex) -> Bool {
     guard self.count.load(ordering: .acquiring) > 0 else { return false }
-    return self.state.withLock { state in
-      state.head < state.writers.count && state.writers[state.head].first <= index
-    }
+    return self.state.withLock { !$0.writers.isEmpty && $0.writers[0].first <= index }
   }
 
   /// Removes the writers of entries from this index on, also those whose first entries are before
@@ -90,12 +75,9 @@ final class WriterQueue: Sendable {
   @usableFromInline
   func takeAll(from index: LogIndex) -> [PlacedWriter] {
     self.state.withLock { state in
-      let waiting = state.writers[state.head...]
-      let start = waiting.firstIndex { $0.last >= index } ?? state.writers.count
-      let taken = Array(state.writers[start...])
-      state.writers.removeSubrange(start...)
-      state.closeUp()
-      self.count.store(state.count, ordering: .releasing)
+      let taken = Array(state.writers.drop { $0.last < index })
+      for _ in taken { state.writers.removeLast() }
+      self.count.store(state.writers.count, ordering: .releasing)
       return taken
     }
   }

@@ -22,7 +22,6 @@ package final class DraftSnapshotWriter<Draft: SnapshotDrafting>: SnapshotWriter
   package typealias Keep = @Sendable (inout Draft) throws(StorageError) -> any StoredSnapshot
 
   private let thread: WorkerThread
-  private let closed: StorageError
   private let keep: Keep
   /// The unfinished snapshot; `nil` once it is committed, abandoned or failed.
   private let draft: Monitor<Draft?>
@@ -31,13 +30,9 @@ package final class DraftSnapshotWriter<Draft: SnapshotDrafting>: SnapshotWriter
   ///
   /// - Parameters:
   ///   - thread: The store's thread.
-  ///   - closed: What is thrown when the thread has ended.
   ///   - keep: Makes a stored snapshot of the finished draft, durably.
-  package init(
-    _ draft: Draft, on thread: WorkerThread, closed: StorageError, keep: @escaping Keep
-  ) {
+  package init(_ draft: Draft, on thread: WorkerThread, keep: @escaping Keep) {
     self.thread = thread
-    self.closed = closed
     self.keep = keep
     self.draft = Monitor(draft)
   }
@@ -70,7 +65,7 @@ package final class DraftSnapshotWriter<Draft: SnapshotDrafting>: SnapshotWriter
       return draft
     }
     guard let draft else { return }
-    try? await self.thread.run(orThrow: self.closed) { () throws(StorageError) in draft.remove() }
+    try? await self.thread.run { () throws(StorageError) in draft.remove() }
   }
 
   /// Runs the body with the draft on the store's thread; if the body fails, removes the draft.
@@ -78,7 +73,7 @@ package final class DraftSnapshotWriter<Draft: SnapshotDrafting>: SnapshotWriter
     _ body: @escaping @Sendable (inout Draft) throws(StorageError) -> Value
   ) async throws(StorageError) -> Value {
     let draft = self.draft
-    return try await self.thread.run(orThrow: self.closed) { () throws(StorageError) in
+    return try await self.thread.run { () throws(StorageError) in
       try draft.withLock { (draft) throws(StorageError) in
         guard var open = draft else { throw Self.ended }
         // With a single reference, the buffers are not copied.

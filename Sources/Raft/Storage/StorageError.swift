@@ -31,6 +31,15 @@ public struct StorageError: Error, Hashable, Sendable {
     self.kind = kind
     self.message = message
   }
+
+  /// The error of a disk store for calls after it was closed.
+  package static let storeClosed = StorageError(
+    .closed, "the store is closed: open its directory again to continue")
+
+  /// The error of a disk store for calls after this failure.
+  package var latched: StorageError {
+    StorageError(.closed, "the store rejects all calls after a failure: \(self.message)")
+  }
 }
 
 extension StorageError: CustomStringConvertible {

@@ -1,3 +1,4 @@
+import RaftCollections
 public import RaftEngine
 
 /// The offsets in a segment at which a search for an entry can begin.
@@ -49,17 +50,8 @@ public struct SegmentMarks: Hashable, Sendable {
 
   /// The position of the mark at which to search for this entry; `nil` if it is before all marks.
   public func place(of index: LogIndex) -> Int? {
-    var low = 0
-    var high = self.list.count
-    while low < high {
-      let middle = (low + high) / 2
-      if self.list[middle].first <= index {
-        low = middle + 1
-      } else {
-        high = middle
-      }
-    }
-    return low == 0 ? nil : low - 1
+    let place = self.list.partitioningIndex { $0.first > index }
+    return place == 0 ? nil : place - 1
   }
 
   /// Whether the marks are equal.

@@ -10,7 +10,7 @@ final class Folder: Sendable {
   /// The content of the identity file when the directory was opened.
   let identity: FolderIdentity
   /// The thread that opens the directory and later serves the snapshots.
-  let thread: DiskThread
+  let thread: WorkerThread
   private let lock: any FileLock
   private let expectedCluster: ClusterID?
 
@@ -29,7 +29,7 @@ final class Folder: Sendable {
 
   private init(
     _ opened: FolderOpening.Opened, layout: FolderLayout, fileSystem: any FileSystem,
-    cluster: ClusterID?, thread: DiskThread
+    cluster: ClusterID?, thread: WorkerThread
   ) {
     self.layout = layout
     self.fileSystem = fileSystem
@@ -48,7 +48,7 @@ final class Folder: Sendable {
     let opening = FolderOpening(
       layout: layout, fileSystem: fileSystem, node: node, cluster: cluster,
       configuration: configuration)
-    let thread = try DiskThread(name: "raft-snapshots")
+    let thread = try WorkerThread(name: "raft-snapshots")
     let opened = try await thread.run { () throws(StorageError) in try opening.open() }
     return Folder(opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread)
   }

@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCodec
+internal import RaftCollections
 
 /// The segment of each durable entry.
 ///
@@ -79,28 +80,22 @@ struct DiskIndex: Sendable {
     return spans
   }
 
-  /// Notes that entries are durable in the segment that is being written.
-  mutating func note(from first: LogIndex, through last: LogIndex, in segment: SegmentFile) {
-    let end = self.parts.count - 1
-    guard end >= 0, self.parts[end].segment === segment else {
-      self.parts.append(
-        Part(segment: segment, first: first, next: last.next, source: .current))
+  /// Notes a commit of the writer, and those of its entries that are still part of the log.
+  mutating func note(_ written: LogWriter.Written, entries: ClosedRange<LogIndex>?) {
+    for seal in written.seals {
+      for place in self.parts.indices where self.parts[place].segment === seal.segment {
+        self.parts[place].source = .stored(at: seal.indexOffset)
+      }
+    }
+    if let marks = written.marks { self.currentMarks = marks }
+    guard let entries else { return }
+    let (first, next, end) = (entries.lowerBound, entries.upperBound.next, self.parts.count - 1)
+    guard end >= 0, self.parts[end].segment === written.segment else {
+      self.parts.append(Part(segment: written.segment, first: first, next: next, source: .current))
       return
     }
     if self.parts[end].next != first { self.parts[end].first = first }
-    self.parts[end].next = last.next
-  }
-
-  /// Replaces the marks of the segment that is being written.
-  mutating func take(_ marks: SegmentMarks) {
-    self.currentMarks = marks
-  }
-
-  /// Notes that the segment is complete.
-  mutating func seal(_ segment: SegmentFile, indexOffset: Int) {
-    for place in self.parts.indices.reversed() where self.parts[place].segment === segment {
-      self.parts[place].source = .stored(at: indexOffset)
-    }
+    self.parts[end].next = next
   }
 
   /// Removes the entries from this index on.
@@ -117,16 +112,6 @@ struct DiskIndex: Sendable {
 
   /// The position of the first part that contains this index or a later one.
   private func firstPart(endingBehind index: LogIndex) -> Int {
-    var low = 0
-    var high = self.parts.count
-    while low < high {
-      let middle = (low + high) / 2
-      if self.parts[middle].next > index {
-        high = middle
-      } else {
-        low = middle + 1
-      }
-    }
-    return low
+    self.parts.partitioningIndex { $0.next > index }
   }
 }

@@ -13,11 +13,31 @@ internal import RaftConcurrency
 ///
 /// All methods may be called from any thread.
 public final class FileLogStore: LogStore {
-  private let queue = Monitor(LogQueue())
+  /// The waiting writes and the location of each entry, which change together.
+  private struct Shared {
+    var queue = LogQueue()
+    var disk = DiskIndex()
+
+    /// The entries that are only on disk, by segment; empty unless `first` is among them.
+    func spans(from first: LogIndex, through last: LogIndex) -> [DiskIndex.Span] {
+      guard let end = self.queue.cache.lastUncached(from: first, through: last) else { return [] }
+      return self.disk.spans(from: first, through: end)
+    }
+
+    mutating func add(_ write: LogOperation, completion: IOCompletion?) throws(StorageError) -> Bool
+    {
+      let mustWake = try self.queue.add(write, completion: completion)
+      if case .truncate = write { self.disk.truncate(from: self.queue.cache.last.nextIndex) }
+      if case .purge = write { self.disk.purge(upTo: self.queue.cache.purged.nextIndex) }
+      return mustWake
+    }
+  }
+
+  private let shared = Guarded(Shared())
   private let writer: Monitor<LogWriter?>
   private let folder: Folder
-  private let writing: DiskThread
-  private let reading: DiskThread
+  private let writing: WorkerThread
+  private let reading: WorkerThread
   private let scrubber: Scrubber?
   private let room = LogRoom()
   private let configuration: FileStoreConfiguration
@@ -31,22 +51,22 @@ public final class FileLogStore: LogStore {
     self.folder = folder
     self.configuration = configuration
     let writer = Monitor<LogWriter?>(nil)
-    let queue = self.queue
+    let shared = self.shared
     self.writer = writer
-    self.writing = try DiskThread(
+    self.writing = try WorkerThread(
       name: "raft-log",
       whenIdle: configuration.sealDelay.map { delay in
         (
           delay,
           {
-            Self.attempt(queue, writer) { writer throws(StorageError) in
+            Self.attempt(shared, writer) { writer throws(StorageError) in
               try writer.seal()
-              try writer.removeSurplus { queue.withLock { $0.isIdle } }
+              try writer.removeSurplus { shared.withLock { $0.queue.isIdle } }
             }
           }
         )
       })
-    self.reading = try DiskThread(name: "raft-log-reads")
+    self.reading = try WorkerThread(name: "raft-log-reads")
     if let rate = configuration.scrubRate {
       self.scrubber = try Scrubber(
         rate: rate, next: { number in writer.withLock { $0?.completeSegment(after: number) } },
@@ -62,9 +82,7 @@ public final class FileLogStore: LogStore {
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if durable records are
   ///   damaged; the log then refuses all calls.
   public func load() async throws(StorageError) -> StoredLog {
-    guard self.queue.withLock({ $0.phase }) == .opened else {
-      throw StorageError(.closed, "the log store is loaded or closed already: open it anew")
-    }
+    try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireUnloaded() }
     let (folder, configuration, room) = (self.folder, self.configuration, self.room)
     let (recovered, writer) = try await self.writing.run { () throws(StorageError) in
       let recovered = try folder.recoverLog(configuration)
@@ -74,7 +92,10 @@ public final class FileLogStore: LogStore {
       return (recovered, writer)
     }
     self.writer.withLock { $0 = writer }
-    self.queue.withLock { $0.serve(recovered) }
+    self.shared.withLock { shared in
+      shared.queue.serve(purged: recovered.state.purged, last: recovered.state.last)
+      shared.disk = recovered.index
+    }
     let state = recovered.state
     return StoredLog(
       incarnation: recovered.identity.incarnation, cluster: state.cluster, vote: state.vote,
@@ -83,12 +104,12 @@ public final class FileLogStore: LogStore {
 
   /// Binds the store to a cluster; the write fails if it is bound to another one.
   public func adopt(_ cluster: ClusterID, completion: IOCompletion) -> Durability {
-    self.write(completion) { $0.enqueue(.adopt(cluster), completion: completion) }
+    self.write(.adopt(cluster), completion)
   }
 
   /// Replaces the vote.
   public func save(_ vote: Vote, completion: IOCompletion) -> Durability {
-    self.write(completion) { $0.enqueue(.vote(vote), completion: completion) }
+    self.write(.vote(vote), completion)
   }
 
   /// Appends entries.
@@ -96,30 +117,24 @@ public final class FileLogStore: LogStore {
   /// - Precondition: the first entry follows the last one in the store, and no payload is longer
   ///   than about 1 GiB.
   public func append(_ entries: EntrySlice, completion: IOCompletion) -> Durability {
-    self.write(completion) { $0.append(entries, completion: completion) }
+    self.write(.entries(entries), completion)
   }
 
   /// Removes all entries after this position; written with the next batch.
   public func truncate(after last: LogID?) {
-    self.write(nil) { queue in
-      queue.truncate(after: last)
-      return .rest
-    }
+    self.write(.truncate(after: last))
   }
 
   /// Removes all entries through this position; does nothing if they are purged already.
   ///
   /// Disk space is freed by whole segments once the purge is durable.
   public func purge(through logID: LogID) {
-    self.write(nil) { $0.purge(through: logID) }
+    self.write(.purge(through: logID))
   }
 
   /// Notes the committed position; written with the next batch.
   public func note(committed: LogID) {
-    self.write(nil) { queue in
-      queue.note(committed: committed)
-      return .rest
-    }
+    self.write(.note(committed: committed))
   }
 
   /// The error that says that the disk is nearly full; `nil` if it is not.
@@ -131,9 +146,9 @@ public final class FileLogStore: LogStore {
   public var shortage: StorageError? {
     guard self.room.isShort else { return nil }
     if self.room.beginLooking() {
-      let (queue, writer) = (self.queue, self.writer)
+      let (shared, writer) = (self.shared, self.writer)
       _ = self.writing.submit {
-        Self.attempt(queue, writer) { writer throws(StorageError) in try writer.lookForRoom() }
+        Self.attempt(shared, writer) { writer throws(StorageError) in try writer.lookForRoom() }
       }
     }
     return StorageError(
@@ -150,23 +165,23 @@ public final class FileLogStore: LogStore {
     from first: LogIndex, through last: LogIndex, byteLimit: Int
   ) async throws(StorageError) -> [EntrySlice] {
     guard first <= last else { return [] }
-    let read = LogRead(first: first, last: last, byteLimit: byteLimit)
-    let plan = try self.queue.withLock { (queue) throws(StorageError) in
-      if queue.phase != .loaded, let refusal = queue.refusal { throw refusal }
-      return try read.plan(with: queue.index)
+    let (spans, cached) = try self.shared.withLock { (shared) throws(StorageError) in
+      (
+        shared.spans(from: first, through: last),
+        try shared.queue.cachedEntries(from: first, through: last, byteLimit: byteLimit)
+      )
     }
-    switch plan {
-    case .inMemory(let slices): return slices
-    case .onDisk(let spans):
-      do throws(StorageError) {
-        return try await self.reading.run { () throws(StorageError) in try read.readBack(spans) }
-      } catch {
-        // The segment may have been purged before the read began.
-        try self.queue.withLock { (queue) throws(StorageError) in
-          guard first >= queue.index.base.nextIndex else { throw queue.index.missing(first) }
-        }
-        throw error
+    if let cached { return cached }
+    guard !spans.isEmpty else { throw StorageError(.missing, "no segment holds entry \(first)") }
+    let read = LogRead(first: first, last: last, byteLimit: byteLimit)
+    do throws(StorageError) {
+      return try await self.reading.run { () throws(StorageError) in try read.readBack(spans) }
+    } catch {
+      // The segment may have been purged before the read began.
+      try self.shared.withLock { (shared) throws(StorageError) in
+        try shared.queue.cache.require(first)
       }
+      throw error
     }
   }
 
@@ -175,9 +190,9 @@ public final class FileLogStore: LogStore {
   public func outline(
     from first: LogIndex, through last: LogIndex
   ) async throws(StorageError) -> LogOutline {
-    let spans = try self.queue.withLock { (queue) throws(StorageError) in
-      if queue.phase != .loaded, let refusal = queue.refusal { throw refusal }
-      return queue.index.spans(from: first, through: last)
+    let spans = try self.shared.withLock { (shared) throws(StorageError) in
+      try shared.queue.requireReadable()
+      return shared.spans(from: first, through: last)
     }
     guard spans.last?.last == last else {
       return try await LogOutline.scanning(self, from: first, through: last)
@@ -195,9 +210,7 @@ public final class FileLogStore: LogStore {
   ///
   /// - Throws: `StorageError` if the log is not open, or a segment cannot be read at all.
   public func verify() async throws(StorageError) -> LogVerification {
-    try self.queue.withLock { (queue) throws(StorageError) in
-      if let refusal = queue.refusal { throw refusal }
-    }
+    try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireWritable() }
     var verification = LogVerification()
     var number: UInt64?
     let writer = self.writer
@@ -244,11 +257,11 @@ public final class FileLogStore: LogStore {
   ///
   /// Closes the snapshots of the same ``FileStore``, too. A second call does nothing.
   public func close() async {
-    guard self.queue.withLock({ $0.close() }) else { return }
-    let (queue, writer) = (self.queue, self.writer)
+    guard self.shared.withLock({ $0.queue.close() }) else { return }
+    let (shared, writer) = (self.shared, self.writer)
     _ = self.writing.submit {
-      Self.drain(queue, writer, tailSize: 0) { $0.takeLastBatch() }
-      Self.attempt(queue, writer) { (writer) throws(StorageError) in try writer.close() }
+      Self.drain(shared, writer, tailSize: 0)
+      Self.attempt(shared, writer) { (writer) throws(StorageError) in try writer.close() }
     }
     await self.scrubber?.stop()
     await self.writing.stop()
@@ -258,47 +271,47 @@ public final class FileLogStore: LogStore {
 
   // MARK: Writing
 
-  /// Queues a write, or reports the refusal to its completion.
+  /// Queues a write, or reports its rejection to the completion.
   @discardableResult
-  private func write(
-    _ completion: IOCompletion?, _ body: (inout LogQueue) -> LogQueue.Urgency
-  ) -> Durability {
-    let (refusal, urgency) = self.queue.withLock { queue in
-      queue.refusal.map { ($0, .rest) } ?? (nil, body(&queue))
+  private func write(_ operation: LogOperation, _ completion: IOCompletion? = nil) -> Durability {
+    do throws(StorageError) {
+      let mustWake = try self.shared.withLock { (shared) throws(StorageError) in
+        try shared.add(operation, completion: completion)
+      }
+      if mustWake { self.wakeWriter() }
+    } catch {
+      completion?.failed(error)
     }
-    if let refusal { completion?.failed(refusal) }
-    if urgency == .wake { self.wakeWriter() }
     return .pending
   }
 
   private func wakeWriter() {
-    let (queue, writer, tailSize, folder) = (self.queue, self.writer, self.tailSize, self.folder)
+    let (shared, writer, tailSize, folder) = (self.shared, self.writer, self.tailSize, self.folder)
     // The thread stops only after the queue is closed, and its last job drains the queue.
     _ = self.writing.submit {
       // Keep the directory locked while its files are written.
-      withExtendedLifetime(folder) {
-        Self.drain(queue, writer, tailSize: tailSize) { $0.takeBatch() }
-      }
+      withExtendedLifetime(folder) { Self.drain(shared, writer, tailSize: tailSize) }
     }
   }
 
   /// Writes batches until the queue is empty.
   private static func drain(
-    _ queue: Monitor<LogQueue>, _ writer: Monitor<LogWriter?>, tailSize: Int,
-    taking take: (inout LogQueue) -> LogBatch?
+    _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>, tailSize: Int
   ) {
-    while var batch = queue.withLock(take) {
+    while var batch = shared.withLock({ $0.queue.takeBatch() }) {
       let isWritten = self.attempt(
-        queue, writer, reportingTo: { batch.completion },
+        shared, writer, reportingTo: { batch.completion },
         { (writer) throws(StorageError) in
           let written = try writer.commit(&batch) { sizeMax in
-            queue.withLock { $0.takeMore(sizeMax) }
+            shared.withLock { $0.queue.takeMore { $0.estimatedSize <= sizeMax } }
           }
-          queue.withLock { $0.note(written, tailSize: tailSize) }
+          shared.withLock {
+            $0.disk.note(written, entries: $0.queue.markDurable(cacheSize: tailSize))
+          }
         })
       guard isWritten else { return }
       batch.completion?.flushed()
-      self.attempt(queue, writer) { (writer) throws(StorageError) in try writer.reclaim() }
+      self.attempt(shared, writer) { (writer) throws(StorageError) in try writer.reclaim() }
     }
   }
 
@@ -306,7 +319,7 @@ public final class FileLogStore: LogStore {
   /// fail.
   @discardableResult
   private static func attempt(
-    _ queue: Monitor<LogQueue>, _ writer: Monitor<LogWriter?>,
+    _ shared: Guarded<Shared>, _ writer: Monitor<LogWriter?>,
     reportingTo completion: () -> IOCompletion? = { nil },
     _ body: (inout LogWriter) throws(StorageError) -> Void
   ) -> Bool {
@@ -320,7 +333,7 @@ public final class FileLogStore: LogStore {
         return true
       }
     } catch {
-      let waiting = queue.withLock { $0.fail(error) }
+      let waiting = shared.withLock { $0.queue.fail(error) }
       completion()?.failed(error)
       waiting?.failed(error)
       return false

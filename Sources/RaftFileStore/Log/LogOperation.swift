@@ -1,19 +1,22 @@
 internal import Raft
 internal import RaftCodec
 
-/// A write to the log that waits for the log's thread.
-enum LogOperation: Sendable {
-  case adopt(ClusterID)
-  case vote(Vote)
-  /// Entries, with their number in the entry index.
-  case entries(EntrySlice, ticket: UInt64)
-  case truncate(after: LogID?)
-  case purge(through: LogID)
+extension LogBatch {
+  /// An upper estimate of the size of the batch's records, in bytes.
+  var estimatedSize: Int {
+    self.operations.reduce(256) { $0 + $1.estimatedSize }
+  }
+}
 
+extension LogOperation {
   /// An upper estimate of the record's size in bytes; too small only for large memberships.
   var estimatedSize: Int {
-    guard case .entries(let slice, _) = self else { return 128 }
-    return slice.byteCount + 4 * slice.count + 128
+    switch self {
+    case .entries(let slice): slice.byteCount + 4 * slice.count + 128
+    case .adopt, .vote, .truncate, .purge: 128
+    // A batch writes one commit mark, which its own estimate includes.
+    case .note: 0
+    }
   }
 
   /// The record of this write.
@@ -21,9 +24,10 @@ enum LogOperation: Sendable {
     switch self {
     case .adopt(let cluster): .cluster(cluster)
     case .vote(let vote): .vote(vote)
-    case .entries(let slice, _): .entries(EntryBlock(slice))
+    case .entries(let slice): .entries(EntryBlock(slice))
     case .truncate(let last): .truncate(after: last)
     case .purge(let logID): .purge(through: logID)
+    case .note(let committed): .commitWatermark(committed)
     }
   }
 }

@@ -3,12 +3,6 @@ internal import RaftCodec
 
 /// A read of consecutive entries.
 struct LogRead: Sendable {
-  /// Where the entries are read.
-  enum Plan {
-    case inMemory([EntrySlice])
-    case onDisk([DiskIndex.Span])
-  }
-
   /// The smallest number of bytes that is read from a file at once.
   private static let leastLookahead = 1 << 16
   private static let greatestLookahead = 1 << 20
@@ -16,22 +10,6 @@ struct LogRead: Sendable {
   let first: LogIndex
   let last: LogIndex
   let byteLimit: Int
-
-  /// Plans the read: the entries in memory if `first` is among them, up to the byte limit,
-  /// otherwise the entries on the disk.
-  func plan(with index: EntryIndex) throws(StorageError) -> Plan {
-    let spans = index.spans(from: self.first, through: self.last)
-    guard spans.isEmpty else { return .onDisk(spans) }
-    var answer = EntryAnswer(room: self.byteLimit)
-    for slice in index.residentSlices(from: self.first) {
-      guard slice.first <= self.last,
-        let wanted = slice.clamped(from: max(self.first, slice.first), through: self.last),
-        answer.take(wanted)
-      else { break }
-    }
-    guard answer.slices.isEmpty else { return .inMemory(answer.slices) }
-    throw index.missing(self.first)
-  }
 
   /// Reads and checks entries from the disk.
   ///

@@ -7,7 +7,7 @@ struct RecoveredLog: Sendable {
   var identity: FolderIdentity
   var folder: SegmentFolder
   var state: LogState
-  var index: EntryIndex
+  var index: DiskIndex
   var segments: [LogWriter.Segment]
   /// The index of the last segment's records.
   var lastIndex: SegmentIndex
@@ -54,7 +54,7 @@ struct LogRecovery {
     let segments = zip(row.segments, highest).map { LogWriter.Segment(file: $0, highest: $1) }
     var recovered = RecoveredLog(
       identity: self.identity, folder: folder, state: tail.state,
-      index: EntryIndex(base: purged, last: tail.state.last, disk: disk), segments: segments,
+      index: disk, segments: segments,
       lastIndex: tail.index, encoder: SegmentEncoder(last.header),
       preludeEnd: tail.preludeEnd?.offset ?? 0, isSealed: tail.lastKind == .seal)
     try self.mend(last, tail, verdict, &recovered)

@@ -23,8 +23,6 @@ struct LogWriter: Sendable {
 
     /// The segment with the entries.
     let segment: SegmentFile
-    /// The tickets of the entries.
-    var tickets: [UInt64] = []
     /// The segments that were completed before.
     var seals: [Seal] = []
     /// The marks of the segment, if they have changed.
@@ -114,14 +112,13 @@ struct LogWriter: Sendable {
     }
     try self.prepare(for: size)
     var written = Written(segment: self.current, seals: seals)
-    written.tickets.reserveCapacity(batch.operations.count)
-    try self.write(batch, &written)
+    try self.write(batch)
     let end = min(self.segmentSize, self.encoder.position.offset + Self.joinSizeMax)
     for _ in 0..<Self.joinCountMax {
       guard let next = more(end - self.encoder.position.offset) else { break }
       batch.completion = next.completion ?? batch.completion
       try self.prepare(for: next.estimatedSize)
-      try self.write(next, &written)
+      try self.write(next)
     }
     try self.sync()
     try self.recordIdentity()
@@ -211,14 +208,14 @@ struct LogWriter: Sendable {
     return seal
   }
 
-  /// Encodes the records of a batch.
-  private mutating func write(_ batch: LogBatch, _ written: inout Written) throws(StorageError) {
+  /// Encodes the records of a batch, and then its newest commit mark.
+  private mutating func write(_ batch: LogBatch) throws(StorageError) {
+    var mark: LogOperation?
     for operation in batch.operations {
       try self.admit(operation)
-      try self.write(operation.record)
-      if case .entries(_, let ticket) = operation { written.tickets.append(ticket) }
+      if case .note = operation { mark = operation } else { try self.write(operation.record) }
     }
-    if let watermark = batch.watermark { try self.write(.commitWatermark(watermark)) }
+    if let mark { try self.write(mark.record) }
   }
 
   /// Refuses a cluster other than the one of the log.

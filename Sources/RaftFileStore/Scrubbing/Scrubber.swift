@@ -20,7 +20,7 @@ final class Scrubber: Sendable {
   private static let rest: Int64 = 100_000_000
 
   private let state: Monitor<State>
-  private let thread: DiskThread
+  private let thread: WorkerThread
 
   /// A complete segment, and where it ends.
   typealias Complete = (segment: SegmentFile, end: SegmentPosition)
@@ -37,7 +37,7 @@ final class Scrubber: Sendable {
   ) throws(StorageError) {
     let state = Monitor(State())
     self.state = state
-    self.thread = try DiskThread(name: "raft-log-scrub")
+    self.thread = try WorkerThread(name: "raft-log-scrub")
     _ = self.thread.submit {
       while Self.round(next, snapshot, rate: rate, state) {}
     }

@@ -8,9 +8,9 @@ struct FileSnapshot: StoredSnapshot {
   /// The path of the file, which may have been removed.
   let path: String
   private let file: any File
-  private let thread: DiskThread
+  private let thread: WorkerThread
 
-  init(_ meta: SnapshotMeta, file: any File, path: String, thread: DiskThread) {
+  init(_ meta: SnapshotMeta, file: any File, path: String, thread: WorkerThread) {
     self.meta = meta
     self.file = file
     self.path = path

@@ -5,9 +5,9 @@ internal import RaftFiles
 /// Reads and checks a snapshot's content piece by piece.
 final class FileSnapshotReader: SnapshotReader {
   private let scan: Monitor<SnapshotScan>
-  private let thread: DiskThread
+  private let thread: WorkerThread
 
-  init(_ scan: SnapshotScan, thread: DiskThread) {
+  init(_ scan: SnapshotScan, thread: WorkerThread) {
     self.scan = Monitor(scan)
     self.thread = thread
   }

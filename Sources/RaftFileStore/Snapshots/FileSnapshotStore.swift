@@ -41,7 +41,7 @@ public final class FileSnapshotStore: SnapshotStore {
     let draft = try await folder.thread.run { () throws(StorageError) in
       try SnapshotDraft(meta, path: path, fileSystem: folder.fileSystem)
     }
-    return DraftSnapshotWriter(draft, on: folder.thread, closed: .storeClosed) {
+    return DraftSnapshotWriter(draft, on: folder.thread) {
       (draft) throws(StorageError) in try self.keep(&draft)
     }
   }

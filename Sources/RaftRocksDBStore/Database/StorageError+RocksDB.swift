@@ -47,15 +47,6 @@ extension StorageError {
       "the database in \(directory) is damaged: \(what). Keep the directory as evidence, and "
         + "rebuild this node from the cluster under a new incarnation")
   }
-
-  /// The error for calls after the store was closed.
-  static let storeClosed = StorageError(
-    .closed, "the RocksDB store is closed: open its directory again to go on")
-
-  /// The error for calls after this failure.
-  var latched: StorageError {
-    StorageError(.closed, "the RocksDB store refuses all calls after a failure: \(self.message)")
-  }
 }
 
 /// Runs file operations, and turns a `FileError` into a `StorageError`.

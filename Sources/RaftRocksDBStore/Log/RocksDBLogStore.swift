@@ -14,7 +14,7 @@ internal import RaftConcurrency
 ///
 /// All methods may be called from any thread.
 public final class RocksDBLogStore: LogStore {
-  private let queue = Monitor(LogQueue())
+  private let queue = Guarded(LogQueue())
   private let writer = Monitor<LogWriter?>(nil)
   private let database: Database
   private let incarnation: Incarnation
@@ -32,7 +32,7 @@ public final class RocksDBLogStore: LogStore {
     self.incarnation = incarnation
     self.tailSize = tailSize
     self.writing = writing
-    self.reading = try .start("raft-rocks-read")
+    self.reading = try WorkerThread(name: "raft-rocks-read")
     self.whenClosed = whenClosed
   }
 
@@ -41,15 +41,13 @@ public final class RocksDBLogStore: LogStore {
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if these entries are missing
   ///   or damaged.
   public func load() async throws(StorageError) -> StoredLog {
-    guard self.queue.withLock({ $0.phase }) == .opened else {
-      throw StorageError(.closed, "the log store is loaded or closed already: open it anew")
-    }
+    try self.queue.withLock { (queue) throws(StorageError) in try queue.requireUnloaded() }
     let database = self.database
-    let state = try await self.writing.run(orThrow: .storeClosed) { () throws(StorageError) in
+    let state = try await self.writing.run { () throws(StorageError) in
       try LogState(recoveredFrom: database)
     }
     self.writer.withLock { $0 = LogWriter(state, of: database) }
-    self.queue.withLock { $0.serve(state) }
+    self.queue.withLock { $0.serve(purged: state.purged, last: state.end) }
     return StoredLog(
       incarnation: self.incarnation, cluster: state.cluster, vote: state.vote,
       purged: state.purged, last: state.end, committed: state.committed)
@@ -57,12 +55,12 @@ public final class RocksDBLogStore: LogStore {
 
   /// Binds the store to a cluster; the write fails if it is bound to another one.
   public func adopt(_ cluster: ClusterID, completion: IOCompletion) -> Durability {
-    self.write(completion) { $0.enqueue(.adopt(cluster), completion: completion) }
+    self.write(.adopt(cluster), completion)
   }
 
   /// Replaces the vote.
   public func save(_ vote: Vote, completion: IOCompletion) -> Durability {
-    self.write(completion) { $0.enqueue(.vote(vote), completion: completion) }
+    self.write(.vote(vote), completion)
   }
 
   /// Appends entries.
@@ -70,30 +68,24 @@ public final class RocksDBLogStore: LogStore {
   /// - Precondition: the first entry follows the last one in the store, and no payload is longer
   ///   than about 1 GiB.
   public func append(_ entries: EntrySlice, completion: IOCompletion) -> Durability {
-    self.write(completion) { $0.append(entries, completion: completion) }
+    self.write(.entries(entries), completion)
   }
 
   /// Removes all entries after this position; written with the next batch.
   public func truncate(after last: LogID?) {
-    self.write(nil) { queue in
-      queue.truncate(after: last)
-      return .rest
-    }
+    self.write(.truncate(after: last))
   }
 
   /// Removes all entries through this position; does nothing if they are purged already.
   ///
   /// RocksDB frees their space at the next compaction.
   public func purge(through logID: LogID) {
-    self.write(nil) { $0.purge(through: logID) }
+    self.write(.purge(through: logID))
   }
 
   /// Notes the committed position; written with the next batch.
   public func note(committed: LogID) {
-    self.write(nil) { queue in
-      queue.note(committed: committed)
-      return .rest
-    }
+    self.write(.note(committed: committed))
   }
 
   /// Reads entries from `first` on.
@@ -104,25 +96,22 @@ public final class RocksDBLogStore: LogStore {
     from first: LogIndex, through last: LogIndex, byteLimit: Int
   ) async throws(StorageError) -> [EntrySlice] {
     guard first <= last else { return [] }
-    let place = try self.queue.withLock { (queue) throws(StorageError) in
-      if queue.phase != .loaded, let refusal = queue.refusal { throw refusal }
-      return try queue.tail.place(from: first, through: last, byteLimit: byteLimit)
+    let (end, cached) = try self.queue.withLock { (queue) throws(StorageError) in
+      (
+        queue.cache.lastUncached(from: first, through: last) ?? last,
+        try queue.cachedEntries(from: first, through: last, byteLimit: byteLimit)
+      )
     }
-    switch place {
-    case .memory(let slices): return slices
-    case .database(let end):
-      let database = self.database
-      do throws(StorageError) {
-        return try await self.reading.run(orThrow: .storeClosed) { () throws(StorageError) in
-          try LogReader.entries(from: first, through: end, byteLimit: byteLimit, in: database)
-        }
-      } catch {
-        // The entry may have been purged before the read began.
-        try self.queue.withLock { (queue) throws(StorageError) in
-          _ = try queue.tail.place(from: first, through: first, byteLimit: 1)
-        }
-        throw error
+    if let cached { return cached }
+    let database = self.database
+    do throws(StorageError) {
+      return try await self.reading.run { () throws(StorageError) in
+        try LogReader.entries(from: first, through: end, byteLimit: byteLimit, in: database)
       }
+    } catch {
+      // The entry may have been purged before the read began.
+      try self.queue.withLock { (queue) throws(StorageError) in try queue.cache.require(first) }
+      throw error
     }
   }
 
@@ -135,7 +124,7 @@ public final class RocksDBLogStore: LogStore {
     let (queue, writer, database) = (self.queue, self.writer, self.database)
     await self.reading.stop()
     _ = self.writing.submit {
-      Self.drain(queue, writer, tailSize: 0) { $0.takeLastBatch() }
+      Self.drain(queue, writer, tailSize: 0)
       writer.withLock { $0 = nil }
       database.close()
     }
@@ -145,33 +134,31 @@ public final class RocksDBLogStore: LogStore {
 
   // MARK: Writing
 
-  /// Queues a write, or reports the refusal to its completion.
+  /// Queues a write, or reports its rejection to the completion.
   @discardableResult
-  private func write(
-    _ completion: IOCompletion?, _ body: (inout LogQueue) -> LogQueue.Urgency
-  ) -> Durability {
-    let (refusal, urgency) = self.queue.withLock { queue in
-      queue.refusal.map { ($0, .rest) } ?? (nil, body(&queue))
+  private func write(_ operation: LogOperation, _ completion: IOCompletion? = nil) -> Durability {
+    do throws(StorageError) {
+      let mustWake = try self.queue.withLock { (queue) throws(StorageError) in
+        try queue.add(operation, completion: completion)
+      }
+      if mustWake { self.wakeWriter() }
+    } catch {
+      completion?.failed(error)
     }
-    if let refusal { completion?.failed(refusal) }
-    if urgency == .wake { self.wakeWriter() }
     return .pending
   }
 
   private func wakeWriter() {
     let (queue, writer, tailSize) = (self.queue, self.writer, self.tailSize)
     // The thread stops only after the queue is closed, and its last job drains the queue.
-    _ = self.writing.submit {
-      Self.drain(queue, writer, tailSize: tailSize) { $0.takeBatch() }
-    }
+    _ = self.writing.submit { Self.drain(queue, writer, tailSize: tailSize) }
   }
 
   /// Writes batches until the queue is empty, or a write fails.
   private static func drain(
-    _ queue: Monitor<LogQueue>, _ writer: Monitor<LogWriter?>, tailSize: Int,
-    taking take: (inout LogQueue) -> LogBatch?
+    _ queue: Guarded<LogQueue>, _ writer: Monitor<LogWriter?>, tailSize: Int
   ) {
-    while let batch = queue.withLock(take) {
+    while let batch = queue.withLock({ $0.takeBatch() }) {
       do throws(StorageError) {
         try writer.withLock { (writer) throws(StorageError) in
           guard var open = writer else { throw StorageError.storeClosed }
@@ -185,7 +172,7 @@ public final class RocksDBLogStore: LogStore {
         waiting?.failed(error)
         return
       }
-      queue.withLock { $0.note(durable: batch.ticket, tailSize: tailSize) }
+      _ = queue.withLock { $0.markDurable(cacheSize: tailSize) }
       batch.completion?.flushed()
     }
   }

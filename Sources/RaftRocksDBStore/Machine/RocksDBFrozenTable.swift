@@ -49,7 +49,7 @@ public final class RocksDBFrozenTable: FrozenState {
     after key: [UInt8]?, atMost count: Int
   ) async throws(StorageError) -> [MachineRow] {
     let (view, database) = (self.view, self.database)
-    return try await self.thread.run(orThrow: .storeClosed) { () throws(StorageError) in
+    return try await self.thread.run { () throws(StorageError) in
       try database.scan(.machine, at: view) { (cursor) throws(StorageError) in
         var rows: [MachineRow] = []
         var size = 0

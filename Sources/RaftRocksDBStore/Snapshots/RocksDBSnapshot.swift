@@ -56,7 +56,7 @@ final class RocksDBSnapshot: StoredSnapshot {
 
     func next() async throws(StorageError) -> [UInt8]? {
       let (snapshot, progress) = (self.snapshot, self.progress)
-      return try await snapshot.thread.run(orThrow: .storeClosed) { () throws(StorageError) in
+      return try await snapshot.thread.run { () throws(StorageError) in
         try progress.withLock { (progress) throws(StorageError) in
           try Self.next(of: snapshot, &progress)
         }

@@ -38,7 +38,7 @@ public final class RocksDBSnapshotStore: SnapshotStore {
   public func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter {
     let number = self.shelf.withLock { $0.takeNumber() }
     let draft = SnapshotDraft(meta, number: number, in: self.database)
-    return DraftSnapshotWriter(draft, on: self.thread, closed: .storeClosed) {
+    return DraftSnapshotWriter(draft, on: self.thread) {
       (draft) throws(StorageError) in try self.keep(&draft)
     }
   }
@@ -47,7 +47,7 @@ public final class RocksDBSnapshotStore: SnapshotStore {
   func prepare() async throws(StorageError) {
     let (database, thread, shelf) = (self.database, self.thread, self.shelf)
     let count = self.snapshotCount
-    try await thread.run(orThrow: .storeClosed) { () throws(StorageError) in
+    try await thread.run { () throws(StorageError) in
       let found = try SnapshotShelf(in: database, thread: thread)
       let superseded = shelf.withLock { shelf in
         shelf = found

@@ -71,9 +71,9 @@ public final class RocksDBStore: Sendable {
     let opening = StoreOpening(
       directory: StoreDirectory(directory), node: node, cluster: cluster,
       configuration: configuration)
-    let writing = try WorkerThread.start("raft-rocks-log")
-    let snapshots = try WorkerThread.start("raft-rocks-snap")
-    let opened = try await writing.run(orThrow: .storeClosed) { () throws(StorageError) in
+    let writing = try WorkerThread(name: "raft-rocks-log")
+    let snapshots = try WorkerThread(name: "raft-rocks-snap")
+    let opened = try await writing.run { () throws(StorageError) in
       try opening.open()
     }
     let store = try RocksDBStore(opened, opening, writing: writing, snapshots: snapshots)

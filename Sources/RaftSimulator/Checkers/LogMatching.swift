@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// One position names one entry with one history before it, on every node (§3.5, Figure 3.2).
@@ -65,13 +66,8 @@ struct LogMatching {
     if self.lastPlace < self.written.count, self.written[self.lastPlace].leader == leader {
       return (self.lastPlace, true)
     }
-    var low = 0
-    var high = self.written.count
-    while low < high {
-      let middle = (low + high) / 2
-      if self.written[middle].leader < leader { low = middle + 1 } else { high = middle }
-    }
-    return (low, low < self.written.count && self.written[low].leader == leader)
+    let place = self.written.partitioningIndex { $0.leader >= leader }
+    return (place, place < self.written.count && self.written[place].leader == leader)
   }
 
   private mutating func place(of leader: LeaderID, first: LogIndex) -> Int {

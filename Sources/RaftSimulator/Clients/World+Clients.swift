@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 extension ClientCall {
@@ -153,8 +154,9 @@ extension World {
     let call = self.call(.read, on: node)
     let floor = self.checkers.clientOracle.acknowledged
     guard node.pausedUntil <= self.now else {
-      return self.agenda.add(
+      self.agenda.add(
         .readAsked(node.id, life: node.life, call: call, floor: floor), at: self.now)
+      return
     }
     try self.read(call, wish, floor: floor, on: node)
   }

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// A log store whose writes become durable in order and late, and a snapshot store beside it.
@@ -42,10 +43,9 @@ struct SimulatedDisk {
   private(set) var durable = Content()
   /// The newest snapshot; snapshots are stored whole or not at all.
   var snapshot: SimulatedSnapshot?
-  private var pending: [(write: Write, io: IOID?)] = []
-  private var head = 0
+  private var pending = Deque<(write: Write, io: IOID?)>()
 
-  var pendingCount: Int { self.pending.count - self.head }
+  var pendingCount: Int { self.pending.count }
 
   mutating func write(_ write: Write, _ io: IOID? = nil) {
     self.readable.carryOut(write)
@@ -55,17 +55,10 @@ struct SimulatedDisk {
   /// Makes the oldest writes durable; returns the last of them that reports it.
   mutating func flush(_ count: Int) -> IOID? {
     var reported: IOID?
-    for place in self.head..<(self.head + count) {
-      self.durable.carryOut(self.pending[place].write)
-      reported = self.pending[place].io ?? reported
-    }
-    self.head += count
-    if self.head == self.pending.count {
-      self.pending.removeAll(keepingCapacity: true)
-      self.head = 0
-    } else if self.head > 64, self.head * 2 > self.pending.count {
-      self.pending.removeSubrange(..<self.head)
-      self.head = 0
+    for _ in 0..<count {
+      let (write, io) = self.pending.removeFirst()
+      self.durable.carryOut(write)
+      reported = io ?? reported
     }
     return reported
   }
@@ -76,7 +69,7 @@ struct SimulatedDisk {
   mutating func losePower(keeping count: Int, andEntries torn: Int) -> Loss {
     _ = self.flush(count)
     var loss = Loss(writes: self.pendingCount)
-    for (place, item) in self.pending[self.head...].enumerated() {
+    for (place, item) in self.pending.enumerated() {
       guard case .append(let entries) = item.write else { continue }
       let rest = place == 0 ? min(torn, entries.count - 1) : 0
       if rest > 0 {
@@ -85,8 +78,7 @@ struct SimulatedDisk {
       }
       loss.entries += entries.count - rest
     }
-    self.pending.removeAll(keepingCapacity: true)
-    self.head = 0
+    self.pending.removeAll()
     // A snapshot that the log does not reach, or contradicts, stands in for the log.
     if let snapshot = self.snapshot, !self.durable.log.holds(snapshot.meta.lastLogID) {
       self.durable.log.truncate(after: self.durable.log.purged)

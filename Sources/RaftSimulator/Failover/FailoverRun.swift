@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftEngine
 
 /// One cluster that meets one trouble.

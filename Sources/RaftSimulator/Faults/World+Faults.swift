@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 extension World {

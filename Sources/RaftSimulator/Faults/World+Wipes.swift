@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// Disks that are lost, and operators who bring their nodes back.

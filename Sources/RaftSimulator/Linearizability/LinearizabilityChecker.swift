@@ -1,3 +1,5 @@
+import RaftCollections
+
 /// Decides whether what clients were told about a map of registers can be explained by a single
 /// map that serves one operation after another, each between its invocation and its end.
 ///
@@ -55,17 +57,11 @@ public struct LinearizabilityChecker: Sendable {
   private func evidence(for operations: [ClientOperation]) -> LinearizabilityEvidence {
     let ended = operations.filter { $0.end != nil }.sorted { ($0.end ?? 0) < ($1.end ?? 0) }
     // Every beginning of an explicable history is explicable: the first bad event can be halved for.
-    var good = 0
-    var bad = ended.count
-    while bad - good > 1 {
-      let middle = (good + bad) / 2
-      if case .impossible = self.examine(operations, upTo: (ended[middle - 1].end ?? 0) + 1) {
-        bad = middle
-      } else {
-        good = middle
-      }
+    let firstBad = ended.dropLast().partitioningIndex { operation in
+      if case .impossible = self.examine(operations, upTo: (operation.end ?? 0) + 1) { return true }
+      return false
     }
-    let culprit = ended[bad - 1]
+    let culprit = ended[firstBad]
     let event = culprit.end ?? 0
     let history = KeyHistory(of: operations, upTo: event + 1)
     let before = KeyHistory(of: operations, upTo: event)

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// Connections between nodes, as far as nodes are told of their end.

@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 
 extension Timeline {
   /// Something that lasts.
@@ -75,13 +76,8 @@ extension Timeline {
 
   /// The place of the first step that is not before a time.
   private func order(atTime time: Int64) -> Int {
-    var low = 0
-    var high = self.steps.count
-    while low < high {
-      let middle = (low + high) / 2
-      if self.steps[middle].moment.time < time { low = middle + 1 } else { high = middle }
-    }
-    return low < self.steps.count ? self.steps[low].moment.order : self.end
+    let place = self.steps.partitioningIndex { $0.moment.time >= time }
+    return place < self.steps.count ? self.steps[place].moment.order : self.end
   }
 
   /// The groups of nodes that still reach each other both ways, each in ascending order.

@@ -1,3 +1,5 @@
+import RaftCollections
+
 /// Some whole numbers from 1 on, written as people write pages: `3,7-12`.
 public struct NumberSet: Hashable, Sendable {
   /// In ascending order, with gaps between them.
@@ -40,12 +42,8 @@ public struct NumberSet: Hashable, Sendable {
 
   /// Whether the number is one of them.
   public func contains(_ number: Int) -> Bool {
-    var (low, high) = (0, self.ranges.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if self.ranges[middle].upperBound < number { low = middle + 1 } else { high = middle }
-    }
-    return low < self.ranges.count && self.ranges[low].contains(number)
+    let place = self.ranges.partitioningIndex { $0.upperBound >= number }
+    return place < self.ranges.count && self.ranges[place].contains(number)
   }
 
   /// Whether there is none.

@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftEngine
 
 /// What a transcript does to engines, and what it asks them.

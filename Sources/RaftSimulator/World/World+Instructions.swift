@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// What the runtime of a node does.

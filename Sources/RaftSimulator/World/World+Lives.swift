@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// How nodes come into the world, stop and start.

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// The end of a run: the troubles are over, and the cluster must recover completely.
@@ -51,7 +52,7 @@ extension World {
       try self.run { self.now < pause }
       do {
         return try check()
-      } catch  where self.now < deadline && self.agenda.pendingCount > 0 {
+      } catch  where self.now < deadline && self.agenda.count > 0 {
         continue
       }
     }

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// Each node's next deadline, by its own clock.

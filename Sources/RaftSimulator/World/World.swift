@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// A whole cluster in virtual time: engines, clocks, disks, machines, a network, clients and
@@ -41,7 +42,7 @@ final class World {
   var phase = Phase.chaos
   /// Until when no fault comes, because a plot has the stage for itself.
   var undisturbedUntil: Int64 = 0
-  var agenda = Agenda<Event>()
+  var agenda = TimerQueue<Event>()
   var nodes: [SimulatedNode] = []
   var network: SimulatedNetwork
   /// Every membership that was ever proposed.
@@ -155,7 +156,7 @@ final class World {
 
   /// Lets everything happen that happens through this moment.
   func run(through time: Int64) throws(Finding) {
-    while let next = self.agenda.nextTime, next <= time, let (time, event) = self.agenda.next() {
+    while let (time, event) = self.agenda.next(through: time) {
       self.now = max(self.now, time)
       try self.handle(event)
     }

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftEngine
 
 /// What a runtime does, as if it took no time.
@@ -102,12 +103,7 @@ extension EngineCluster {
 
   /// By halving: where the first run is that ends at this index or behind it.
   private func firstRun(endingAtLeast index: LogIndex) -> Int {
-    var (low, high) = (0, self.runs.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if self.runs[middle].last < index { low = middle + 1 } else { high = middle }
-    }
-    return low
+    self.runs.partitioningIndex { $0.last >= index }
   }
 
   private mutating func deliver(

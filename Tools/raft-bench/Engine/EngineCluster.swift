@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 import RaftEngine
 
 /// A cluster of pure engines, many times over: what happens to one node happens to its copies in
@@ -32,9 +33,8 @@ struct EngineCluster {
   /// By node, and then by copy.
   var nodes: [[Engine]]
   var now = Instant(nanoseconds: 1_000_000_000)
-  /// What is still to be heard, from `head` on.
-  var posts: [Post] = []
-  private var head = 0
+  /// What is still to be heard.
+  var posts = Deque<Post>()
   /// What the logs hold, the oldest first, without what all nodes have purged.
   var runs: [EntryRun] = []
   var purged: [LogIndex?]
@@ -139,13 +139,8 @@ struct EngineCluster {
   /// Tells a node something, and carries out all that comes of it.
   mutating func tell(_ place: Int, _ input: Input) throws(BenchFailure) {
     self.posts.append(Post(place: place, input: input))
-    while self.head < self.posts.count {
-      let post = self.posts[self.head]
-      self.head += 1
-      if self.head == self.posts.count {
-        self.posts.removeAll(keepingCapacity: true)
-        self.head = 0
-      }
+    while !self.posts.isEmpty {
+      let post = self.posts.removeFirst()
       try self.step(post.place, post.input)
     }
   }

@@ -1,3 +1,5 @@
+import RaftCollections
+
 /// The latest changes of the map, for those who watch it.
 ///
 /// Each server keeps those that it has applied since its start, or since the last snapshot that it
@@ -26,9 +28,7 @@ struct ChangeHistory: Sendable {
   /// A page ends with the first revision that reaches this size.
   private static let (pageCount, pageBytes) = (1000, 1 << 20)
 
-  private var changes: [Change] = []
-  /// The place of the first change that is not forgotten.
-  private var start = 0
+  private var changes = Deque<Change>()
   private var byteCount = 0
   /// Changes through this revision are forgotten.
   private var forgotten: UInt64
@@ -49,16 +49,10 @@ struct ChangeHistory: Sendable {
     self.changes.append(change)
     self.byteCount += change.byteCount
     self.revision = change.revision
-    while self.changes.count - self.start > Self.countMax || self.byteCount > Self.bytesMax {
-      self.forgotten = self.changes[self.start].revision
-      self.byteCount -= self.changes[self.start].byteCount
-      // The slot is removed later, with many others; its key and value are released now.
-      self.changes[self.start] = Change(revision: self.forgotten, key: Key(""), value: nil)
-      self.start += 1
-    }
-    if self.start > Self.countMax {
-      self.changes.removeFirst(self.start)
-      self.start = 0
+    while self.changes.count > Self.countMax || self.byteCount > Self.bytesMax {
+      let oldest = self.changes.removeFirst()
+      self.forgotten = oldest.revision
+      self.byteCount -= oldest.byteCount
     }
   }
 
@@ -67,14 +61,10 @@ struct ChangeHistory: Sendable {
   /// The last page reaches at least through `applied`, an index that the map has applied.
   func page(under prefix: Key, since revision: UInt64, applied: UInt64 = 0) -> Page? {
     guard revision >= self.forgotten else { return nil }
-    var (low, high) = (self.start, self.changes.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if self.changes[middle].revision <= revision { low = middle + 1 } else { high = middle }
-    }
+    let place = self.changes.partitioningIndex { $0.revision > revision }
     var page = Page(revision: max(revision, self.revision, applied))
     var byteCount = 0
-    for change in self.changes[low...] where change.key.begins(with: prefix) {
+    for change in self.changes[place...] where change.key.begins(with: prefix) {
       if page.changes.count >= Self.pageCount || byteCount >= Self.pageBytes,
         let last = page.changes.last?.revision, last < change.revision
       {

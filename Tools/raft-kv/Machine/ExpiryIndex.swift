@@ -1,40 +1,31 @@
-/// The keys that end by themselves, in the order of their ends.
+import RaftCollections
+
+/// The keys that expire, in the order of their expiry times.
 struct ExpiryIndex: Sendable {
-  /// The end in twenty digits, and the key, which is also the value.
-  private var keys = SortedMap()
+  private struct Expiry: Comparable {
+    let time: UInt64
+    let key: Key
 
-  /// When the next key ends, in milliseconds since 1970.
-  var next: UInt64? {
-    var next: UInt64?
-    self.keys.visit(from: Key("")) { entry in
-      next = entry.value.version
-      return false
+    static func < (left: Expiry, right: Expiry) -> Bool {
+      (left.time, left.key) < (right.time, right.key)
     }
-    return next
   }
 
-  /// The keys that end at this time or before, the earliest first.
+  private var expiries = RaftCollections.SortedMap<Expiry, Void>()
+
+  /// When the next key expires, in milliseconds since 1970.
+  var next: UInt64? { self.expiries.first?.key.time }
+
+  /// The keys that expire at this time or before, the earliest first.
   func due(at now: UInt64, atMost count: Int) -> [Key] {
-    var due: [Key] = []
-    self.keys.visit(from: Key("")) { entry in
-      guard due.count < count, entry.value.version <= now else { return false }
-      due.append(Key(entry.value.value))
-      return true
-    }
-    return due
+    self.expiries.prefix(count).prefix { $0.key.time <= now }.map { $0.key.key }
   }
 
-  mutating func add(_ key: Key, at end: UInt64) {
-    self.keys.update(
-      Self.place(of: key, at: end), to: VersionedValue(value: key.text, version: end))
+  mutating func add(_ key: Key, at time: UInt64) {
+    self.expiries[Expiry(time: time, key: key)] = ()
   }
 
-  mutating func remove(_ key: Key, at end: UInt64) {
-    self.keys.remove(Self.place(of: key, at: end))
-  }
-
-  private static func place(of key: Key, at end: UInt64) -> Key {
-    let digits = "\(end)"
-    return Key(String(repeating: "0", count: 20 - digits.count) + digits + key.text)
+  mutating func remove(_ key: Key, at time: UInt64) {
+    self.expiries[Expiry(time: time, key: key)] = nil
   }
 }

@@ -1,12 +1,13 @@
 import Raft
+import RaftCollections
 import RaftJSON
 
 /// The map at one moment; shares its memory with the current map until that changes.
 struct FrozenMap: FrozenState {
   /// What stands before the map of an extended machine, and makes earlier versions refuse it.
   static let mark = "[2,"
-  /// Entries that are larger together are written one by one.
-  private static let pieceBytesMax = 1 << 20
+  /// A write ends with the entry that reaches this count or size.
+  private static let (pieceCount, pieceBytes) = (32, 1 << 20)
 
   let values: SortedMap
   var isExtended = false
@@ -16,12 +17,18 @@ struct FrozenMap: FrozenState {
   func write(to sink: SnapshotSink) async throws {
     if self.isExtended { try await sink.write(Array(Self.mark.utf8)) }
     var separator = UInt8(ascii: "{")
-    for entries in self.values.pieces {
-      let size = entries.reduce(0) { $0 + $1.key.text.utf8.count + $1.value.value.utf8.count }
-      for part in size > Self.pieceBytesMax ? entries.map({ [$0] }) : [entries] {
-        try await sink.write(Self.members(of: part, after: separator))
-        separator = UInt8(ascii: ",")
+    var iterator = self.values.makeIterator()
+    var entries: [SortedMap.Entry] = []
+    while true {
+      var size = 0
+      while entries.count < Self.pieceCount, size < Self.pieceBytes, let entry = iterator.next() {
+        entries.append(.init(key: entry.key, value: entry.value))
+        size += entry.key.text.utf8.count + entry.value.value.utf8.count
       }
+      if entries.isEmpty { break }
+      try await sink.write(Self.members(of: entries, after: separator))
+      separator = UInt8(ascii: ",")
+      entries.removeAll(keepingCapacity: true)
     }
     try await sink.write(separator == UInt8(ascii: "{") ? Array("{}".utf8) : Array("}".utf8))
     if self.isExtended { try await sink.write(Array("]".utf8)) }

@@ -1,3 +1,5 @@
+import RaftCollections
+
 extension KVMachine {
   /// Keys with their values, and the revision that they show.
   struct Listing: Sendable {
@@ -19,16 +21,15 @@ extension KVMachine {
   {
     var listing = Listing(revision: max(self.history.revision, applied))
     var byteCount = 0
-    self.values.visit(from: max(prefix, last ?? prefix)) { entry in
-      guard entry.key.begins(with: prefix) else { return false }
-      if entry.key == last { return true }
+    for entry in self.values.elements(from: max(prefix, last ?? prefix)) {
+      guard entry.key.begins(with: prefix) else { break }
+      if entry.key == last { continue }
       guard listing.entries.count < count, byteCount < Self.listingBytes else {
         listing.isComplete = false
-        return false
+        break
       }
-      listing.entries.append(entry)
+      listing.entries.append(.init(key: entry.key, value: entry.value))
       byteCount += entry.key.text.utf8.count + entry.value.value.utf8.count
-      return true
     }
     return listing
   }

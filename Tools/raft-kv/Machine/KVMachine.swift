@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 
 /// The map that the servers replicate: from strings to strings, each with its version.
 struct KVMachine: SynchronousStateMachine {
@@ -103,9 +104,9 @@ struct KVMachine: SynchronousStateMachine {
   private mutating func replace(_ key: Key, by value: VersionedValue?) -> VersionedValue? {
     let replaced: VersionedValue?
     if let value {
-      replaced = self.values.update(key, to: value)
+      replaced = self.values.updateValue(value, forKey: key)
     } else {
-      replaced = self.values.remove(key)
+      replaced = self.values.removeValue(forKey: key)
     }
     if let expiry = replaced?.expiry { self.expiries.remove(key, at: expiry) }
     if let expiry = value?.expiry { self.expiries.add(key, at: expiry) }

@@ -7,14 +7,22 @@ import RaftPlatform
 struct Key: Hashable, Sendable {
   /// The text.
   let text: String
+  /// The first 16 bytes as two numbers, which decide most comparisons without reading the text.
+  private let rank: (UInt64, UInt64)
 
   /// A key.
   init(_ text: String) {
     self.text = text
+    self.rank = text.withBytes { bytes in
+      var halves: (UInt64, UInt64) = (0, 0)
+      let prefix = UnsafeRawBufferPointer(start: bytes.baseAddress, count: min(bytes.count, 16))
+      withUnsafeMutableBytes(of: &halves) { $0.copyMemory(from: prefix) }
+      return (UInt64(bigEndian: halves.0), UInt64(bigEndian: halves.1))
+    }
   }
 
   static func == (left: Key, right: Key) -> Bool {
-    left.text.utf8.elementsEqual(right.text.utf8)
+    left.rank == right.rank && left.order(to: right) == 0
   }
 
   func hash(into hasher: inout Hasher) {
@@ -25,33 +33,19 @@ struct Key: Hashable, Sendable {
 
 extension Key: Comparable {
   /// Orders keys by their UTF-8 bytes.
+  @inline(__always)
   static func < (left: Key, right: Key) -> Bool {
-    right.text.withBytes { left.order(to: $0) < 0 }
+    left.rank == right.rank ? left.order(to: right) < 0 : left.rank < right.rank
   }
 
-  /// The first 16 bytes as a number: if the ranks of two keys differ, the keys have the same order.
-  struct Rank: Comparable, Sendable {
-    // Unlike one `UInt128`, two halves need no padding beside a key.
-    private let high: UInt64
-    private let low: UInt64
-
-    fileprivate init(_ bytes: UnsafeBufferPointer<UInt8>) {
-      var halves: (UInt64, UInt64) = (0, 0)
-      withUnsafeMutableBytes(of: &halves) { $0.copyBytes(from: bytes.prefix($0.count)) }
-      self.high = UInt64(bigEndian: halves.0)
-      self.low = UInt64(bigEndian: halves.1)
-    }
-
-    static func < (left: Rank, right: Rank) -> Bool {
-      left.high < right.high || left.high == right.high && left.low < right.low
-    }
+  /// Compares the texts; the attributes save a search from retaining each key that it passes.
+  @inline(never) @_effects(releasenone)
+  private func order(to other: Key) -> Int {
+    other.text.withBytes { self.order(to: $0) }
   }
 
   /// Whether the key begins with exactly the bytes of the other one.
   func begins(with prefix: Key) -> Bool { self.text.utf8.starts(with: prefix.text.utf8) }
-
-  /// The rank of this key.
-  var rank: Rank { self.text.withBytes { Rank($0) } }
 
   /// Less than, equal to or greater than 0 if this key is before, equal to or after these bytes.
   @inline(__always)

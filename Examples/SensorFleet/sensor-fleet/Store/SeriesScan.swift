@@ -1,3 +1,5 @@
+import RaftCollections
+
 /// Reads the values of one device in order of time, a piece at a time.
 ///
 /// Records are read in the order of their earliest times. So all values before the earliest time of
@@ -90,7 +92,7 @@ struct SeriesScan {
       }
       // Another device, perhaps with a wrong clock, can make every block begin early.
       if record.place < content.blocks.count, outline.first > self.unread.last?.first ?? .max {
-        let index = self.unread.firstPlace { $0.first < outline.first }
+        let index = self.unread.partitioningIndex { $0.first < outline.first }
         self.unread.insert(.init(place: record.place, first: outline.first), at: index)
         return 0
       }

@@ -1,3 +1,4 @@
+import RaftCollections
 import SensorFleetModel
 
 /// The records of one shard: old ones merged in blocks on the disk, the others in memory.
@@ -46,7 +47,7 @@ final class ShardLog {
         self.acknowledged = 0
         self.birth = max(self.birth, index)
       case .record(let record, _, let acknowledged):
-        let end = self.recent.firstPlace { $0.record.point.sequence >= record.first }
+        let end = self.recent.partitioningIndex { $0.record.point.sequence >= record.first }
         self.recent.removeSubrange(end...)
         self.recent.append(Recent(index: index, record: record))
         self.acknowledged = max(self.acknowledged, acknowledged)
@@ -124,10 +125,10 @@ final class ShardLog {
   func records(after sequence: UInt64, bytes limit: Int) throws(StoreError) -> [ShardRecord] {
     guard sequence < self.shape.last.sequence else { return [] }
     if let block = self.blocks.last, sequence < block.point.sequence {
-      let place = self.blocks.firstPlace { $0.point.sequence > sequence }
+      let place = self.blocks.partitioningIndex { $0.point.sequence > sequence }
       return [try self.blocks[place].record().after(sequence)]
     }
-    let place = self.recent.firstPlace { $0.record.point.sequence > sequence }
+    let place = self.recent.partitioningIndex { $0.record.point.sequence > sequence }
     var taken = 0
     return self.recent[place...].prefix { recent in
       defer { taken += recent.record.size }
@@ -195,23 +196,11 @@ final class ShardLog {
   /// Does nothing if the copy of the shard began anew meanwhile.
   func install(_ block: StoredBlock) {
     guard block.birth == self.birth, block.point != .start else { return }
-    let first = self.blocks.firstPlace { $0.point.sequence >= block.first }
-    let end = self.blocks.firstPlace { $0.point.sequence > block.point.sequence }
+    let first = self.blocks.partitioningIndex { $0.point.sequence >= block.first }
+    let end = self.blocks.partitioningIndex { $0.point.sequence > block.point.sequence }
     self.blocks.replaceSubrange(first..<end, with: [block])
-    let count = self.recent.firstPlace { $0.record.point.sequence > block.point.sequence }
+    let count = self.recent.partitioningIndex { $0.record.point.sequence > block.point.sequence }
     self.recentBytes -= self.recent[..<count].reduce(0) { $0 + $1.record.size }
     self.recent.removeFirst(count)
-  }
-}
-
-extension Array {
-  /// The place of the first element for which the condition holds, as for all after it.
-  func firstPlace(where condition: (Element) -> Bool) -> Int {
-    var (low, high) = (0, self.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if condition(self[middle]) { high = middle } else { low = middle + 1 }
-    }
-    return low
   }
 }

@@ -1,3 +1,4 @@
+import RaftCollections
 import RaftConcurrency
 import RaftEngine
 import Synchronization
@@ -38,7 +39,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
   private let jobCost: ClosedRange<Int64>
   private var random: SeededGenerator
   private var ready: [Ready] = []
-  private var sleepers = SleeperHeap()
+  private var sleepers = TimerQueue<Ready>()
   private var isFinished = false
   /// How many jobs and actions were run.
   private(set) var steps = 0
@@ -82,9 +83,9 @@ public final class SimulatedExecutor: @unchecked Sendable {
       if escapes > 0 { return .escaped(jobs: escapes) }
       if self.isFinished { return .finished }
       if self.steps >= stepsMax { return .outOfSteps(self.steps) }
-      while let due = self.sleepers.takeFirst(through: self.now) { self.ready.append(due) }
+      while let (_, due) = self.sleepers.next(through: self.now) { self.ready.append(due) }
       guard !self.ready.isEmpty else {
-        guard let next = self.sleepers.firstDeadline else { return .deadlocked }
+        guard let next = self.sleepers.nextTime else { return .deadlocked }
         self.now = next
         continue
       }
@@ -102,10 +103,10 @@ public final class SimulatedExecutor: @unchecked Sendable {
     defer { SimulatedThread.leave() }
     let end = self.now + nanoseconds
     while true {
-      while let due = self.sleepers.takeFirst(through: self.now) { self.ready.append(due) }
+      while let (_, due) = self.sleepers.next(through: self.now) { self.ready.append(due) }
       if !self.ready.isEmpty {
         _ = self.runNext()
-      } else if let next = self.sleepers.firstDeadline, next <= end {
+      } else if let next = self.sleepers.nextTime, next <= end {
         self.now = next
       } else {
         return self.sleepers.count
@@ -122,11 +123,11 @@ public final class SimulatedExecutor: @unchecked Sendable {
     action()
     let end = self.now + nanoseconds
     while true {
-      while let due = self.sleepers.takeFirst(through: self.now) { self.ready.append(due) }
+      while let (_, due) = self.sleepers.next(through: self.now) { self.ready.append(due) }
       if !self.ready.isEmpty {
         _ = self.runNext()
         probe()
-      } else if let next = self.sleepers.firstDeadline, next <= end {
+      } else if let next = self.sleepers.nextTime, next <= end {
         self.now = next
       } else {
         break
@@ -172,20 +173,20 @@ public final class SimulatedExecutor: @unchecked Sendable {
 
   /// Makes an action ready at a moment; returns what cancels it.
   @discardableResult
-  func at(_ moment: Int64, _ action: @escaping () -> Void) -> SleeperHeap.Key {
+  func at(_ moment: Int64, _ action: @escaping () -> Void) -> TimerKey {
     self.sleepers.add(.action(action), at: max(moment, self.now))
   }
 
   /// Makes an action ready after some nanoseconds; returns what cancels it.
   @discardableResult
-  func after(_ nanoseconds: Int64, _ action: @escaping () -> Void) -> SleeperHeap.Key {
+  func after(_ nanoseconds: Int64, _ action: @escaping () -> Void) -> TimerKey {
     self.at(self.now + nanoseconds, action)
   }
 
   /// Forgets an action that was not made ready yet; `false` if it was.
   @discardableResult
-  func cancel(_ key: SleeperHeap.Key) -> Bool {
-    self.sleepers.remove(key)
+  func cancel(_ key: TimerKey) -> Bool {
+    self.sleepers.remove(key) != nil
   }
 
   /// Waits until a moment, whether the task is cancelled or not.
@@ -216,7 +217,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
   /// One task's wait; resumed once.
   private final class Sleep: @unchecked Sendable {
     var continuation: UnsafeContinuation<Void, Never>?
-    var key: SleeperHeap.Key?
+    var key: TimerKey?
 
     func end() {
       let continuation = self.continuation

@@ -1,10 +1,11 @@
 import Raft
+import RaftCollections
 
 /// One request on its way, until its sender has an answer or a failure.
 final class SimulatedCall<Response: Sendable>: @unchecked Sendable {
   private var reply: ((Result<Response, TransportError>) -> Void)?
   private let executor: SimulatedExecutor
-  private var timeout: SleeperHeap.Key?
+  private var timeout: TimerKey?
   /// Lets the connection forget the call.
   private let forget: () -> Void
 

@@ -1,3 +1,5 @@
+import RaftCollections
+
 /// Readings of devices in compact bytes, as they are sent, logged and stored.
 ///
 /// The head names the devices and where their values begin, so a query reads only what it needs.
@@ -121,16 +123,9 @@ struct BlockHead: Sendable {
 
   /// The device with this name.
   func device(_ name: [UInt8]) -> Device? {
-    var (low, high) = (0, self.devices.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if self.devices[middle].name.lexicographicallyPrecedes(name) {
-        low = middle + 1
-      } else {
-        high = middle
-      }
-    }
-    return low < self.devices.count && self.devices[low].name == name ? self.devices[low] : nil
+    let place = self.devices.partitioningIndex { !$0.name.lexicographicallyPrecedes(name) }
+    return place < self.devices.count && self.devices[place].name == name
+      ? self.devices[place] : nil
   }
 
   /// Adds the values of all devices to a table.

@@ -1,12 +1,8 @@
-internal import Raft
-internal import RaftConcurrency
-
-/// A thread for calls that block on a disk.
-typealias DiskThread = WorkerThread
+package import RaftConcurrency
 
 extension WorkerThread {
   /// Starts a thread.
-  convenience init(
+  package convenience init(
     name: String, whenIdle: (after: Duration, job: Job)? = nil
   ) throws(StorageError) {
     do throws(ThreadRefusal) {
@@ -17,7 +13,7 @@ extension WorkerThread {
   }
 
   /// Runs the body on the thread and suspends until it returns.
-  func run<Value: Sendable>(
+  package func run<Value: Sendable>(
     _ body: @escaping @Sendable () throws(StorageError) -> Value
   ) async throws(StorageError) -> Value {
     try await self.run(orThrow: .storeClosed, body)
