@@ -37,9 +37,7 @@ struct KeptMap: Sendable {
   }
 
   /// Applies the command; returns its result.
-  mutating func apply(
-    _ command: KVCommand, in context: ApplyContext
-  ) throws(StorageError) -> KVReceipt {
+  mutating func apply(_ command: KVCommand, in context: ApplyContext) throws -> KVReceipt {
     let version = context.logID.index.rawValue
     let (key, replaced): (Key, VersionedValue?)
     var written: VersionedValue?
