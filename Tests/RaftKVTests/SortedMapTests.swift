@@ -8,6 +8,8 @@ import Testing
 
 @Suite("The map behind the machine")
 struct SortedMapTests {
+  private typealias Map = raft_kv.SortedMap
+
   /// Some keys begin alike, some are long, some are not ASCII; small numbers lie close together.
   private static func key(_ number: UInt64) -> Key {
     switch number % 4 {
@@ -23,9 +25,9 @@ struct SortedMapTests {
     arguments: 1...6 as ClosedRange<UInt64>)
   func agrees(seed: UInt64) {
     var random = SeededGenerator(seed: seed)
-    var map = SortedMap()
+    var map = Map()
     var model: [Key: VersionedValue] = [:]
-    var copies: [(SortedMap, [Key: VersionedValue])] = []
+    var copies: [(Map, [Key: VersionedValue])] = []
     // Three branches and more, from one key on.
     let range = [30, 3000, 40_000][Int(seed % 3)] as UInt64
     for step in 0..<(range * 2) {
@@ -58,7 +60,7 @@ struct SortedMapTests {
   func order() async throws {
     let keys = (0..<5000 as Range<UInt64>).map(Self.key)
     var random = SeededGenerator(seed: 9)
-    var (one, other, changed) = (SortedMap(), SortedMap(), SortedMap())
+    var (one, other, changed) = (Map(), Map(), Map())
     for key in keys { one[key] = VersionedValue(value: key.text, version: 1) }
     for key in keys.shuffled(using: &random) {
       other[key] = VersionedValue(value: key.text, version: 1)
@@ -87,7 +89,7 @@ struct SortedMapTests {
     ])
   func pieces(text: String) throws {
     let bytes = Array(text.utf8)
-    var expected = SortedMap()
+    var expected = Map()
     for (name, value) in try JSONDocument(bytes).root.members() {
       expected[Key(name)] = try VersionedValue(json: value)
     }
@@ -125,8 +127,8 @@ struct SortedMapTests {
     #expect(throws: JSONError.self) { try KVCommand(parsing: broken) }
   }
 
-  private static func map(of bytes: [UInt8], inPiecesOf size: Int) throws -> SortedMap {
-    var map = SortedMap()
+  private static func map(of bytes: [UInt8], inPiecesOf size: Int) throws -> Map {
+    var map = Map()
     var members = MapMembers()
     for start in stride(from: 0, to: bytes.count, by: size) {
       members.take(Array(bytes[start...].prefix(size))) { map[$0] = $1 }
@@ -135,7 +137,7 @@ struct SortedMapTests {
     return map
   }
 
-  private static func content(_ map: SortedMap) async throws -> [UInt8] {
+  private static func content(_ map: Map) async throws -> [UInt8] {
     let logID = LogID(term: 1, node: 1, index: 1)
     let writer = try await MemorySnapshotStore().begin(
       SnapshotMeta(lastLogID: logID, membership: .none))
