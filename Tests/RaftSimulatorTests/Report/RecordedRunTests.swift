@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("What nodes recorded, side by side", .longRun)
+@Suite("What nodes recorded, side by side", .realTime)
 struct RecordedRunTests {
   /// A machine that keeps nothing.
   private struct Forgetful: StateMachine {
@@ -20,8 +20,13 @@ struct RecordedRunTests {
     ) async throws {}
   }
 
-  /// A cluster of three that elected a leader and wrote something, and what each node recorded.
+  /// What each node of a cluster of three recorded.
   private static func recordings() async throws -> [Recording] {
+    try await self.recordedBytes(of: [1, 2, 3]).map(Recording.init)
+  }
+
+  /// Runs a cluster until it has applied its first entries, and returns each node's recording.
+  private static func recordedBytes(of ids: [NodeID]) async throws -> [[UInt8]] {
     let network = InProcessNetwork()
     var nodes: [RaftNode<Forgetful>] = []
     var configuration = Configuration()
@@ -30,7 +35,7 @@ struct RecordedRunTests {
     configuration.heartbeatInterval = .seconds(2)
     configuration.electionTimeoutMin = .seconds(10)
     configuration.electionTimeoutMax = .seconds(20)
-    for id in [1, 2, 3] as [NodeID] {
+    for id in ids {
       let node = try RaftNode(
         id: id, machine: Forgetful(), logStore: MemoryLogStore(),
         snapshotStore: MemorySnapshotStore(), transport: network.transport(for: id),
@@ -47,7 +52,7 @@ struct RecordedRunTests {
         for: WaitCondition("applied its first entries") { $0.applied != nil },
         within: .seconds(20).patient)
     }
-    let recordings = try nodes.map { try Recording($0.flightRecording()) }
+    let recordings = try nodes.map { try $0.flightRecording() }
     for node in nodes { await node.shutdown() }
     for run in runs { await run.value }
     return recordings
@@ -124,16 +129,7 @@ struct RecordedRunTests {
 
   @Test("What is damaged or missing in a recording is told")
   func losses() async throws {
-    let network = InProcessNetwork()
-    let node = try RaftNode(
-      id: 1, machine: Forgetful(), logStore: MemoryLogStore(),
-      snapshotStore: MemorySnapshotStore(), transport: network.transport(for: 1))
-    let run = Task { try? await node.run() }
-    try await node.bootstrap(with: [Member(id: 1, address: "node-1")])
-    try await node.wait(for: .servingLeader, within: .seconds(20).patient)
-    await node.shutdown()
-    await run.value
-    var bytes = try node.flightRecording()
+    var bytes = try await Self.recordedBytes(of: [1])[0]
     // The third record, and the end of the last one.
     bytes[4096 + 2 * 256] ^= 1
     bytes.removeLast(8)
