@@ -1,29 +1,28 @@
-internal import Dispatch
+internal import RaftConcurrency
 public import Testing
 
-/// Tests that expect a process to exit wait for it on a thread that is always free.
+/// Runs each job of an exit test on a new thread.
 ///
-/// The testing library notices the end of a child at once, and asks again and again, at full load,
-/// until the test has said that it waits. On Swift's own pool, or on the thread of long runs, a test
-/// in a crowd gets to say so after half a minute only.
+/// The testing library blocks a thread while it reads a child's output, and polls at full load for
+/// as long as a child has exited that no test waits for yet. On a shared thread, one slow child would
+/// delay the other tests' waits and so waste a core.
 public struct ExitsProcess: TestTrait, TestScoping {
-  /// The thread.
-  public static let thread: any TaskExecutor = WaitingThread()
+  /// The executor that starts the threads.
+  public static let executor: any TaskExecutor = ThreadPerJob()
 
-  /// Runs the test on the thread.
+  /// Runs the test on the executor.
   public func provideScope(
     for test: Test, testCase: Test.Case?,
     performing function: @concurrent @Sendable () async throws -> Void
   ) async throws {
-    try await withTaskExecutorPreference(Self.thread) { try await function() }
+    try await withTaskExecutorPreference(Self.executor) { try await function() }
   }
 
-  private final class WaitingThread: TaskExecutor {
-    private let queue = DispatchQueue(label: "exits", qos: .userInitiated)
-
+  private final class ThreadPerJob: TaskExecutor {
     func enqueue(_ job: consuming ExecutorJob) {
       let job = UnownedJob(job)
-      self.queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+      guard let thread = try? WorkerThread(named: "exit test") else { fatalError("no thread") }
+      _ = thread.submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
     }
   }
 }

@@ -29,7 +29,7 @@ struct TranscriptsTests {
 
   /// What one process says that plays all transcripts on nodes: its executor must be there before
   /// any task is.
-  private static let nodeReports = Task(executorPreference: ExitsProcess.thread) {
+  private static let nodeReports = Task(executorPreference: ExitsProcess.executor) {
     await Self.playOnNodes()
   }
 
