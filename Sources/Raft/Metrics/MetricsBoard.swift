@@ -34,6 +34,7 @@ final class MetricsBoard: Sendable {
   }
 
   var latest: Metrics { self.state.withLock { $0.metrics } }
+  var version: UInt64 { self.state.withLock { $0.version } }
 
   /// Whether the node runs and has applied its log through this position.
   func hasApplied(_ position: LogID) -> Bool {

@@ -11,6 +11,9 @@ extension RaftNode {
   /// The node's state at the end of its last turn.
   public var metrics: Metrics { self.core.board.latest }
 
+  /// Grows with each change of ``metrics``, and is much cheaper to compare.
+  package var metricsVersion: UInt64 { self.core.board.version }
+
   /// The node's state as it changes, beginning with the present one.
   public var metricsUpdates: Watch<Metrics> { self.watch(\.self) }
 

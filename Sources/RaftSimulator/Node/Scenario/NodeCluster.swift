@@ -162,7 +162,8 @@ final class NodeCluster: @unchecked Sendable {
   /// Looks at all nodes for what must never be.
   func look() {
     for station in self.stations {
-      guard let life = station.life else { continue }
+      guard let life = station.life, life.seenVersion != life.node.metricsVersion else { continue }
+      life.seenVersion = life.node.metricsVersion
       let metrics = life.node.metrics
       if let seen = life.seen {
         guard metrics != seen else { continue }

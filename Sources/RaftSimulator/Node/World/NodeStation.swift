@@ -73,6 +73,7 @@ final class NodeLife: @unchecked Sendable {
   var hasEnded = false
   /// What was seen of it last.
   var seen: Metrics?
+  var seenVersion: UInt64?
   /// Who waits for the end of `run()`.
   private var waiters: [UnsafeContinuation<Void, Never>] = []
 
