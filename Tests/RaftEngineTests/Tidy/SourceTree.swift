@@ -1,4 +1,5 @@
 import RaftPlatform
+import Synchronization
 
 /// A text file of this package.
 struct SourceFile: CustomStringConvertible {
@@ -28,6 +29,7 @@ struct SourceFile: CustomStringConvertible {
   var description: String { self.path }
 
   private static func code(of line: String, isInText: inout Bool) -> String {
+    guard strpbrk(line, "\"/") != nil else { return isInText ? "" : line }
     var code = ""
     var rest = line[...]
     while let next = rest.first {
@@ -62,10 +64,16 @@ enum SourceTree {
     return "/" + parts.joined(separator: "/")
   }()
 
+  private static let parsed = Mutex<[String: SourceFile]>([:])
+
   /// All files with these endings below a folder of the package, sorted by path.
   static func files(in folder: String, endings: [String] = [".swift"]) throws -> [SourceFile] {
-    try self.paths(in: folder, endings: endings).map {
-      SourceFile(path: $0, text: try self.text(of: $0))
+    try self.paths(in: folder, endings: endings).map { path in
+      try self.parsed.withLock { parsed in
+        let file = try parsed[path] ?? SourceFile(path: path, text: self.text(of: path))
+        parsed[path] = file
+        return file
+      }
     }
   }
 

@@ -192,7 +192,8 @@ struct WitnessTests {
     configuration.tailBytesMax = 0
     try await withCluster(configuration) { cluster in
       let disk = SimulatedFileSystem()
-      let store = try await FileStore.open(directory: "/data", node: 3, fileSystem: disk)
+      let store = try await FileStore.open(
+        directory: "/data", node: 3, fileSystem: disk, configuration: .init(reserveSize: 16384))
       try cluster.start(1)
       try cluster.start(2)
       try await cluster.node(1).bootstrap(with: Self.members)
@@ -215,7 +216,7 @@ struct WitnessTests {
         let file = try disk.open(path, .readOnly)
         let bytes = try file.read(upTo: try file.size(), at: 0)
         byteCount += bytes.count { $0 != 0 }
-        #expect(!Self.holds(bytes, secret.prefix(12)), "\(path)")
+        #expect(!bytes.contains(secret.prefix(12)), "\(path)")
       }
       #expect(byteCount > 100)
     }
@@ -229,10 +230,6 @@ struct WitnessTests {
       let isFolder = try disk.status(of: path)?.kind == .directory
       return isFolder ? try Self.files(in: path, of: disk) : [path]
     }
-  }
-
-  private static func holds(_ bytes: [UInt8], _ wanted: ArraySlice<UInt8>) -> Bool {
-    bytes.indices.contains { bytes[$0...].starts(with: wanted) }
   }
 }
 

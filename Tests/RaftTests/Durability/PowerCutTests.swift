@@ -65,6 +65,7 @@ private struct PowerCut {
   /// Forms a cluster, writes from several tasks, and cuts the power after some answers.
   private func live(_ clock: PatientClock) async throws {
     let network = InProcessNetwork()
+    defer { for id in Self.ids { network.detach(id) } }
     let servers = try await self.start(network, clock)
     let members = Self.ids.map(TestCluster.member)
     try await servers[0].node.bootstrap(with: members)
@@ -135,6 +136,7 @@ private struct PowerCut {
   /// Starts all nodes from what the disks kept, and looks for everything acknowledged.
   private func comeBack(_ clock: PatientClock) async throws {
     let network = InProcessNetwork()
+    defer { for id in Self.ids { network.detach(id) } }
     let servers = try await self.start(network, clock)
     let (lines, last) = try await self.readAndWrite(servers)
     for command in self.acknowledged.withLock({ $0 }) {
@@ -203,7 +205,7 @@ private struct PowerCut {
     for (id, disk) in zip(Self.ids, self.disks) {
       let store = try await FileStore.open(
         directory: "/data", node: id, fileSystem: disk,
-        configuration: FileStoreConfiguration(segmentSize: 4096))
+        configuration: FileStoreConfiguration(segmentSize: 4096, reserveSize: 16384))
       let node = try RaftNode(
         id: id, machine: Ledger(), logStore: NotingLogStore(store.log, on: disk),
         snapshotStore: store.snapshots, transport: network.transport(for: id),
