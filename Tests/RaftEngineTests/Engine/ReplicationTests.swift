@@ -192,20 +192,7 @@ struct ReplicationTests {
 
   @Test("The pause of an unreachable peer doubles up to a limit")
   func pauses() {
-    var leader = Fixture.leader()
-    _ = leader.propose()
-    var pauses: [Int64] = []
-    for _ in 0..<8 {
-      _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[2]!))
-      let failed = leader.time
-      while leader.time < failed + 2000 {
-        leader.time += 50
-        let commands = leader.step(.elapsed)
-        _ = leader.acknowledge(3)
-        if commands.appends.contains(where: { $0.hasPrefix("2:") }) { break }
-      }
-      pauses.append(leader.time - failed)
-    }
+    let pauses = TroubleTests.pauses(.unreachable, count: 8)
     #expect(pauses == [50, 100, 200, 400, 800, 1000, 1000, 1000])
   }
 

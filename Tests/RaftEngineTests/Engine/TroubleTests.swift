@@ -20,7 +20,7 @@ struct TroubleTests {
   }
 
   /// How long the leader waits, in milliseconds, after each of several such failures in a row.
-  private func pauses(
+  static func pauses(
     _ failure: PeerFailure, count: Int,
     _ configuration: EngineConfiguration = .withoutPreVote
   ) -> [Int64] {
@@ -44,9 +44,9 @@ struct TroubleTests {
   @Test("Who cannot be reached or fails is given twice as long each time, up to a limit")
   func doubling() {
     let doubled: [Int64] = [50, 100, 200, 400, 800, 1000, 1000, 1000]
-    #expect(self.pauses(.unreachable, count: 8) == doubled)
-    #expect(self.pauses(.remote, count: 8) == doubled)
-    #expect(self.pauses(.unreadable, count: 8) == doubled)
+    #expect(Self.pauses(.unreachable, count: 8) == doubled)
+    #expect(Self.pauses(.remote, count: 8) == doubled)
+    #expect(Self.pauses(.unreadable, count: 8) == doubled)
   }
 
   @Test("The first pauses may be given one by one; the last of them is doubled then")
@@ -55,15 +55,15 @@ struct TroubleTests {
       $0.backoffSteps = [100, 150, 150, 300].map { $0 * milliseconds }
     }
     #expect(
-      self.pauses(.unreachable, count: 7, configuration)
+      Self.pauses(.unreachable, count: 7, configuration)
         == [100, 150, 150, 300, 600, 1000, 1000])
-    #expect(self.pauses(.lost, count: 2, configuration) == [100, 100])
+    #expect(Self.pauses(.lost, count: 2, configuration) == [100, 100])
   }
 
   @Test("A lost answer costs a short pause each time; who refuses is left alone for long")
   func others() {
-    #expect(self.pauses(.lost, count: 4) == [50, 50, 50, 50])
-    #expect(self.pauses(.refused, count: 3) == [1000, 1000, 1000])
+    #expect(Self.pauses(.lost, count: 4) == [50, 50, 50, 50])
+    #expect(Self.pauses(.refused, count: 3) == [1000, 1000, 1000])
   }
 
   @Test("Any answer ends the pause, however long the peer was away (openraft#1723)")
