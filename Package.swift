@@ -160,7 +160,9 @@ let package = Package(
     module(
       "RaftStoreTesting",
       on: ["RaftPlatform", "Raft", "RaftFiles", "RaftMemoryStore", "RaftConcurrency"]),
-    module("RaftTransportTesting", on: ["Raft", "RaftMemoryStore", "RaftConcurrency"]),
+    module(
+      "RaftTransportTesting",
+      on: ["Raft", "RaftMemoryStore", "RaftStoreTesting", "RaftConcurrency"]),
     module(
       "RaftSimulator",
       on: [
@@ -222,6 +224,9 @@ let package = Package(
       ],
       in: "Examples/SensorFleet"),
     // Tests.
+    module(
+      "TestNetwork", on: ["Raft", "RaftCodec", "RaftSockets", "RaftStoreTesting", "TestPace"],
+      in: "Tests"),
     module("TestNodes", on: ["Raft", "RaftMemoryStore", "RaftStoreTesting"], in: "Tests"),
     module("TestPace", on: ["RaftPlatform", "RaftConcurrency"], in: "Tests"),
     tests(of: "RaftPlatform", with: ["RaftConcurrency"]),
@@ -247,7 +252,7 @@ let package = Package(
     tests(
       of: "RaftCoordination",
       with: ["Raft", "RaftConcurrency", "RaftSessions", "RaftStoreTesting", "TestNodes"]),
-    tests(of: "RaftCodec"),
+    tests(of: "RaftCodec", with: ["TestNetwork"]),
     tests(of: "RaftStoreCoding", with: ["Raft"]),
     tests(of: "RaftMemoryStore", with: ["RaftStoreTesting", "RaftConcurrency"]),
     tests(of: "RaftFileStore", with: ["RaftStoreTesting"], besides: ["Fixtures"]),
@@ -258,10 +263,8 @@ let package = Package(
         "Raft", "RaftFiles", "RaftStoreTesting", .rocksDB("CRocksDB"),
       ],
       besides: ["Fixtures"]),
-    tests(
-      of: "RaftHTTPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "RaftStoreTesting"]),
-    tests(
-      of: "RaftTCPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "RaftStoreTesting"]),
+    tests(of: "RaftHTTPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork"]),
+    tests(of: "RaftTCPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork"]),
     tests(
       of: "RaftTransportTesting",
       with: [

@@ -1,4 +1,5 @@
 import RaftJSON
+import RaftStoreTesting
 
 @testable import Raft
 @testable import RaftCodec
@@ -87,16 +88,16 @@ extension Decoder {
   }
 
   private static var appends: [AppendRequest] {
-    var random = RandomValues(seed: 3)
-    return (0..<20).map { _ in random.append() }
+    var random = RandomVocabulary(seed: 3, forJSON: true)
+    return (0..<20).map { _ in random.appendRequest() }
   }
 
   private static var pieces: [PieceBody] {
-    var random = RandomValues(seed: 4)
+    var random = RandomVocabulary(seed: 4, forJSON: true)
     return (0..<5 as Range<UInt64>).map { offset in
-      let content = [1] + random.bytes()
+      let content = [1] + random.bytes(40)
       let snapshot = SnapshotMeta(
-        lastLogID: random.logID(), membership: random.logged(),
+        lastLogID: random.logID(), membership: random.loggedMembership(),
         byteCount: offset + UInt64(content.count), contentHash: random.number())
       return PieceBody(vote: random.vote(), snapshot: snapshot, offset: offset, content: content)
     }

@@ -1,8 +1,8 @@
-internal import Raft
+package import Raft
 internal import RaftPlatform
 
-/// An entry of the model, or one read from a store.
-struct ModelEntry: Sendable {
+/// An entry of the model, or one read from a store or received from a transport.
+package struct ModelEntry: Equatable, Sendable {
   let logID: LogID
   let kind: EntryKind
   let timestamp: Timestamp
@@ -67,4 +67,16 @@ struct ModelEntry: Sendable {
       }
     }
   }
+}
+
+extension ModelEntry: CustomStringConvertible {
+  package var description: String {
+    "\(self.kind) \(self.logID) of \(self.timestamp.nanoseconds) with \(self.payload.count) bytes "
+      + "\(self.payload.prefix(8))" + (self.membership.map { " and \($0)" } ?? "")
+  }
+}
+
+extension AppendRequest {
+  /// The entries one by one, however they are split into slices and chunks.
+  package var plainEntries: [ModelEntry] { self.entries.flatMap(ModelEntry.list) }
 }

@@ -110,29 +110,6 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
   }
 }
 
-/// Returns the first half of the content, then throws.
-final class BreakingReader: SnapshotReader {
-  private let half: Guarded<[UInt8]?>
-  private let thrown = Guarded(false)
-
-  init(_ content: [UInt8]) {
-    self.half = Guarded(Array(content.prefix(content.count / 2)))
-  }
-
-  /// Whether the error was thrown.
-  var hasThrown: Bool { self.thrown.withLock { $0 } }
-
-  func next() async throws(StorageError) -> [UInt8]? {
-    let half = self.half.withLock { half in
-      defer { half = nil }
-      return half
-    }
-    if let half, !half.isEmpty { return half }
-    self.thrown.withLock { $0 = true }
-    throw StorageError(.io, "the content breaks off here, on purpose")
-  }
-}
-
 /// Refuses all bytes.
 final class RefusingWriter: SnapshotWriter {
   private let thrown = Guarded(false)

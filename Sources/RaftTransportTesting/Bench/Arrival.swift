@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftConcurrency
+internal import RaftStoreTesting
 
 /// A message that reached a server, with its answer, which is still to be given.
 enum Arrival: Sendable {

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// A call of a connection, which may never end.
 ///
@@ -49,7 +50,7 @@ final class Call<Response: Sendable>: Sendable {
     switch try await self.result() {
     case .success(let response): return response
     case .failure(let error):
-      throw Deviation(expected: "an answer to \(self.name)", found: "the error \"\(error)\"")
+      throw Deviation(expected: "an answer to \(self.name)", error: error)
     }
   }
 

@@ -112,29 +112,3 @@ enum Samples {
       content: PieceReader(content, size: 100_003))
   }
 }
-
-/// An entry as a value that can be compared.
-struct SentEntry: Equatable, CustomStringConvertible {
-  let logID: LogID
-  let kind: EntryKind
-  let timestamp: Timestamp
-  let membership: Membership?
-  let payload: [UInt8]
-
-  /// All entries of an append.
-  static func all(of request: AppendRequest) -> [SentEntry] {
-    request.entries.flatMap { slice in
-      (slice.first.rawValue...slice.last.rawValue).map { index in
-        SentEntry(
-          logID: LogID(leader: slice.run.leader, index: LogIndex(index)), kind: slice.run.kind,
-          timestamp: slice.run.timestamp, membership: slice.run.membership,
-          payload: Array(slice.payload(at: LogIndex(index))))
-      }
-    }
-  }
-
-  var description: String {
-    "\(self.kind) \(self.logID) of \(self.timestamp.nanoseconds) with \(self.payload.count) bytes "
-      + "\(self.payload.prefix(8))" + (self.membership.map { " and \($0)" } ?? "")
-  }
-}

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 extension SnapshotReader {
   /// Reads all that is left; throws a deviation if it breaks off.
@@ -16,7 +17,7 @@ extension SnapshotReader {
     switch await read.next(within: patience) {
     case .success(let bytes)?: return bytes
     case .failure(let error)?:
-      throw Deviation(expected: "the whole content of a snapshot", found: "the error \"\(error)\"")
+      throw Deviation(expected: "the whole content of a snapshot", error: error)
     case nil:
       throw Deviation(
         expected: "the whole content of a snapshot", found: "its end does not arrive")

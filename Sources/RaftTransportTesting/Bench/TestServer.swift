@@ -1,6 +1,7 @@
 internal import Raft
 internal import RaftConcurrency
 internal import RaftMemoryStore
+internal import RaftStoreTesting
 
 /// A server that hands its messages to the case.
 final class TestServer: Sendable {

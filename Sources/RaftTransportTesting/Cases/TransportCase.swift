@@ -1,3 +1,5 @@
+internal import RaftStoreTesting
+
 /// One rule of the transports' contract, with the test for it.
 ///
 /// A case needs no test framework. With swift-testing:

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// Appends and heartbeats, one at a time.
 enum AppendRules {
@@ -102,7 +103,7 @@ enum AppendRules {
       }
       let error = try await call.failure(because: "it has twice the largest length")
       guard case .tooLarge = error else {
-        throw Deviation(expected: "the error tooLarge", found: "the error \"\(error)\"")
+        throw Deviation(expected: "the error tooLarge", error: error)
       }
       if let connection = connection as? any AppendStreaming {
         try await Self.expectStreamRefuses(tooLarge, over: connection, on: bench)
@@ -141,7 +142,7 @@ enum AppendRules {
     }
     try expect(arrived.contact, is: request.contact, "message header of \(name)")
     try expect(arrived.header, is: request.header, "header of \(name)")
-    try expect(SentEntry.all(of: arrived), is: SentEntry.all(of: request), "entries of \(name)")
+    try expect(arrived.plainEntries, is: request.plainEntries, "entries of \(name)")
     answer(.success(response))
     try expect(try await call.answer(), is: response, "answer to \(name)")
   }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// Connections that close and open.
 enum ConnectionRules {
@@ -23,7 +24,7 @@ enum ConnectionRules {
       default:
         throw Deviation(
           expected: "\(kind.name) that reached the peer: the error connectionLost",
-          found: "the error \"\(error)\"")
+          error: error)
       }
       arrival.succeed()
     }

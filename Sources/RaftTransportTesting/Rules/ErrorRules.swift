@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// What the sender learns when a message fails.
 enum ErrorRules {
@@ -44,7 +45,7 @@ enum ErrorRules {
         guard case .remote = error else {
           throw Deviation(
             expected: "\(kind.name) answered with \(answer): the error remote",
-            found: "the error \"\(error)\"")
+            error: error)
         }
       }
     }
@@ -68,7 +69,7 @@ enum ErrorRules {
         default:
           throw Deviation(
             expected: "\(kind.name): the error unreachable, connectionLost or timedOut",
-            found: "the error \"\(error)\"")
+            error: error)
         }
       }
     }

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// Messages that are under way at the same time.
 enum IndependenceRules {

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// Votes, transfers and reads, and the header of all messages.
 enum MessageRules {

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// Snapshots, whose content is larger than a message.
 enum SnapshotRules {
@@ -40,7 +41,7 @@ enum SnapshotRules {
   ) { bench in
     let (connection, peer) = try await bench.pair()
     var request = Samples.snapshot(Samples.content(300_000))
-    request.content = BreakingReader()
+    request.content = BreakingReader([1, 2, 3, 4, 5, 6])
     let broken = request
     let installing = peer.answerAll { arrival in
       guard case .snapshot(let request, let answer) = arrival else { return }
@@ -58,15 +59,5 @@ enum SnapshotRules {
       try await connection.installSnapshot(broken, within: .seconds(1))
     }
     _ = try await call.failure(because: "the content cannot be read")
-  }
-}
-
-/// Returns a piece, then an error.
-private final class BreakingReader: SnapshotReader {
-  private let first = PieceReader([1, 2, 3])
-
-  func next() async throws(StorageError) -> [UInt8]? {
-    if let piece = try await self.first.next() { return piece }
-    throw StorageError(.io, "the content breaks off here, on purpose")
   }
 }

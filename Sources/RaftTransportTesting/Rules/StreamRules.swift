@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// Appends that are sent without waiting for earlier answers, for connections that can.
 enum StreamRules {
@@ -191,7 +192,7 @@ enum StreamRules {
         try expect(response, is: Self.response(to: reply.number), "answer to \(reply.number)")
       case .failure(let error):
         throw Deviation(
-          expected: "the peer's answer to append \(reply.number)", found: "the error \"\(error)\"")
+          expected: "the peer's answer to append \(reply.number)", error: error)
       }
     }
     let call = bench.call(.append, over: connection)

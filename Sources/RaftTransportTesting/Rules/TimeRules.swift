@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftStoreTesting
 
 /// Calls whose answer does not come.
 enum TimeRules {
@@ -31,7 +32,7 @@ enum TimeRules {
       default:
         throw Deviation(
           expected: "\(kind.name): the error timedOut, connectionLost or unreachable",
-          found: "the error \"\(error)\"")
+          error: error)
       }
     }
     return errors

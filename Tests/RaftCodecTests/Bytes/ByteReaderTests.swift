@@ -39,9 +39,9 @@ struct ByteReaderTests {
   @Test("Too few bytes are refused with what is missing and where")
   func truncated() {
     var reader = ByteReader([1, 2, 3, 4, 5, 6], in: 1..<6, origin: 100)
-    #expect(refusal { () throws(CodecError) in _ = try reader.readUInt16("a width") } == nil)
+    #expect(refusal { try reader.readUInt16("a width") } == nil)
     #expect(
-      refusal { () throws(CodecError) in _ = try reader.readUInt32("a height") }
+      refusal { try reader.readUInt32("a height") }
         == CodecError(.truncated(needed: 4, available: 3), in: "a height", at: 102))
   }
 
@@ -49,7 +49,7 @@ struct ByteReaderTests {
   func trailing() {
     let reader = ByteReader([1, 2])
     #expect(
-      refusal { () throws(CodecError) in try reader.expectEnd(of: "a thing") }
+      refusal { try reader.expectEnd(of: "a thing") }
         == CodecError(.trailingBytes(2), in: "a thing", at: 0))
   }
 
@@ -57,7 +57,7 @@ struct ByteReaderTests {
   func count() {
     var reader = ByteReader([0xFF, 0xFF, 0xFF, 0xFF, 0])
     #expect(
-      refusal { () throws(CodecError) in _ = try reader.readCount("things", ofSize: 8) }
+      refusal { try reader.readCount("things", ofSize: 8) }
         == CodecError(
           .truncated(needed: 8 * 0xFFFF_FFFF, available: 1), in: "things", at: 0))
   }
@@ -66,15 +66,15 @@ struct ByteReaderTests {
   func values() {
     var text = ByteReader([2, 0, 0, 0, 0xC3, 0x28])
     #expect(
-      refusal { () throws(CodecError) in _ = try text.readText("a name") }
+      refusal { try text.readText("a name") }
         == CodecError(.invalid("the text is not UTF-8"), in: "a name", at: 4))
     var flag = ByteReader([2])
     #expect(
-      refusal { () throws(CodecError) in _ = try flag.readFlag("a mark") }
+      refusal { try flag.readFlag("a mark") }
         == CodecError(.invalid("0 or 1 is expected, not 2"), in: "a mark", at: 0))
     var reserved = ByteReader([0, 0, 4])
     #expect(
-      refusal { () throws(CodecError) in try reserved.readReserved(3, "flags") }
+      refusal { try reserved.readReserved(3, "flags") }
         == CodecError(.reservedBits(4), in: "flags", at: 2))
   }
 

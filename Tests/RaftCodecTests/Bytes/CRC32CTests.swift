@@ -1,4 +1,5 @@
 import RaftEngine
+import TestNetwork
 import Testing
 
 @testable import RaftCodec

@@ -1,5 +1,6 @@
 import RaftCodec
 import RaftEngine
+import TestNetwork
 import Testing
 
 @Suite("Log record")
@@ -119,12 +120,8 @@ struct LogRecordTests {
   func damage() {
     for record in Self.all {
       let bytes = self.encode(record)
-      expectEveryFlipRefused(of: bytes) { (bytes) throws(CodecError) in
-        _ = try self.decode(bytes)
-      }
-      expectEveryPrefixRefused(of: bytes) { (bytes) throws(CodecError) in
-        _ = try self.decode(bytes)
-      }
+      expectEveryFlipRefused(of: bytes) { _ = try self.decode($0) }
+      expectEveryPrefixRefused(of: bytes) { _ = try self.decode($0) }
     }
   }
 
@@ -136,9 +133,7 @@ struct LogRecordTests {
       let bytes = self.encode(record)
       #expect(bytes.count % 8 == 0)
       #expect(try self.decode(bytes) == record)
-      disturb(bytes, seed: UInt64(round), rounds: 20) { (bytes) throws(CodecError) in
-        _ = try self.decode(bytes)
-      }
+      disturb(bytes, seed: UInt64(round), rounds: 20) { _ = try self.decode($0) }
     }
   }
 
@@ -151,7 +146,7 @@ struct LogRecordTests {
     let seal = try ScannedRecord(
       of: self.encode(.seal), offset: SegmentHeader.size, salt: salt)
     #expect(
-      refusal { () throws(CodecError) in _ = try seal.entryRun() }
+      refusal { try seal.entryRun() }
         == CodecError(.invalid("a record of entries is expected"), in: "a record", at: 128))
   }
 
@@ -160,11 +155,9 @@ struct LogRecordTests {
     let bytes = self.encode(.seal)
     let salt = SegmentFixture().header.salt
     #expect(
-      refusal { () throws(CodecError) in _ = try ScannedRecord(of: bytes, offset: 136, salt: salt) }
+      refusal { try ScannedRecord(of: bytes, offset: 136, salt: salt) }
         == CodecError(.invalid("it belongs to byte 128"), in: "a record header", at: 136))
-    let other = refusal { () throws(CodecError) in
-      _ = try ScannedRecord(of: bytes, offset: 128, salt: salt + 1)
-    }
+    let other = refusal { try ScannedRecord(of: bytes, offset: 128, salt: salt + 1) }
     guard case .wrongChecksum = other?.reason else {
       Issue.record("another salt gives \(String(describing: other))")
       return

@@ -1,5 +1,6 @@
 import RaftCodec
 import RaftEngine
+import TestNetwork
 import Testing
 
 @Suite("Segments under random faults")

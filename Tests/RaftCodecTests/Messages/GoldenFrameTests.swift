@@ -86,12 +86,8 @@ struct GoldenFrameTests {
   @Test("No bit of a frame may change, and no byte may miss")
   func damage() throws {
     for fixture in Self.fixtures {
-      expectEveryFlipRefused(of: bytes(fixture)) { (bytes) throws(CodecError) in
-        _ = try FrameTests.decode(bytes)
-      }
-      expectEveryPrefixRefused(of: bytes(fixture)) { (bytes) throws(CodecError) in
-        _ = try FrameTests.decode(bytes)
-      }
+      expectEveryFlipRefused(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
+      expectEveryPrefixRefused(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
     }
   }
 

@@ -1,4 +1,5 @@
 import RaftEngine
+import TestNetwork
 import Testing
 
 @testable import RaftCodec
@@ -100,8 +101,8 @@ struct SnapshotFileTests {
   @Test("No bit of a file may change, and no byte may miss")
   func damage() throws {
     let (file, _) = self.encode(try Self.description(), [[1, 2, 3], [4, 5]])
-    expectEveryFlipRefused(of: file) { (bytes) throws(CodecError) in _ = try self.decode(bytes) }
-    expectEveryPrefixRefused(of: file) { (bytes) throws(CodecError) in _ = try self.decode(bytes) }
+    expectEveryFlipRefused(of: file) { _ = try self.decode($0) }
+    expectEveryPrefixRefused(of: file) { _ = try self.decode($0) }
   }
 
   @Test("Pieces that miss, stand twice, change places or come from another file are refused")
@@ -123,7 +124,7 @@ struct SnapshotFileTests {
       head + second + first + end, head + foreign + second + end, first + second + end,
       head + head[8...] + first + second + end,
     ] {
-      #expect(refusal { () throws(CodecError) in _ = try self.decode(wrong) } != nil)
+      #expect(refusal { try self.decode(wrong) } != nil)
     }
   }
 
@@ -139,9 +140,7 @@ struct SnapshotFileTests {
     let end = Array(file.suffix(SnapshotFileDecoder.endSize))
     let offset = file.count - end.count
     #expect(try decoder.meta(fromEnd: end, at: offset) == meta)
-    expectEveryFlipRefused(of: end) { (bytes) throws(CodecError) in
-      _ = try decoder.meta(fromEnd: bytes, at: offset)
-    }
+    expectEveryFlipRefused(of: end) { _ = try decoder.meta(fromEnd: $0, at: offset) }
   }
 
   @Test("Only the end of a file states the length and the hash of its content")
@@ -153,7 +152,7 @@ struct SnapshotFileTests {
       var writer = ByteWriter()
       writer.write(description)
       var reader = ByteReader(writer.bytes)
-      let refused = refusal { () throws(CodecError) in _ = try reader.readSnapshotDescription() }
+      let refused = refusal { try reader.readSnapshotDescription() }
       #expect((refused == nil) == (byteCount == 0 && contentHash == 0))
     }
   }
@@ -161,8 +160,6 @@ struct SnapshotFileTests {
   @Test("Changed and random files are read or refused")
   func disturbed() throws {
     let (file, _) = self.encode(try Self.description(), [[1, 2, 3], [4, 5]])
-    disturb(file, seed: 41, rounds: 1000) { (bytes) throws(CodecError) in
-      _ = try self.decode(bytes)
-    }
+    disturb(file, seed: 41, rounds: 1000) { _ = try self.decode($0) }
   }
 }

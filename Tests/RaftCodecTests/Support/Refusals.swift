@@ -1,27 +1,29 @@
 import RaftCodec
 import RaftEngine
+import TestNetwork
 import Testing
 
 /// The error that the closure throws; `nil` if it throws none.
-func refusal(_ body: () throws(CodecError) -> Void) -> CodecError? {
+func refusal<Value>(_ body: () throws -> Value) -> CodecError? {
   do {
-    try body()
+    _ = try body()
     return nil
   } catch {
-    return error
+    if !(error is CodecError) { Issue.record(error) }
+    return error as? CodecError
   }
 }
 
 /// Checks that the decoder refuses the bytes as soon as any one bit of them is another.
 func expectEveryFlipRefused(
   of bytes: [UInt8], sourceLocation: SourceLocation = #_sourceLocation,
-  _ decode: ([UInt8]) throws(CodecError) -> Void
+  _ decode: ([UInt8]) throws -> Void
 ) {
   var flipped = bytes
   for index in bytes.indices {
     for bit in 0..<8 {
       flipped[index] = bytes[index] ^ (1 << bit)
-      let refused = refusal { () throws(CodecError) in try decode(flipped) }
+      let refused = refusal { try decode(flipped) }
       if refused == nil {
         Issue.record("bit \(bit) of byte \(index) may change", sourceLocation: sourceLocation)
       }
@@ -33,11 +35,11 @@ func expectEveryFlipRefused(
 /// Checks that the decoder refuses every beginning of the bytes that is not all of them.
 func expectEveryPrefixRefused(
   of bytes: [UInt8], sourceLocation: SourceLocation = #_sourceLocation,
-  _ decode: ([UInt8]) throws(CodecError) -> Void
+  _ decode: ([UInt8]) throws -> Void
 ) {
   for count in bytes.indices {
     let prefix = Array(bytes[..<count])
-    if refusal({ () throws(CodecError) in try decode(prefix) }) == nil {
+    if refusal({ try decode(prefix) }) == nil {
       Issue.record("the first \(count) bytes are enough", sourceLocation: sourceLocation)
     }
   }
@@ -46,7 +48,7 @@ func expectEveryPrefixRefused(
 /// Gives the decoder changed and random bytes; it may read or refuse them, but must come back.
 func disturb(
   _ bytes: [UInt8], seed: UInt64, rounds: Int = 300,
-  _ decode: ([UInt8]) throws(CodecError) -> Void
+  _ decode: ([UInt8]) throws -> Void
 ) {
   var random = SeededGenerator(seed: seed)
   for round in 0..<rounds {
@@ -62,6 +64,6 @@ func disturb(
         changed.removeLast(Int.random(in: 0...changed.count, using: &random))
       }
     }
-    _ = refusal { () throws(CodecError) in try decode(changed) }
+    _ = refusal { try decode(changed) }
   }
 }

@@ -1,5 +1,6 @@
 import RaftCodec
 import RaftEngine
+import TestNetwork
 import Testing
 
 @Suite("Entry block")
@@ -62,12 +63,8 @@ struct EntryBlockTests {
       var reader = ByteReader(bytes)
       #expect(try reader.readEntryRun() == block.run)
       #expect(reader.remaining == 0)
-      expectEveryPrefixRefused(of: bytes) { (bytes) throws(CodecError) in
-        _ = try self.decode(bytes)
-      }
-      disturb(bytes, seed: UInt64(round), rounds: 60) { (bytes) throws(CodecError) in
-        _ = try self.decode(bytes)
-      }
+      expectEveryPrefixRefused(of: bytes) { _ = try self.decode($0) }
+      disturb(bytes, seed: UInt64(round), rounds: 60) { _ = try self.decode($0) }
     }
   }
 
@@ -88,7 +85,7 @@ struct EntryBlockTests {
   private func refused(_ changes: [Int: UInt8]) -> CodecError? {
     var bytes = self.encode(Self.commands)
     for (index, byte) in changes { bytes[index] = byte }
-    return refusal { () throws(CodecError) in _ = try self.decode(bytes) }
+    return refusal { try self.decode(bytes) }
   }
 
   @Test("What cannot be a block is refused")

@@ -70,7 +70,7 @@ struct MembershipCodingTests {
   ) -> CodecError? {
     var bytes = Self.encode(membership)
     bytes[index] = byte
-    return refusal { () throws(CodecError) in _ = try Self.decode(bytes) }
+    return refusal { try Self.decode(bytes) }
   }
 
   @Test("An unknown version, flag, rule or role is refused, never skipped")
@@ -101,7 +101,7 @@ struct MembershipCodingTests {
     bytes.append(0)
     bytes[0] += 1
     #expect(
-      refusal { () throws(CodecError) in _ = try Self.decode(bytes) }
+      refusal { try Self.decode(bytes) }
         == CodecError(.trailingBytes(1), in: "a membership", at: bytes.count - 1))
   }
 
@@ -125,7 +125,7 @@ struct MembershipCodingTests {
     bytes[24] = 2
     bytes[32] = 1
     #expect(
-      refusal { () throws(CodecError) in _ = try Self.decode(bytes) }
+      refusal { try Self.decode(bytes) }
         == CodecError(.invalid("its nodes do not ascend"), in: "a membership", at: 4))
   }
 
@@ -147,7 +147,7 @@ struct MembershipCodingTests {
     text([])
     writer.write(bytes: [0, 0, 0])
     var reader = ByteReader(writer.bytes)
-    let refused = refusal { () throws(CodecError) in _ = try reader.readMember() }
+    let refused = refusal { try reader.readMember() }
     #expect(
       refused
         == CodecError(.invalid("the key \"é\" occurs twice"), in: "a member's metadata", at: 41))

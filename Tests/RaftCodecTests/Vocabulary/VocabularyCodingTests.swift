@@ -1,5 +1,6 @@
 import RaftCodec
 import RaftEngine
+import TestNetwork
 import Testing
 
 @Suite("Vocabulary")
@@ -8,9 +9,13 @@ struct VocabularyCodingTests {
   private func check<Value: Equatable>(
     seed: UInt64, _ draw: (inout RandomVocabulary) -> Value,
     _ write: (inout ByteWriter, Value) -> Void,
-    _ read: (inout ByteReader) throws(CodecError) -> Value,
+    _ read: (inout ByteReader) throws -> Value,
     sourceLocation: SourceLocation = #_sourceLocation
   ) throws {
+    func decode(_ bytes: [UInt8]) throws {
+      var reader = ByteReader(bytes)
+      _ = try read(&reader)
+    }
     var vocabulary = RandomVocabulary(seed: seed)
     for round in 0..<60 {
       let value = draw(&vocabulary)
@@ -19,92 +24,43 @@ struct VocabularyCodingTests {
       var reader = ByteReader(writer.bytes)
       #expect(try read(&reader) == value, sourceLocation: sourceLocation)
       #expect(reader.remaining == 0, sourceLocation: sourceLocation)
-      expectEveryPrefixRefused(of: writer.bytes, sourceLocation: sourceLocation) {
-        (bytes) throws(CodecError) in
-        var reader = ByteReader(bytes)
-        _ = try read(&reader)
-      }
-      disturb(writer.bytes, seed: UInt64(round), rounds: 40) { (bytes) throws(CodecError) in
-        var reader = ByteReader(bytes)
-        _ = try read(&reader)
-      }
+      expectEveryPrefixRefused(of: writer.bytes, sourceLocation: sourceLocation, decode)
+      disturb(writer.bytes, seed: UInt64(round), rounds: 40, decode)
     }
   }
 
   @Test("Positions in time and log come back as they were")
   func positions() throws {
+    try self.check(seed: 1, { $0.leader() }, { $0.write($1) }, { try $0.readLeaderID() })
+    try self.check(seed: 2, { $0.vote() }, { $0.write($1) }, { try $0.readVote() })
+    try self.check(seed: 3, { $0.logID() }, { $0.write($1) }, { try $0.readLogID() })
     try self.check(
-      seed: 1, { $0.leader() }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readLeaderID()
-      })
+      seed: 4, { $0.maybe { $0.logID() } }, { $0.write($1) }, { try $0.readOptionalLogID() })
     try self.check(
-      seed: 2, { $0.vote() }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readVote()
-      })
-    try self.check(
-      seed: 3, { $0.logID() }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readLogID()
-      })
-    try self.check(
-      seed: 4, { $0.maybe { $0.logID() } }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readOptionalLogID()
-      })
-    try self.check(
-      seed: 5, { $0.maybe { $0.vote() } }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readOptionalVote()
-      })
+      seed: 5, { $0.maybe { $0.vote() } }, { $0.write($1) }, { try $0.readOptionalVote() })
   }
 
   @Test("Identities come back as they were")
   func identities() throws {
-    try self.check(
-      seed: 6, { $0.node() }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readNodeID()
-      })
+    try self.check(seed: 6, { $0.node() }, { $0.write($1) }, { try $0.readNodeID() })
     try self.check(
       seed: 7, { $0.maybe { $0.incarnation() } }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readOptionalIncarnation()
-      })
+      { try $0.readOptionalIncarnation() })
     try self.check(
-      seed: 8, { $0.maybe { $0.cluster() } }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readOptionalClusterID()
-      })
+      seed: 8, { $0.maybe { $0.cluster() } }, { $0.write($1) }, { try $0.readOptionalClusterID() })
   }
 
   @Test("Members and memberships come back as they were")
   func memberships() throws {
+    try self.check(seed: 9, { $0.member($0.node()) }, { $0.write($1) }, { try $0.readMember() })
+    try self.check(seed: 10, { $0.membership() }, { $0.write($1) }, { try $0.readMembership() })
     try self.check(
-      seed: 9, { $0.member($0.node()) }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readMember()
-      })
-    try self.check(
-      seed: 10, { $0.membership() }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readMembership()
-      })
-    try self.check(
-      seed: 11, { $0.loggedMembership() }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readLoggedMembership()
-      })
+      seed: 11, { $0.loggedMembership() }, { $0.write($1) }, { try $0.readLoggedMembership() })
   }
 
   @Test("What a snapshot stands for comes back as it was")
   func snapshotMeta() throws {
-    try self.check(
-      seed: 12, { $0.snapshotMeta() }, { $0.write($1) },
-      {
-        (reader) throws(CodecError) in try reader.readSnapshotMeta()
-      })
+    try self.check(seed: 12, { $0.snapshotMeta() }, { $0.write($1) }, { try $0.readSnapshotMeta() })
   }
 
   @Test("A term or index that leaves no room to count on is refused")
@@ -114,11 +70,11 @@ struct VocabularyCodingTests {
     var term = ByteReader(writer.bytes)
     let explanation = "9223372036854775808 is too large: it must be below 2^63"
     #expect(
-      refusal { () throws(CodecError) in _ = try term.readTerm() }
+      refusal { try term.readTerm() }
         == CodecError(.invalid(explanation), in: "a term", at: 0))
     var index = ByteReader(writer.bytes)
     #expect(
-      refusal { () throws(CodecError) in _ = try index.readLogIndex() }
+      refusal { try index.readLogIndex() }
         == CodecError(.invalid(explanation), in: "a log index", at: 0))
   }
 }

@@ -1,6 +1,7 @@
 import Raft
 import RaftHTTP
 import RaftJSON
+import TestNetwork
 import Testing
 
 @testable import RaftHTTPTransport
@@ -107,7 +108,7 @@ struct AppendAnswerTests {
 
   @Test("What is written at random is read back", arguments: 0..<50)
   func roundTrip(seed: UInt64) throws {
-    var values = RandomValues(seed: seed)
+    var values = RandomVocabulary(seed: seed, forJSON: true)
     let end = values.maybe { $0.logID() }
     let outcome: AppendOutcome =
       switch values.number(0...3) {
@@ -118,7 +119,7 @@ struct AppendAnswerTests {
       }
     let response = AppendResponse(
       outcome: outcome, incarnation: values.maybe { $0.incarnation() },
-      digest: values.maybe { StateDigest(index: LogIndex($0.ordinal()), value: $0.number()) },
+      digest: values.maybe { $0.digest() },
       flushAge: UInt32(truncatingIfNeeded: values.number()))
     let answer = AppendAnswer(response: response, end: end)
     let root = try JSONDocument(answer.jsonBytes()).root

@@ -1,4 +1,6 @@
 import Raft
+import RaftStoreTesting
+import TestNetwork
 import Testing
 
 @testable import RaftHTTPTransport
@@ -169,9 +171,9 @@ struct AppendBodyTests {
 
   @Test("What is written at random is read back", arguments: 0..<200)
   func roundTrip(seed: UInt64) throws {
-    var values = RandomValues(seed: seed)
-    let request = values.append()
-    let body = try AppendBody(request, values.coin() ? .embedded : .base64).bytes()
+    var values = RandomVocabulary(seed: seed, forJSON: true)
+    let request = values.appendRequest()
+    let body = try AppendBody(request, values.chance() ? .embedded : .base64).bytes()
     let read = try AppendRequest(body: body, contact: request.contact)
     #expect(read.header == request.header)
     #expect(read.plainEntries == request.plainEntries)

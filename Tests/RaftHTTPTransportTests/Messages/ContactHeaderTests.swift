@@ -1,5 +1,6 @@
 import Raft
 import RaftHTTP
+import TestNetwork
 import Testing
 
 @testable import RaftHTTPTransport
@@ -82,8 +83,8 @@ struct ContactHeaderTests {
 
   @Test("What is written at random is read back", arguments: 0..<50)
   func roundTrip(seed: UInt64) throws {
-    var values = RandomValues(seed: seed)
-    let contact = values.contact()
+    var values = RandomVocabulary(seed: seed, forJSON: true)
+    let contact = values.fullContact()
     #expect(try Contact(contact.headers) == contact)
   }
 }

@@ -1,5 +1,6 @@
 import Raft
 import RaftJSON
+import TestNetwork
 import Testing
 
 @testable import RaftHTTPTransport
@@ -136,24 +137,14 @@ struct ElectionShapeTests {
     func check<Value: JSONShape & Equatable>(_ value: Value) throws {
       #expect(try Value(json: try JSONDocument(value.jsonBytes()).root) == value)
     }
-    var values = RandomValues(seed: seed)
+    var values = RandomVocabulary(seed: seed, forJSON: true)
     try check(values.membership())
-    try check(values.logged())
-    try check(
-      VoteRequest(
-        vote: values.vote(), lastLogID: values.maybe { $0.logID() },
-        transferredFrom: values.maybe { $0.vote() }))
-    try check(
-      VoteResponse(
-        vote: values.vote(), isGranted: values.coin(), lastLogID: values.maybe { $0.logID() },
-        incarnation: values.maybe { $0.incarnation() }))
+    try check(values.loggedMembership())
+    try check(values.voteRequest())
+    try check(values.voteResponse())
     try check(
       TransferRequest(
-        from: values.vote(), to: values.nodeID(), lastLogID: values.maybe { $0.logID() }))
-    try check(
-      SnapshotMeta(
-        lastLogID: values.logID(), membership: values.logged(),
-        form: values.coin() ? .data : .handle, byteCount: values.number(),
-        contentHash: values.number()))
+        from: values.vote(), to: values.node(), lastLogID: values.maybe { $0.logID() }))
+    try check(values.snapshotMeta())
   }
 }

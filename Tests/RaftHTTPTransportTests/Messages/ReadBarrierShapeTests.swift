@@ -1,5 +1,6 @@
 import Raft
 import RaftJSON
+import TestNetwork
 import Testing
 
 @testable import RaftHTTPTransport

@@ -1,6 +1,8 @@
 import Raft
 import RaftHTTP
 import RaftSockets
+import RaftStoreTesting
+import TestNetwork
 import TestPace
 import Testing
 
@@ -10,7 +12,9 @@ import Testing
 struct ConnectionTests {
   private static let limit = Duration.seconds(5).patient
 
-  private static func vote(_ connection: any PeerConnection) async throws -> VoteResponse {
+  private static func vote(_ connection: any PeerConnection) async throws(TransportError)
+    -> VoteResponse
+  {
     try await connection.vote(
       VoteRequest(vote: Sample.vote, lastLogID: nil), contact: Sample.contact, within: Self.limit)
   }
@@ -20,10 +24,7 @@ struct ConnectionTests {
     _ connection: any PeerConnection
   ) async -> Result<VoteResponse, TransportError> {
     do throws(TransportError) {
-      return .success(
-        try await connection.vote(
-          VoteRequest(vote: Sample.vote, lastLogID: nil), contact: Sample.contact,
-          within: Self.limit))
+      return .success(try await Self.vote(connection))
     } catch {
       return .failure(error)
     }
@@ -33,11 +34,7 @@ struct ConnectionTests {
   private static func error(_ answer: HTTPResponse) async throws -> TransportError? {
     var result: TransportError?
     try await CannedServer.with(answer) { canned in
-      do {
-        _ = try await Self.vote(canned.connection)
-      } catch let error as TransportError {
-        result = error
-      }
+      if case .failure(let error) = await Self.outcome(canned.connection) { result = error }
     }
     return result
   }
@@ -81,7 +78,7 @@ struct ConnectionTests {
         try await connection.installSnapshot(
           SnapshotRequest(
             contact: Sample.contact, vote: Sample.vote, snapshot: meta,
-            content: Pieces([.success([1]), .success([2, 3])])),
+            content: PieceReader([1, 2, 3], size: 2)),
           within: Self.limit)
       }
       try await expectArrival(
@@ -244,14 +241,11 @@ struct ConnectionTests {
   func largeSnapshot() async throws {
     try await CannedServer.with(HTTPResponse(), bodyBytesMax: 1000) { canned in
       for (size, count) in [(300, 1), (400, 2)] {
-        let pieces = (0..<count).map { _ in
-          Result<[UInt8], StorageError>.success([UInt8](repeating: 200, count: size))
-        }
         let request = SnapshotRequest(
           contact: Sample.contact, vote: Sample.vote,
           snapshot: SnapshotMeta(
             lastLogID: Sample.logID(1), membership: .none, byteCount: UInt64(size * count)),
-          content: Pieces(pieces))
+          content: PieceReader([UInt8](repeating: 200, count: size * count), size: size))
         await #expect {
           try await canned.connection.installSnapshot(request, within: Self.limit)
         } throws: { error in
@@ -270,9 +264,10 @@ struct ConnectionTests {
       let request = SnapshotRequest(
         contact: Sample.contact, vote: Sample.vote,
         snapshot: SnapshotMeta(lastLogID: Sample.logID(1), membership: .none),
-        content: Pieces([.success([1]), .failure(StorageError(.corrupted, "bad block"))]))
+        content: BreakingReader([1, 2]))
       await #expect(
-        throws: TransportError.remote("the snapshot could not be read on this node: bad block")
+        throws: TransportError.remote(
+          "the snapshot could not be read on this node: the content breaks off here, on purpose")
       ) { try await canned.connection.installSnapshot(request, within: Self.limit) }
     }
   }

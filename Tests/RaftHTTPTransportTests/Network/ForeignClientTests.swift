@@ -4,6 +4,7 @@ import RaftHTTP
 import RaftHTTPTransport
 import RaftMemoryStore
 import RaftSockets
+import TestNetwork
 import TestPace
 import Testing
 

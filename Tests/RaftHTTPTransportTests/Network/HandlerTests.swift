@@ -1,6 +1,7 @@
 import Raft
 import RaftHTTP
 import RaftJSON
+import TestNetwork
 import TestPace
 import Testing
 
@@ -182,7 +183,7 @@ struct HandlerTests {
     try await Self.withNode { server, handler in
       // For another node: whatever is still a message is refused as such, and changes nothing.
       let contact = Contact(cluster: Self.cluster, sender: 2, receiver: 3)
-      var values = RandomValues(seed: 1)
+      var values = RandomVocabulary(seed: 1, forJSON: true)
       var statuses: [HTTPStatus: Int] = [:]
       for round in 0..<3000 {
         let (route, body) = try Self.message(round, &values)
@@ -203,18 +204,18 @@ struct HandlerTests {
   }
 
   private static func message(
-    _ round: Int, _ values: inout RandomValues
+    _ round: Int, _ values: inout RandomVocabulary
   ) throws -> (RaftRoute, [UInt8]) {
     switch round % 5 {
-    case 0: (.append, try AppendBody(values.append(), .embedded).bytes())
+    case 0: (.append, try AppendBody(values.appendRequest(), .embedded).bytes())
     case 1: (.vote, VoteRequest(vote: values.vote(), lastLogID: values.logID()).jsonBytes())
     case 2:
       (
         .snapshot,
         SnapshotBody(
           vote: values.vote(),
-          snapshot: SnapshotMeta(lastLogID: values.logID(), membership: values.logged()),
-          content: values.bytes()
+          snapshot: SnapshotMeta(lastLogID: values.logID(), membership: values.loggedMembership()),
+          content: values.bytes(40)
         ).jsonBytes()
       )
     case 3:
@@ -223,8 +224,8 @@ struct HandlerTests {
         PieceBody(
           vote: values.vote(),
           snapshot: SnapshotMeta(
-            lastLogID: values.logID(), membership: values.logged(), byteCount: 100),
-          offset: values.number(0...50), content: values.bytes() + [1]
+            lastLogID: values.logID(), membership: values.loggedMembership(), byteCount: 100),
+          offset: values.number(0...50), content: values.bytes(40) + [1]
         ).bytes()
       )
     default:
@@ -236,7 +237,7 @@ struct HandlerTests {
   }
 
   /// The bytes with some of them changed, doubled, taken out, or cut off.
-  private static func damaged(_ bytes: [UInt8], _ values: inout RandomValues) -> [UInt8] {
+  private static func damaged(_ bytes: [UInt8], _ values: inout RandomVocabulary) -> [UInt8] {
     var bytes = bytes
     let marks = Array(#"{}[]",:0129-.eE\/untrf"#.utf8) + [0, 0x80, 0xFF]
     for _ in 0...values.number(0...2) where !bytes.isEmpty {

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import TestNetwork
 import Testing
 
 @testable import Raft
@@ -17,7 +18,7 @@ struct IncomingSnapshotsTests {
   }
 
   /// Takes in snapshots as a node does, one after the other.
-  private final class Receiver: Sendable {
+  final class Receiver: Sendable {
     let contents = Guarded<[[UInt8]]>([])
 
     func install(_ request: SnapshotRequest) async throws(RequestError) -> SnapshotResponse {
@@ -32,7 +33,7 @@ struct IncomingSnapshotsTests {
     }
   }
 
-  private static func incoming(_ receiver: Receiver) -> IncomingSnapshots {
+  static func incoming(_ receiver: Receiver) -> IncomingSnapshots {
     IncomingSnapshots { request throws(RequestError) in try await receiver.install(request) }
   }
 

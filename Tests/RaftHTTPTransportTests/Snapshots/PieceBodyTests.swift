@@ -1,4 +1,5 @@
 import RaftCodec
+import TestNetwork
 import Testing
 
 @testable import Raft

@@ -1,6 +1,7 @@
 import RaftConcurrency
 import RaftHTTP
 import RaftSockets
+import TestNetwork
 import TestPace
 import Testing
 
@@ -23,17 +24,8 @@ struct SnapshotSendingTests {
     _ fate: @escaping @Sendable (Int) -> Fate,
     _ body: (HTTPPeerConnection, Guarded<[[UInt8]]>) async throws -> Void
   ) async throws {
-    let contents = Guarded<[[UInt8]]>([])
-    let incoming = IncomingSnapshots { request throws(RequestError) in
-      var content: [UInt8] = []
-      do throws(StorageError) {
-        while let piece = try await request.content.next() { content += piece }
-      } catch {
-        throw .interrupted(error)
-      }
-      contents.withLock { $0.append(content) }
-      return SnapshotResponse(vote: Sample.vote, incarnation: nil)
-    }
+    let receiver = IncomingSnapshotsTests.Receiver()
+    let incoming = IncomingSnapshotsTests.incoming(receiver)
     let count = Guarded(0)
     try await withLoop { loop in
       let server = try await HTTPServer.bind(
@@ -56,15 +48,12 @@ struct SnapshotSendingTests {
         pace: SnapshotPace(bytesPerSecondMax: bytesPerSecondMax),
         patience: PiecePatience(
           resumption: .seconds(120), piece: pieceTime, pause: .milliseconds(1)))
-      do {
-        try await body(connection, contents)
-      } catch {
+      try await withCleanup {
+        try await body(connection, receiver.contents)
+      } cleanup: {
         await client.close()
         await server.shutdown(within: .zero)
-        throw error
       }
-      await client.close()
-      await server.shutdown(within: .zero)
     }
   }
 

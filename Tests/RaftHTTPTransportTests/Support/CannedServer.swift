@@ -1,6 +1,7 @@
 import Raft
 import RaftHTTP
 import RaftSockets
+import TestNetwork
 
 @testable import RaftHTTPTransport
 
@@ -41,15 +42,12 @@ struct CannedServer {
       let member = Member(id: 2, address: server.address.description)
       let canned = CannedServer(
         server: server, connection: transport.connection(to: member), arrivals: arrivals)
-      do {
+      try await withCleanup {
         try await body(canned)
-      } catch {
+      } cleanup: {
         await client.close()
         await server.shutdown(within: .zero)
-        throw error
       }
-      await client.close()
-      await server.shutdown(within: .zero)
     }
   }
 }

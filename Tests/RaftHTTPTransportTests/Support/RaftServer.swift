@@ -3,73 +3,39 @@ import RaftConcurrency
 import RaftHTTP
 import RaftMemoryStore
 import RaftSockets
-import RaftStoreTesting
-import TestPace
+import TestNetwork
 
 @testable import RaftHTTPTransport
 
 /// A node behind a raft port of its own, over memory stores that survive its restart.
-final class RaftServer: Sendable {
+final class RaftServer: JournalServer {
   private struct Life: Sendable {
     let node: RaftNode<Journal>
     let handler: RaftHTTPHandler
     let run: Task<Void, Never>
   }
 
-  /// What answers at the port at a time.
-  private final class Desk: Sendable {
-    let life = Guarded<Life?>(nil)
-
-    func respond(to request: HTTPRequest) async -> HTTPResponse {
-      guard let life = self.life.withLock({ $0 }) else {
-        return .text("not started", .serviceUnavailable)
-      }
-      return await life.handler.respond(to: request)
-    }
-  }
-
-  static var configuration: Configuration {
-    var configuration = Configuration()
-    configuration.heartbeatInterval = .milliseconds(50)
-    configuration.electionTimeoutMin = .milliseconds(500)
-    configuration.electionTimeoutMax = .milliseconds(1000)
-    configuration.readTimeout = .seconds(2)
-    // In real time, and for a machine that is busy with other tests.
-    configuration.appendTimeout = .seconds(10)
-    return configuration
-  }
-
-  static let limit = Duration.seconds(10).patient
-
-  /// The nodes' clock; it waits while the machine is busy with other tests.
-  static let clock = {
-    let clock = PatientClock()
-    Task { await clock.run() }
-    return clock
-  }()
-
   let id: NodeID
   let member: Member
   private let configuration: Configuration
   private let log = MemoryLogStore()
   private let snapshots = MemorySnapshotStore()
-  private let loop: EventLoop
   private let server: HTTPServer
   private let client: HTTPClient
   private let transport: HTTPTransport
-  private let desk: Desk
+  private let life = Guarded<Life?>(nil)
 
   /// Opens the port; the node is started by ``start()``.
   init(
     _ id: NodeID, on loop: EventLoop, _ configuration: Configuration = RaftServer.configuration
   ) async throws {
-    let desk = Desk()
+    let life = self.life
     self.id = id
     self.configuration = configuration
-    self.loop = loop
-    self.desk = desk
     self.server = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, .raftPort()) {
-      await desk.respond(to: $0)
+      request in
+      await life.withLock { $0 }?.handler.respond(to: request)
+        ?? .text("not started", .serviceUnavailable)
     }
     self.member = Member(id: id, address: self.server.address.description)
     self.client = HTTPClient(on: loop)
@@ -78,7 +44,7 @@ final class RaftServer: Sendable {
   }
 
   var node: RaftNode<Journal> {
-    guard let life = self.desk.life.withLock({ $0 }) else { preconditionFailure("not started") }
+    guard let life = self.life.withLock({ $0 }) else { preconditionFailure("not started") }
     return life.node
   }
 
@@ -103,12 +69,12 @@ final class RaftServer: Sendable {
       }
     }
     let life = Life(node: node, handler: RaftHTTPHandler(node), run: run)
-    self.desk.life.withLock { $0 = life }
+    self.life.withLock { $0 = life }
   }
 
   /// Stops the node; the port stays open and answers for a node that does not run.
   func stop() async {
-    guard let life = self.desk.life.withLock({ $0 }) else { return }
+    guard let life = self.life.withLock({ $0 }) else { return }
     await life.node.shutdown()
     await life.run.value
   }
@@ -117,19 +83,6 @@ final class RaftServer: Sendable {
     await self.stop()
     await self.client.close()
     await self.server.shutdown(within: .zero)
-  }
-}
-
-/// Runs the body with an event loop, and ends it whatever comes of it.
-func withLoop<Value>(_ body: (EventLoop) async throws -> Value) async throws -> Value {
-  let loop = try EventLoop.start()
-  do {
-    let value = try await body(loop)
-    await loop.shutdown()
-    return value
-  } catch {
-    await loop.shutdown()
-    throw error
   }
 }
 
@@ -143,13 +96,11 @@ func withServers(
     for number in 1...count {
       servers.append(try await RaftServer(NodeID(number), on: loop, configuration))
     }
-    do {
+    try await withCleanup {
       for server in servers { try server.start() }
       try await body(servers)
-    } catch {
+    } cleanup: {
       for server in servers { await server.close() }
-      throw error
     }
-    for server in servers { await server.close() }
   }
 }

@@ -1,4 +1,5 @@
 import Raft
+import TestNetwork
 import TestPace
 import Testing
 
@@ -17,10 +18,8 @@ struct ClusterTests {
         }
         return try await group.reduce(into: [:]) { $0[$1.1] = $1.0 }
       }
-      let end = try #require(leader.metrics.lastLogID)
       for server in servers {
-        _ = try await server.node.wait(for: .applied(atLeast: end.index), within: RaftServer.limit)
-        let lines = try await server.node.read { $0.lines }
+        let lines = try await server.lines(caughtUpWith: leader)
         #expect(lines.count == commands.count)
         #expect(places.allSatisfy { lines[$0 - 1] == $1 })
       }
@@ -55,59 +54,22 @@ struct ClusterTests {
       _ = try await leader.write("2")
       await servers[0].lines.next(with: away)
       try await servers[2].start()
-      let last = try #require(leader.metrics.lastLogID)
-      _ = try await servers[2].node.wait(
-        for: .applied(atLeast: last.index), within: RaftServer.limit)
-      #expect(try await servers[2].node.read { $0.lines } == ["1", "2"])
+      #expect(try await servers[2].lines(caughtUpWith: leader) == ["1", "2"])
     }
   }
 
   @Test("Leadership goes to another server when its leader stops")
   func takeOver() async throws {
-    try await withServers(3) { servers in
-      let leader = try await found(servers)
-      _ = try await leader.write("1")
-      await servers[0].stop()
-      let successor = try await withThrowingTaskGroup(of: NodeID?.self) { group in
-        for server in servers.dropFirst() {
-          let node = server.node
-          group.addTask {
-            (try? await node.wait(for: .servingLeader, within: RaftServer.limit))?.id
-          }
-        }
-        let first = try await group.next() ?? nil
-        group.cancelAll()
-        return first
-      }
-      let node = try #require(servers.dropFirst().first { $0.id == successor }).node
-      #expect(try await node.write("2") == 2)
-    }
+    try await withServers(3) { try await expectFailover($0) }
   }
 
   @Test("A message that reaches the wrong server or cluster is refused as such")
   func wrongServer() async throws {
     try await withServers(2) { servers in
-      for server in servers {
-        // Each is a cluster of its own.
-        try await server.node.bootstrap(with: [server.member])
-        _ = try await server.node.wait(for: .servingLeader, within: RaftServer.limit)
-      }
-      let clusters = try servers.map { try #require($0.node.metrics.cluster) }
-      let connection = servers[0].transport.connection(to: servers[1].member)
+      try await expectMisdirectedVotesRejected(servers)
+      let connection = servers[0].connection(to: servers[1].member)
       let request = VoteRequest(vote: .initial, lastLogID: nil)
-      await #expect(
-        throws: TransportError.refused(.wrongCluster(theirs: clusters[0], ours: clusters[1]))
-      ) {
-        try await connection.vote(
-          request, contact: Contact(cluster: clusters[0], sender: 1, receiver: 2),
-          within: RaftServer.limit)
-      }
-      await #expect(throws: TransportError.refused(.wrongNode(meant: 3, reached: 2))) {
-        try await connection.preVote(
-          request, contact: Contact(cluster: clusters[1], sender: 1, receiver: 3),
-          within: RaftServer.limit)
-      }
-      var contact = Contact(cluster: clusters[1], sender: 1, receiver: 2)
+      var contact = Contact(cluster: servers[1].node.metrics.cluster, sender: 1, receiver: 2)
       contact.group = 7
       await #expect(throws: TransportError.remote("there is no group 7 here")) {
         try await connection.vote(request, contact: contact, within: RaftServer.limit)
@@ -128,19 +90,13 @@ struct ClusterTests {
         await servers[0].lines.next(with: "it does not support frames: messages are sent as JSON")
         let commands = (0..<20).map { "line \($0)" }
         for command in commands { _ = try await leader.write(command) }
-        let last = try #require(leader.metrics.lastLogID)
-        _ = try await servers[2].node.wait(
-          for: .applied(atLeast: last.index), within: RaftServer.limit)
-        #expect(try await servers[2].node.read { $0.lines } == commands)
+        #expect(try await servers[2].lines(caughtUpWith: leader) == commands)
 
         await servers[2].stop()
         try await servers[2].start()
         await relay.nextUpgrade()
         #expect(try await leader.write("last") == 21)
-        let end = try #require(leader.metrics.lastLogID)
-        _ = try await servers[2].node.wait(
-          for: .applied(atLeast: end.index), within: RaftServer.limit)
-        #expect(try await servers[2].node.read { $0.lines } == commands + ["last"])
+        #expect(try await servers[2].lines(caughtUpWith: leader) == commands + ["last"])
       }
     }
   }

@@ -1,5 +1,6 @@
 import Raft
 import RaftTCPTransport
+import TestNetwork
 import TestPace
 import Testing
 

@@ -1,4 +1,5 @@
 import Raft
+import TestNetwork
 import TestPace
 import Testing
 
@@ -31,9 +32,7 @@ struct SnapshotTests {
 
   private static func catchUp(_ server: RaftServer, _ leader: RaftNode<Journal>) async throws {
     _ = try await leader.write("last")
-    let last = try #require(leader.metrics.lastLogID)
-    _ = try await server.node.wait(for: .applied(atLeast: last.index), within: RaftServer.limit)
-    #expect(try await server.node.read { $0.lines } == Self.commands + ["last"])
+    #expect(try await server.lines(caughtUpWith: leader) == Self.commands + ["last"])
     #expect(server.node.metrics.snapshot != nil)
   }
 

@@ -2,6 +2,7 @@ import Raft
 import RaftCodec
 import RaftConcurrency
 import RaftSockets
+import TestNetwork
 import TestPace
 import Testing
 
@@ -229,14 +230,9 @@ struct PeerTests {
 
   @Test("Each message is answered once, whatever the peer and the clock do", arguments: 1...4)
   func onceEach(_ seed: UInt64) async throws {
-    let random = Guarded(seed)
+    let random = Guarded(SeededGenerator(seed: seed))
     /// A number below `bound`.
-    @Sendable func draw(_ bound: UInt64) -> UInt64 {
-      random.withLock { state in
-        state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-        return (state >> 33) % bound
-      }
-    }
+    @Sendable func draw(_ bound: UInt64) -> UInt64 { random.withLock { $0.next() % bound } }
     let count = 400
     let answers = Guarded([Int](repeating: 0, count: count))
     try await StagedPeer.with { connection in

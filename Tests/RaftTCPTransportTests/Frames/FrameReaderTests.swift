@@ -1,5 +1,6 @@
 import Raft
 import RaftCodec
+import TestNetwork
 import Testing
 
 @testable import RaftTCPTransport
@@ -11,7 +12,7 @@ struct FrameReaderTests {
     Frame(contact: Sample.contact, exchange: 2, message: .snapshotProgress(0)),
     Frame(
       contact: Sample.contact, exchange: 3,
-      message: .append(Sample.append([Sample.slice(from: 1, ["a", "bc", ""])]).message)),
+      message: .append(Sample.append([Sample.slice(from: 1, ["a", "bc", ""], at: 5)]).message)),
   ]
 
   private static let stream: [UInt8] = {
@@ -66,8 +67,8 @@ struct FrameReaderTests {
   func sharedEntries() throws {
     var encoder = EntryEncoder()
     for entries in [
-      [Sample.slice(from: 1, ["a", "bc", ""])],
-      [Sample.slice(from: 1, ["a", "bc"]), Sample.slice(from: 3, ["d"])],
+      [Sample.slice(from: 1, ["a", "bc", ""], at: 5)],
+      [Sample.slice(from: 1, ["a", "bc"], at: 5), Sample.slice(from: 3, ["d"], at: 5)],
     ] {
       var earlier: [UInt8]?
       for receiver: NodeID in [2, 3] {

@@ -1,13 +1,12 @@
 import Raft
 import RaftConcurrency
 import RaftMemoryStore
-import RaftStoreTesting
-import TestPace
+import TestNetwork
 
 @testable import RaftTCPTransport
 
 /// A node behind a raft port, over memory stores that survive its restart.
-final class RaftServer: Sendable {
+final class RaftServer: JournalServer {
   private struct Life: Sendable {
     let node: RaftNode<Journal>
     let transport: TCPTransport
@@ -15,22 +14,6 @@ final class RaftServer: Sendable {
     let run: Task<Void, Never>
   }
 
-  static var configuration: Configuration {
-    var configuration = Configuration()
-    configuration.heartbeatInterval = .milliseconds(50)
-    configuration.electionTimeoutMin = .milliseconds(500)
-    configuration.electionTimeoutMax = .milliseconds(1000)
-    configuration.readTimeout = .seconds(2)
-    // In real time, and for a machine that is busy with other tests.
-    configuration.appendTimeout = .seconds(10)
-    return configuration
-  }
-
-  static let limit = Duration.seconds(20).patient
-
-  /// The nodes' clock; it waits while the machine is busy with other tests.
-  private static let clock = PatientClock()
-  private static let ticking = Task { await clock.run() }
   /// Below those that the system gives away, so that a server finds its port free again.
   private static let ports: Range<UInt16> = 10_000..<30_000
 
@@ -44,7 +27,6 @@ final class RaftServer: Sendable {
 
   /// The node is started by ``start(_:)``.
   init(_ id: NodeID, _ configuration: Configuration = RaftServer.configuration) {
-    _ = Self.ticking
     self.id = id
     self.configuration = configuration
   }
@@ -58,6 +40,8 @@ final class RaftServer: Sendable {
   var transport: TCPTransport { self.current.transport }
   var port: RaftPort { self.current.port }
   var member: Member { Member(id: self.id, address: self.port.address) }
+
+  func connection(to member: Member) -> any PeerConnection { self.transport.connection(to: member) }
 
   /// Starts a node with what the stores hold, at the port that it had before.
   func start(_ change: (inout TCPTransport.Configuration) -> Void = { _ in }) async throws {
@@ -117,21 +101,10 @@ func withServers(
   _ body: ([RaftServer]) async throws -> Void
 ) async throws {
   let servers = (1...count).map { RaftServer(NodeID($0), configuration) }
-  do {
+  try await withCleanup {
     for server in servers { try await server.start { change(server.id, &$0) } }
     try await body(servers)
-  } catch {
+  } cleanup: {
     for server in servers { await server.stop() }
-    throw error
   }
-  for server in servers { await server.stop() }
-}
-
-/// Founds a cluster of all servers; the first one leads it.
-func found(_ servers: [RaftServer]) async throws -> RaftNode<Journal> {
-  let leader = servers[0].node
-  try await leader.bootstrap(with: servers.map(\.member))
-  // Only the founder has a membership, so no other campaigns before it leads.
-  _ = try await leader.wait(for: .servingLeader, within: RaftServer.limit)
-  return leader
 }

@@ -1,6 +1,7 @@
 import Raft
 import RaftCodec
 import RaftSockets
+import TestNetwork
 import TestPace
 
 @testable import RaftTCPTransport

@@ -52,15 +52,3 @@ final class Relay: Sendable {
     for await _ in self.upgrades { return }
   }
 }
-
-/// Runs `body` with a loop and shuts the loop down after it.
-func withLoop(_ body: (EventLoop) async throws -> Void) async throws {
-  let loop = try EventLoop.start(named: "test-loop")
-  do {
-    try await body(loop)
-  } catch {
-    await loop.shutdown()
-    throw error
-  }
-  await loop.shutdown()
-}

@@ -1,5 +1,6 @@
 import Raft
 import RaftSockets
+import TestNetwork
 import TestPace
 
 @testable import RaftTCPTransport
@@ -36,13 +37,11 @@ struct StagedPeer {
       guard let connection = transport.connection(to: member) as? FramePeerConnection else {
         preconditionFailure("the member's address is none")
       }
-      do {
+      try await withCleanup {
         try await body(StagedPeer(transport: transport, connection: connection, lines: lines))
-      } catch {
+      } cleanup: {
         await transport.close()
-        throw error
       }
-      await transport.close()
     }
   }
 

@@ -68,31 +68,12 @@ where Base.Network == Void {
 
 /// Lets everything through, or makes it wait.
 final class Gate: Sendable {
-  private struct State {
-    var isOpen = true
-    var waiters: [CheckedContinuation<Void, Never>] = []
-  }
+  /// Fulfilled when the gate opens; `nil` while it is open.
+  private let opening = Guarded<Promise<Void>?>(nil)
 
-  private let state = Guarded(State())
+  func close() { self.opening.withLock { $0 = $0 ?? Promise() } }
 
-  func close() { self.state.withLock { $0.isOpen = false } }
+  func open() { self.opening.withLock { $0.take() }?.keep(()) }
 
-  func open() {
-    let waiters = self.state.withLock { state in
-      defer { state.waiters = [] }
-      state.isOpen = true
-      return state.waiters
-    }
-    for waiter in waiters { waiter.resume() }
-  }
-
-  func pass() async {
-    await withCheckedContinuation { continuation in
-      let isOpen = self.state.withLock { state in
-        if !state.isOpen { state.waiters.append(continuation) }
-        return state.isOpen
-      }
-      if isOpen { continuation.resume() }
-    }
-  }
+  func pass() async { await self.opening.withLock { $0 }?.wait() }
 }

@@ -1,27 +1,29 @@
-import Raft
+package import Raft
 
 /// A machine for tests: the texts that were applied, in order.
-struct Journal: StateMachine {
-  static let mediaType = "application/json"
+package struct Journal: SynchronousStateMachine {
+  package static let mediaType = "application/json"
 
-  private(set) var lines: [String] = []
+  package private(set) var lines: [String] = []
 
-  static func encode(_ command: String, into writer: inout PayloadWriter) {
+  package init() {}
+
+  package static func encode(_ command: String, into writer: inout PayloadWriter) {
     writer.write(command.utf8)
   }
 
-  static func decode(_ payload: PayloadReader) throws -> String {
+  package static func decode(_ payload: PayloadReader) throws -> String {
     String(decoding: payload.bytes, as: UTF8.self)
   }
 
-  mutating func apply(_ command: String, in context: ApplyContext) async throws -> Int {
+  package mutating func apply(_ command: String, in context: ApplyContext) throws -> Int {
     self.lines.append(command)
     return self.lines.count
   }
 
-  mutating func freeze() async throws -> any FrozenState { Frozen(lines: self.lines) }
+  package mutating func freeze() async throws -> any FrozenState { Frozen(lines: self.lines) }
 
-  mutating func restore(
+  package mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
     var bytes: [UInt8] = []

@@ -1,27 +1,27 @@
-import RaftCodec
-import RaftEngine
+package import RaftCodec
+package import RaftEngine
 
 /// Draws messages of every kind.
 extension RandomVocabulary {
-  mutating func contact() -> Contact {
+  package mutating func contact() -> Contact {
     Contact(
       group: self.number(), cluster: self.maybe { $0.cluster() }, sender: self.node(),
       senderIncarnation: self.maybe { $0.incarnation() }, receiver: self.node(),
       receiverIncarnation: self.maybe { $0.incarnation() })
   }
 
-  mutating func small() -> UInt32 { UInt32(truncatingIfNeeded: self.number()) }
+  package mutating func small() -> UInt32 { UInt32(truncatingIfNeeded: self.number()) }
 
-  mutating func optionalLogID() -> LogID? { self.maybe { $0.logID() } }
+  package mutating func optionalLogID() -> LogID? { self.maybe { $0.logID() } }
 
-  mutating func appendHeader() -> AppendHeader {
+  package mutating func appendHeader() -> AppendHeader {
     AppendHeader(
       vote: self.vote(), previous: self.optionalLogID(), committed: self.optionalLogID(),
       promise: self.nanoseconds(), session: self.number())
   }
 
   /// An append whose blocks follow each other and the position before them.
-  mutating func append() -> AppendMessage {
+  package mutating func append() -> AppendMessage {
     var header = self.appendHeader()
     var blocks: [EntryBlock] = []
     var next = LogIndex(self.number(below: 1 << 61))
@@ -39,7 +39,7 @@ extension RandomVocabulary {
     return AppendMessage(header: header, blocks: blocks)
   }
 
-  mutating func appendReplyWithStatus() -> AppendReplyMessage {
+  package mutating func appendReplyWithStatus() -> AppendReplyMessage {
     var message = self.appendReply()
     message.response.status = MemberStatus(
       time: Timestamp(nanoseconds: self.number()), machineVersion: UInt16(self.count(65_535)),
@@ -47,7 +47,7 @@ extension RandomVocabulary {
     return message
   }
 
-  mutating func appendReply() -> AppendReplyMessage {
+  package mutating func appendReply() -> AppendReplyMessage {
     let outcome: AppendOutcome =
       switch self.count(2) {
       case 0: .matched(through: self.optionalLogID())
@@ -61,19 +61,19 @@ extension RandomVocabulary {
         digest: self.maybe { $0.digest() }, flushAge: self.small()))
   }
 
-  mutating func voteRequest() -> VoteRequest {
+  package mutating func voteRequest() -> VoteRequest {
     VoteRequest(
       vote: self.vote(), lastLogID: self.optionalLogID(),
       transferredFrom: self.maybe { $0.vote() })
   }
 
-  mutating func voteResponse() -> VoteResponse {
+  package mutating func voteResponse() -> VoteResponse {
     VoteResponse(
       vote: self.vote(), isGranted: self.chance(), lastLogID: self.optionalLogID(),
       incarnation: self.maybe { $0.incarnation() }, excludedBy: self.optionalLogID())
   }
 
-  mutating func transferResponse() -> TransferResponse {
+  package mutating func transferResponse() -> TransferResponse {
     switch self.count(2) {
     case 0: .accepted
     case 1: .voteChanged(expected: self.vote(), actual: self.vote())
@@ -81,7 +81,7 @@ extension RandomVocabulary {
     }
   }
 
-  mutating func readIndexReply() -> ReadIndexReply {
+  package mutating func readIndexReply() -> ReadIndexReply {
     switch self.count(2) {
     case 0: .granted(self.optionalLogID())
     case 1: .notLeader(self.vote())
@@ -89,7 +89,7 @@ extension RandomVocabulary {
     }
   }
 
-  mutating func forwardReply() -> ForwardReply {
+  package mutating func forwardReply() -> ForwardReply {
     switch self.count(4) {
     case 0: .applied(self.logID(), response: self.bytes(30))
     case 1: .notLeader(self.vote())
@@ -99,7 +99,7 @@ extension RandomVocabulary {
     }
   }
 
-  mutating func refusal() -> Refusal {
+  package mutating func refusal() -> Refusal {
     switch self.count(9) {
     case 8: .contact(.wrongLeadershipRule(theirs: .onePerTerm, ours: .manyPerTerm))
     case 0: .contact(.unknownProtocol(version: self.small(), newestKnown: self.small()))
@@ -116,7 +116,7 @@ extension RandomVocabulary {
   }
 
   /// A piece that lies within its snapshot.
-  mutating func snapshotPiece() -> SnapshotPiece {
+  package mutating func snapshotPiece() -> SnapshotPiece {
     let bytes = [1] + self.bytes(40)
     var meta = self.snapshotMeta()
     let offset = self.number(below: 1 << 40)
@@ -124,7 +124,7 @@ extension RandomVocabulary {
     return SnapshotPiece(vote: self.vote(), meta: meta, offset: offset, bytes: bytes)
   }
 
-  mutating func message(of kind: WireMessage.Kind) -> WireMessage {
+  package mutating func message(of kind: WireMessage.Kind) -> WireMessage {
     switch kind {
     case .refusal: .refusal(self.refusal())
     case .append: .append(self.append())

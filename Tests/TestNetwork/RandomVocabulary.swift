@@ -1,72 +1,85 @@
-import RaftCodec
-import RaftEngine
+package import RaftCodec
+package import RaftEngine
 
 /// Draws values of every type that has an encoding, small and extreme ones.
-struct RandomVocabulary {
-  var random: SeededGenerator
+package struct RandomVocabulary {
+  package var random: SeededGenerator
+  /// Terms and indexes are below this limit, which is lower in JSON than in the binary formats.
+  private let ordinalLimit: UInt64
 
-  init(seed: UInt64) {
+  package init(seed: UInt64, forJSON: Bool = false) {
+    self.ordinalLimit = forJSON ? 1 << 62 : 1 << 63
     self.random = SeededGenerator(seed: seed)
   }
 
-  mutating func chance(_ oneIn: Int = 2) -> Bool {
+  package mutating func chance(_ oneIn: Int = 2) -> Bool {
     Int.random(in: 0..<oneIn, using: &self.random) == 0
   }
 
-  mutating func count(_ limit: Int) -> Int { Int.random(in: 0...limit, using: &self.random) }
+  package mutating func count(_ limit: Int) -> Int {
+    Int.random(in: 0...limit, using: &self.random)
+  }
 
-  mutating func number(below limit: UInt64 = .max) -> UInt64 {
-    switch self.count(3) {
+  package mutating func number(_ range: ClosedRange<UInt64>) -> UInt64 {
+    .random(in: range, using: &self.random)
+  }
+
+  package mutating func number(below limit: UInt64 = .max) -> UInt64 {
+    switch self.count(4) {
     case 0: 0
     case 1: limit - 1
     case 2: UInt64.random(in: 0..<min(1000, limit), using: &self.random)
+    case 3: self.number(0...limit - 1) >> self.count(63)
     default: UInt64.random(in: 0..<limit, using: &self.random)
     }
   }
 
-  mutating func maybe<Value>(_ draw: (inout Self) -> Value) -> Value? {
+  package mutating func maybe<Value>(_ draw: (inout Self) -> Value) -> Value? {
     self.chance() ? draw(&self) : nil
   }
 
-  mutating func list<Value>(_ limit: Int, _ draw: (inout Self) -> Value) -> [Value] {
+  package mutating func list<Value>(_ limit: Int, _ draw: (inout Self) -> Value) -> [Value] {
     (0..<self.count(limit)).map { _ in draw(&self) }
   }
 
-  mutating func bytes(_ limit: Int) -> [UInt8] { self.list(limit) { $0.random.byte() } }
+  package mutating func bytes(_ limit: Int) -> [UInt8] { self.list(limit) { $0.random.byte() } }
 
-  mutating func text() -> String {
-    self.list(6) { ["a", "z", "é", "e\u{301}", "日", "🚀", "\0", "127.0.0.1:1"][$0.count(7)] }
-      .joined()
+  package mutating func text() -> String {
+    let pieces = ["a", "z", "é", "e\u{301}", "日", "🚀", "\0", "127.0.0.1:1", "\"", "\\", "\n", "/"]
+    return self.list(6) { pieces[$0.count(pieces.count - 1)] }.joined()
   }
 
-  mutating func node() -> NodeID { NodeID(self.number()) }
-  mutating func incarnation() -> Incarnation { Incarnation(self.number()) }
-  mutating func term() -> Term { Term(self.number(below: 1 << 63)) }
-  mutating func index() -> LogIndex { LogIndex(self.number(below: 1 << 63)) }
-  mutating func leader() -> LeaderID { LeaderID(term: self.term(), node: self.node()) }
-  mutating func vote() -> Vote { Vote(leader: self.leader(), isCommitted: self.chance()) }
-  mutating func logID() -> LogID { LogID(leader: self.leader(), index: self.index()) }
-  mutating func nanoseconds() -> Int64 { Int64(self.number(below: 1 << 63)) }
+  package mutating func node() -> NodeID { NodeID(self.number()) }
+  package mutating func incarnation() -> Incarnation { Incarnation(self.number()) }
+  package mutating func term() -> Term { Term(self.number(below: self.ordinalLimit)) }
+  package mutating func index() -> LogIndex { LogIndex(self.number(below: self.ordinalLimit)) }
+  package mutating func leader() -> LeaderID { LeaderID(term: self.term(), node: self.node()) }
+  package mutating func vote() -> Vote { Vote(leader: self.leader(), isCommitted: self.chance()) }
+  package mutating func logID() -> LogID { LogID(leader: self.leader(), index: self.index()) }
+  package mutating func nanoseconds() -> Int64 { Int64(self.number(below: 1 << 63)) }
 
-  mutating func cluster() -> ClusterID {
+  package mutating func cluster() -> ClusterID {
     ClusterID(
       high: self.number(), low: self.number(),
       generation: UInt32(truncatingIfNeeded: self.number()))
   }
 
-  mutating func digest() -> StateDigest { StateDigest(index: self.index(), value: self.number()) }
+  package mutating func digest() -> StateDigest {
+    StateDigest(index: self.index(), value: self.number())
+  }
 
-  mutating func member(_ id: NodeID) -> Member {
+  package mutating func member(_ id: NodeID) -> Member {
     var metadata: [String: String] = [:]
     for _ in 0..<self.count(4) { metadata[self.text()] = self.text() }
+    if self.chance() { metadata["api"] = self.text() }
     return Member(
       id: id, address: self.text(), name: self.text(), metadata: metadata,
       incarnation: self.maybe { $0.incarnation() }, role: self.chance() ? .replica : .witness,
       isPromotedWhenCaughtUp: self.chance())
   }
 
-  mutating func membership() -> Membership {
-    let ids = Array(Set((0...self.count(5)).map { _ in self.node() }))
+  package mutating func membership() -> Membership {
+    let ids = Set((0...self.count(5)).map { _ in self.node() }).sorted()
     let members = ids.map { self.member($0) }
     let configurations = (0...self.count(1)).map { _ in
       Array(ids.shuffled(using: &self.random).prefix(1 + self.count(ids.count - 1)))
@@ -77,7 +90,8 @@ struct RandomVocabulary {
       largestPromise: self.maybe { $0.nanoseconds() },
       featureLevel: UInt32(truncatingIfNeeded: self.number()))
     let rule: Membership.LeavingRule =
-      self.chance() ? .retain : .drop(except: self.list(3) { $0.node() })
+      self.chance()
+      ? .retain : .drop(except: self.chance() ? configurations[0] : self.list(3) { $0.node() })
     do throws(MembershipError) {
       return try Membership(
         configurations: configurations, members: members, leavingRule: rule, terms: terms)
@@ -88,11 +102,11 @@ struct RandomVocabulary {
     }
   }
 
-  mutating func loggedMembership() -> LoggedMembership {
+  package mutating func loggedMembership() -> LoggedMembership {
     self.chance(3) ? .none : LoggedMembership(logID: self.logID(), membership: self.membership())
   }
 
-  mutating func snapshotMeta() -> SnapshotMeta {
+  package mutating func snapshotMeta() -> SnapshotMeta {
     SnapshotMeta(
       lastLogID: self.logID(), membership: self.loggedMembership(),
       timestamp: Timestamp(nanoseconds: self.number()),
@@ -100,7 +114,7 @@ struct RandomVocabulary {
   }
 
   /// A block, which may be a part of a larger batch.
-  mutating func block() -> EntryBlock {
+  package mutating func block() -> EntryBlock {
     let leader = self.leader()
     let first = LogIndex(self.number(below: 1 << 62))
     let timestamp = Timestamp(nanoseconds: self.number())
@@ -126,7 +140,7 @@ struct RandomVocabulary {
     return EntryBlock(run: run, bytes: bytes, ends: ends, offsets: offsets)
   }
 
-  mutating func record() -> LogRecord {
+  package mutating func record() -> LogRecord {
     switch self.count(8) {
     case 0: .vote(self.vote())
     case 1: .truncate(after: self.maybe { $0.logID() })
@@ -140,7 +154,7 @@ struct RandomVocabulary {
     }
   }
 
-  mutating func segmentIndex() -> SegmentIndex {
+  package mutating func segmentIndex() -> SegmentIndex {
     let start = LogIndex(self.number(below: 1 << 40))
     var index = SegmentIndex(continuing: LogID(leader: self.leader(), index: start))
     var offset = SegmentHeader.size
@@ -158,5 +172,5 @@ struct RandomVocabulary {
 }
 
 extension SeededGenerator {
-  mutating func byte() -> UInt8 { UInt8(truncatingIfNeeded: self.next()) }
+  package mutating func byte() -> UInt8 { UInt8(truncatingIfNeeded: self.next()) }
 }
