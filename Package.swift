@@ -154,7 +154,7 @@ let package = Package(
       "RaftService",
       on: [
         "RaftPlatform", "Raft", "RaftFileStore", "RaftTCPTransport", "RaftSockets",
-        "RaftConcurrency", "RaftFiles", "RaftJSON",
+        "RaftConcurrency", "RaftFiles",
       ] + ecosystem),
     // Products for tests.
     module(
@@ -180,7 +180,7 @@ let package = Package(
       "RaftServing",
       on: [
         "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON", "RaftSockets", "RaftTLS",
-        "RaftCommandLine", "RaftConcurrency", "RaftService",
+        "RaftCommandLine", "RaftConcurrency", "RaftService", "RaftTCPTransport",
       ],
       in: "Tools"),
     program(
@@ -191,7 +191,7 @@ let package = Package(
       on: [
         "Raft", "RaftMemoryStore", "RaftFileStore", "RaftFiles", "RaftHTTP", "RaftHTTPTransport",
         "RaftTCPTransport", "RaftJSON", "RaftConcurrency", "RaftCommandLine", "RaftServing",
-        "RaftSessions", "CRaftMemory", .rocksDB("RaftRocksDBStore"),
+        "RaftService", "RaftSessions", "CRaftMemory", .rocksDB("RaftRocksDBStore"),
       ]),
     program(
       "raft-bench",
@@ -220,7 +220,7 @@ let package = Package(
       on: [
         "Raft", "RaftFileStore", "RaftHTTP", "RaftHTTPTransport", "RaftTCPTransport", "RaftJSON",
         "RaftConcurrency", "RaftCodec", "RaftFiles", "RaftCommandLine", "RaftServing",
-        "SensorFleetModel",
+        "RaftService", "SensorFleetModel",
       ],
       in: "Examples/SensorFleet"),
     // Tests.

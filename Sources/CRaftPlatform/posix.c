@@ -52,6 +52,16 @@ uint64_t raft_descriptor_limit(void) {
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;
 }
 
+void raft_raise_descriptor_limit(void) {
+  struct rlimit limit;
+  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  const rlim_t current = limit.rlim_cur;
+  // macOS reports a hard limit that it does not grant.
+  for (limit.rlim_cur = limit.rlim_max; limit.rlim_cur > current; limit.rlim_cur /= 2) {
+    if (setrlimit(RLIMIT_NOFILE, &limit) == 0) return;
+  }
+}
+
 bool raft_ignores_signal(int signal) {
   struct sigaction action;
   return sigaction(signal, NULL, &action) == 0 && action.sa_handler == SIG_IGN;

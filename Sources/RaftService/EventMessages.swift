@@ -1,135 +1,104 @@
-#if SwiftLog
-import Logging
 import Raft
 
 /// Writes a node's events as messages for operators.
 struct EventMessages {
+  private typealias Message = (level: NodeLogger.Level, text: String, fields: [String: Any])
+
   private let node: NodeID
-  private let logger: Logger
+  private let logger: NodeLogger
   private var leader: NodeID?
-  /// The members of the last membership that was reported.
-  private var members = ""
+  /// The last committed membership that was reported.
+  private var membership = LoggedMembership.none
   /// The peers that this leader fails to reach.
   private var failing: Set<NodeID> = []
 
-  init(of node: NodeID, to logger: Logger) {
-    var logger = logger
-    logger[metadataKey: "raft.node"] = "\(node)"
+  init(of node: NodeID, to logger: NodeLogger) {
     self.node = node
-    self.logger = logger
+    self.logger = logger.of(node)
   }
 
   mutating func take(_ change: NodeEvent.Change) {
-    var level = change.level
-    var words = change.words
+    guard var message = Self.message(for: change) else { return }
     switch change {
     case .began(let now), .missed(_, let now):
       self.leader = now.leader
-      self.members = "\(now.committedMembership.members)"
+      self.membership = now.committedMembership
     case .leader(let next):
-      if next?.node == self.node { words = "this node leads" }
-      if next == nil, self.leader == self.node { words = "this node leads no longer" }
+      if next?.node == self.node { message.text = "became leader" }
+      if next == nil, self.leader == self.node { message.text = "stepped down" }
       self.leader = next?.node
     case .trouble(let peer, .failing):
       // One warning for each server that is gone, although the way in which it fails may change.
-      if !self.failing.insert(peer).inserted { level = .debug }
+      if !self.failing.insert(peer).inserted { message.level = .debug }
     case .trouble(let peer, nil): self.failing.remove(peer)
     case .state: self.failing = []
     case .membershipCommitted(let next):
       // Otherwise only details have changed, such as the incarnation of a member.
-      if self.members == next.members { level = .debug }
-      self.members = next.members
+      if self.membership.members == next.members { message.level = .debug }
+      if self.membership.version != next.version {
+        self.logger.log(.notice, "machine version changed", ["version": next.version])
+      }
+      self.membership = next
     default: break
     }
-    self.logger.log(level: level, "\(words)", metadata: change.facts)
+    self.logger.log(message.level, message.text, message.fields)
+  }
+
+  /// The message; `nil` for what the node has logged by itself.
+  private static func message(for change: NodeEvent.Change) -> Message? {
+    switch change {
+    case .began(let now): (.info, "node started", now.fields)
+    case .missed(let count, let now):
+      (.notice, "events were not logged", now.fields.merging(["missed": count]) { $1 })
+    case .vote(let vote): (.debug, "vote changed", ["vote": vote])
+    case .state(let state): (.debug, "state changed", ["state": state])
+    case .leader(let id?): (.notice, "leader changed", ["leader": id.node, "term": id.term])
+    case .leader(nil): (.notice, "no leader", [:])
+    case .quorumLost: (.warning, "quorum lost", [:])
+    case .quorumRegained: (.notice, "quorum regained", [:])
+    case .transferBegan(let peer): (.notice, "leadership transfer started", ["peer": peer])
+    case .transferEnded: (.info, "leadership transfer ended", [:])
+    case .cluster(let cluster): (.notice, "joined cluster", ["cluster": cluster])
+    case .membership(let next): (.debug, "membership changed", next.fields)
+    case .membershipCommitted(let next): (.notice, "membership committed", next.fields)
+    case .removed(let entry): (.warning, "removed from cluster", ["entry": entry])
+    case .trouble(let peer, let reason?):
+      (reason.level, "replication to peer failed", ["peer": peer, "reason": reason])
+    case .trouble(let peer, nil): (.notice, "replication to peer resumed", ["peer": peer])
+    case .stateDiverged(let how): (.error, "replica diverged", ["peer": how.node, "reason": how])
+    case .stateAgrees(let peer, let entry):
+      (.notice, "replica agrees again", ["peer": peer, "entry": entry])
+    case .clockSkews([]): (.notice, "clocks agree again", [:])
+    case .applyingPaused, .clockSkews: nil
+    case .snapshotBegan: (.debug, "building snapshot", [:])
+    case .snapshotBuilt(let entry): (.info, "snapshot built", ["entry": entry])
+    case .snapshotFailed: (.warning, "snapshot failed", [:])
+    case .snapshotSent(let peer): (.debug, "sending snapshot", ["peer": peer])
+    case .snapshotOffered(let entry): (.debug, "receiving snapshot", ["entry": entry])
+    case .snapshotReceived(let entry): (.debug, "snapshot received", ["entry": entry])
+    case .snapshotLost: (.debug, "snapshot transfer failed", [:])
+    case .snapshotInstalled(let entry): (.info, "snapshot installed", ["entry": entry])
+    case .logTruncated(let entry): (.debug, "log truncated", entry.map { ["entry": $0] } ?? [:])
+    case .logPurged(let entry): (.debug, "log purged", ["entry": entry])
+    case .storage(let reason?): (.warning, "storage is unhealthy", ["reason": reason])
+    case .storage(nil): (.notice, "storage is healthy again", [:])
+    case .stopped(.shutdown): (.notice, "node stopped", [:])
+    case .stopped(let reason): (.error, "node failed", ["reason": reason])
+    }
   }
 }
 
-extension NodeEvent.Change {
-  /// How much the event matters to an operator.
-  fileprivate var level: Logger.Level {
-    switch self {
-    case .stateDiverged, .trouble(_, .lostData), .applyingPaused: .error
-    case .clockSkews(let skews): skews.isEmpty ? .notice : .warning
-    case .stopped(let failure): failure == .shutdown ? .notice : .error
-    case .quorumLost, .trouble(_, .some), .storage(.some), .snapshotFailed, .removed: .warning
-    case .leader, .quorumRegained, .transferBegan, .cluster, .membershipCommitted, .trouble,
-      .storage, .stateAgrees, .missed:
-      .notice
-    case .began, .transferEnded, .snapshotBuilt, .snapshotInstalled: .info
-    default: .debug
-    }
-  }
-
-  /// The event in words; who and where is in the metadata.
-  fileprivate var words: String {
-    switch self {
-    case .began: "the node runs"
-    case .missed: "events are missing here, because they were logged too slowly"
-    case .vote: "another vote"
-    case .state: "another server state"
-    case .leader(.some): "another node leads"
-    case .leader(nil): "no leader is known"
-    case .quorumLost: "this leader has lost its quorum and refuses writes"
-    case .quorumRegained: "this leader has its quorum again"
-    case .transferBegan: "this leader hands over"
-    case .transferEnded: "handing over has ended"
-    case .cluster: "the node belongs to a cluster"
-    case .membership: "another membership is in force"
-    case .membershipCommitted: "another membership is committed"
-    case .removed: "the node was removed from the cluster"
-    case .trouble(_, let trouble?): "a peer does not get what it lacks: \(trouble)"
-    case .trouble(_, nil): "a peer gets what it lacks again"
-    case .stateDiverged(let divergence): "\(divergence)"
-    case .stateAgrees: "the state of a replica agrees with the others again"
-    case .applyingPaused, .clockSkews: self.description
-    case .snapshotBegan: "a snapshot is being built"
-    case .snapshotBuilt: "a snapshot was built"
-    case .snapshotFailed: "a snapshot could not be built"
-    case .snapshotSent: "a snapshot is being sent"
-    case .snapshotOffered: "a snapshot is being received"
-    case .snapshotReceived: "a snapshot has arrived"
-    case .snapshotLost: "a snapshot broke off"
-    case .snapshotInstalled: "a snapshot has replaced the state"
-    case .logTruncated: "uncommitted entries were cut off"
-    case .logPurged: "the log was purged"
-    case .storage(let trouble?): "the node is unfit to lead: \(trouble)"
-    case .storage(nil): "the node is fit to lead again"
-    case .stopped(.shutdown): "the node has stopped, as it was asked to"
-    case .stopped(let failure): "the node has stopped by itself: \(failure)"
-    }
-  }
-
-  /// What the event is about.
-  fileprivate var facts: Logger.Metadata {
-    switch self {
-    case .began(let now): now.facts
-    case .missed(let count, let now): now.facts.merging(["raft.missed": "\(count)"]) { $1 }
-    case .vote(let vote): ["raft.vote": "\(vote)"]
-    case .state(let state): ["raft.state": "\(state)"]
-    case .leader(let leader?): ["raft.leader": "\(leader.node)", "raft.term": "\(leader.term)"]
-    case .cluster(let cluster): ["raft.cluster": "\(cluster)"]
-    case .membership(let membership), .membershipCommitted(let membership): membership.facts
-    case .transferBegan(let peer), .snapshotSent(let peer), .trouble(let peer, _):
-      ["raft.peer": "\(peer)"]
-    case .stateDiverged(let divergence): ["raft.peer": "\(divergence.node)"]
-    case .stateAgrees(let peer, let index): ["raft.peer": "\(peer)", "raft.entry": "\(index)"]
-    case .removed(let entry), .snapshotBuilt(let entry), .snapshotOffered(let entry),
-      .snapshotReceived(let entry), .snapshotInstalled(let entry), .logPurged(let entry),
-      .logTruncated(let entry?):
-      ["raft.entry": "\(entry)"]
-    default: [:]
-    }
-  }
+extension PeerTrouble {
+  fileprivate var level: NodeLogger.Level { if case .lostData = self { .error } else { .warning } }
 }
 
 extension Metrics {
-  fileprivate var facts: Logger.Metadata {
-    var facts = self.effectiveMembership.facts
-    facts["raft.state"] = "\(self.state)"
-    facts["raft.term"] = "\(self.term)"
-    if let leader = self.leader { facts["raft.leader"] = "\(leader)" }
-    return facts
+  fileprivate var fields: [String: Any] {
+    var fields = self.effectiveMembership.fields
+    fields["state"] = self.state
+    fields["term"] = self.term
+    if let leader = self.leader { fields["leader"] = leader }
+    return fields
   }
 }
 
@@ -137,9 +106,9 @@ extension LoggedMembership {
   /// `[1,2,3]`, or nothing.
   fileprivate var members: String { self.membership.map { "\($0)" } ?? "" }
 
-  fileprivate var facts: Logger.Metadata {
-    guard let entry = self.logID else { return [:] }
-    return ["raft.members": "\(self.members)", "raft.entry": "\(entry)"]
+  fileprivate var version: Int { self.membership?.terms.machineVersion ?? 1 }
+
+  fileprivate var fields: [String: Any] {
+    self.logID.map { ["members": self.members, "entry": $0] } ?? [:]
   }
 }
-#endif

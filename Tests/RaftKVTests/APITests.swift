@@ -1,6 +1,7 @@
 import Raft
 import RaftHTTP
 import RaftJSON
+import RaftServing
 import TestPace
 import Testing
 
@@ -55,7 +56,7 @@ struct APITests {
       let again = try await server.text("/init", "[]")
       #expect(again.hasPrefix(#"{"Err":{"NotAllowed":{"last_log_id":"#))
       let own = """
-        {"raft_addr":"\(server.announcement.raftAddress)","data":"\(server.api)"}
+        {"raft_addr":"\(server.announcement.member.address)","data":"\(server.api)"}
         """
       #expect(Self.unnamed(try await server.text("/list-nodes")) == #"{"Ok":{"1":\#(own)}}"#)
     }
@@ -166,7 +167,7 @@ struct APITests {
       _ = try await servers[0].await(#""state":"Leader""#, in: "/metrics")
       let join = """
         {"node_id":2,"api_addr":"\(servers[1].api)","raft_addr":\
-        "\(servers[1].announcement.raftAddress)"}
+        "\(servers[1].announcement.member.address)"}
         """
       for _ in 1...2 {
         #expect(try await servers[0].text("/join", join).contains(#""configs":[[1,2]]"#))
@@ -187,7 +188,7 @@ struct APITests {
       _ = try await leader.text("/write", #"{"Set":{"key":"foo","value":"bar"}}"#)
       let forward = """
         {"Err":{"ForwardToLeader":{"leader_id":1,"leader_node":\
-        {"raft_addr":"\(leader.announcement.raftAddress)","data":"\(leader.api)"}}}}
+        {"raft_addr":"\(leader.announcement.member.address)","data":"\(leader.api)"}}}}
         """
       for follower in servers.dropFirst() {
         _ = try await follower.await(#""current_leader":1"#, in: "/metrics")

@@ -11,11 +11,11 @@ import Testing
 
 /// A server in this process, on free ports, with its data in memory unless it is given a folder.
 struct ServerUnderTest: Sendable {
-  let announcement: KVServer.Announcement
+  let announcement: Announcement
   let http: HTTPClient
   private let stop: Promise<ExitCode>
 
-  var id: NodeID { self.announcement.id }
+  var id: NodeID { self.announcement.member.id }
   var api: SocketAddress { self.announcement.apiAddress }
 
   /// Sends a request to the API; a body makes it a POST.
@@ -67,9 +67,9 @@ struct ServerUnderTest: Sendable {
     let http = HTTPClient(on: loop)
     let stops = ids.map { _ in Promise<ExitCode>() }
     let result = await withTaskGroup(of: Result<Void, any Error>.self) { group in
-      var ready: [Promise<KVServer.Announcement>] = []
+      var ready: [Promise<Announcement>] = []
       for (id, stop) in zip(ids, stops) {
-        let promise = Promise<KVServer.Announcement>()
+        let promise = Promise<Announcement>()
         ready.append(promise)
         group.addTask {
           var options = ServeOptions(
@@ -82,9 +82,8 @@ struct ServerUnderTest: Sendable {
           options.configuration.electionTimeoutMax = electionTimeout * 2
           options.configuration.readTimeout = .seconds(2).patient
           options.configuration.appendTimeout = .seconds(10).patient
-          do throws(Failure) {
-            _ = try await KVServer.run(options, until: stop) { _ in
-            } whenReady: {
+          do {
+            try await KVServer(options: options, logger: NodeLogger { _ in }).run(until: stop) {
               promise.keep($0)
             }
             return .success(())
@@ -126,7 +125,7 @@ struct ServerUnderTest: Sendable {
         "/add-learner",
         """
         {"node_id":\(server.id),"api_addr":"\(server.api)",\
-        "raft_addr":"\(server.announcement.raftAddress)"}
+        "raft_addr":"\(server.announcement.member.address)"}
         """)
       #expect(text.hasPrefix(#"{"Ok":{"log_id":"#))
     }

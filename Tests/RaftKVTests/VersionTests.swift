@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 import TestPace
 import Testing
 
@@ -31,7 +32,9 @@ struct VersionTests {
     try await ServerUnderTest.with([1, 2], outdated: [2]) { servers in
       try await ServerUnderTest.formCluster([servers[0]])
       let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
-      let (old, raft) = (servers[1], servers[1].announcement.raftAddress)
+      let (old, raft) = (
+        servers[1], try SocketAddress(parsing: servers[1].announcement.member.address)
+      )
       _ = try await client.write(Self.delete)
       #expect(try await old.text("/commands") == #"{"Ok":["Set","CompareAndSet"]}"#)
       await #expect(throws: ClientError.self) { try await client.join(2, api: old.api, raft: raft) }

@@ -1,4 +1,6 @@
 import RaftCommandLine
+import RaftConcurrency
+import RaftMemoryStore
 import RaftPlatform
 import RaftService
 import RaftTCPTransport
@@ -51,6 +53,47 @@ struct RaftServerTests {
         #expect(try await node.read { $0.bytes } == [1, 2])
       }
     }
+  }
+
+  @Test("It takes stores and transport settings, runs work on its thread, and logs its events")
+  func options() async throws {
+    let messages = Guarded<[String]>([])
+    var options = ServerOptions(address: "127.0.0.1:0")
+    options.transport.messageBytesMax = 1 << 18
+    options.logger = NodeLogger(level: .notice) { record in
+      messages.withLock { $0.append(record.description) }
+    }
+    let server = try await RaftServer(
+      id: 1, machine: Tape(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+      options: options)
+    try await server.run {
+      await withTaskExecutorPreference(server.executor) {
+        _ = try? await server.node.bootstrap(with: [server.member])
+        _ = try? await server.node.wait(for: .servingLeader, within: Self.limit)
+        await #expect(throws: WriteError.self) {
+          try await server.node.write([UInt8](repeating: 0, count: 1 << 18))
+        }
+        #expect((try? await server.node.write([1])) == 1)
+      }
+    }
+    let log = messages.withLock { $0 }
+    #expect(log.contains("became leader leader=1 node=1 term=1"), "\(log)")
+    #expect(log.last == "node stopped node=1")
+    #expect(!log.contains { $0.hasPrefix("node started") })
+  }
+
+  @Test("A record is one line, whatever its values contain")
+  func lines() throws {
+    let logged = Promise<NodeLogger.Record>()
+    NodeLogger { logged.keep($0) }.log(.error, "it failed", ["level": 1, "key": "a\n\"\u{1B} é"])
+    var record = try #require(logged.current)
+    record.time = Timestamp(nanoseconds: 951_782_400_007_000_000)
+    let (time, key) = ("2000-02-29T00:00:00.007Z", #""a\n\"\u001b é""#)
+    #expect(record.line(.text) == "\(time) error it failed key=\(key) level=1")
+    #expect(
+      record.line(.json)
+        == #"{"time":"\#(time)","level":"error","message":"it failed","key":\#(key),"fields.level":"1"}"#
+    )
   }
 
   @Test("If its port is in use, its folder is free again")

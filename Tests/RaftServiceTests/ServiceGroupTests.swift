@@ -38,8 +38,8 @@ struct ServiceGroupTests {
           try await trio.servers[1].node.wait(for: .anyLeader, within: Trio.limit)
         }
         let steps = [
-          "this node leads", "the work ends", "this leader hands over", "this node leads no longer",
-          "the node has stopped, as it was asked to",
+          "became leader", "the work ends", "leadership transfer started", "stepped down",
+          "node stopped",
         ]
         let log = trio.logs[0].entries
         #expect(log.map { "\($0.message)" }.filter(steps.contains) == steps)
@@ -68,7 +68,7 @@ struct ServiceGroupTests {
     await #expect(throws: NodeFailure.self) { try await end.value }
     let last = try #require(log.entries.last { $0.metadata["raft.node"] == "1" })
     #expect(last.level == .error)
-    #expect("\(last.message)".contains("refuses everything"))
+    #expect(last.metadata["raft.reason"]?.description.contains("refuses everything") == true)
   }
 
   @Test("A node can still be run without a group")

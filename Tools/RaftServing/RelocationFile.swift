@@ -67,18 +67,4 @@ package struct RelocationFile: Sendable {
       throw Failure(.failed, "the members' former new addresses cannot be removed: \(error)")
     }
   }
-
-  /// Changes the membership when this node leads, and removes the file when the membership has the
-  /// new addresses.
-  package func settle<Machine>(
-    _ relocation: Relocation, in node: RaftNode<Machine>, log: (String) -> Void
-  ) async {
-    guard (try? await relocation.settle(in: node)) != nil, node.metrics.failure == nil else {
-      return
-    }
-    // If the file cannot be removed, it has no effect: the membership no longer has the old
-    // addresses.
-    try? self.remove()
-    log("the membership has the new addresses of \(relocation.moves.count) servers")
-  }
 }

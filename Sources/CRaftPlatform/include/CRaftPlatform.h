@@ -116,6 +116,9 @@ void raft_watch_for_dead_peer(int socket, int idle, int interval, int probes, in
 /// How many descriptors this process may have.
 uint64_t raft_descriptor_limit(void);
 
+/// Raises that limit as far as the process may; the usual one exists for programs that use `select`.
+void raft_raise_descriptor_limit(void);
+
 // MARK: Threads
 
 /// A thread that was started: a pthread_t, which is a pointer on some systems.

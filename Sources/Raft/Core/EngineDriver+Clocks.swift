@@ -53,14 +53,14 @@ extension EngineDriver {
     let (offset, skews) = (self.clocks.offset, self.clocks.skews)
     core.clusterOffset.withLock { $0 = offset }
     if self.clocks.isLogAhead, !wasLogAhead {
-      core.warn(
-        "clock skew: the log has reached the future time \(self.engine.lastTimestamp); nothing expires before then"
-      )
+      core.log(
+        .warning, "log time is in the future, which delays expiry",
+        ["until": self.engine.lastTimestamp])
     }
     guard skews != before else { return }
     for skew in skews
     where !before.contains(where: { $0.node == skew.node && $0.isCertain == skew.isCertain }) {
-      core.warn(skew.description)
+      core.log(.warning, "clock skew detected", ["peer": skew.node, "reason": skew])
     }
     if core.events.isWatched { self.tell([.clockSkews(skews)]) }
   }

@@ -59,7 +59,8 @@ extension EngineDriver {
       self.assume(version, of: peer)
     case .snapshotFailed(let error):
       if case EncodingError.invalidValue(_, let context) = error {
-        self.core.warn("no snapshot can be built, so the log grows: \(context.debugDescription)")
+        self.core.log(
+          .error, "state cannot be encoded, so the log grows", ["reason": context.debugDescription])
       }
       self.step(.snapshotBuildFailed)
     case .watched:

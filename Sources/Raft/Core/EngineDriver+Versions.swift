@@ -36,7 +36,9 @@ extension EngineDriver {
   mutating func note(_ pause: ApplyPause) {
     self.pause = pause
     self.step(.applyingPaused)
-    self.core.warn(pause.description)
+    self.core.log(
+      .error, "applying is paused until this server is upgraded",
+      ["entry": pause.index, "reason": pause.reason])
     if self.core.events.isWatched { self.tell([.applyingPaused(pause)]) }
   }
 }

@@ -3,7 +3,8 @@
 extension EngineDriver {
   /// Gives an input to the engine, and reports the changes to watchers.
   mutating func takeWatched(_ input: Input) {
-    let before = EventEvidence(self.engine)
+    // Nobody may have watched the previous steps.
+    if !self.evidence.describes(&self.engine) { self.evidence = EventEvidence(self.engine) }
     self.engine.take(input, at: self.now)
     var changes: [NodeEvent.Change] = []
     switch input {
@@ -14,7 +15,10 @@ extension EngineDriver {
     case .snapshotInstalled(let logID): changes.append(.snapshotInstalled(through: logID))
     default: break
     }
-    self.tell(changes + before.changes(to: EventEvidence(self.engine)))
+    if !self.evidence.describes(&self.engine) {
+      changes += self.evidence.changes(to: EventEvidence(self.engine))
+    }
+    self.tell(changes)
   }
 
   /// Reports an instruction before it is carried out.

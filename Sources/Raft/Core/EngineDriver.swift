@@ -20,7 +20,11 @@ struct EngineDriver {
   var questions: [UInt64: Question] = [:]
   /// The request that is being handled; it is added to `questions` only if it is not answered at
   /// once.
-  var asked: Asked?
+  var asked: Question?
+  /// Its ticket, or 0; a test of `asked` for `nil` would copy the request.
+  var askedTicket: UInt64 = 0
+  /// What watchers of events know of the engine.
+  var evidence = EventEvidence()
   /// The reads that wait for the leader, or for the machine.
   var reads = WaitingReads()
   /// The received snapshot that the engine is deciding on.
@@ -303,25 +307,29 @@ struct EngineDriver {
   mutating func ticket(for question: consuming Question) -> Ticket {
     self.keepAsked()
     self.tickets += 1
-    self.asked = Asked(ticket: self.tickets, question: consume question)
+    self.asked = consume question
+    self.askedTicket = self.tickets
     return Ticket(self.tickets)
   }
 
   @inline(__always)
   private mutating func keepAsked() {
-    guard self.asked != nil else { return }
+    guard self.askedTicket != 0 else { return }
     self.moveAsked()
   }
 
   private mutating func moveAsked() {
-    guard let asked = self.asked.take() else { return }
-    self.questions[asked.ticket] = asked.question
+    self.questions[self.askedTicket] = self.asked.take()
+    self.askedTicket = 0
   }
 
   /// Removes and returns the request with this ticket.
   mutating func takeQuestion(_ ticket: Ticket) -> Question? {
-    if self.asked?.ticket == ticket.number { return self.asked.take()?.question }
-    return self.questions.removeValue(forKey: ticket.number)
+    guard self.askedTicket == ticket.number else {
+      return self.questions.removeValue(forKey: ticket.number)
+    }
+    self.askedTicket = 0
+    return self.asked.take()
   }
 
   mutating func execute() {
@@ -375,12 +383,6 @@ struct EngineDriver {
     return self.questions.sorted { $0.key < $1.key }.map(\.value)
       + self.reads.takeAll().map { .request($0) }
   }
-}
-
-/// A request with its ticket; not a tuple, which the runtime would copy by its metadata.
-struct Asked {
-  let ticket: UInt64
-  let question: Question
 }
 
 /// Tells the sender of a submitted command that it is committed.

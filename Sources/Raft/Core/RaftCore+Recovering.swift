@@ -15,7 +15,7 @@ extension RaftCore {
       guard recovery.engine.log.last != nil else {
         throw .stateMachine("recover threw: \(objection)")
       }
-      self.warn("this server would not start with an empty log: \(objection)")
+      self.log(.warning, "server would not start with an empty log", ["reason": objection])
     }
     self.openApplyMarker()
     let position = MachineWorker.Position(applied: nil, membership: .none, kept: kept)
@@ -38,11 +38,11 @@ extension RaftCore {
     guard let marker = self.configuration.applyMarker.flatMap(ApplyMarker.init) else { return }
     self.machine.markEntries(in: marker)
     guard let index = marker.interrupted else { return }
-    self.warn(
+    let hint = """
+      if this one does too, the state machine traps on that command: see it with `raftctl log dump`, \
+      and deploy a build that handles it
       """
-      the previous process ended while it applied entry \(index); if this one does too, the state \
-      machine traps on that command: see it with `raftctl log dump`, and deploy a build that handles it
-      """)
+    self.log(.warning, "previous process ended while it applied", ["entry": index, "hint": hint])
   }
 
   /// Recovers from the snapshot before a damaged one.

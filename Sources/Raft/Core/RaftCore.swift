@@ -23,7 +23,7 @@ final class RaftCore: Sendable {
   /// On a leader: the cluster's time less the node's monotonic clock, in nanoseconds.
   let clusterOffset = Guarded<Int64?>(nil)
   /// Receives what an operator must know; `nil` for standard error.
-  let warnings = Guarded<(@Sendable (String) -> Void)?>(nil)
+  let warnings = Guarded<NodeLogger?>(nil)
   let machine: any UntypedMachine
   let worker: MachineWorker
   let notices: Notices
@@ -117,12 +117,11 @@ final class RaftCore: Sendable {
   }
 
   /// Tells the operator at once, since the process may not live until an event is delivered.
-  func warn(_ text: String) {
-    if let log = self.warnings.withLock({ $0 }) { return log(text) }
+  func log(_ level: NodeLogger.Level, _ message: String, _ fields: [String: Any]) {
     // Simulated nodes have no operator.
-    guard self.clock is SystemClock else { return }
-    let line = "raft node \(self.id): \(text)\n"
-    _ = write(STDERR_FILENO, line, line.utf8.count)
+    let logger =
+      self.warnings.withLock { $0 } ?? (self.clock is SystemClock ? .standardError() : nil)
+    logger?.of(self.id).log(level, message, fields)
   }
 
   /// Sends the core an event; it is dropped if the node has stopped.

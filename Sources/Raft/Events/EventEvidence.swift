@@ -1,16 +1,18 @@
 /// The parts of an engine's state whose changes are reported as events.
 struct EventEvidence {
-  private let state: ServerState
-  private let vote: Vote
-  private let leader: LeaderID?
-  private let hasContact: Bool
-  private let transferTarget: NodeID?
-  private let cluster: ClusterID?
-  private let effective: LoggedMembership
-  private let committed: LoggedMembership
-  private let removedAt: LogID?
-  private let purged: LogID?
-  private let troubles: [NodeID: PeerTrouble]
+  private var state = ServerState.learner
+  private var vote = Vote.initial
+  private var leader: LeaderID?
+  private var hasContact = false
+  private var transferTarget: NodeID?
+  private var cluster: ClusterID?
+  private var effective = LoggedMembership.none
+  private var committed = LoggedMembership.none
+  private var removedAt: LogID?
+  private var purged: LogID?
+  private var troubles: [NodeID: PeerTrouble] = [:]
+
+  init() {}
 
   init(_ engine: borrowing Engine) {
     self.state = engine.serverState
@@ -28,6 +30,26 @@ struct EventEvidence {
       for progress in lead.progress { troubles[progress.id] = progress.trouble }
     }
     self.troubles = troubles
+  }
+
+  /// Whether the engine is still in this state, as after most steps; it copies nothing.
+  mutating func describes(_ engine: inout Engine) -> Bool {
+    let picture = engine.picture()
+    guard self.state == picture.state, self.vote == engine.vote,
+      (self.leader == nil) == (picture.leader == nil), self.hasContact == picture.hasQuorumContact,
+      self.transferTarget == picture.transferTarget, self.cluster == engine.cluster,
+      self.effective.logID == engine.membership.effective.logID,
+      self.committed.logID == engine.membership.committed.logID,
+      self.removedAt == picture.removedAt, self.purged == engine.log.purged
+    else { return false }
+    guard !engine.leaderships.isEmpty else { return self.troubles.isEmpty }
+    var count = 0
+    for place in engine.leaderships[0].progress.indices {
+      guard let trouble = engine.leaderships[0].progress[place].trouble else { continue }
+      guard self.troubles[engine.leaderships[0].progress[place].id] == trouble else { return false }
+      count += 1
+    }
+    return count == self.troubles.count
   }
 
   /// The changes since this state, causes before effects.

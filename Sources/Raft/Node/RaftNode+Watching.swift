@@ -51,12 +51,12 @@ extension RaftNode {
     }
   }
 
-  /// Passes what an operator must know to this function instead of standard error: that the node has
+  /// Passes what an operator must know to this logger instead of standard error: that the node has
   /// paused applying, that its state cannot be encoded, that a clock is wrong, or at which entry the
   /// previous process ended.
   ///
-  /// Call it before ``run()``. The function must neither block nor call the node.
-  public func reportWarnings(to log: @escaping @Sendable (String) -> Void) {
-    self.core.warnings.withLock { $0 = log }
+  /// Call it before ``run()``. `logEvents(to:)` of `RaftService` does this, and logs all events too.
+  public func reportWarnings(to logger: NodeLogger) {
+    self.core.warnings.withLock { $0 = logger }
   }
 }

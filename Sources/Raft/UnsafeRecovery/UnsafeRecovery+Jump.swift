@@ -111,10 +111,7 @@ extension RaftCore {
   }
 
   private func warnOfReusedIndexes(_ reason: String) {
-    self.warn(
-      """
-      the state machine wrote no snapshot after the recovery (\(reason)), so the indexes of lost \
-      entries are used again: fencing tokens and versions may go back
-      """)
+    let effect = "indexes of lost entries are used again: fencing tokens and versions may go back"
+    self.log(.warning, "no snapshot after recovery", ["reason": reason, "effect": effect])
   }
 }

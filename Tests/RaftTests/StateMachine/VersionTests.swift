@@ -119,7 +119,7 @@ struct VersionTests {
       let old = try await cluster.start(3, Old())
       let pause = try #require(try await old.until { $0.pause != nil }.pause)
       #expect(pause.reason.contains("uses version 2"))
-      #expect(cluster.warnings.withLock { $0 } == [pause.description])
+      #expect(cluster.warnings.withLock { $0 } == [pause.reason])
       try await cluster.stop(2)
       #expect(try await nodes[0].write(.init(seats: 1, extra: 1)) == 2)
       try await nodes[0].until { $0.replication.last?.isPaused == true }

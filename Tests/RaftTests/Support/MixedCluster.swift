@@ -59,7 +59,10 @@ final class MixedCluster: @unchecked Sendable {
       id: id, machine: machine, logStore: stores.log, snapshotStore: stores.snapshots,
       transport: self.network.transport(for: id), configuration: self.configuration,
       clock: ShiftedClock(base: self.clock, shift: shift))
-    node.reportWarnings { text in self.warnings.withLock { $0.append(text) } }
+    node.reportWarnings(
+      to: NodeLogger { record in
+        self.warnings.withLock { $0.append(record.fields["reason"] ?? record.message) }
+      })
     self.network.attach(node)
     self.runs[id] = Task { try await node.run() }
     _ = try? await node.read { _ in }

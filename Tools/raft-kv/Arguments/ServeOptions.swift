@@ -5,7 +5,7 @@ import RaftHTTP
 import RaftServing
 
 /// The options of a server.
-struct ServeOptions: Equatable, Sendable {
+struct ServeOptions: Equatable, HostOptions {
   /// Where log and snapshots are kept.
   enum Store: String, CaseIterable, Sendable {
     case file
@@ -34,6 +34,7 @@ struct ServeOptions: Equatable, Sendable {
   var snapshotRate: Int?
   /// How the ports are protected.
   var security = SecurityOptions()
+  var log = LogOptions()
   /// How many writes clients may have under way.
   var writesMax = 1024
   /// Timeouts and policies.
@@ -86,6 +87,7 @@ struct ServeOptions: Equatable, Sendable {
       self.snapshotRate = rate > 0 ? rate : nil
     }
     self.security = try SecurityOptions(arguments)
+    self.log = try LogOptions(arguments)
     self.writesMax = try arguments.number("writes-max", in: 1...100_000) ?? self.writesMax
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }

@@ -11,7 +11,7 @@ enum KeyExpiry {
 
   /// Writes such commands while the node leads, until the task is cancelled.
   static func run(
-    on node: RaftNode<KVReplica>, _ versions: MemberVersions, log: @Sendable (String) -> Void
+    on node: RaftNode<KVReplica>, _ versions: MemberVersions, _ logger: NodeLogger
   ) async {
     let clock = SystemClock()
     var obstacle: String?
@@ -27,7 +27,7 @@ enum KeyExpiry {
         } catch {
           if case .notEncodable(let reason) = error, reason != obstacle {
             obstacle = reason
-            log("keys do not expire: \(reason)")
+            logger.log(.warning, "keys do not expire", ["reason": reason])
           }
         }
       }

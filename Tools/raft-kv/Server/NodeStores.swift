@@ -30,15 +30,10 @@ struct NodeStores: Sendable {
     if let found = Self.kind(of: data), found != options.store {
       throw StorageError(
         .foreign,
-        "it holds a \(found.rawValue) store: serve it with --store \(found.rawValue), or name "
+        "\(data) holds a \(found.rawValue) store: serve it with --store \(found.rawValue), or name "
           + "another folder")
     }
     self = try await Self.open(data, of: options.id, as: options.store, files: options.files)
-  }
-
-  /// Calls `body` for each damage that is found while the server runs.
-  func reportDamage(to body: @escaping @Sendable (StorageError) -> Void) {
-    (self.log as? FileLogStore)?.reportDamage(to: body)
   }
 
   /// The kind of store in a folder; `nil` if there is none.

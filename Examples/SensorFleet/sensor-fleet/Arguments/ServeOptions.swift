@@ -5,7 +5,7 @@ import RaftServing
 import SensorFleetModel
 
 /// The options of a server.
-struct ServeOptions: Equatable, Sendable {
+struct ServeOptions: Equatable, HostOptions {
   /// How a server without a cluster gets into one.
   enum Entrance: Equatable, Sendable {
     /// It already belongs to one, or waits until it is added as a member.
@@ -26,6 +26,7 @@ struct ServeOptions: Equatable, Sendable {
   var transport = MessageForm.tcp
   /// How the ports are protected.
   var security = SecurityOptions()
+  var log = LogOptions()
   var configuration = Configuration()
   /// How many bytes of new readings wait until they are merged into blocks.
   var recentBytes = 32 << 20
@@ -54,6 +55,7 @@ struct ServeOptions: Equatable, Sendable {
     }
     self.transport = try arguments.choice("transport", of: MessageForm.self) ?? .tcp
     self.security = try SecurityOptions(arguments)
+    self.log = try LogOptions(arguments)
     if let size = try arguments.number("recent-size", in: 0...4096) {
       self.recentBytes = size << 20
     }

@@ -24,7 +24,7 @@ extension FleetNode {
 
   /// Founds a cluster or joins one, if the server belongs to none yet.
   func enter(
-    _ options: ServeOptions, _ log: @Sendable (String) -> Void
+    _ options: ServeOptions, _ logger: NodeLogger
   ) async throws(Failure) {
     guard let isInitialized = try? await self.node.isInitialized, !isInitialized else {
       return try await self.checkFleet(options)
@@ -32,7 +32,7 @@ extension FleetNode {
     switch options.entrance {
     case .known: return
     case .founds: try await self.found()
-    case .joins(let address): try await self.join(at: address, log)
+    case .joins(let address): try await self.join(at: address, logger)
     }
   }
 
@@ -98,11 +98,11 @@ extension FleetNode {
   }
 
   private func join(
-    at address: SocketAddress, _ log: @Sendable (String) -> Void
+    at address: SocketAddress, _ logger: NodeLogger
   ) async throws(Failure) {
     let deadline = SteadyClock.now + Self.joinTimeout
     var last = "no answer" {
-      didSet { if last != oldValue { log("waits to join: \(last)") } }
+      didSet { if last != oldValue { logger.log(.info, "waiting to join", ["reason": last]) } }
     }
     while SteadyClock.now < deadline, !Task.isCancelled {
       do {

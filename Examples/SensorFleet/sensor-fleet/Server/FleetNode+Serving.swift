@@ -10,12 +10,12 @@ extension FleetNode {
   private static let wishInterval: Duration = .milliseconds(60)
 
   /// Runs all of them until the task is cancelled.
-  func serve(log: @escaping @Sendable (String) -> Void) async {
+  func serve(_ logger: NodeLogger) async {
     await withTaskGroup { group in
       group.addTask { await self.lookAfterFleet() }
       group.addTask { await self.lookAfterMembers() }
-      group.addTask { await self.keepOwning(log) }
-      group.addTask { await self.keepTime(log) }
+      group.addTask { await self.keepOwning(logger) }
+      group.addTask { await self.keepTime(logger) }
       group.addTask { await self.keepWishing() }
       group.addTask { await self.sendToPeers() }
     }
@@ -24,7 +24,7 @@ extension FleetNode {
   // MARK: Ownership
 
   /// Registers this server, and renews its ownership at intervals.
-  private func keepOwning(_ log: @Sendable (String) -> Void) async {
+  private func keepOwning(_ logger: NodeLogger) async {
     var told = ""
     var wasFull = false
     var trouble = ""
@@ -32,24 +32,27 @@ extension FleetNode {
       if await self.departIfRemoved() { return }
       if self.host.isFull != wasFull {
         wasFull.toggle()
-        log(
-          wasFull
-            ? "the disk of \(self.data) is full: no readings are stored here until there is room"
-            : "the disk has room again")
+        logger.log(
+          wasFull ? .error : .notice, wasFull ? "disk is full" : "disk has room again",
+          ["directory": self.data])
       }
       let present = self.host.store.tally.withLock { $0.trouble }
-      if present != trouble, !present.isEmpty { log("old readings are not merged: \(present)") }
+      if present != trouble, !present.isEmpty {
+        logger.log(.error, "merging old readings failed", ["reason": present])
+      }
       trouble = present
       do throws(LeaderError) {
         try await self.makeReachable()
         try await self.yieldIfFull()
-        try await self.makeKnown(log)
+        try await self.makeKnown(logger)
         if self.hasComparedClocks.current == nil { await self.learnTime() }
         try await self.renewOwnership()
         self.noteFleet()
         told = ""
       } catch {
-        if !Task.isCancelled, told != error.description { log(error.description) }
+        if !Task.isCancelled, told != error.description {
+          logger.log(.warning, "renewing ownership failed", ["reason": error])
+        }
         told = error.description
       }
       try? await ContinuousClock().sleep(for: Self.renewalInterval)
@@ -57,7 +60,7 @@ extension FleetNode {
   }
 
   /// Writes the start of this process to the log, unless it is there.
-  private func makeKnown(_ log: @Sendable (String) -> Void) async throws(LeaderError) {
+  private func makeKnown(_ logger: NodeLogger) async throws(LeaderError) {
     let (configuration, starts) = self.host.state.withLock { ($0.configuration, $0.starts) }
     let known = configuration.server(self.id)
     if known == nil, starts != nil { return try await self.part() }
@@ -73,7 +76,7 @@ extension FleetNode {
     if let refusal = receipt.refusal { throw LeaderError("the log refused it: \(refusal)") }
     guard let starts = receipt.starts else { throw LeaderError("the leader's answer lacks starts") }
     self.host.started(starts)
-    log(starts == 1 ? "in service" : "in service again (start \(starts))")
+    logger.log(.notice, starts == 1 ? "in service" : "in service again", ["start": starts])
   }
 
   /// Hands all shards to other servers while the disk has no room for readings.

@@ -57,14 +57,19 @@ extension FleetNode {
   }
 
   /// Learns the time every second, and reports when this server's clock goes wrong.
-  func keepTime(_ log: @Sendable (String) -> Void) async {
+  func keepTime(_ logger: NodeLogger) async {
     var wasWrong = false
     while (try? await ContinuousClock().sleep(for: .seconds(1))) != nil {
       await self.learnTime()
       let skew = self.host.clockSkew
       guard wasWrong != (skew != 0) else { continue }
       wasWrong.toggle()
-      log(wasWrong ? FleetTime.warning(of: self.id, skew: skew) : "the clock is correct again")
+      if wasWrong {
+        logger.log(
+          .warning, "clock skew detected", ["reason": FleetTime.warning(of: self.id, skew: skew)])
+      } else {
+        logger.log(.notice, "clocks agree again")
+      }
     }
   }
 

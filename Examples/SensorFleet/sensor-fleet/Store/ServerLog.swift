@@ -25,6 +25,11 @@ final class ServerLog {
     self.end = end
   }
 
+  /// Logs the corruption that scrubbing finds.
+  func reportCorruption(to logger: NodeLogger) {
+    self.store.log.reportDamage { logger.log(.error, "corruption found", ["reason": $0]) }
+  }
+
   /// Opens a folder, or creates it; returns its entries, too, with their indexes.
   static func open(
     _ folder: String, of server: ServerID, _ files: any FileSystem,

@@ -30,7 +30,7 @@ final class ShardStore {
   let blockFolder: String
   let files: any FileSystem
   private let isFilled: @Sendable () -> Bool
-  private let log: ServerLog
+  let log: ServerLog
   private(set) var logs: [ShardID: ShardLog]
   var tally = Tally()
   private var refusedAt: Duration?

@@ -51,15 +51,17 @@ final class StoreThread: Sendable {
   ///
   /// - Parameters:
   ///   - recentBytes: How many bytes of records wait until they are merged into blocks.
+  ///   - logger: Receives the corruption that scrubbing finds in the log.
   ///   - isFilled: Whether the disk shall count as full, for tests of faults.
   static func open(
     _ folder: String, of server: ServerID, _ files: any FileSystem = SystemFileSystem(),
-    recentBytes: Int = 32 << 20,
+    recentBytes: Int = 32 << 20, logger: NodeLogger = .standardError(),
     isFilled: @escaping @Sendable () -> Bool = { false }
   ) async throws(Failure) -> StoreThread {
     do {
       let store = try await ShardStore.open(folder, of: server, files, isFilled: isFilled)
       store.recentBytesMax = recentBytes
+      store.log.reportCorruption(to: logger)
       return try StoreThread(
         store,
         worker: WorkerThread(named: "fleet-store"), merger: WorkerThread(named: "fleet-merges"),

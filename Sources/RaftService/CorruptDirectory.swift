@@ -1,17 +1,17 @@
-import RaftCommandLine
+import Raft
 import RaftFiles
 import RaftPlatform
 
-/// The data folder of a server whose data is damaged.
+/// The data directory of a server whose data is corrupt.
 ///
-/// The damaged data is kept as evidence, and an empty folder takes its place. The folder is renamed
-/// to `DIR.damaged-1`. A mount point cannot be renamed, nor a folder in a directory without write
+/// The corrupt data is kept as evidence, and an empty directory takes its place. The directory is renamed
+/// to `DIR.damaged-1`. A mount point cannot be renamed, nor one in a parent without write
 /// permission: there the data moves into `DIR/damaged-1`.
-struct DamagedFolder: Sendable {
-  /// The folder, without a slash at its end.
+struct CorruptDirectory: Sendable {
+  /// The directory, without a slash at its end.
   let path: String
 
-  /// The marker files, beside the folder and in it: one exists until the server has rejoined.
+  /// The marker files, beside the directory and in it: one exists until the server has rejoined.
   private var marks: [String] { [self.path + ".rebuilding", self.path + "/rebuilding"] }
 
   /// Whether the server still has to rejoin the cluster.
@@ -24,24 +24,26 @@ struct DamagedFolder: Sendable {
     }
   }
 
-  /// Moves the damaged data aside, durably; returns its new path.
+  /// Moves the corrupt data aside, durably; returns its new path.
   ///
-  /// After an interruption the folder is still refused as damaged, and the next call continues.
-  func setAside() throws(Failure) -> String {
+  /// After an interruption the directory is still rejected as corrupt, and the next call continues.
+  func setAside() throws(StorageError) -> String {
     let place = self.realPath
-    if !Self.holdsWorkingDirectory(place), let renamed = try self.rename(place) { return renamed }
+    if !Self.holdsWorkingDirectory(place), let renamed = try self.renameAside(place) {
+      return renamed
+    }
     return try self.emptyOut()
   }
 
   // MARK: Renaming
 
-  /// Renames the folder and creates an empty one in its place; `nil` if it cannot be renamed.
-  private func rename(_ place: String) throws(Failure) -> String? {
+  /// Renames the directory and creates an empty one in its place; `nil` if it cannot be renamed.
+  private func renameAside(_ place: String) throws(StorageError) -> String? {
     guard (try? SystemFileSystem().replaceFile(at: self.marks[0], with: [])) != nil else {
       return nil
     }
     let evidence = Self.freeName(place + ".damaged-")
-    guard Glibc.rename(place, evidence) == 0 else {
+    guard rename(place, evidence) == 0 else {
       let problem = errno
       guard [EBUSY, EXDEV, EACCES, EPERM, EROFS].contains(problem) else {
         throw Self.failure(place, evidence, problem)
@@ -60,8 +62,8 @@ struct DamagedFolder: Sendable {
 
   // MARK: Emptying
 
-  /// Moves the contents of the folder into a new subfolder.
-  func emptyOut() throws(Failure) -> String {
+  /// Moves the contents of the directory into a new subdirectory.
+  func emptyOut() throws(StorageError) -> String {
     let evidence = Self.freeName(self.path + "/damaged-")
     try Self.durably { files throws(FileError) in
       try files.replaceFile(at: self.marks[1], with: [])
@@ -72,8 +74,8 @@ struct DamagedFolder: Sendable {
     for name in Self.order(names) {
       let from = FilePath.joining(self.path, name)
       let to = FilePath.joining(evidence, name)
-      guard Glibc.rename(from, to) == 0 else { throw Self.failure(from, to, errno) }
-      // The renames become durable in this order, so that a power failure leaves a refused folder.
+      guard rename(from, to) == 0 else { throw Self.failure(from, to, errno) }
+      // The renames become durable in this order, so that a power failure leaves a rejected directory.
       try Self.durably { files throws(FileError) in
         try files.syncDirectory(evidence)
         try files.syncDirectory(self.path)
@@ -83,9 +85,9 @@ struct DamagedFolder: Sendable {
     return evidence
   }
 
-  /// The names of the damaged data, in an order in which no remainder looks like a valid store.
+  /// The names of the corrupt data, in an order in which no remainder looks like a valid store.
   ///
-  /// A new store would adopt snapshots that lie there alone. A log without its identity is refused,
+  /// A new store would adopt snapshots that lie there alone. A log without its identity is rejected,
   /// and so is an identity without its log: these two move last.
   static func order(_ names: [String]) -> [String] {
     let last = ["log", "IDENTITY"]
@@ -98,14 +100,14 @@ struct DamagedFolder: Sendable {
 
   // MARK: Paths
 
-  /// The path of the folder, with symbolic links resolved.
+  /// The path of the directory, with symbolic links resolved.
   private var realPath: String {
     guard let resolved = realpath(self.path, nil) else { return self.path }
     defer { free(resolved) }
     return String(cString: resolved)
   }
 
-  /// Whether the working directory of this process is in the folder: after a rename, relative paths
+  /// Whether the working directory of this process is in the directory: after a rename, relative paths
   /// would still lead to the old data.
   private static func holdsWorkingDirectory(_ place: String) -> Bool {
     guard let current = getcwd(nil, 0) else { return false }
@@ -123,17 +125,18 @@ struct DamagedFolder: Sendable {
 
   private static func durably(
     _ body: (SystemFileSystem) throws(FileError) -> Void
-  ) throws(Failure) {
+  ) throws(StorageError) {
     do throws(FileError) {
       try body(SystemFileSystem())
     } catch {
-      throw Failure(.failed, "the damaged data cannot be moved aside: \(error)")
+      throw StorageError(.io, "the corrupt data cannot be moved aside: \(error)")
     }
   }
 
-  private static func failure(_ from: String, _ to: String, _ problem: Int32) -> Failure {
-    Failure(
-      .failed,
-      "the damaged data in \(from) cannot be renamed to \(to): \(systemMessage(problem))")
+  private static func failure(_ from: String, _ to: String, _ problem: Int32) -> StorageError {
+    StorageError(
+      .io,
+      "the corrupt data in \(from) cannot be renamed to \(to): \(String(cString: strerror(problem)))"
+    )
   }
 }

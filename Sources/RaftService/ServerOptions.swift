@@ -1,0 +1,77 @@
+public import Raft
+public import RaftSockets
+public import RaftTCPTransport
+
+/// The settings of a ``RaftServer``.
+public struct ServerOptions: Sendable {
+  /// The `host:port` for messages of other servers; port 0 lets the system choose.
+  public var address: String
+  /// The `host:port` at which others reach the server, if it is not ``address``.
+  ///
+  /// It is required if the server listens on all addresses of the machine, as with `0.0.0.0`.
+  public var advertisedAddress: String?
+  /// What clients and operators need to know of the server, such as an address for clients.
+  public var metadata: [String: String] = [:]
+  /// The node's timeouts, limits and policies.
+  public var configuration = Configuration()
+  /// The encryption and the limits of connections between servers.
+  public var transport = TCPTransport.Configuration()
+  /// Wraps the transport, for example to count messages or to inject faults.
+  public var wrapTransport: @Sendable (any Transport) -> any Transport = { $0 }
+  /// New addresses of the members, which the server uses until the membership has them.
+  public var relocation: Relocation?
+  /// Called when the membership has the addresses of ``relocation``, which is then obsolete.
+  public var onRelocated: @Sendable () -> Void = {}
+  /// Receives the node's events, corruption that was found, and failed connections.
+  public var logger = NodeLogger.standardError()
+  /// Whether the server stops with `NodeFailure.storage` as soon as the file store's scrubber finds
+  /// corruption, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
+  public var stopsOnCorruption = false
+  /// Whether the server raises the process's limit of open files to the hard limit.
+  public var raisesDescriptorLimit = true
+
+  /// The default settings for a server that listens at this `host:port`.
+  public init(address: String) {
+    self.address = address
+  }
+
+  /// The settings of a server that is created from a directory.
+  @usableFromInline
+  init(
+    _ address: String, _ directory: String, _ advertised: String?, _ metadata: [String: String],
+    _ configuration: Configuration, _ security: ConnectionSecurity?,
+    log: (@Sendable (String) -> Void)? = nil, logger: NodeLogger? = nil
+  ) {
+    self.init(address: address)
+    self.advertisedAddress = advertised
+    self.metadata = metadata
+    self.configuration = configuration
+    self.configuration.applyMarker = configuration.applyMarker ?? "\(directory)/APPLYING"
+    // Room for long commands in Base64, but for none whose frame a server with the default limit
+    // would reject.
+    if configuration.writeBytesMax > self.transport.messageBytesMax / 2 {
+      self.transport.messageBytesMax = self.transport.messageBytesMax / 3 * 4
+    }
+    self.transport.security = security
+    self.transport.log = log
+    self.logger = logger ?? .standardError(level: .warning)
+    if let log { self.logger = NodeLogger(level: .warning) { log($0.description) } }
+  }
+
+  /// The address at which the others reach the server; its port may still be 0.
+  func announcedAddress() throws(TCPTransportError) -> SocketAddress {
+    let address: SocketAddress
+    do throws(SocketAddressError) {
+      // The host as it was given: a name may have another address on this machine than elsewhere.
+      address = try SocketAddress(parsing: self.advertisedAddress ?? self.address)
+    } catch {
+      throw TCPTransportError(error)
+    }
+    guard !address.isUnspecified else {
+      throw TCPTransportError(
+        "\(address) means all addresses of this machine: pass the host:port at which others "
+          + "reach this server as 'advertising', or as ServerOptions.advertisedAddress")
+    }
+    return address
+  }
+}

@@ -1,0 +1,75 @@
+import RaftCommandLine
+import RaftPlatform
+import Testing
+
+@testable import RaftService
+
+@Suite("Corrupt data is moved aside")
+struct RebuilderTests {
+  @Test("The directory is kept under another name, and a mark stays until the server has rejoined")
+  func setAside() async throws {
+    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
+    defer { folder.remove() }
+    let data = folder.path + "/data"
+    // With a slash at its end it is the same directory.
+    let rebuilder = Rebuilder(directory: data + "/", logger: NodeLogger { _ in })
+    await #expect(throws: StorageError(.io, "other")) {
+      try await rebuilder.run { throw StorageError(.io, "other") }
+    }
+    await rebuilder.rejoin { Issue.record("nothing was rebuilt") }
+    var starts = 0
+    await #expect(throws: StorageError(.corrupted, "4")) {
+      try await rebuilder.run {
+        starts += 1
+        #expect(rebuilder.isRebuilding == (starts > 1))
+        #expect(mkdir(data, 0o700) == 0)
+        #expect(Output.write("\(starts)", toFile: data + "/IDENTITY"))
+        let error = StorageError(.corrupted, "\(starts)")
+        throw starts == 2 ? NodeFailure.storage(error) : error
+      }
+    }
+    for number in 1...3 {
+      #expect(
+        FileContent.bytes(of: "\(data).damaged-\(number)/IDENTITY") == Array("\(number)".utf8))
+    }
+    await rebuilder.rejoin {}
+    #expect(!rebuilder.isRebuilding)
+  }
+
+  @Test("A link goes on leading to a folder on the same disk")
+  func link() throws {
+    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
+    defer { folder.remove() }
+    let (disk, link) = (folder.path + "/disk", folder.path + "/data")
+    #expect(mkdir(disk, 0o700) == 0)
+    #expect(mkdir(disk + "/n1", 0o700) == 0)
+    #expect(Output.write("1", toFile: disk + "/n1/IDENTITY"))
+    #expect(symlink(disk + "/n1", link) == 0)
+    let damaged = CorruptDirectory(path: link)
+    let evidence = try damaged.setAside()
+    #expect(evidence.hasSuffix("/disk/n1.damaged-1"))
+    #expect(FileContent.bytes(of: evidence + "/IDENTITY") == [UInt8(ascii: "1")])
+    #expect(access(link + "/.", F_OK) == 0)
+    #expect(access(link + "/IDENTITY", F_OK) != 0)
+  }
+
+  @Test("A mount point is emptied, in an order in which no rest of it passes for a store")
+  func emptied() throws {
+    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
+    defer { folder.remove() }
+    let names = ["IDENTITY", "LOCK", "RESERVE", "damaged-1", "log", "lost+found", "snapshots"]
+    #expect(CorruptDirectory.order(names) == ["RESERVE", "snapshots", "log", "IDENTITY"])
+    #expect(CorruptDirectory.order(["IDENTITY", "snapshots"]) == ["snapshots", "IDENTITY"])
+    for name in ["log", "snapshots"] { #expect(mkdir("\(folder.path)/\(name)", 0o700) == 0) }
+    #expect(Output.write("1", toFile: folder.path + "/IDENTITY"))
+    let damaged = CorruptDirectory(path: folder.path)
+    #expect(try damaged.emptyOut() == folder.path + "/damaged-1")
+    #expect(damaged.isBeingRebuilt)
+    for name in ["log", "snapshots", "IDENTITY"] {
+      #expect(access("\(folder.path)/\(name)", F_OK) != 0)
+      #expect(access("\(folder.path)/damaged-1/\(name)", F_OK) == 0)
+    }
+    damaged.endRebuilding()
+    #expect(!damaged.isBeingRebuilt)
+  }
+}

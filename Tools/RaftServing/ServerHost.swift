@@ -1,0 +1,165 @@
+package import Raft
+package import RaftCommandLine
+package import RaftConcurrency
+package import RaftHTTP
+import RaftHTTPTransport
+package import RaftJSON
+package import RaftService
+import RaftTCPTransport
+
+/// The addresses of a server that is ready.
+package struct Announcement: Sendable {
+  /// The server as a member of a cluster.
+  package let member: Member
+  /// Where clients reach it.
+  package let apiAddress: SocketAddress
+
+  /// Writes the ready line to standard output, with further members.
+  package func print(adding members: KeyValuePairs<String, JSON> = [:]) {
+    var ready: JSONObject = [
+      "id": .number(JSONNumber(self.member.id.rawValue)), "api_addr": .string("\(self.apiAddress)"),
+      "raft_addr": .string(self.member.address),
+    ]
+    for (name, value) in members { ready[name] = value }
+    Output.write(JSON.object(["ready": .object(ready)]).text() + "\n")
+  }
+}
+
+/// What a program adds to its server.
+package struct HostedService: Sendable {
+  fileprivate let respond: @Sendable (HTTPRequest) async -> HTTPResponse
+  /// Work beside the node; the server stops when the first of them ends.
+  package var tasks: [@Sendable () async throws -> Void] = []
+  /// Called before the API port is drained.
+  package var willStop: @Sendable () -> Void = {}
+
+  /// Creates a service with the handler of its API port.
+  package init(respond: @escaping @Sendable (HTTPRequest) async -> HTTPResponse) {
+    self.respond = respond
+  }
+}
+
+/// A `RaftServer` with a port for clients, as the programs run it.
+package struct ServerHost: Sendable {
+  /// The settings of the server.
+  package var settings: ServerOptions
+  /// The limits of the API port.
+  package var api = HTTPServer.Configuration()
+  /// The limits of the server's own requests to the API ports of others.
+  package var client = HTTPClient.Configuration()
+  /// The thread of the API port; by default that of the node, which then runs the handlers too.
+  package var loop: EventLoop?
+  /// The certificates and the rights of clients.
+  package let security: SecurityOptions.Parts
+  private let options: any HostOptions
+
+  /// The longest time that requests in flight get when the server stops.
+  private static let drainTimeout: Duration = .seconds(2)
+
+  /// Reads the certificates, the rights of clients, and new addresses in the data directory.
+  package init(_ options: any HostOptions, data: String?, logger: NodeLogger) throws(Failure) {
+    self.options = options
+    self.security = try options.security.open {
+      logger.log(.warning, "security files changed", ["result": $0])
+    }
+    self.settings = ServerOptions(address: "\(options.raft.listening)")
+    self.settings.advertisedAddress = options.raft.advertised.map { "\($0)" }
+    self.settings.configuration = options.configuration
+    self.settings.transport.usesFrames = options.transport == .tcp
+    self.settings.transport.security = self.security.connections
+    self.settings.logger = logger
+    guard let file = data.map(RelocationFile.init) else { return }
+    self.settings.relocation = try file.read()
+    // A file that stays has no effect, since the membership no longer has the old addresses.
+    self.settings.onRelocated = { try? file.remove() }
+  }
+
+  /// Runs a server until `stop` is kept; returns when all its parts have ended.
+  ///
+  /// - Parameters:
+  ///   - stop: Kept when the server shall stop.
+  ///   - whenReady: Called once, when both ports are open and the stores have been read.
+  ///   - makeServer: Creates the server with ``settings``.
+  ///   - makeService: Creates the service from the node, its description with the actual ports, a
+  ///     client, and the API port.
+  /// - Throws: ``Failure`` if a port cannot be opened; the error of the node or of a task.
+  package func run<Machine>(
+    until stop: Promise<ExitCode>, whenReady: @escaping @Sendable (Announcement) -> Void,
+    server makeServer: (ServerOptions) async throws -> RaftServer<Machine>,
+    service makeService: (RaftNode<Machine>, Member, HTTPClient, HTTPServer) -> HostedService
+  ) async throws {
+    let server: RaftServer<Machine>
+    do {
+      server = try await makeServer(self.settings)
+    } catch let error as TCPTransportError {
+      throw Failure(.unusable, "--raft-addr: \(error)")
+    }
+    guard let loop = self.loop ?? server.executor as? EventLoop else {
+      preconditionFailure("the server's executor is not an event loop")
+    }
+    // The service needs the actual ports, which are known only when both are open.
+    let started = Promise<HostedService>()
+    var api = self.api
+    api.security = self.security.connections
+    if self.loop == nil { api.handlerExecutor = loop }
+    let port: HTTPServer
+    do {
+      port = try await HTTPServer.bind(to: self.options.api.listening, on: loop, api) {
+        await started.current?.respond($0) ?? .text("not ready\n", .serviceUnavailable)
+      }
+    } catch {
+      await server.shutdown()
+      throw Failure(.unusable, "--api-addr: \(error)")
+    }
+    let ready = self.announcement(of: server, port)
+    let http = HTTPClient(on: loop, self.security.client(self.client))
+    let service = makeService(server.node, ready.member, http, port)
+    started.keep(service)
+    let failure = Promise<any Error>()
+    try await server.run {
+      await withTaskGroup(of: Void.self) { group in
+        if (try? await server.node.isInitialized) != nil {
+          self.settings.logger.log(
+            .info, "server ready", ["api": ready.apiAddress, "raft": ready.member.address])
+          whenReady(ready)
+          for task in service.tasks {
+            group.addTask { do { try await task() } catch { failure.keep(error) } }
+          }
+          group.addTask { _ = await stop.value() }
+          await group.next()
+        }
+        // In a task of its own, since this one is cancelled when the node stops.
+        await Task { await Self.stop(server.node, service, port) }.value
+        group.cancelAll()
+      }
+      await http.close()
+    }
+    if let failure = failure.current { throw failure }
+  }
+
+  private func announcement<Machine>(
+    of server: RaftServer<Machine>, _ port: HTTPServer
+  ) -> Announcement {
+    for warning in ServedAddress.warnings(
+      (self.options.api, "\(port.address)"), (self.options.raft, server.listeningAddress))
+    {
+      self.settings.logger.log(.warning, "port is unreachable", ["reason": warning])
+    }
+    let address = self.options.api.announced(from: port.address.port)
+    var member = server.member
+    member.metadata[NodeInfo.apiKey] = "\(address)"
+    return Announcement(member: member, apiAddress: address)
+  }
+
+  private static func stop<Machine>(
+    _ node: RaftNode<Machine>, _ service: HostedService, _ port: HTTPServer
+  ) async {
+    service.willStop()
+    let metrics = node.metrics
+    let voters = metrics.effectiveMembership.membership?.voters ?? []
+    // During the transfer of leadership the node can still redirect clients.
+    if metrics.state == .leader, voters.contains(where: { $0 != node.id }) { await node.shutdown() }
+    await port.shutdown(within: Self.drainTimeout)
+    await node.shutdown()
+  }
+}
