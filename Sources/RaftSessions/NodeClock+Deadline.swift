@@ -10,7 +10,7 @@ extension NodeClock {
     before deadline: Instant, grace: Duration = .zero,
     of body: @escaping @Sendable () async -> Value
   ) async -> Value? {
-    let first = FirstResult<Value?>()
+    let first = Promise<Value?>()
     // Not a task group, which would wait for the body.
     let work = Task {
       let deadline = max(deadline, self.now() + grace)
@@ -19,9 +19,9 @@ extension NodeClock {
         while !Task.isCancelled, case let now = self.now(), now < deadline {
           await self.sleep(until: min(deadline, now + .milliseconds(500)))
         }
-        first.offer(nil)
+        first.keep(nil)
       }
-      first.offer(await body())
+      first.keep(await body())
       alarm.cancel()
     }
     defer { work.cancel() }
@@ -29,34 +29,6 @@ extension NodeClock {
       await first.wait()
     } onCancel: {
       work.cancel()
-    }
-  }
-}
-
-/// Passes the first of several values to one task.
-private final class FirstResult<Value: Sendable>: Sendable {
-  private struct State {
-    var value: Value?
-    var waiter: CheckedContinuation<Value, Never>?
-  }
-
-  private let state = Guarded(State())
-
-  func offer(_ value: Value) {
-    let waiter = self.state.withLock { state in
-      if state.value == nil { state.value = value }
-      return state.waiter.take()
-    }
-    waiter?.resume(returning: value)
-  }
-
-  func wait() async -> Value {
-    await withCheckedContinuation { continuation in
-      let value = self.state.withLock { state in
-        if state.value == nil { state.waiter = continuation }
-        return state.value
-      }
-      if let value { continuation.resume(returning: value) }
     }
   }
 }
