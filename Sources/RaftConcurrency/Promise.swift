@@ -17,7 +17,8 @@ package final class Promise<Value: Sendable>: Sendable {
       guard state.value == nil else { return [] }
       state.value = value
       defer { state.waiters = [:] }
-      return Array(state.waiters.values)
+      // In their order, so that simulated runs are deterministic.
+      return state.waiters.sorted { $0.key < $1.key }.map(\.value)
     }
     for waiter in waiters { waiter.resume(returning: value) }
   }
