@@ -1,15 +1,15 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Swift 6 mode, the upcoming features, no warnings.
-let strict: [SwiftSetting] = [
+/// Swift 6 mode and the upcoming features.
+let language: [SwiftSetting] = [
   .swiftLanguageMode(.v6),
   .enableUpcomingFeature("ExistentialAny"),
   .enableUpcomingFeature("InternalImportsByDefault"),
   .enableUpcomingFeature("MemberImportVisibility"),
   .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-  .treatAllWarnings(as: .error),
 ]
+let strict: [SwiftSetting] = language + [.treatAllWarnings(as: .error)]
 
 /// A target of the library; of the programs, if it lies in another folder than Sources.
 func module(_ name: String, on lower: [Target.Dependency] = [], in folder: String? = nil) -> Target

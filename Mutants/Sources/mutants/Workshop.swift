@@ -28,6 +28,7 @@ struct Workshop {
   private static let modules = [
     "CRaftPlatform", "CRaftChecksum", "RaftPlatform", "RaftConcurrency", "RaftEngine", "Raft",
     "RaftCodec", "RaftMemoryStore", "RaftSessions", "RaftCoordination", "RaftSimulator",
+    "RaftCollections", "RaftJSON",
   ]
 
   init(root: String) throws(MutantError) {
@@ -98,7 +99,9 @@ struct Workshop {
   func number(of place: Int) -> Int { self.known.count + 1 + place }
 
   private func writeCopy() throws(MutantError) {
-    try Files.write(Self.manifest, to: "\(self.folder)/Package.swift")
+    try Files.write(
+      Files.text(of: "\(self.root)/Package.swift") + Self.manifestEnd,
+      to: "\(self.folder)/Package.swift")
     var grafts = self.grafts
     var operations: [(Int, MechanicalMutant.Operation)] = []
     for (place, mutant) in self.mechanical.enumerated() {
@@ -151,51 +154,15 @@ struct Workshop {
     }
   }
 
-  private static let manifest = """
-    // swift-tools-version: 6.2
-    import PackageDescription
-
-    let house: [SwiftSetting] = [
-      .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
-      .enableUpcomingFeature("InternalImportsByDefault"),
-      .enableUpcomingFeature("MemberImportVisibility"),
-      .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-      .unsafeFlags(["-enforce-exclusivity=unchecked", "-suppress-warnings"]),
-    ]
-
-    let package = Package(
-      name: "woven",
-      targets: [
-        .target(name: "CRaftPlatform"),
-        .target(name: "CRaftChecksum"),
-        .target(name: "RaftPlatform", dependencies: ["CRaftPlatform"], swiftSettings: house),
-        .target(name: "RaftConcurrency", dependencies: ["RaftPlatform"], swiftSettings: house),
-        .target(name: "RaftEngine", swiftSettings: house),
-        .target(
-          name: "Raft", dependencies: ["RaftPlatform", "RaftEngine", "RaftConcurrency"],
-          swiftSettings: house),
-        .target(
-          name: "RaftCodec", dependencies: ["RaftEngine", "CRaftChecksum"], swiftSettings: house),
-        .target(
-          name: "RaftMemoryStore", dependencies: ["Raft", "RaftCodec", "RaftConcurrency"],
-          swiftSettings: house),
-        .target(
-          name: "RaftSessions", dependencies: ["Raft", "RaftConcurrency"], swiftSettings: house),
-        .target(
-          name: "RaftCoordination", dependencies: ["Raft", "RaftSessions", "RaftConcurrency"],
-          swiftSettings: house),
-        .target(
-          name: "RaftSimulator",
-          dependencies: [
-            "RaftPlatform", "Raft", "RaftEngine", "RaftMemoryStore", "RaftConcurrency",
-            "RaftSessions", "RaftCoordination",
-          ],
-          swiftSettings: house),
-        .executableTarget(
-          name: "mutant-runner", dependencies: ["RaftEngine", "RaftSimulator"],
-          swiftSettings: house),
-      ]
-    )
+  /// Reduces the package to these modules and the runner; mutants may cause warnings.
+  private static let manifestEnd = """
+    (package.products, package.dependencies) = ([], [])
+    package.targets.removeAll { !\(Self.modules).contains($0.name) }
+    package.targets.append(program("mutant-runner", on: ["RaftSimulator"], in: "Sources"))
+    for target in package.targets where target.swiftSettings != nil {
+      target.swiftSettings =
+        language + [.unsafeFlags(["-enforce-exclusivity=unchecked", "-suppress-warnings"])]
+    }
 
     """
 }

@@ -22,6 +22,9 @@ import Foundation
   }
 
   private static func run(_ arguments: [String]) async throws {
+    guard !arguments.contains(where: { $0.unicodeScalars.contains("\u{FFFD}") }) else {
+      throw QueueClient.Failure.refused("an argument is not valid UTF-8")
+    }
     let cluster = try Cluster(
       parsing: ProcessInfo.processInfo.environment["JOB_SERVERS"]
         ?? "127.0.0.1:17410,127.0.0.1:17420,127.0.0.1:17430")
