@@ -51,7 +51,7 @@ struct ProcessTests {
         #expect(try SocketAddress(parsing: ready["raft_addr"].string()).port != 0)
         child.signal(signal)
         #expect(await child.end(within: .seconds(20).patient) == .exited(0))
-        #expect(Program.errors(in: folder).hasSuffix("raft-kv: node 3: stopped\n"))
+        #expect(Program.errors(in: folder).hasSuffix("Z info server stopped node=3\n"))
       }
     }
   }

@@ -149,7 +149,7 @@ struct RocksDBTests {
           logID: LogID(term: 1, node: 1, index: 0),
           membership: try Membership(voters: [Member(id: 1, address: "a")])))
       var restored = KVReplica(keptIn: other.machine)
-      try await restored.restore(from: meta, reading: Pieces(content, of: 999))
+      try await restored.restore(from: meta, reading: PieceReader(content, size: 999))
       #expect(restored.digest == memory.digest)
       #expect(try await Self.content(restored) == content)
       var again = KVReplica(keptIn: other.machine)
@@ -166,7 +166,7 @@ struct RocksDBTests {
       _ = try memory.apply(.plain(.expire), in: context)
       let extended = try await Self.content(memory)
       await #expect(throws: ApplyPause.self) {
-        try await again.restore(from: meta, reading: Pieces(extended, of: 999))
+        try await again.restore(from: meta, reading: PieceReader(extended, size: 999))
       }
       #expect(try await Self.content(again) == content)
       await store.log.close()

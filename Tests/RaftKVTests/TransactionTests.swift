@@ -177,7 +177,7 @@ struct TransactionTests {
       var copy = KVReplica()
       try await copy.restore(
         from: SnapshotMeta(lastLogID: first.logID, membership: .none),
-        reading: Pieces(content, of: size))
+        reading: PieceReader(content, size: size))
       #expect(copy.isExtended)
       #expect(copy.digest == replica.digest)
       #expect(copy.map?.expiries.next == 7)
@@ -190,7 +190,7 @@ struct TransactionTests {
         await #expect(throws: (any Error).self) {
           try await copy.restore(
             from: SnapshotMeta(lastLogID: first.logID, membership: .none),
-            reading: Pieces(Array(content[..<end]), of: size))
+            reading: PieceReader(Array(content[..<end]), size: size))
         }
       }
     }

@@ -73,13 +73,13 @@ struct MachineTests {
     ] as [([UInt8], StorageError.Kind)] {
       _ = try map.apply(.init(key: [1], value: [1]), in: context(7))
       let error = await #expect(throws: StorageError.self) {
-        try await map.restore(from: meta, reading: OnePiece(content))
+        try await map.restore(from: meta, reading: PieceReader(content))
       }
       #expect(error?.kind == kind)
       #expect(try await map.recover() == nil)
       #expect(try await map.rows() == [])
     }
-    try await map.restore(from: meta, reading: OnePiece([1, 0, 0, 0] + row))
+    try await map.restore(from: meta, reading: PieceReader([1, 0, 0, 0] + row))
     #expect(try await map.rows() == [MachineRow(key: [7], value: [8, 9])])
     #expect(try await map.recover() == meta.lastLogID)
     await map.store.close()
@@ -110,20 +110,6 @@ struct MachineTests {
 
   private func context(_ index: UInt64) -> ApplyContext {
     ApplyContext(logID: LogID(term: 2, node: 1, index: LogIndex(index)), timestamp: .epoch)
-  }
-}
-
-/// Content that comes at once.
-private actor OnePiece: SnapshotReader {
-  private var piece: [UInt8]?
-
-  init(_ piece: [UInt8]) {
-    self.piece = piece
-  }
-
-  func next() async throws(StorageError) -> [UInt8]? {
-    defer { self.piece = nil }
-    return self.piece
   }
 }
 #endif

@@ -4,82 +4,6 @@ import Testing
 /// Rules that a reader would otherwise have to remember.
 @Suite("The sources are tidy", .longRun)
 struct TidyTests {
-  /// For each target, the targets of lower layers that it may import, beside RaftPlatform and
-  /// RaftCollections.
-  private static let layers: [String: Set<String>] = {
-    let runtime: Set = ["RaftEngine", "Raft", "RaftConcurrency"]
-    let http: Set = ["RaftSockets", "RaftHTTP"]
-    return [
-      "CRaftPlatform": [],
-      "CRaftChecksum": [],
-      "CRaftMemory": [],
-      "CRaftBench": [],
-      "CRaftSanitizer": [],
-      "CRaftFaults": [],
-      "CRocksDB": [],
-      "CRocksDBLog": [],
-      "COpenSSL": [],
-      "RaftPlatform": ["CRaftPlatform"],
-      "RaftConcurrency": [],
-      "RaftCollections": [],
-      "RaftEngine": [],
-      "RaftFiles": ["RaftConcurrency"],
-      "RaftJSON": [],
-      "RaftSockets": ["RaftConcurrency"],
-      "Raft": ["RaftEngine", "RaftConcurrency"],
-      "RaftSessions": ["Raft", "RaftConcurrency"],
-      "RaftCoordination": ["Raft", "RaftSessions", "RaftConcurrency"],
-      "RaftHTTP": ["RaftSockets"],
-      "RaftTLS": ["RaftSockets", "RaftFiles", "COpenSSL"],
-      "RaftCodec": ["RaftEngine", "CRaftChecksum"],
-      "RaftMemoryStore": runtime.union(["RaftCodec"]),
-      "RaftFileStore": runtime.union(["RaftCodec", "RaftFiles"]),
-      "RaftRocksDBStore": runtime.union([
-        "RaftCodec", "RaftFiles", "CRocksDB", "CRocksDBLog",
-      ]),
-      "RaftStoreCoding": runtime.union(["RaftCodec"]),
-      "RaftHTTPTransport": runtime.union(http).union(["RaftJSON", "RaftCodec"]),
-      "RaftTCPTransport": runtime.union(http).union(["RaftCodec", "RaftHTTPTransport"]),
-      "RaftService": [
-        "Raft", "RaftFileStore", "RaftTCPTransport", "RaftSockets",
-        "RaftConcurrency",
-      ],
-      "RaftStoreTesting": runtime.union(["RaftFiles", "RaftMemoryStore"]),
-      "RaftTransportTesting": ["Raft", "RaftConcurrency", "RaftMemoryStore"],
-      "RaftSimulator": runtime.union(["RaftMemoryStore", "RaftSessions", "RaftCoordination"]),
-      "RaftCommandLine": ["RaftConcurrency"],
-      "RaftServing": [
-        "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON", "RaftSockets", "RaftTLS",
-        "RaftCommandLine",
-      ],
-      "SensorFleetModel": ["RaftJSON"],
-      "raft-sim": ["Raft", "RaftSimulator", "RaftCommandLine"],
-      "raft-bench": runtime.union([
-        "RaftMemoryStore", "RaftFileStore", "RaftFiles", "RaftHTTP", "RaftSockets", "RaftJSON",
-        "RaftCommandLine", "RaftServing", "CRaftBench", "RaftRocksDBStore", "CRocksDB",
-      ]),
-      // Executables use what the package offers to everybody, JSON, the lock, and what command
-      // lines have in common.
-      "raft-kv": [
-        "Raft", "RaftMemoryStore", "RaftFileStore", "RaftFiles", "RaftHTTP", "RaftHTTPTransport",
-        "RaftTCPTransport", "RaftJSON", "RaftConcurrency", "RaftCommandLine", "RaftServing",
-        "RaftRocksDBStore", "CRaftMemory", "RaftSessions",
-      ],
-      "raft-chaos": [
-        "Raft", "RaftSimulator", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
-        "RaftConcurrency", "RaftCommandLine", "RaftServing",
-      ],
-      "raftctl": [
-        "Raft", "RaftFileStore", "RaftHTTPTransport", "RaftJSON", "RaftCommandLine", "RaftServing",
-      ],
-      "sensor-fleet": [
-        "Raft", "RaftFileStore", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftTCPTransport",
-        "RaftJSON", "RaftConcurrency", "RaftCodec", "RaftCommandLine", "RaftServing",
-        "SensorFleetModel",
-      ],
-    ]
-  }()
-
   /// What no library imports: it would draw in more than a server wants to carry.
   private static let heavy: Set = ["Foundation", "FoundationNetworking", "Dispatch"]
 
@@ -135,17 +59,15 @@ struct TidyTests {
     }
   }
 
-  @Test("A target imports only targets of lower layers")
+  @Test("A target imports only what the manifest gives it")
   func imports() throws {
-    let targets = try Self.targets()
+    let (targets, manifest) = (try Self.targets(), try Self.manifest())
     for (target, folder) in targets {
-      let allowed = try #require(Self.layers[target], "\(target) has no layer yet: give it one")
+      let allowed = try #require(manifest[target], "\(target) is not in the manifest")
       for file in try SourceTree.files(in: folder) {
         for module in file.imports {
-          let isOurs = targets[module] != nil
           #expect(
-            !isOurs || ["RaftPlatform", "RaftCollections"].contains(module)
-              || allowed.contains(module),
+            targets[module] == nil || module == "RaftPlatform" || allowed.contains(module),
             "\(file) imports \(module)")
           #expect(!Self.heavy.contains(module), "\(file) imports \(module)")
         }
@@ -153,15 +75,24 @@ struct TidyTests {
     }
   }
 
-  @Test("The layers have no circle")
-  func layersHaveNoCircle() {
-    var below: Set<String> = []
-    while case let next = Self.layers.filter({ $0.value.isSubset(of: below) }).map(\.key),
-      below.count < next.count
-    {
-      below = Set(next)
+  @Test("ARCHITECTURE.md names every target, and each library above all that it depends on")
+  func layers() throws {
+    let (targets, manifest) = (try Self.targets(), try Self.manifest())
+    let page = try SourceTree.text(of: "ARCHITECTURE.md")
+    var (layer, layers) = (0, [String: Int]())
+    for cells in page.split(separator: "\n").map({ $0.split(separator: "|") })
+    where cells.count == 3 {
+      layer = Int(cells[0].filter(\.isNumber)) ?? layer
+      for name in cells[1].split(separator: "`") { layers[String(name)] = layer }
     }
-    #expect(below == Set(Self.layers.keys))
+    for (target, folder) in targets {
+      #expect(page.contains("`\(target)`"), "\(target) is not described")
+      guard folder.hasPrefix("Sources/") else { continue }
+      let own = try #require(layers[target], "\(target) has no layer")
+      for lower in manifest[target] ?? [] where targets[lower] != nil {
+        #expect(layers[lower] ?? .max < own, "\(target) depends on \(lower)")
+      }
+    }
   }
 
   @Test("The engine is pure: no imports, no clock, no waiting, no printing, no unordered walks")
@@ -238,6 +169,20 @@ struct TidyTests {
       }
     }
     return targets
+  }
+
+  /// The quoted names in the declaration of each target, after its own.
+  private static func manifest() throws -> [String: [String]] {
+    var declarations: [[String]] = [[]]
+    for line in try SourceTree.text(of: "Package.swift").split(separator: "\n") {
+      if line == "    // Tests." { break }
+      if line.prefix(while: \.isWhitespace).count == 4 { declarations.append([]) }
+      for (place, part) in line.split(separator: "\"").enumerated() where place % 2 == 1 {
+        declarations[declarations.count - 1].append(String(part))
+      }
+    }
+    // Products of the same name come first.
+    return Dictionary(declarations.map { ($0.first ?? "", Array($0.dropFirst())) }) { $1 }
   }
 
   private static let folders = ["Sources", "Tools", "Examples/SensorFleet", "Tests"]

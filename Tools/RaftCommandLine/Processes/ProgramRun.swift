@@ -66,7 +66,7 @@ package struct ProgramRun: Sendable {
     }
     pthread_sigmask(SIG_BLOCK, &signals, nil)
     signal(SIGPIPE, SIG_IGN)
-    Self.raiseDescriptorLimit()
+    raft_raise_descriptor_limit()
     do throws(Failure) {
       if let parent { try endWithParent(parent) }
     } catch {
@@ -85,16 +85,6 @@ package struct ProgramRun: Sendable {
       }
       self.stop.keep(code)
     }
-  }
-
-  /// Raises the limit of open descriptors to the maximum: a thousand clients reach the usual one,
-  /// which exists for programs that use `select`.
-  private static func raiseDescriptorLimit() {
-    let descriptors = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
-    var limit = rlimit()
-    guard getrlimit(descriptors, &limit) == 0, limit.rlim_cur < limit.rlim_max else { return }
-    limit.rlim_cur = limit.rlim_max
-    setrlimit(descriptors, &limit)
   }
 
   private func code(
