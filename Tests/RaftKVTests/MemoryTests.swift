@@ -19,6 +19,12 @@ struct MemoryTests {
       addition: .transaction(isMet: true, results: Array(repeating: value, count: count)))
   }
 
+  @Test("Short and long values know their length in JSON", arguments: [1, 1000])
+  func escapedLength(count: Int) {
+    let text = String(repeating: "é\"\n\u{1}", count: count)
+    #expect(VersionedValue(value: text, version: 1).escapedByteCount == 12 * count)
+  }
+
   @Test("The history releases the values that it forgets")
   func history() {
     var history = ChangeHistory()

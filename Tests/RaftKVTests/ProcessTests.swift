@@ -56,6 +56,19 @@ struct ProcessTests {
     }
   }
 
+  @Test("With --log-format json, the reason for a failed start is JSON too")
+  func jsonLog() async throws {
+    try await Program.withFolder { folder in
+      let words = Self.serve(
+        3, "--access", "\(folder)/none", "--log-format", "json", "--log-level", "error")
+      let outcome = try await Program.run(words, in: folder)
+      #expect(outcome.ending == .exited(ExitCode.unusable.rawValue))
+      let record = try JSONDocument(outcome.errors).root
+      #expect(try record["message"].string() == "server failed")
+      #expect(try record["reason"].string().contains("\(folder)/none"))
+    }
+  }
+
   @Test("A server that is started to outlive its terminal does")
   func hangup() async throws {
     try await Program.withFolder { folder in

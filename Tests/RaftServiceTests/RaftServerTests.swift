@@ -1,5 +1,7 @@
 import RaftCommandLine
 import RaftConcurrency
+import RaftFileStore
+import RaftFiles
 import RaftMemoryStore
 import RaftPlatform
 import RaftService
@@ -80,6 +82,40 @@ struct RaftServerTests {
     #expect(log.contains("became leader leader=1 node=1 term=1"), "\(log)")
     #expect(log.last == "node stopped node=1")
     #expect(!log.contains { $0.hasPrefix("node started") })
+  }
+
+  @Test(
+    "Corruption that the scrubber finds is logged, and stops the server if that is wanted",
+    arguments: [false, true])
+  func corruption(stops: Bool) async throws {
+    try await Self.withFolder { folder in
+      let logged = Promise<String>()
+      var options = ServerOptions(address: "127.0.0.1:0")
+      options.stopsOnCorruption = stops
+      options.logger = NodeLogger(level: .error) { logged.keep($0.message) }
+      let store = try await FileStore.open(directory: folder, node: 1)
+      let server = try await RaftServer(
+        id: 1, machine: Tape(), logStore: store.log, snapshotStore: store.snapshots,
+        options: options)
+      let end = Task { try await server.run() }
+      try await server.node.bootstrap(with: [server.member])
+      try await server.node.wait(for: .servingLeader, within: Self.limit)
+      _ = try await server.node.write([1])
+      server.node.triggers.buildSnapshot()
+      _ = await server.node.metricsUpdates.first { $0.snapshot != nil }
+      for name in try SystemFileSystem().names(in: "\(folder)/snapshots") {
+        #expect(Output.write("other", toFile: "\(folder)/snapshots/\(name)"))
+      }
+      #expect(await logged.value(within: Self.limit) == "corruption found")
+      if stops {
+        let failure = await #expect(throws: NodeFailure.self) { try await end.value }
+        #expect(failure == store.log.damage.first.map(NodeFailure.storage))
+      } else {
+        #expect(try await server.node.write([2]) == 2)
+        await server.shutdown()
+        try await end.value
+      }
+    }
   }
 
   @Test("A record is one line, whatever its values contain")
