@@ -91,10 +91,13 @@ enum Samples {
   /// Bytes that repeat only after a long while.
   static func content(_ count: Int) -> [UInt8] {
     var state: UInt64 = 0x9E37_79B9_7F4A_7C15
-    return (0..<count).map { _ in
+    var bytes: [UInt8] = []
+    // In debug builds this is several times faster than mapping a range.
+    while bytes.count < count {
       state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-      return UInt8(truncatingIfNeeded: state >> 56)
+      bytes.append(UInt8(truncatingIfNeeded: state &>> 56))
     }
+    return bytes
   }
 
   /// A snapshot with this content.
