@@ -120,21 +120,22 @@ let package = Package(
     module("RaftConcurrency", on: ["RaftPlatform"]),
     module("RaftEngine"),
     module("RaftCollections"),
-    module("RaftFiles", on: ["RaftCollections", "RaftPlatform", "RaftConcurrency"]),
+    module("RaftFiles", on: ["RaftPlatform", "RaftConcurrency"]),
     module("RaftJSON"),
     module("RaftSockets", on: ["RaftCollections", "RaftPlatform", "RaftConcurrency"]),
     // The runtime and the public API; HTTP.
     module("Raft", on: ["RaftCollections", "RaftPlatform", "RaftEngine", "RaftConcurrency"]),
-    module("RaftHTTP", on: ["RaftPlatform", "RaftSockets"]),
+    module("RaftHTTP", on: ["RaftCollections", "RaftPlatform", "RaftSockets"]),
     // Empty unless the trait is on.
     module("RaftTLS", on: ["RaftPlatform", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
     module("RaftSessions", on: ["Raft", "RaftConcurrency"]),
-    module("RaftCoordination", on: ["Raft", "RaftSessions", "RaftConcurrency"]),
+    module("RaftCoordination", on: ["RaftCollections", "Raft", "RaftSessions", "RaftConcurrency"]),
     // Formats.
     module("RaftCodec", on: ["RaftCollections", "RaftEngine", "CRaftChecksum"]),
     // Stores and transports.
     module("RaftMemoryStore", on: ["Raft", "RaftCodec", "RaftConcurrency"]),
-    module("RaftFileStore", on: ["Raft", "RaftCodec", "RaftFiles", "RaftConcurrency"]),
+    module(
+      "RaftFileStore", on: ["RaftCollections", "Raft", "RaftCodec", "RaftFiles", "RaftConcurrency"]),
     // Empty unless the trait is on.
     module(
       "RaftRocksDBStore",
@@ -144,7 +145,8 @@ let package = Package(
       ]),
     module("RaftStoreCoding", on: ["Raft", "RaftCodec"]),
     module(
-      "RaftHTTPTransport", on: ["Raft", "RaftCodec", "RaftConcurrency", "RaftHTTP", "RaftJSON"]),
+      "RaftHTTPTransport",
+      on: ["RaftSockets", "Raft", "RaftCodec", "RaftConcurrency", "RaftHTTP", "RaftJSON"]),
     // Frames, and JSON for servers that know none.
     module(
       "RaftTCPTransport",
@@ -166,8 +168,8 @@ let package = Package(
     module(
       "RaftSimulator",
       on: [
-        "RaftPlatform", "Raft", "RaftEngine", "RaftMemoryStore", "RaftConcurrency", "RaftSessions",
-        "RaftCoordination", "RaftJSON",
+        "RaftCollections", "RaftPlatform", "Raft", "RaftEngine", "RaftMemoryStore",
+        "RaftConcurrency", "RaftSessions", "RaftCoordination", "RaftJSON",
       ]),
     // Tools: the programs, and what they have in common.
     .target(name: "CRaftMemory", path: "Tools/CRaftMemory"),
@@ -179,27 +181,27 @@ let package = Package(
     module(
       "RaftServing",
       on: [
-        "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON", "RaftSockets", "RaftTLS",
-        "RaftCommandLine", "RaftConcurrency", "RaftService", "RaftTCPTransport",
+        "RaftPlatform", "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
+        "RaftSockets", "RaftTLS", "RaftCommandLine", "RaftConcurrency", "RaftService",
+        "RaftTCPTransport",
       ],
       in: "Tools"),
     program(
       "raft-sim",
-      on: ["RaftSimulator", "Raft", "RaftCommandLine"]),
+      on: ["RaftJSON", "RaftSimulator", "Raft", "RaftCommandLine"]),
     program(
       "raft-kv",
       on: [
-        "Raft", "RaftMemoryStore", "RaftFileStore", "RaftFiles", "RaftHTTP", "RaftHTTPTransport",
-        "RaftTCPTransport", "RaftJSON", "RaftConcurrency", "RaftCommandLine", "RaftServing",
-        "RaftService", "RaftSessions", "CRaftMemory", .rocksDB("RaftRocksDBStore"),
+        "RaftCollections", "Raft", "RaftMemoryStore", "RaftFileStore", "RaftHTTP",
+        "RaftHTTPTransport", "RaftTCPTransport", "RaftJSON", "RaftConcurrency", "RaftCommandLine",
+        "RaftServing", "RaftService", "RaftSessions", "CRaftMemory", .rocksDB("RaftRocksDBStore"),
       ]),
     program(
       "raft-bench",
       on: [
-        "Raft", "RaftEngine", "RaftMemoryStore", "RaftFileStore", "RaftFiles", "RaftConcurrency",
-        "RaftHTTP", "RaftJSON", "RaftSockets", "RaftCommandLine", "RaftServing", "CRaftBench",
-        .rocksDB("RaftRocksDBStore"),
-        .rocksDB("CRocksDB"),
+        "RaftCollections", "Raft", "RaftEngine", "RaftMemoryStore", "RaftFileStore", "RaftFiles",
+        "RaftConcurrency", "RaftHTTP", "RaftJSON", "RaftSockets", "RaftCommandLine", "RaftServing",
+        "CRaftBench", .rocksDB("RaftRocksDBStore"), .rocksDB("CRocksDB"),
       ]),
     // Servers run with the library raft-faults before the system's; this program is without it.
     program(
@@ -214,11 +216,11 @@ let package = Package(
         "Raft", "RaftFileStore", "RaftHTTPTransport", "RaftJSON", "RaftCommandLine", "RaftServing",
       ]),
     // Examples.
-    module("SensorFleetModel", on: ["RaftCollections", "RaftJSON"], in: "Examples/SensorFleet"),
+    module("SensorFleetModel", on: ["RaftJSON"], in: "Examples/SensorFleet"),
     program(
       "sensor-fleet",
       on: [
-        "Raft", "RaftFileStore", "RaftHTTP", "RaftHTTPTransport", "RaftTCPTransport", "RaftJSON",
+        "RaftCollections", "Raft", "RaftFileStore", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
         "RaftConcurrency", "RaftCodec", "RaftFiles", "RaftCommandLine", "RaftServing",
         "RaftService", "SensorFleetModel",
       ],
