@@ -21,7 +21,7 @@ public final class Guarded<State>: @unchecked Sendable {
     self.state = .allocate(capacity: 1)
     self.state.initialize(to: state)
     let failure = raft_prepare_mutex(self.mutex)
-    precondition(failure == 0, "the system refused a mutex: errno \(failure)")
+    precondition(failure == 0, "cannot create a mutex: errno \(failure)")
   }
 
   deinit {

@@ -17,7 +17,7 @@ package final class Monitor<Value>: @unchecked Sendable {
     self.value = .allocate(capacity: 1)
     self.value.initialize(to: value)
     let failure = pthread_mutex_init(self.mutex, nil) | raft_prepare_condition(self.condition)
-    precondition(failure == 0, "the system refused a mutex: errno \(failure)")
+    precondition(failure == 0, "cannot create a mutex: errno \(failure)")
   }
 
   deinit {

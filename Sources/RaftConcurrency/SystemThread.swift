@@ -57,6 +57,6 @@ package struct ThreadRefusal: Error, CustomStringConvertible {
 
   /// The cause, and what to do about it.
   package var description: String {
-    "the system refused another thread (errno \(self.errno)): raise the limit of threads"
+    "cannot create another thread (errno \(self.errno)): raise the limit of threads"
   }
 }

@@ -69,7 +69,7 @@ public struct Coordination: SynchronousStateMachine, Codable {
     self.tree.changes(under: prefix, since: revision)
   }
 
-  /// Answers a query of a client; the state must be as current as ``Query/consistency`` says.
+  /// Responds to a client's query; the state must be as current as ``Query/consistency`` says.
   public func answer(_ query: Query) -> Answer {
     switch query {
     case .holders(let name): .holders(self.holders(of: name))

@@ -5,10 +5,10 @@ import RaftSessions
 extension CoordinationClient {
   /// Runs the body while it holds a permit of the name, and returns the body's result.
   ///
-  /// The lease is renewed while the body runs. If that fails for nine tenths of the lease, counted on
-  /// this computer's monotonic clock from before the last successful request was sent, the body is
-  /// cancelled. So the body must respond to cancellation, and must give the fencing token to whatever
-  /// it changes outside, which refuses a token that is smaller than one it has seen.
+  /// The lease is renewed while the body runs. If that fails for nine tenths of the lease, counted
+  /// on this computer's monotonic clock from before the last successful request was sent, the body
+  /// is cancelled. So the body must respond to cancellation, and must give the fencing token to
+  /// whatever it changes outside, which rejects a token that is smaller than one it has seen.
   ///
   /// - Parameters:
   ///   - name: The lock or semaphore.

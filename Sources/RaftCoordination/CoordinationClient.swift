@@ -132,7 +132,7 @@ public struct CoordinationClient: Sendable {
 /// Why a request of a ``CoordinationClient`` failed.
 @nonexhaustive
 public enum CoordinationError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The servers refuse the request; it had no effect.
+  /// The servers reject the request; it had no effect.
   case refused(Coordination.Refusal)
   /// A condition does not hold: the key has this version, or is absent. Nothing was changed.
   case conflict(key: String, version: UInt64?)
@@ -141,9 +141,9 @@ public enum CoordinationError: Error, Hashable, Sendable, CustomStringConvertibl
   /// The lease may have ended before the body returned, which was cancelled. Another holder may have
   /// begun.
   case leaseLost
-  /// There was no answer in time; the error says whether the request took effect.
+  /// There was no response in time; the error says whether the request took effect.
   case unanswered(SessionError)
-  /// The client's closures answer another question than was asked; the request may have taken effect.
+  /// The client's closures returned a mismatched response; the request may have taken effect.
   case wrongAnswer
   /// A watch asked for changes, and got no response within 10 seconds.
   case watchTimedOut
@@ -156,9 +156,9 @@ public enum CoordinationError: Error, Hashable, Sendable, CustomStringConvertibl
       "nothing was changed: \(key) \(version.map { "has version \($0)" } ?? "is absent")"
     case .notHeld: "the work was not begun: the name was not free in time"
     case .leaseLost: "the work was cancelled: its lease may have ended"
-    case .unanswered(let error): "no answer in time: \(error)"
+    case .unanswered(let error): "no response in time: \(error)"
     case .watchTimedOut: "the watch got no response from a server"
-    case .wrongAnswer: "the answer belongs to another request, which may have taken effect"
+    case .wrongAnswer: "the response belongs to another request, which may have taken effect"
     }
   }
 }

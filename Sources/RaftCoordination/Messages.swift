@@ -211,7 +211,7 @@ extension Coordination {
     /// What changed in keys that begin with a prefix.
     case changes(under: String, since: UInt64)
 
-    /// How current the state must be that answers.
+    /// How current the state that serves the query must be.
     public var consistency: ReadConsistency {
       switch self {
       case .entry, .entries, .changes: .linearizable
@@ -220,7 +220,7 @@ extension Coordination {
     }
   }
 
-  /// The answer to a question of the same name.
+  /// The response to a question of the same name.
   @nonexhaustive
   public enum Answer: Hashable, Sendable, Codable {
     /// Who holds the name.

@@ -10,8 +10,8 @@ public import RaftFiles
 /// ```
 ///
 /// The directory belongs to one node and one process at a time. Writes that the log has reported as
-/// durable survive a power cut at any moment. An unfinished write at the end is cut off at the next
-/// start; any other damage is an error with kind `StorageError.Kind.corrupted`.
+/// durable survive a power cut at any time. An unfinished write at the end is cut off at the next
+/// start; any other corruption is an error with kind `StorageError.Kind.corrupted`.
 public final class FileStore: Sendable {
   /// The path of the directory.
   public let directory: String
@@ -42,7 +42,7 @@ public final class FileStore: Sendable {
   /// - Throws: `StorageError` with kind `StorageError.Kind.locked` if another process, or another
   ///   store of this one, has the directory open; `StorageError.Kind.foreign` if the data belongs
   ///   to another node or cluster, or a newer version wrote it; `StorageError.Kind.corrupted` if
-  ///   the identity file is damaged or missing.
+  ///   the identity file is corrupt or missing.
   public static func open(
     directory: String, node: NodeID, cluster: ClusterID? = nil,
     fileSystem: any FileSystem = SystemFileSystem(),

@@ -24,10 +24,10 @@ public struct FileStoreConfiguration: Hashable, Sendable {
   public var snapshotCount: Int
   /// After how long without a write the store appends a seal; 100 ms unless set, never if `nil`.
   ///
-  /// The seal makes it possible to tell damage to the last write from an unfinished write.
+  /// The seal makes it possible to tell corruption of the last write from an unfinished write.
   public var sealDelay: Duration?
   /// At how many bytes a second complete segments and the newest snapshot are read again to find
-  /// damage; 1 MiB unless set, `nil` to switch it off.
+  /// corruption; 1 MiB unless set, `nil` to switch it off.
   ///
   /// See ``FileLogStore/reportDamage(to:)``.
   public var scrubRate: Int?

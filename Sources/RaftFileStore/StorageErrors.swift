@@ -38,7 +38,7 @@ extension StorageError {
     return String(message)
   }
 
-  private static func isDamaged(_ path: String) -> String { "\(path) is damaged: " }
+  private static func isDamaged(_ path: String) -> String { "\(path) is corrupt: " }
 
   private static let advice =
     ". Keep the directory as evidence, and rebuild this node from the cluster under a new incarnation"

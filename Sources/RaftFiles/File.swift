@@ -1,7 +1,7 @@
 /// An open file: positional reads and writes, and the sync that makes them durable.
 ///
-/// Every call blocks its thread until the system answers. Calls may come from several threads at
-/// once, but the caller must order writes to overlapping ranges. A file that is released without
+/// Every call blocks its thread until the system call returns. Calls may come from several threads
+/// at once, but the caller must order writes to overlapping ranges. A file that is released without
 /// ``close()`` closes itself.
 public protocol File: AnyObject, Sendable {
   /// The path under which the file was opened; a rename does not change it.
@@ -40,7 +40,7 @@ public protocol File: AnyObject, Sendable {
 
   /// Makes every write and size change that returned before this call durable.
   ///
-  /// When this throws, never repeat it: see ``FileError``.
+  /// When this throws, never retry it: see ``FileError``.
   func sync() throws(FileError)
 
   /// Asks the system to drop its cached copy of the file, so that the next reads reach the device.

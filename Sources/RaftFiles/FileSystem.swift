@@ -2,7 +2,7 @@ internal import RaftPlatform
 
 /// The file operations that log and snapshots use.
 ///
-/// Every call blocks its thread until the system answers, so use a separate thread. Nothing is
+/// Every call blocks its thread until the system call returns, so use a separate thread. Nothing is
 /// durable by itself: ``File/sync()`` makes bytes durable, and ``syncDirectory(_:)`` names. A power
 /// cut may undo everything else, in part and in any order.
 public protocol FileSystem: Sendable {
@@ -41,7 +41,7 @@ public protocol FileSystem: Sendable {
 
   /// Makes the creations, renames and removals in a directory durable, but not the files' bytes.
   ///
-  /// When this throws, never repeat it: see ``FileError``.
+  /// When this throws, never retry it: see ``FileError``.
   func syncDirectory(_ path: String) throws(FileError)
 
   /// The kind and size of a path; `nil` if it does not exist.

@@ -2,7 +2,7 @@ import RaftPlatform
 
 /// The operating system's file system.
 ///
-/// Descriptors are closed on exec, and interrupted calls are repeated. New files have mode 0640 and
+/// Descriptors are closed on exec, and interrupted calls are retried. New files have mode 0640 and
 /// new directories 0750, restricted by the umask. Relative paths begin at the working directory.
 public struct SystemFileSystem: FileSystem {
   /// Creates a value; all are equivalent.

@@ -3,7 +3,7 @@ public import RaftSockets
 /// Sends HTTP/1.1 requests and keeps the connections open for later ones.
 ///
 /// Each server has its own pool. If the server has closed a kept connection, the request is sent
-/// once more over a new one, provided that nothing was sent or the request may be repeated.
+/// once more over a new one, provided that nothing was sent or the request may be retried.
 /// Otherwise the error says whether the server may have processed it. All methods may be called
 /// from any thread.
 public final class HTTPClient: Sendable {
@@ -15,7 +15,7 @@ public final class HTTPClient: Sendable {
     public var connectTimeout: Duration
     /// How many connections to one server may be open at once; further requests wait.
     public var connectionsPerServer: Int
-    /// How many requests to one server may wait for a connection; further ones are refused.
+    /// How many requests to one server may wait for a connection; further ones are rejected.
     public var waitingPerServer: Int
     /// How many unused connections to one server are kept; if it is less than the number in use at
     /// once, connections are constantly opened and closed.
@@ -63,7 +63,7 @@ public final class HTTPClient: Sendable {
   /// - Parameters:
   ///   - request: The request.
   ///   - address: The server; a name is resolved for each new connection.
-  ///   - limit: The time limit for everything: waiting, connecting, sending, receiving, repeating.
+  ///   - limit: The timeout for everything: waiting, connecting, sending, receiving, retrying.
   /// - Throws: `HTTPClientError`, whose `delivery` says whether the server may have processed the
   ///   request.
   public func send(

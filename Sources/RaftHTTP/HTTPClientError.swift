@@ -55,7 +55,7 @@ extension HTTPClientError: CustomStringConvertible {
     case .connectionLost(let address, let reason):
       return "the connection to \(address) was lost: \(reason); \(advice)"
     case .timeout(let address, _):
-      return "\(address) did not answer in time; \(advice)"
+      return "\(address) did not respond in time; \(advice)"
     case .badResponse(let address, let reason):
       return "\(address) sent no valid response: \(reason); \(advice)"
     case .tooLarge(let address, let reason):

@@ -1,4 +1,4 @@
-/// The largest accepted message; larger ones are refused.
+/// The largest accepted message; larger ones are rejected.
 public struct HTTPLimits: Equatable, Sendable {
   /// The length of the first line in bytes.
   public var startLineBytes: Int

@@ -25,7 +25,7 @@ public struct HTTPMethod: RawRepresentable, Hashable, Sendable {
   /// Returns the request as it arrived.
   public static let trace = HTTPMethod(rawValue: "TRACE")
 
-  /// Whether repeating it has no further effect (RFC 9110 §9.2.2).
+  /// Whether it is idempotent, and so safe to retry (RFC 9110 §9.2.2).
   public var isIdempotent: Bool {
     switch self {
     case .get, .head, .put, .delete, .options, .trace: true

@@ -27,7 +27,7 @@ public struct HTTPRequest: Sendable {
 
   /// Whether a request may be sent twice.
   public enum Repetition: Sendable {
-    /// Repeating the request has no further effect.
+    /// Retrying the request has no further effect.
     case harmless
     /// A second request might have its effect again.
     case harmful
@@ -42,7 +42,7 @@ public struct HTTPRequest: Sendable {
   ///   - headers: Header fields without Host, Content-Length and Connection, which the client
   ///     writes.
   ///   - body: The whole body; empty for none.
-  ///   - repetition: Whether the request may be repeated; if `nil`, the method decides: GET, HEAD,
+  ///   - repetition: Whether the request may be retried; if `nil`, the method decides: GET, HEAD,
   ///     PUT and DELETE may.
   public init(
     _ method: HTTPMethod, _ target: String, headers: HTTPHeaders = [:], body: [UInt8] = [],

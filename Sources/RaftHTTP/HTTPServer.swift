@@ -1,15 +1,15 @@
 public import RaftSockets
 
-/// Answers HTTP/1.1 and 1.0 requests at a port through an asynchronous function.
+/// Serves HTTP/1.1 and 1.0 requests at a port through an asynchronous function.
 ///
-/// Connections are kept alive. The requests of one connection are answered one after the other,
-/// those of different connections at once. Any input is answered or refused within the configured
+/// Connections are kept alive. The requests of one connection are handled one after the other,
+/// those of different connections at once. Any input is handled or rejected within the configured
 /// limits. The server runs until `shutdown`, or the end of its loop. All methods may be called from
 /// any thread.
 public final class HTTPServer: Sendable {
-  /// Answers a request.
+  /// Responds to a request.
   ///
-  /// Its task is cancelled if the client disconnects, or the answer takes too long.
+  /// Its task is cancelled if the client disconnects, or the response takes too long.
   public typealias Handler = @Sendable (HTTPRequest) async -> HTTPResponse
 
   /// The limits and options of a server.
@@ -22,9 +22,9 @@ public final class HTTPServer: Sendable {
     public var connections: Int
     /// How long a connection may stay open between two requests.
     public var idleTimeout: Duration
-    /// How long a request may take to arrive, from its first byte on; then the answer is 408.
+    /// How long a request may take to arrive, from its first byte on; then the response is 408.
     public var requestTimeout: Duration
-    /// How long the handler may take; then the answer is 503.
+    /// How long the handler may take; then the response is 503.
     ///
     /// `nil` for no limit.
     public var handlerTimeout: Duration?
@@ -35,7 +35,7 @@ public final class HTTPServer: Sendable {
     /// The executor for handlers, which overrides ``handlerStart``; `nil`, the default, for the
     /// cooperative pool.
     ///
-    /// It can be the server's own loop. Then answers need no change of threads, but long
+    /// It can be the server's own loop. Then responses need no change of threads, but long
     /// computations in handlers delay all connections.
     public var handlerExecutor: (any TaskExecutor)?
     /// How much the server does at once.
@@ -90,9 +90,9 @@ public final class HTTPServer: Sendable {
     public internal(set) var connectionsOpen = 0
     /// Requests for which the handler was called.
     public internal(set) var requests = 0
-    /// Requests refused as malformed, too large or too slow, or rejected by their head.
+    /// Requests rejected as malformed, too large or too slow, or because of their head.
     public internal(set) var refusals = 0
-    /// Requests refused because too much was under way.
+    /// Requests rejected because too much was in flight.
     public internal(set) var overloads = 0
   }
 
@@ -105,7 +105,7 @@ public final class HTTPServer: Sendable {
     self.core = core
   }
 
-  /// Opens a port and answers its requests.
+  /// Opens a port and responds to its requests.
   ///
   /// - Throws: `SocketError.addressInUse`, `.addressNotAvailable`, `.permissionDenied`,
   ///   `.unresolved`, `.outOfDescriptors`, `.loopStopped` or `.system`.

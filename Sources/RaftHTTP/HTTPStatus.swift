@@ -17,7 +17,7 @@ public struct HTTPStatus: Hashable, Sendable {
   public static let noContent = HTTPStatus(204)
   /// 304: the client's copy is still valid.
   public static let notModified = HTTPStatus(304)
-  /// 307: repeat the request at another address.
+  /// 307: retry the request at another address.
   public static let temporaryRedirect = HTTPStatus(307)
   /// 400: the request is malformed.
   public static let badRequest = HTTPStatus(400)
@@ -57,9 +57,9 @@ public struct HTTPStatus: Hashable, Sendable {
   public static let notImplemented = HTTPStatus(501)
   /// 502: an upstream server failed.
   public static let badGateway = HTTPStatus(502)
-  /// 503: the server cannot handle the request at the moment.
+  /// 503: the server is temporarily unable to handle the request.
   public static let serviceUnavailable = HTTPStatus(503)
-  /// 504: an upstream server did not answer.
+  /// 504: an upstream server did not respond.
   public static let gatewayTimeout = HTTPStatus(504)
   /// 505: the HTTP version is not supported.
   public static let versionNotSupported = HTTPStatus(505)

@@ -211,7 +211,7 @@ final class ServerConnection: ConnectionHandler {
       self.task?.cancel()
       self.task = nil
       self.requestNumber += 1
-      self.refuse(.serviceUnavailable, "the request was not answered in time")
+      self.refuse(.serviceUnavailable, "the request was not handled in time")
     case .flushing, .upgraded, .closing:
       break
     }

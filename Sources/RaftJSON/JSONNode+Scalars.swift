@@ -30,26 +30,26 @@ extension JSONNode {
 
   /// The number as an integer of 64 bits without sign.
   ///
-  /// Only digits make an integer: `1.0` and `1e3` are refused, as a writer of integers never
+  /// Only digits make an integer: `1.0` and `1e3` are rejected, as a writer of integers never
   /// writes them.
   public func uint64() throws(JSONError) -> UInt64 { try self.integer(as: UInt64.self) }
 
   /// The number as an integer of 64 bits.
   ///
-  /// Only digits and a minus make an integer: `1.0` and `1e3` are refused, as a writer of
-  /// integers never writes them.
+  /// Only digits and a minus make an integer: `1.0` and `1e3` are rejected, as a writer of integers
+  /// never writes them.
   public func int64() throws(JSONError) -> Int64 { try self.integer(as: Int64.self) }
 
   /// The number as an `Int`.
   ///
-  /// Only digits and a minus make an integer: `1.0` and `1e3` are refused, as a writer of
-  /// integers never writes them.
+  /// Only digits and a minus make an integer: `1.0` and `1e3` are rejected, as a writer of integers
+  /// never writes them.
   public func int() throws(JSONError) -> Int { try self.integer(as: Int.self) }
 
   /// The number as an integer of any width.
   ///
-  /// Only digits and a minus make an integer: `1.0` and `1e3` are refused, as a writer of
-  /// integers never writes them.
+  /// Only digits and a minus make an integer: `1.0` and `1e3` are rejected, as a writer of integers
+  /// never writes them.
   public func integer<Value: FixedWidthInteger>(
     as type: Value.Type
   ) throws(JSONError) -> Value {
@@ -90,7 +90,7 @@ extension JSONNode {
       let range = numbers.next(in: self.document.bytes) ?? self.range
       _ = try JSONNode(self.document, numberAt: range, in: self.index, position: result.count)
         .integer(as: UInt8.self)
-      preconditionFailure("a number at \(range) was refused as a byte, and is one")
+      preconditionFailure("a number at \(range) was rejected as a byte, and is one")
     }
     return result
   }

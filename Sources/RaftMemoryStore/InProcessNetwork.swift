@@ -25,7 +25,7 @@ public final class InProcessNetwork: Sendable {
 
   /// Creates a network without nodes.
   ///
-  /// A call lasts until the other node answers, however long that takes.
+  /// A call lasts until the other node responds, however long that takes.
   public init() {
     self.clock = nil
   }
@@ -37,7 +37,7 @@ public final class InProcessNetwork: Sendable {
     self.clock = clock
   }
 
-  /// Makes a node reachable; replaces an earlier one with the same number.
+  /// Makes a node reachable; replaces an earlier one with the same ID.
   public func attach<Machine>(_ node: RaftNode<Machine>) {
     let door = NodeDoor(of: node)
     self.state.withLock { state in
@@ -51,7 +51,7 @@ public final class InProcessNetwork: Sendable {
     self.state.withLock { state in state.doors.removeAll { $0.id == id } }
   }
 
-  /// Cuts the link from one node to another: its requests and answers are lost.
+  /// Cuts the link from one node to another: its requests and responses are lost.
   public func cut(from one: NodeID, to other: NodeID) {
     self.state.withLock { state in
       state.cut.insert(Way(from: one, to: other))
@@ -78,7 +78,7 @@ public final class InProcessNetwork: Sendable {
     }
   }
 
-  /// The transport for the node with this number; the addresses of members are ignored.
+  /// The transport for the node with this ID; the addresses of members are ignored.
   public func transport(for id: NodeID) -> any Transport {
     InProcessTransport(network: self, from: id)
   }

@@ -101,7 +101,7 @@ public final class MemoryLogStore: LogStore {
     }
   }
 
-  /// Refuses all calls until ``load()`` opens the store again.
+  /// Rejects all calls until ``load()`` opens the store again.
   public func close() async {
     self.state.withLock { $0.isClosed = true }
   }

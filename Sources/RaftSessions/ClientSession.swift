@@ -1,22 +1,22 @@
 public import Raft
 import RaftConcurrency
 
-/// A client whose writes take effect once, although it repeats them until it has an answer.
+/// A client whose writes take effect once, although it retries them until it has a response.
 ///
 /// ```swift
 /// let session = ClientSession(of: node)
 /// let balance = try await session.write(.deposit(10), within: .seconds(10))
 /// ```
 ///
-/// It opens a session with the first write, and another one if that has expired. It follows the leader
-/// by the hints in errors. Up to 64 writes are under way at once, and further ones wait for their
-/// turn. All methods may be called from any thread.
+/// It opens a session with the first write, and another one if that has expired. It follows the
+/// leader by the hints in errors. Up to 64 writes are in flight at once, and further ones wait for
+/// their turn. All methods may be called from any thread.
 public final class ClientSession<Machine: StateMachine>: Sendable
 where Machine.Response: Codable {
-  /// Sends a command to a server, or to any server if none is named, and returns its answer.
+  /// Sends a command to a server, or to any server if none is named, and returns its response.
   ///
-  /// If the answer is lost, it throws `WriteError.outcomeUnknown`. It is cancelled when the time of
-  /// the write is over.
+  /// If the response is lost, it throws `WriteError.outcomeUnknown`. It is cancelled when the write
+  /// times out.
   public typealias Send =
     @Sendable (NodeID?, SessionCommand<Machine.Command>) async throws(WriteError) ->
     SessionResponse<Machine.Response>
@@ -72,8 +72,8 @@ where Machine.Response: Codable {
 
   /// Writes a command, which takes effect once; returns the machine's response.
   ///
-  /// Repeats it until there is an answer, or the time is over. An attempt that has just begun
-  /// then still gets 50 ms.
+  /// Retries until there is a response or the timeout expires. An attempt that has just begun then
+  /// still gets 50 ms.
   ///
   /// - Throws: ``SessionError``, which says whether the command may have taken effect.
   public func write(
@@ -114,7 +114,7 @@ where Machine.Response: Codable {
       case .refused(let refusal):
         throw isRepeated ? .outcomeUnknown("\(refusal)") : .refused(refusal)
       case .opened, .closed:
-        throw .outcomeUnknown("the answer belongs to another command")
+        throw .outcomeUnknown("the response belongs to another command")
       }
     }
   }
@@ -180,7 +180,7 @@ where Machine.Response: Codable {
         return state.session ?? session
       }
     case .refused(let refusal): throw .refused(refusal)
-    case .done, .closed: throw .notWritten("the answer belongs to another command")
+    case .done, .closed: throw .notWritten("the response belongs to another command")
     }
   }
 
@@ -242,7 +242,7 @@ where Machine.Response: Codable {
 public enum SessionError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The command did not take effect, and will not.
   case notWritten(String)
-  /// The servers refused it; it did not take effect.
+  /// The servers rejected it; it did not take effect.
   case refused(SessionRefusal)
   /// The command may have taken effect, or may yet do so, once.
   case outcomeUnknown(String)

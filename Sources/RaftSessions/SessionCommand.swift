@@ -16,7 +16,7 @@ public struct SessionID: Hashable, Sendable, CustomStringConvertible {
 
 /// What a ``SessionMachine`` applies: commands of its machine, with or without a session.
 public enum SessionCommand<Command: Sendable>: Sendable {
-  /// A command without a session; a repetition is applied again.
+  /// A command without a session; a retry is applied again.
   case plain(Command)
   /// Opens a session, which expires after this time without a command; the response is its number.
   case open(lifetime: Duration)
@@ -53,7 +53,7 @@ public enum SessionCommand<Command: Sendable>: Sendable {
 
 /// The response of a ``SessionMachine``.
 public enum SessionResponse<Response: Sendable>: Sendable {
-  /// The machine's response; for a repeated command the one that it got first.
+  /// The machine's response; for a retried command, the original response.
   case done(Response)
   /// The session is open.
   case opened(SessionID)

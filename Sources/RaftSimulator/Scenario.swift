@@ -1,6 +1,6 @@
 /// Everything that decides how a run goes: the same scenario, the same run, in any process.
 public struct Scenario: Hashable, Sendable {
-  /// What lives in the simulated world.
+  /// What runs in the simulated world.
   public enum Subject: String, Hashable, Sendable, CaseIterable {
     /// The protocol alone; a step is one input that is given to one engine.
     case engines
@@ -15,17 +15,17 @@ public struct Scenario: Hashable, Sendable {
     case engines
     /// See ``Subject/nodes``.
     case nodes
-    /// Such nodes with the machine of RaftCoordination, and clients that repeat their requests,
-    /// hold locks and watch keys.
+    /// Such nodes with the machine of RaftCoordination, and clients that retry their requests, hold
+    /// locks and watch keys.
     case coordination
   }
 
   /// What a run can be made of in part: each has a number, from 1 on in the order in which they
   /// come, and what it draws depends on the seed and that number alone.
   public enum Piece: String, Hashable, Sendable, CaseIterable {
-    /// A trouble.
+    /// A fault.
     case fault = "faults"
-    /// A trouble that waits for a certain moment of the protocol.
+    /// A fault that waits for a certain point in the protocol.
     case ambush = "ambushes"
     /// One turn of a client, in which it may ask for something.
     case request = "calls"
@@ -35,14 +35,14 @@ public struct Scenario: Hashable, Sendable {
   public var seed: UInt64
   /// What is simulated.
   public var kind: Kind
-  /// What lives in the simulated world.
+  /// What runs in the simulated world.
   public var subject: Subject {
     get { self.kind == .engines ? .engines : .nodes }
     set { self.kind = newValue == .engines ? .engines : .nodes }
   }
-  /// Which troubles come, and how often.
+  /// Which faults occur, and how often.
   public var profile: Profile
-  /// How many steps there are before the troubles end.
+  /// How many steps there are before the faults end.
   public var steps: Int
   /// How many nodes there are, from 1 to 9; `nil` lets the seed decide.
   public var nodeCount: Int?
@@ -50,7 +50,7 @@ public struct Scenario: Hashable, Sendable {
   public var faults = Selection.all
   /// Which ambushes do.
   public var ambushes = Selection.all
-  /// Which requests clients make before the troubles end.
+  /// Which requests clients make before the faults end.
   public var requests = Selection.all
 
   /// A run of this seed.
@@ -109,8 +109,8 @@ extension Scenario.Kind {
   }
 }
 
-/// How many faults, ambushes and requests of clients a run came to before its troubles ended,
-/// those included that its scenario leaves out.
+/// How many faults, ambushes and client requests a run reached in its fault phase, including those
+/// that its scenario leaves out.
 public struct PieceCounts: Hashable, Sendable {
   private var faults = 0
   private var ambushes = 0

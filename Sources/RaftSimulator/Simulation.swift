@@ -1,9 +1,9 @@
-/// A cluster that lives in virtual time and is attacked in every way, from one seed.
+/// A cluster that runs in virtual time and is attacked in every way, from one seed.
 ///
-/// A run has two phases. First come the troubles of its ``Profile``: after every step the checkers
-/// look whether a property that must always hold is broken. Then the troubles end, and the cluster
+/// A run has two phases. First come the faults of its ``Profile``: after every step the checkers
+/// test whether a property that must always hold is broken. Then the faults end, and the cluster
 /// has to recover within a deadline: one leader, every member with the same state, new writes and
-/// reads answered.
+/// reads served.
 ///
 /// The same ``Scenario`` gives the same run, step by step, in any process.
 ///
@@ -58,7 +58,7 @@ public struct SimulationReport: Hashable, Sendable {
   public let steps: Int
   /// What the run met.
   public let coverage: Coverage
-  /// How many faults, ambushes and requests of clients it came to before the troubles ended.
+  /// How many faults, ambushes and client requests it reached in its fault phase.
   public let pieces: PieceCounts
   /// A number that two runs have in common exactly if they went the same way.
   public let fingerprint: UInt64

@@ -16,9 +16,9 @@ public enum Property: String, Hashable, Sendable, CaseIterable {
   case monotony = "monotony"
   /// Quorums of consecutive memberships meet.
   case configurationOverlap = "configuration overlap"
-  /// Nodes stand by what they said.
+  /// Nodes keep their promises.
   case promisesKept = "promises kept"
-  /// Nobody stands for election without need and consent.
+  /// No node campaigns without need and consent.
   case candidacies = "candidacies"
   /// A leader acts by whether it hears a quorum.
   case quorumContact = "quorum contact"
@@ -32,11 +32,11 @@ public enum Property: String, Hashable, Sendable, CaseIterable {
   case exclusiveLease = "exclusive lease"
   /// Clients were told what happened.
   case clientOracle = "client oracle"
-  /// The answers to all clients have one order that explains them.
+  /// The responses to all clients have one order that explains them.
   case linearizability = "linearizability"
   /// Memory stays bounded.
   case memoryBounds = "memory bounds"
-  /// The cluster recovers once the troubles end.
+  /// The cluster recovers once the faults end.
   case liveness = "liveness"
   /// An engine asks for nothing impossible.
   case soundCommands = "sound commands"

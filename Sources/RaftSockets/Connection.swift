@@ -124,9 +124,9 @@ public final class Connection {
 
   /// Sends the waiting bytes and the end, and closes when the peer has ended, too.
   ///
-  /// Received bytes are discarded. If the connection were closed at once, the system would answer
-  /// them with a reset, which could destroy the last message before the peer has read it. After the
-  /// `linger` time, or 1 MiB of received bytes, the connection is closed in any case.
+  /// Received bytes are discarded. If the connection were closed at once, the system would respond
+  /// to them with a reset, which could destroy the last message before the peer has read it. After
+  /// the `linger` time, or 1 MiB of received bytes, the connection is closed in any case.
   public func closeGracefully(linger: Duration) {
     guard self.isOpen, self.lingerBudget == nil else { return }
     self.lingerBudget = 1 << 20

@@ -11,7 +11,7 @@ public struct ConnectionSecurity: Sendable {
     case allow
     /// Own connections are encrypted; ports accept both.
     case prefer
-    /// Plain text is refused.
+    /// Plain text is rejected.
     case require
   }
 
@@ -39,7 +39,7 @@ public struct ConnectionSecurity: Sendable {
 public struct PeerIdentity: Hashable, Sendable {
   /// The common name in its certificate, empty if it has none; `nil` without a certificate.
   public let name: String?
-  /// The number of the member of this cluster that the certificate names.
+  /// The node ID of the member of this cluster that the certificate names.
   public let member: UInt64?
 
   /// Creates an identity.

@@ -11,7 +11,7 @@ public enum SocketError: Error, Equatable, Sendable {
   case permissionDenied(SocketAddress)
   /// The name has no address, or the resolver failed.
   case unresolved(host: String, reason: String)
-  /// The other machine answered that no process listens at this address.
+  /// The other machine responded that no process listens at this address.
   case refused(SocketAddress)
   /// The connection could not be made; nothing was sent.
   case unreachable(SocketAddress, reason: String)

@@ -15,7 +15,7 @@ public protocol StoreCodable: Sendable {
   /// The value's bytes.
   func encoded() -> [UInt8]
 
-  /// The value that these bytes are, all of them: a byte too many is refused like one too few.
+  /// The value that these bytes are, all of them: a byte too many is rejected like one too few.
   ///
   /// - Throws: `StorageError` of kind `corrupted` if they are no such value, and of kind `foreign`
   ///   if only a newer version of this package can read them.

@@ -42,9 +42,9 @@ public final class TCPTransport: Transport {
     public var snapshotTimeout = Duration.seconds(300)
     /// How connections are encrypted; `nil`, the default, for plain text.
     ///
-    /// Servers then accept only members whose certificates name this cluster and their own number.
+    /// Servers then accept only members whose certificates name this cluster and their own node ID.
     public var security: ConnectionSecurity?
-    /// Called with the reason when a connection is refused or ends early; a few times a second at
+    /// Called with the reason when a connection is rejected or ends early; a few times a second at
     /// most.
     public var log: (@Sendable (String) -> Void)?
     /// After how long without messages a connection to this server's port is closed; longer than
@@ -103,7 +103,7 @@ public final class TCPTransport: Transport {
   /// ``Configuration/messageBytesMax``, since any peer may need it as JSON in Base64.
   public var commandBytesMax: Int? { self.json.commandBytesMax }
 
-  /// How many connections were refused, or ended by an error or a time limit.
+  /// How many connections were rejected, or ended by an error or a time limit.
   public var troubleCount: Int { self.log.count }
 
   /// Makes a connection to a member; it connects when the first message is sent.

@@ -2,7 +2,7 @@
 import COpenSSL
 import RaftPlatform
 
-/// An authority for tests and for small clusters, with its key in a folder.
+/// An authority for tests and for small clusters, with its key in a directory.
 ///
 /// Whoever reads `ca.key` can make certificates for every member: keep it away from the servers.
 public final class CertificateAuthority {
@@ -20,10 +20,10 @@ public final class CertificateAuthority {
   private let certificate: OpaquePointer
   private let key: OpaquePointer
 
-  /// Opens the authority in a folder, or makes a new one that is valid for ten years.
+  /// Opens the authority in a directory, or makes a new one that is valid for ten years.
   ///
   /// - Parameters:
-  ///   - folder: The folder of `ca.crt` and `ca.key`.
+  ///   - folder: The directory of `ca.crt` and `ca.key`.
   ///   - cluster: The name of the cluster: letters, digits, `-`, `.` and `_`.
   /// - Throws: ``TLSError`` if the name has another character, or the files cannot be used.
   public init(in folder: String, for cluster: String) throws(TLSError) {
@@ -86,12 +86,12 @@ public final class CertificateAuthority {
   }
 
   /// Makes a certificate with a new key, and puts both with the authority's certificate into a
-  /// folder for `ConnectionSecurity`; replaces what is there.
+  /// directory for `ConnectionSecurity`; replaces what is there.
   ///
   /// - Parameters:
   ///   - subject: For whom it is.
   ///   - days: How long it is valid.
-  ///   - folder: The folder; made if it is missing.
+  ///   - folder: The directory; made if it is missing.
   /// - Throws: ``TLSError`` if a file cannot be written.
   public func issue(
     for subject: Subject, validFor days: Int = 365, into folder: String

@@ -2,7 +2,7 @@
 public import RaftSockets
 
 extension ConnectionSecurity {
-  /// TLS 1.3 with the certificates in a folder, in the files that Kubernetes and cert-manager
+  /// TLS 1.3 with the certificates in a directory, in the files that Kubernetes and cert-manager
   /// write, too.
   ///
   /// | file | content |
@@ -11,7 +11,7 @@ extension ConnectionSecurity {
   /// | `tls.crt` | the own certificate, followed by those between it and the authority |
   /// | `tls.key` | its key |
   ///
-  /// The certificate of a server names its cluster and its number as a URI: `raft://orders/3`.
+  /// The certificate of a server names its cluster and its node ID as a URI: `raft://orders/3`.
   /// Servers accept each other only if both names are right. A client needs no certificate where
   /// tokens are used; one with the URI `raft://orders` accepts the members of that cluster under
   /// any address, and one without it the host that its address names.
@@ -20,7 +20,7 @@ extension ConnectionSecurity {
   /// stay in use until they do.
   ///
   /// - Parameters:
-  ///   - folder: The folder of the certificates.
+  ///   - folder: The directory of the certificates.
   ///   - mode: Which connections are encrypted.
   ///   - log: Called when replaced certificates are in use, or cannot be used.
   /// - Throws: ``TLSError`` if the files are missing or do not fit together.

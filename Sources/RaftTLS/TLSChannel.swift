@@ -55,7 +55,7 @@ final class TLSChannel: SecureChannel {
     guard !received.isEmpty else { return }
     // The server's first byte tells whether it speaks TLS at all: 21 and 22 begin its messages.
     if !self.hasHeard, !self.isServer, let first = received.first, first != 21, first != 22 {
-      self.objection = "it answers in plain text: it does not use TLS"
+      self.objection = "it responds in plain text: it does not use TLS"
     }
     self.hasHeard = true
     BIO_write(self.arriving, received.baseAddress, Int32(received.count))

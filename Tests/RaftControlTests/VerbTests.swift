@@ -47,7 +47,7 @@ struct VerbTests {
       try folder.flip(at: 128 + 64 + 70, in: path)
       let damaged = try Self.report("log", "verify", folder.path)
       #expect(damaged.code == .failed)
-      #expect(damaged.output.contains("DAMAGED \(path), byte 192: "))
+      #expect(damaged.output.contains("CORRUPT \(path), byte 192: "))
       #expect(damaged.output.contains(StoreDamage.advice))
       let json = try JSON(
         parsing: try Self.report("log", "verify", folder.path, "--format", "json").output)
@@ -132,7 +132,7 @@ struct VerbTests {
       try folder.flip(at: end - 49, in: path)
       #expect(try Self.report("snapshot", "inspect", folder.path).code == .done)
       let damaged = try Self.report("snapshot", "inspect", folder.path, "--content")
-      #expect(damaged.code == .failed && damaged.output.contains("DAMAGED \(path), byte "))
+      #expect(damaged.code == .failed && damaged.output.contains("CORRUPT \(path), byte "))
     }
   }
 

@@ -217,15 +217,15 @@ struct ArgumentsTests {
       ),
       (
         "serve --id 1 --api-addr a:1 --raft-addr a:2 --store file",
-        "--store file needs a folder: --data DIR"
+        "--store file needs a directory: --data DIR"
       ),
       (
         "serve --id 1 --api-addr a:1 --raft-addr a:2 --store rocksdb",
-        "--store rocksdb needs a folder: --data DIR"
+        "--store rocksdb needs a directory: --data DIR"
       ),
       (
         "serve --id 1 --api-addr a:1 --raft-addr a:2 --store memory --data d",
-        "--store memory keeps nothing in a folder: leave out --data"
+        "--store memory keeps nothing in a directory: leave out --data"
       ),
       (
         "serve --id 1 --api-addr a:1 --raft-addr a:2 --heartbeat-interval 1000",

@@ -175,7 +175,7 @@ struct ProcessTests {
       }
       let alone = try await get(from: api)
       #expect(alone.ending == .exited(1))
-      #expect(alone.errors.contains("last answer: \(api) does not lead"))
+      #expect(alone.errors.contains("last response: \(api) does not lead"))
       server.signal(SIGKILL)
       let gone = try await get(from: "127.0.0.1:1")
       #expect(gone.ending == .exited(1))

@@ -60,7 +60,7 @@ struct DepartureTests {
       condition.risks == [
         "shards 0-3: 2 of 3 replicas",
         "server 3: 1 of 3 votes is missing until it is back, or leaves",
-        "no server with a vote may fail: 2 of 3 answer, and the log needs 2",
+        "no server with a vote may fail: 2 of 3 respond, and the log needs 2",
         "server 2: the disk is full, and takes no readings",
       ])
     try fleet.apply(.started(ServerID(3), store: "store-3"), at: 400)

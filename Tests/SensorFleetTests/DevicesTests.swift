@@ -156,7 +156,7 @@ struct FleetDevicesTests {
       let response = try await RigFixture.send(.get, "/devices", to: rig.all[0], rig)
       #expect(response.status == .serviceUnavailable)
       #expect(
-        response.text.hasPrefix("\(FleetCondition.shards(shards)): no owner answers now"),
+        response.text.hasPrefix("\(FleetCondition.shards(shards)): no owner responds now"),
         "\(response.text)")
     }
   }

@@ -175,7 +175,7 @@ struct OperationTests {
         try await rig.wait(for: "the server to end") { false }
       }
       #expect(
-        rig.servers.logTails.contains("empty that folder, and start it with --join 127.0.0.1:9"))
+        rig.servers.logTails.contains("empty that directory, and start it with --join 127.0.0.1:9"))
     }
   }
 

@@ -181,7 +181,7 @@ struct StoreFilesTests {
     try files.flip(bit: 0, at: 20, in: path)
     store = try await Self.open(files)
     let error = #expect(throws: StoreError.self) { try Self.values(store) }
-    #expect(error?.description.contains("damaged") == true)
+    #expect(error?.description.contains("corrupt") == true)
     await store.close()
     // The end names the blocks.
     let size = try files.open(path, .readOnly).size()

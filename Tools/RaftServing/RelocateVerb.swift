@@ -66,7 +66,7 @@ package struct RelocateVerb: Sendable {
       stores = try await open(self.data, self.id)
     } catch {
       let advice = error.kind == .locked ? "; stop the server first" : ""
-      throw Failure(.unusable, "the data folder \(self.data) cannot be used: \(error)\(advice)")
+      throw Failure(.unusable, "the data directory \(self.data) cannot be used: \(error)\(advice)")
     }
     let plan: Result<Relocation, RelocationError>
     do throws(RelocationError) {

@@ -38,7 +38,7 @@ package struct RelocationFile: Sendable {
       return Relocation(moves)
     } catch {
       throw Failure(
-        .unusable, "\(self.path) is damaged: \(error): remove it, and run 'relocate' again")
+        .unusable, "\(self.path) is corrupt: \(error): remove it, and run 'relocate' again")
     }
   }
 

@@ -25,7 +25,7 @@ final class ItemSource {
     self.bytes = bytes
     self.start = range.lowerBound
     guard let outline = Self.outline(of: bytes, range) else {
-      throw .unreadable("the \(range.count) bytes of a value are cut or damaged")
+      throw .unreadable("the \(range.count) bytes of a value are truncated or corrupt")
     }
     self.end = outline.end
     self.ends = outline.ends

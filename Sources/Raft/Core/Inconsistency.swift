@@ -57,7 +57,7 @@ enum Inconsistency {
     case .snapshotMissing, .snapshotTooOld:
       """
       a snapshot was lost, or was kept only in memory; restore it, or remove this node and add it \
-      anew with an empty folder; a log on disk needs a snapshot store on disk
+      again with an empty directory; a log on disk needs a snapshot store on disk
       """
     case .machineContradicted:
       """
@@ -68,13 +68,13 @@ enum Inconsistency {
     case .snapshotForeign, .committedContradicted:
       """
       the log and the snapshots are of different nodes or times; restore data that belongs \
-      together, or remove this node and add it anew with an empty folder
+      together, or remove this node and add it again with an empty directory
       """
     case .endsBeforeStart, .gap, .disorder, .endDiffers, .voteMissing, .voteTooOld,
       .membershipMissing, .committedBeyondEnd:
       """
       part of the written data is missing, perhaps with votes or entries that this node \
-      acknowledged; keep the folder for examination, remove this node and add it anew with an \
+      acknowledged; keep the directory for examination, remove this node and add it again with an \
       empty one
       """
     }

@@ -6,7 +6,7 @@ import RaftPlatform
 /// are called from any thread, the first two also while the node holds locks: they must not call
 /// the node or wait for long.
 public protocol NodeClock: Sendable {
-  /// The present moment.
+  /// The current time.
   ///
   /// It never goes back, and continues while the computer is suspended.
   func now() -> Instant
@@ -14,7 +14,7 @@ public protocol NodeClock: Sendable {
   /// The wall-clock time, for the timestamps of entries.
   func timestamp() -> Timestamp
 
-  /// Waits until this moment, or until the task is cancelled.
+  /// Waits until this time, or until the task is cancelled.
   func sleep(until deadline: Instant) async
 }
 
@@ -51,7 +51,7 @@ struct WallClock: Sendable {
   }
 }
 
-/// The system's clocks: for moments the one that never goes back, for timestamps the date.
+/// The system's clocks: the monotonic clock for instants, the wall clock for timestamps.
 public struct SystemClock: NodeClock {
   /// Creates the clock.
   public init() {}

@@ -9,7 +9,7 @@ final class TurnChain {
   private static let slot: pthread_key_t = {
     var key = pthread_key_t()
     let failure = pthread_key_create(&key, nil)
-    precondition(failure == 0, "the system refused a key for data of threads: errno \(failure)")
+    precondition(failure == 0, "cannot create a thread-local key: errno \(failure)")
     return key
   }()
 

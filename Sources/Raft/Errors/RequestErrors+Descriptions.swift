@@ -68,8 +68,8 @@ extension MembershipChangeError: CustomStringConvertible {
       "leadership is being handed over, nothing was changed: ask \(hint)"
     case .inProgress(let committed, let effective):
       """
-      another change is under way (committed \(committed.map(String.init(describing:)) ?? "none"), \
-      in force \(effective.map(String.init(describing:)) ?? "none")): try again when it is done
+      another change is in flight (committed \(committed.map(String.init(describing:)) ?? "none"), \
+      in force \(effective.map(String.init(describing:)) ?? "none")): retry when it is done
       """
     case .preconditionFailed(let expected, let actual):
       """
@@ -122,18 +122,18 @@ extension TransferError: CustomStringConvertible {
 }
 
 extension BootstrapError: CustomStringConvertible {
-  /// Why no cluster was founded, and what to do.
+  /// Why the cluster was not bootstrapped, and what to do.
   public var description: String {
     switch self {
     case .notAllowed(let last, let vote):
       """
-      this node has a history already (log \(last.map(String.init(describing:)) ?? "empty"), \
-      vote \(vote)): a cluster is founded once; use an empty data folder for a new one
+      this node has a history already (log \(last.map(String.init(describing:)) ?? "empty"), vote \
+      \(vote)): a cluster is bootstrapped once; use an empty data directory for a new one
       """
     case .notVoter(let id, let members):
-      "node \(id) must be among the members of the cluster that it founds: \(members)"
+      "node \(id) must be among the members of the cluster that it bootstraps: \(members)"
     case .witness(let id):
-      "node \(id) is a witness, it cannot lead a cluster: found it on a replica"
+      "node \(id) is a witness, it cannot lead a cluster: bootstrap it on a replica"
     case .invalid(let error):
       String(describing: error)
     case .stopped(let failure):

@@ -44,16 +44,16 @@ public enum WriteError: Error, Hashable, Sendable {
   /// If the write was bound to a leadership, that leadership has ended; then the hint may name this
   /// node itself, which leads again.
   case notLeader(LeaderHint?)
-  /// This node leads without quorum contact; the command did not take effect. Try again later.
+  /// This node leads without quorum contact; the command did not take effect. Retry later.
   case noQuorum
   /// This node is handing its leadership over to that one; the command did not take effect. Send it
   /// there, or try again: a transfer that fails ends soon.
   case transferring(to: LeaderHint)
-  /// Leadership or the quorum was lost before the answer. The command may or may not take effect:
-  /// repeat it only if executing it twice does no harm.
+  /// Leadership or the quorum was lost before the response. The command may or may not take effect:
+  /// retry it only if executing it twice does no harm.
   case outcomeUnknown
-  /// Too many bytes wait to be durable, committed, applied or answered; the command did not take
-  /// effect. Try again later.
+  /// Too many bytes wait to be durable, committed, applied or acknowledged; the command did not
+  /// take effect. Retry later.
   case overloaded
   /// The leader accepts no commands because its disk is nearly full; the command did not take
   /// effect. Free some space there, or let another node lead, then try again.
@@ -92,12 +92,12 @@ public enum ReadError: Error, Hashable, Sendable {
 public enum MembershipChangeError: Error, Hashable, Sendable {
   /// Another node leads, or none is known to; nothing was changed. Ask the leader.
   case notLeader(LeaderHint?)
-  /// This node leads without quorum contact; nothing was changed. Try again later.
+  /// This node leads without quorum contact; nothing was changed. Retry later.
   case noQuorum
   /// This node is handing its leadership over to that one; nothing was changed. Ask there, or try
   /// again: a transfer that fails ends soon.
   case transferring(to: LeaderHint)
-  /// Another change is under way; nothing was changed. Try again when it is committed.
+  /// Another change is in flight; nothing was changed. Retry when it is committed.
   case inProgress(committed: LogID?, effective: LogID?)
   /// The effective membership is not the one that the change expects; nothing was changed. Read it
   /// and decide again.
@@ -105,9 +105,9 @@ public enum MembershipChangeError: Error, Hashable, Sendable {
   /// The requested membership is not valid; nothing was changed.
   case invalid(MembershipError)
   /// Leadership was lost during the change. The next leader finishes or undoes it: read the
-  /// membership before you repeat the change.
+  /// membership before you retry the change.
   case outcomeUnknown
-  /// The member did not catch up in time, or does not answer. It is a learner; if it was to become
+  /// The member did not catch up in time, or does not respond. It is a learner; if it was to become
   /// a voter, the leader promotes it when it has caught up.
   case notCaughtUp(NodeID)
   /// The node does not run.
@@ -129,7 +129,7 @@ public enum TransferError: Error, Hashable, Sendable {
   case witness(NodeID)
   /// No other voter could lead.
   case noOtherVoter
-  /// No other voter answered within the last election timeout. Try again when one does.
+  /// No other voter responded within the last election timeout. Retry when one does.
   case noneHeard
   /// Another transfer, to this node, was requested before this one had ended.
   case replaced(by: NodeID)
@@ -143,10 +143,10 @@ public enum TransferError: Error, Hashable, Sendable {
   case stopped(NodeFailure)
 }
 
-/// The founding of a cluster failed.
+/// Bootstrapping a cluster failed.
 @nonexhaustive
 public enum BootstrapError: Error, Hashable, Sendable {
-  /// The node has a log or a vote already: it belongs to a cluster, or has founded one.
+  /// The node has a log or a vote already: it belongs to a cluster, or has bootstrapped one.
   case notAllowed(last: LogID?, vote: Vote)
   /// The members do not make this node a voter.
   case notVoter(NodeID, [Member])
@@ -169,14 +169,14 @@ public enum LogReversionError: Error, Hashable, Sendable {
   case stopped(NodeFailure)
 }
 
-/// A peer's message was refused.
+/// A peer's message was rejected.
 @nonexhaustive
 public enum RequestError: Error, Hashable, Sendable {
-  /// The message was refused because of its header.
+  /// The message was rejected because of its header.
   case refused(ContactRefusal)
   /// No correct peer sends such a message.
   case malformed
-  /// The node is starting, or busy with other requests of this kind. Try again later.
+  /// The node is starting, or busy with other requests of this kind. Retry later.
   case busy
   /// The snapshot could not be received.
   case interrupted(StorageError)

@@ -21,13 +21,13 @@ public struct NodeEvent: Hashable, Sendable {
 
     // About elections.
 
-    /// The node has another vote, possibly in the same term.
+    /// The node's vote changed, possibly in the same term.
     case vote(Vote)
     /// The server state changed.
     case state(ServerState)
     /// Another leadership is known, of this node or another one; `nil` if none is.
     case leader(LeaderID?)
-    /// This leader has lost quorum contact: it refuses writes, but continues to lead.
+    /// This leader has lost quorum contact: it rejects writes, but continues to lead.
     case quorumLost
     /// This leader has quorum contact again.
     case quorumRegained
@@ -46,7 +46,7 @@ public struct NodeEvent: Hashable, Sendable {
     case membershipCommitted(LoggedMembership)
     /// This membership entry removed the node from the cluster.
     case removed(at: LogID)
-    /// On a leader: the reason why a peer does not get what it lacks; `nil` if it has passed.
+    /// On a leader: why replication to a peer fails; `nil` once it has recovered.
     case trouble(of: NodeID, PeerTrouble?)
 
     // About the replicas' states.
@@ -87,7 +87,7 @@ public struct NodeEvent: Hashable, Sendable {
     case logTruncated(after: LogID?)
     /// The log was purged through this position.
     case logPurged(through: LogID)
-    /// The reason why this node's storage is unfit for a leader; `nil` if it has passed.
+    /// The reason why this node's storage is unfit for a leader; `nil` once it has recovered.
     case storage(StorageTrouble?)
     /// The node has stopped; the last event.
     case stopped(NodeFailure)
@@ -120,7 +120,7 @@ extension NodeEvent.Change: CustomStringConvertible {
     case .membershipCommitted(let membership): "committed membership \(membership)"
     case .removed(let logID): "removed from the cluster at \(logID)"
     case .trouble(let peer, let trouble?): "node \(peer): \(trouble)"
-    case .trouble(let peer, nil): "node \(peer): no trouble any more"
+    case .trouble(let peer, nil): "node \(peer): replication recovered"
     case .stateDiverged(let divergence): "\(divergence)"
     case .stateAgrees(let peer, let index): "node \(peer): the state agrees at \(index)"
     case .applyingPaused(let pause): "\(pause)"
@@ -137,7 +137,7 @@ extension NodeEvent.Change: CustomStringConvertible {
     case .logTruncated(let logID): "log cut after \(text(logID))"
     case .logPurged(let logID): "log purged through \(logID)"
     case .storage(let trouble?): "\(trouble)"
-    case .storage(nil): "the log store has no trouble any more"
+    case .storage(nil): "the log store has recovered"
     case .stopped(let failure): "stopped: \(failure)"
     }
   }

@@ -12,7 +12,7 @@ extension RaftNode {
   /// Another node may already lead while the body runs, because this node learns of it later.
   /// Whatever must not happen twice has to go through the log, by a request to the handle.
   ///
-  /// - Parameter body: The work. Requests to its handle are refused when the leadership has ended.
+  /// - Parameter body: The work. Requests to its handle are rejected when the leadership has ended.
   /// - Throws: The error that the body throws by itself, which ends this function; errors of a
   ///   cancelled body are ignored.
   public func whileLeading<Failure: Error>(

@@ -79,7 +79,7 @@ extension FlightFacts: CustomStringConvertible {
         + (self.words[5] == 0 ? "" : ", incarnation \(Incarnation(self.words[5]))")
     case .voteAnswered, .preVoteAnswered:
       """
-      \(self.flag(1) ? "granted" : "refused") under T\(self.words[2])-N\(self.words[3]), holds \
+      \(self.flag(1) ? "granted" : "rejected") under T\(self.words[2])-N\(self.words[3]), holds \
       \(self.vote(at: 0)), log through \(self.place(4, term: 5))
       """
     case .snapshotAnswered:
@@ -115,10 +115,10 @@ extension FlightFacts: CustomStringConvertible {
   private var takeover: String {
     let asked = "under T\(self.words[0])-N\(self.words[1])"
     if self.flag(1) { return "accepted \(asked)" }
-    if self.flag(2) { return "refused \(asked), holds \(self.vote(at: 2))" }
-    guard self.flag(3) else { return "no answer \(asked)" }
+    if self.flag(2) { return "rejected \(asked), holds \(self.vote(at: 2))" }
+    guard self.flag(3) else { return "no response \(asked)" }
     return """
-      refused \(asked), log durable through \(self.place(4, term: 5)), not \
+      rejected \(asked), log durable through \(self.place(4, term: 5)), not \
       \(self.place(2, term: 3))
       """
   }

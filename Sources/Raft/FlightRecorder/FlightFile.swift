@@ -124,6 +124,6 @@ enum FlightFile {
     let reason = String(cString: strerror(errno))
     return StorageError(
       errno == ENOSPC ? .full : .io,
-      "the flight recording \(path) cannot be \(verb): \(reason); check the folder")
+      "the flight recording \(path) cannot be \(verb): \(reason); check the directory")
   }
 }

@@ -22,7 +22,7 @@ extension FlightRecorderError: CustomStringConvertible {
     case .inUse(let path):
       "\(path) is the file that the node records in: read it as it is, or name another one"
     case .unwritable(let path, let reason):
-      "the recording cannot be written to \(path): \(reason); check the folder and the disk"
+      "the recording cannot be written to \(path): \(reason); check the directory and the disk"
     }
   }
 }

@@ -103,7 +103,7 @@ extension FlightRecordingError: CustomStringConvertible {
     case .truncated(let byteCount):
       "the recording has \(byteCount) bytes and ends within its header: copy the file again"
     case .damagedHeader:
-      "both copies of the recording's header are damaged: copy the file again"
+      "both copies of the recording's header are corrupt: copy the file again"
     }
   }
 }

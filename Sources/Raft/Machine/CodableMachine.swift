@@ -26,7 +26,7 @@ extension StateMachine where Self: Codable {
   /// Returns a copy of the machine, which is encoded while commands go on; a class is encoded at once.
   ///
   /// The snapshot is abandoned unless it can be decoded whole, so the encoded state and a decoded
-  /// copy are in memory for a moment.
+  /// copy are briefly in memory together.
   public mutating func freeze() async throws -> any FrozenState {
     let origin = SnapshotOrigin(
       machineVersion: Self.version, initial: InitialStates.item(of: Self.self))

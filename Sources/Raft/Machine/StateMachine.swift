@@ -184,7 +184,7 @@ public struct ApplyContext: Hashable, Sendable {
   }
 }
 
-/// A state machine's state at one moment, which can be written later.
+/// A state machine's state at one point in time, which can be written later.
 public protocol FrozenState: Sendable {
   /// The form of the written bytes; by default `SnapshotMeta.Form.data`, the state itself.
   var form: SnapshotMeta.Form { get }

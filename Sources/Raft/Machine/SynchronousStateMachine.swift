@@ -1,7 +1,7 @@
 /// A state machine that applies commands without suspending.
 ///
 /// The node's core applies such commands itself, as soon as it knows that they are committed. This
-/// saves two changes of tasks, a large part of a write's time when few writes are under way. A
+/// saves two changes of tasks, a large part of a write's time when few writes are in flight. A
 /// command should take microseconds. After a millisecond, or
 /// ``Configuration/inlineApplyEntriesMax`` entries, the machine's worker applies the rest, so a
 /// slow machine does not delay the protocol.

@@ -12,7 +12,7 @@ extension Metrics {
   ///
   /// `node.watch(\.server)` costs nothing while a quiet cluster is under load.
   public struct Server: Hashable, Sendable {
-    /// The node's number.
+    /// The node ID.
     public let id: NodeID
     /// Why the node has stopped; `nil` while it runs.
     public let failure: NodeFailure?
@@ -56,7 +56,7 @@ extension Metrics {
     public let purged: LogID?
     /// On a leader: whether it has quorum contact.
     public let hasQuorumContact: Bool
-    /// On a leader: when the newest message was sent that a quorum has answered.
+    /// On a leader: the send time of the newest message that a quorum has responded to.
     public let quorumAcknowledgedAt: Timestamp?
     /// On a leader: what it knows about each other member, sorted by id; empty on other nodes.
     public let replication: [Replication]

@@ -5,7 +5,7 @@ public struct Metrics: Hashable, Sendable {
   public enum Phase: Hashable, Sendable {
     /// It searches for the last position where the two logs agree, with one append at a time.
     case probing
-    /// It sends entries without waiting for the answers.
+    /// It sends entries without waiting for the responses.
     case replicating
     /// It sends a snapshot, because it has purged entries that the peer needs.
     case sendingSnapshot
@@ -17,13 +17,13 @@ public struct Metrics: Hashable, Sendable {
     public let id: NodeID
     /// The last position through which the peer's log agrees with the leader's and is durable.
     public let matched: LogID?
-    /// When the newest message was sent that the peer has answered; `nil` before any answer.
+    /// The send time of the newest message that the peer has responded to; `nil` if none.
     public let acknowledgedAt: Timestamp?
-    /// Why the peer does not get what it lacks; `nil` if no reason is known.
+    /// Why replication to the peer fails; `nil` if no reason is known.
     public let trouble: PeerTrouble?
     /// How the leader replicates to it.
     public let phase: Phase
-    /// The peer's present incarnation, if its data was replaced; its answers do not count.
+    /// The peer's present incarnation, if its data was replaced; its responses do not count.
     ///
     /// ``RaftNode/addVoter(_:within:)`` takes the vote from the former incarnation and adds this
     /// one.
@@ -35,7 +35,7 @@ public struct Metrics: Hashable, Sendable {
     public internal(set) var isPaused = false
   }
 
-  /// The node's number.
+  /// The node ID.
   public var id: NodeID
   /// Why the node has stopped; `nil` while it runs.
   public var failure: NodeFailure?
@@ -77,14 +77,14 @@ public struct Metrics: Hashable, Sendable {
   public var removedAt: LogID?
   /// On a leader: whether it has quorum contact.
   public var hasQuorumContact: Bool
-  /// On a leader: when the newest message was sent that a quorum has answered.
+  /// On a leader: the send time of the newest message that a quorum has responded to.
   public var quorumAcknowledgedAt: Timestamp?
   /// On a leader that is handing its leadership over: the node that is to take over.
   public var transferTarget: NodeID?
   /// On a leader: what it knows about each other member, sorted by id; empty on other nodes.
   public var replication: [Replication]
 
-  /// On a leader: why peers refuse its messages, for peers with the trouble
+  /// On a leader: why peers reject its messages, for peers with the fault
   /// `PeerTrouble.failing(.refused)`; empty on other nodes.
   public var refusals: [NodeID: ContactRefusal] = [:]
 

@@ -2,7 +2,7 @@
 ///
 /// Replicas apply the same commands in the same order, so consensus is not the cause. Either the
 /// machine depends on more than its commands, or servers run different versions of it, or memory or
-/// a snapshot is damaged. Leaders find this by comparing ``StateMachine/digest``. It stops no node,
+/// a snapshot is corrupt. Leaders find this by comparing ``StateMachine/digest``. It stops no node,
 /// but reads on this replica may be wrong.
 ///
 /// ``Metrics/divergences`` lists what a leader knows now; ``NodeEvent/Change/stateDiverged(_:)``
@@ -40,7 +40,7 @@ extension StateDivergence: CustomStringConvertible {
       return """
         the state of node \(self.node) differs after entry \(self.index) from that of \
         \(others.map { "node \($0)" }.joined(separator: ", ")) \(evidence): remove the member and \
-        add it again with an empty folder, and look for what its machine depends on
+        add it again with an empty directory, and look for what its machine depends on
         """
     case .undecided(let leader):
       return """

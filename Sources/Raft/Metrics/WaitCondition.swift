@@ -35,8 +35,8 @@ public struct WaitCondition: Sendable {
     }
   }
 
-  /// The node leads, and a quorum has answered a message that was sent at this time or later: so it
-  /// led at this time.
+  /// The node leads, and a quorum has responded to a message that was sent at this time or later:
+  /// so it led at this time.
   public static func quorumAcknowledged(since time: Timestamp = .epoch) -> WaitCondition {
     WaitCondition("a quorum's acknowledgement since \(time)") { metrics in
       metrics.state == .leader && metrics.quorumAcknowledgedAt.map { $0 >= time } ?? false

@@ -1,4 +1,4 @@
-/// An append or heartbeat on its way to a peer.
+/// An append or heartbeat in flight to a peer.
 public struct AppendRequest: Sendable {
   /// The message header.
   public var contact: Contact
@@ -15,7 +15,7 @@ public struct AppendRequest: Sendable {
   }
 }
 
-/// A snapshot on its way to a peer.
+/// A snapshot in flight to a peer.
 public struct SnapshotRequest: Sendable {
   /// The message header.
   public var contact: Contact
@@ -49,13 +49,13 @@ public struct ReadBarrierRequest: Hashable, Sendable {
   }
 }
 
-/// The answer to a ``ReadBarrierRequest``.
+/// The response to a ``ReadBarrierRequest``.
 @nonexhaustive
 public enum ReadBarrierResponse: Hashable, Sendable {
   /// The receiver led after it got the question.
   ///
   /// Where the log is applied through this position, the state shows everything that was
-  /// acknowledged before the question was sent. However late the answer arrives, this stays true.
+  /// acknowledged before the request was sent. However late the response arrives, this stays true.
   case granted(LogID)
   /// The receiver does not lead; if its vote is committed, it names the leader.
   case notLeader(Vote)

@@ -20,13 +20,13 @@ extension Transport {
 
 /// A connection from one node to one peer.
 ///
-/// Calls may run at the same time. Each must end within its time limit, with an answer or with a
+/// Calls may run at the same time. Each must end within its timeout, with a response or with a
 /// ``TransportError`` that says whether the peer may have received the request: see
 /// <doc:WritingATransport>.
 public protocol PeerConnection: Sendable {
-  /// Sends an append and waits for the answer.
+  /// Sends an append and waits for the response.
   ///
-  /// One append with entries is under way at a time; heartbeats are sent beside it.
+  /// One append with entries is in flight at a time; heartbeats are sent beside it.
   ///
   /// - Throws: ``TransportError``.
   func append(
@@ -73,7 +73,7 @@ public protocol PeerConnection: Sendable {
     _ request: ReadBarrierRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> ReadBarrierResponse
 
-  /// Closes the connection; calls under way end with an error.
+  /// Closes the connection; calls in flight end with an error.
   ///
   /// The node's core calls this, so it must return without waiting for them.
   func close()
@@ -99,18 +99,18 @@ extension PeerConnection {
   }
 }
 
-/// A connection that accepts appends without waiting for earlier answers.
+/// A connection that accepts appends without waiting for earlier responses.
 ///
 /// The core then sends each append as soon as the protocol allows it, and without starting a task.
 public protocol AppendStreaming: PeerConnection {
-  /// Sends an append; the answer, or the failure, goes to `reply`, exactly once.
+  /// Sends an append; the response, or the failure, goes to `reply`, exactly once.
   ///
   /// Appends must arrive in the order of the calls. The call must return quickly, and may call
-  /// `reply` before it returns only if the answer is available at once.
+  /// `reply` before it returns only if the response is available at once.
   func stream(_ request: consuming AppendRequest, reply: consuming AppendReply)
 }
 
-/// Receives the answer to a streamed append.
+/// Receives the response to a streamed append.
 public struct AppendReply: Sendable {
   /// The core that sent the append; with it, a reply needs no closure, which would be allocated
   /// each time.
@@ -134,7 +134,7 @@ public struct AppendReply: Sendable {
     self.report = report
   }
 
-  /// Reports the peer's answer, or why there is none.
+  /// Reports the peer's response, or why there is none.
   ///
   /// May be called from any thread, exactly once.
   public func callAsFunction(_ result: Result<AppendResponse, TransportError>) {

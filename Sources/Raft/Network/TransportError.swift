@@ -5,9 +5,9 @@ public enum TransportError: Error, Hashable, Sendable {
   case unreachable(String)
   /// The connection broke; the peer may have received the request.
   case connectionLost(String)
-  /// No answer came in time; the peer may have received the request.
+  /// No response came in time; the peer may have received the request.
   case timedOut
-  /// The peer refused the message because of its header; pass its refusal on unchanged.
+  /// The peer rejected the message because of its header; pass its rejection on unchanged.
   case refused(ContactRefusal)
   /// The peer is busy, has stopped, or met an error of its own.
   case remote(String)
@@ -15,10 +15,10 @@ public enum TransportError: Error, Hashable, Sendable {
   case tooLarge(String)
   /// The peer, or this transport, does not know this kind of request.
   ///
-  /// In answer to a pre-vote this counts as consent, so never throw it for a peer that cannot be
+  /// In response to a pre-vote this counts as consent, so never throw it for a peer that cannot be
   /// reached.
   case unsupported(String)
-  /// The answer could not be decoded.
+  /// The response could not be decoded.
   case malformed(String)
 }
 
@@ -41,12 +41,12 @@ extension TransportError: CustomStringConvertible {
     switch self {
     case .unreachable(let reason): "the peer cannot be reached: \(reason)"
     case .connectionLost(let reason): "the connection broke: \(reason)"
-    case .timedOut: "no answer came in time"
-    case .refused(let refusal): "the peer refused: \(refusal)"
+    case .timedOut: "no response before the timeout"
+    case .refused(let refusal): "the peer rejected the message: \(refusal)"
     case .remote(let reason): "the peer failed: \(reason)"
     case .tooLarge(let reason): "the message is too large: \(reason)"
     case .unsupported(let what): "the peer does not know \(what)"
-    case .malformed(let reason): "the answer could not be understood: \(reason)"
+    case .malformed(let reason): "the response could not be decoded: \(reason)"
     }
   }
 }

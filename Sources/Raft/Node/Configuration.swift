@@ -38,8 +38,8 @@ public struct Configuration: Hashable, Sendable {
   ///
   /// At least 1 ms, and shorter than half of ``electionTimeoutMin``.
   public var heartbeatInterval: Duration = .milliseconds(50)
-  /// A peer that answered a message sent within this time gets no regular heartbeat; default zero,
-  /// which skips none.
+  /// A peer that responded to a message sent within this time gets no regular heartbeat; default
+  /// zero, which skips none.
   ///
   /// This saves messages of a busy leader. Together with one and a half ``heartbeatInterval`` it
   /// must be shorter than ``electionTimeoutMin``. If ``promise`` is shorter than these together,
@@ -48,9 +48,9 @@ public struct Configuration: Hashable, Sendable {
   /// How long a leader waits for the next append to report a commit to members, before it sends a
   /// message for that alone; default 1 ms, zero for no delay.
   ///
-  /// Writers are answered at once in any case. The delay saves a busy leader two messages for each
-  /// commit and member; followers of an idle leader apply the last commands that much later. At
-  /// most ``heartbeatInterval``.
+  /// Writers get their responses at once in any case. The delay saves a busy leader two messages
+  /// for each commit and member; followers of an idle leader apply the last commands that much
+  /// later. At most ``heartbeatInterval``.
   public var commitNoticeDelay: Duration = .milliseconds(1)
   /// For how long each append asks its receiver neither to vote for other nodes nor to campaign.
   ///
@@ -58,9 +58,9 @@ public struct Configuration: Hashable, Sendable {
   ///
   /// `nil`, the default, stands for three ``heartbeatInterval`` and one ``heartbeatMinInterval``,
   /// or for ``electionTimeoutMin`` if that is shorter. After the promise, a follower still expects
-  /// its leader until ``electionTimeoutMin`` has passed and refuses other candidates, unless the
+  /// its leader until ``electionTimeoutMin`` has passed and rejects other candidates, unless the
   /// leader's connection ended (``RaftNode/connectionEnded(with:)``): a leader whose process ended
-  /// is replaced as soon as the promises end. If you set a value, a follower refuses other
+  /// is replaced as soon as the promises end. If you set a value, a follower rejects other
   /// candidates for this time only.
   public var promise: Duration?
   /// By how much the clocks of members may run too fast or too slow, in millionths; default 1000,
@@ -75,10 +75,10 @@ public struct Configuration: Hashable, Sendable {
   ///
   /// An append can always carry one entry, whatever its size.
   public var appendBytesMax = 1 << 20
-  /// How many appends to one peer may wait for their answers; default 1, at most 4096.
+  /// How many appends to one peer may wait for their responses; default 1, at most 4096.
   public var appendWindow = 1
-  /// How many unanswered bytes of entries a leader sends to one peer before it waits; default 16
-  /// MiB.
+  /// How many unacknowledged bytes of entries a leader sends to one peer before it waits; default
+  /// 16 MiB.
   ///
   /// One append is always sent, whatever its size, so at most this many bytes and one append are
   /// kept for a peer.
@@ -122,8 +122,8 @@ public struct Configuration: Hashable, Sendable {
   public var abandonWritesAfter: Duration = .seconds(3)
   /// The first pause after a failed request to a peer; default 50 ms.
   ///
-  /// The pause doubles while the peer is unreachable or fails. If the peer refuses this node, the
-  /// pause is ``backoffMax`` at once. Any answer ends the pause.
+  /// The pause doubles while the peer is unreachable or fails. If the peer rejects this node, the
+  /// pause is ``backoffMax`` at once. Any response ends the pause.
   public var backoffMin: Duration = .milliseconds(50)
   /// The first pauses, if they shall not double from ``backoffMin`` on; empty by default, which
   /// stands for ``backoffMin`` alone.
@@ -158,7 +158,7 @@ public struct Configuration: Hashable, Sendable {
   /// Unless this or ``entriesKeptForPeers`` is above its default, the kept entries have at most about
   /// 64 MiB, or twice the length of the snapshot if that is more.
   public var entriesKept = 1000
-  /// How many more entries stay in a leader's log while a peer that answers needs them; default
+  /// How many more entries stay in a leader's log while a peer that responds needs them; default
   /// 10,000.
   ///
   /// Without them, such a peer could need one snapshot after the other.
@@ -177,7 +177,7 @@ public struct Configuration: Hashable, Sendable {
   /// How many committed entries a learner may lack when the leader promotes it; default 100.
   ///
   /// This concerns learners marked with `Member.isPromotedWhenCaughtUp`. They must also have
-  /// answered within ``electionTimeoutMax``. A voter that lacks many entries may be needed for a
+  /// responded within ``electionTimeoutMax``. A voter that lacks many entries may be needed for a
   /// quorum before it can help to commit.
   public var promotionLag = 100
   /// The replicas compare their states after each entry whose index is a multiple of this number;
@@ -197,7 +197,7 @@ public struct Configuration: Hashable, Sendable {
   /// How many bytes of writes may wait here to become durable, committed and applied; default 64
   /// MiB, at least ``writeBytesMax``.
   ///
-  /// Further writes are refused as ``WriteError/overloaded``. Each write counts 32 bytes in
+  /// Further writes are rejected as ``WriteError/overloaded``. Each write counts 32 bytes in
   /// addition to its payload. A follower whose machine lags by more reads the entries from its log
   /// store again.
   public var pendingBytesMax = 64 << 20

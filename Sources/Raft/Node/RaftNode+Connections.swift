@@ -5,7 +5,7 @@ extension RaftNode {
   /// The system closes the connections of a process that ends, so a follower can replace its leader
   /// without waiting for the election timeout. Call this after the node got every message of the
   /// connection: a later message of the leader cancels the hint. If the peer is alive, the hint
-  /// costs only a few pre-votes, which the other voters refuse.
+  /// costs only a few pre-votes, which the other voters reject.
   public func connectionEnded(with peer: NodeID) {
     self.core.post(.input(.connectionEnded(with: peer)))
   }

@@ -1,17 +1,17 @@
 /// The result of ``RaftNode/bootstrapIfNew(with:cluster:leadershipRule:)``.
 public enum Founding: Hashable, Sendable {
-  /// This node founded it.
+  /// This node bootstrapped it.
   case founded
   /// This node has a log that ends at `last`, or has voted. Nothing was changed.
   ///
-  /// It belongs to a cluster, or the founder of one asked for its vote. The given members are not
-  /// compared with those of that cluster.
+  /// It belongs to a cluster, or a node that bootstraps one asked for its vote. The given members
+  /// are not compared with those of that cluster.
   case notNew(last: LogID?, vote: Vote)
 }
 
 extension RaftNode {
-  /// Founds a cluster with these members at this server's first start, and does nothing at later
-  /// ones; a program calls it at every start.
+  /// Bootstraps a cluster with these members at this server's first start, and does nothing at
+  /// later ones; a program calls it at every start.
   ///
   /// It waits until the node has read its stores. Let **one** of the servers call it, always the
   /// same one, or give all of them the same cluster id: two servers that found different clusters
@@ -22,8 +22,8 @@ extension RaftNode {
   ///   - members: The members, all of them voters.
   ///   - cluster: The cluster's identity; `nil` for a random one.
   ///   - leadershipRule: How many leaders one term may have.
-  /// - Returns: `true` if this call founded the cluster, durably; `false` if the node has a log or a
-  ///   vote from before.
+  /// - Returns: `true` if this call bootstrapped the cluster, durably; `false` if the node has a
+  ///   log or a vote from before.
   /// - Throws: ``BootstrapError``, but never ``BootstrapError/notAllowed(last:vote:)``.
   @discardableResult
   public func bootstrapOnce(

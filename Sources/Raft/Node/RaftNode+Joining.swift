@@ -5,12 +5,12 @@ extension RaftNode {
   ///
   /// A server that is no member becomes a learner that is marked to be promoted: the leader makes
   /// it a voter when it has caught up, even if this node or the caller has stopped by then. A
-  /// member that lost its data is removed first and added as a new one. To rebuild a damaged
-  /// server, empty its folder, start it and call this function; rebuild one server at a time. A
-  /// member that moved gets its new address.
+  /// member that lost its data is removed first and added as a new one. To rebuild a server with
+  /// corrupt data, empty its directory, start it and call this function; rebuild one server at a
+  /// time. A member that moved gets its new address.
   ///
-  /// The function returns at once if the server is a voter with this description and answers. It
-  /// may be repeated after any error. A call with another description of the server, such as a
+  /// The function returns at once if the server is a voter with this description and responds. It
+  /// may be retried after any error. A call with another description of the server, such as a
   /// corrected address, replaces the calls before it: they end with
   /// ``MembershipChangeError/inProgress(committed:effective:)``.
   ///
@@ -83,7 +83,7 @@ extension RaftNode {
 
   /// Takes the vote from a member and removes it; call it on the leader.
   ///
-  /// The function returns at once if the server is no member, and may be repeated after any error.
+  /// The function returns at once if the server is no member, and may be retried after any error.
   /// The leader itself can be removed; it leads until the change is committed.
   ///
   /// - Throws: ``MembershipChangeError``, which says whether the membership may have changed.
@@ -132,7 +132,7 @@ extension RaftNode {
   private func settled(
     _ id: NodeID, _ deadline: Instant
   ) async throws(MembershipChangeError) -> Metrics {
-    try await self.wait("no change is under way", for: id, deadline) { metrics in
+    try await self.wait("no change is in flight", for: id, deadline) { metrics in
       metrics.state != .leader || Joining.isSettled(metrics)
     }
   }

@@ -1,7 +1,7 @@
 extension RaftNode {
   /// This node under one leadership; see ``RaftNode/asLeader()``.
   ///
-  /// When the leadership is over, every request through this handle is refused with `notLeader`,
+  /// When the leadership is over, every request through this handle is rejected with `notLeader`,
   /// even if the node leads again under another one. So a decision made under one leadership never
   /// takes effect under another.
   public struct Leadership: Sendable {
@@ -16,8 +16,8 @@ extension RaftNode {
       return metrics.state == .leader && metrics.vote.leader == self.leaderID
     }
 
-    /// When the newest message that a quorum has answered was sent; `nil` if the leadership is
-    /// over.
+    /// The send time of the newest message that a quorum has responded to; `nil` if the leadership
+    /// is over.
     public var lastQuorumContact: Timestamp? {
       let metrics = self.node.metrics
       guard metrics.state == .leader, metrics.vote.leader == self.leaderID else { return nil }

@@ -18,7 +18,7 @@ public enum LearnerAdmission: Hashable, Sendable {
 }
 
 extension RaftNode {
-  /// Founds a cluster with these members, all of them voters.
+  /// Bootstraps a cluster with these members, all of them voters.
   ///
   /// Call it once, on one node; the other nodes learn of the cluster from the leader. If several of
   /// the members call it, all must give the same cluster id.

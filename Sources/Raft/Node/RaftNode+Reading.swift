@@ -68,7 +68,7 @@ extension RaftNode {
   /// The position through which any node must have applied its log for a linearizable read.
   ///
   /// A follower that gets it from the leader and then calls ``waitUntilApplied(through:)`` can
-  /// answer linearizable reads itself.
+  /// serve linearizable reads itself.
   ///
   /// - Parameter policy: How the leader makes sure that it still leads.
   /// - Throws: ``ReadError``; the call succeeds only on a leader with quorum contact.

@@ -1,5 +1,5 @@
 extension RaftNode {
-  /// Handles a leader's append or heartbeat; the answer covers only durable entries.
+  /// Handles a leader's append or heartbeat; the response covers only durable entries.
   ///
   /// - Throws: ``RequestError`` if the message is invalid or not meant for this node.
   public func respond(to request: AppendRequest) async throws(RequestError) -> AppendResponse {
@@ -11,7 +11,7 @@ extension RaftNode {
   }
 
   /// Handles a leader's append or heartbeat without waiting, and calls `reply` once with the
-  /// answer.
+  /// response.
   ///
   /// For transports with ordered streams: requests take effect in the order of the calls. `reply`
   /// must not wait, since the node's core calls it, or this function itself if the node has

@@ -1,12 +1,12 @@
 extension RaftNode {
-  /// Whether this node leads, as far as it knows; also while it refuses writes, see
+  /// Whether this node leads, as far as it knows; also while it rejects writes, see
   /// ``acceptsWrites``.
   public var isLeader: Bool { self.metrics.state == .leader }
 
   /// Whether this node leads and would take a write now, as far as it knows.
   ///
-  /// A leader refuses writes without quorum contact, while it hands its leadership over, and when its
-  /// disk is nearly full.
+  /// A leader rejects writes without quorum contact, while it transfers its leadership, and when
+  /// its disk is nearly full.
   public var acceptsWrites: Bool {
     let metrics = self.metrics
     if case .short? = metrics.storageTrouble { return false }
@@ -79,7 +79,7 @@ extension RaftNode {
     return body(try result.get())
   }
 
-  /// Whether the node has a log or a vote; only a node without them can found a cluster.
+  /// Whether the node has a log or a vote; only a node without them can bootstrap a cluster.
   ///
   /// The call waits until the node has read its stores.
   ///
@@ -138,7 +138,7 @@ private struct LeaderContactRequest: Request {
   }
 
   func answer(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) answers nothing")
+    preconditionFailure("\(response) matches no request")
   }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {

@@ -3,7 +3,7 @@ extension RaftNode {
   /// this node knows it.
   ///
   /// The target first gets the entries that it lacks, or a snapshot. Meanwhile writes and
-  /// membership changes are refused with ``WriteError/transferring(to:)`` and
+  /// membership changes are rejected with ``WriteError/transferring(to:)`` and
   /// ``MembershipChangeError/transferring(to:)``; linearizable reads continue. If the transfer does
   /// not succeed within the limit, this node gives it up and takes commands again. This function
   /// returns at most one election timeout after the limit.

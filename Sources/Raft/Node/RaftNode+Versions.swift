@@ -45,7 +45,7 @@ private struct VersionRequest: Request {
   }
 
   func answer(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) answers nothing")
+    preconditionFailure("\(response) matches no request")
   }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {

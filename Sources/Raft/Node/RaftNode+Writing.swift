@@ -27,7 +27,7 @@ extension RaftNode {
   /// Replicates several commands together, in order, and returns the machine's responses in the
   /// same order.
   ///
-  /// No other write comes between them. They are refused together, but they are no transaction: if
+  /// No other write comes between them. They are rejected together, but they are no transaction: if
   /// the outcome is unknown, the first ones may take effect without the others, and their responses
   /// are lost.
   ///

@@ -19,7 +19,7 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
   /// Creates a node; it does nothing until ``run()`` is called.
   ///
   /// - Parameters:
-  ///   - id: This server's number.
+  ///   - id: This server's node ID.
   ///   - machine: The state machine in its initial state; at the start, a stored snapshot or the
   ///     state that the machine itself persisted replaces it.
   ///   - logStore: Where log and vote are kept; only this node may use it.
@@ -27,8 +27,8 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
   ///   - transport: How this node reaches other servers.
   ///   - configuration: Timeouts, limits and policies.
   ///   - clock: The source of time.
-  ///   - seed: The seed of random election timeouts and of the id of a cluster that this node
-  ///     founds. It must differ between nodes and between starts, except in tests.
+  ///   - seed: The seed of random election timeouts and of the ID of a cluster that this node
+  ///     bootstraps. It must differ between nodes and between starts, except in tests.
   /// - Throws: ``ConfigurationError`` if the configuration breaks a rule.
   @inlinable
   public init(
@@ -46,7 +46,7 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
   /// is called.
   ///
   /// - Parameters:
-  ///   - id: This server's number.
+  ///   - id: This server's node ID.
   ///   - machine: The state machine in its initial state; at the start, a stored snapshot or the
   ///     state that the machine itself persisted replaces it.
   ///   - logStore: Where log and vote are kept; only this node may use it.
@@ -54,8 +54,8 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
   ///   - transport: How this node reaches other servers.
   ///   - configuration: Timeouts, limits and policies.
   ///   - clock: The source of time.
-  ///   - seed: The seed of random election timeouts and of the id of a cluster that this node
-  ///     founds. It must differ between nodes and between starts, except in tests.
+  ///   - seed: The seed of random election timeouts and of the ID of a cluster that this node
+  ///     bootstraps. It must differ between nodes and between starts, except in tests.
   /// - Throws: ``ConfigurationError`` if the configuration breaks a rule.
   @inlinable
   public init(
@@ -87,7 +87,7 @@ public struct RaftNode<Machine: StateMachine>: Sendable {
       notices: box.notices)
   }
 
-  /// This server's number.
+  /// This server's node ID.
   public var id: NodeID { self.core.id }
 
   /// The configuration that the node was made with.

@@ -19,7 +19,7 @@ import Synchronization
 ///
 /// Give the new addresses to all servers, since only one with the newest log can be elected. A
 /// wrong address does no harm: each message names cluster, sender and receiver, so the wrong
-/// receiver refuses it. Members with host names need no relocation; change the names' addresses
+/// receiver rejects it. Members with host names need no relocation; change the names' addresses
 /// instead.
 public struct Relocation: Hashable, Sendable {
   /// A member that moved.

@@ -16,7 +16,7 @@ extension RelocationError: CustomStringConvertible {
     case .noMembership(let id):
       "node \(id) never belonged to a cluster: start it, and add it under its new address"
     case .notMember(let id, let membership):
-      "node \(id) is not in the cluster's membership, \(membership): correct the number"
+      "node \(id) is not in the cluster's membership, \(membership): correct the node ID"
     case .storage(let error):
       "the stores cannot be used: \(error)"
     }

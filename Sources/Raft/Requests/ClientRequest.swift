@@ -51,7 +51,7 @@ struct BootstrapRequest: ClientRequest {
     case .bootstrapRefused(.notVoter):
       .failure(.notVoter(driver.core.id, self.membership.members))
     case .bootstrapRefused(.witness): .failure(.witness(driver.core.id))
-    default: preconditionFailure("\(response) does not answer a bootstrap")
+    default: preconditionFailure("\(response) is not a response to a bootstrap")
     }
   }
 
@@ -74,7 +74,7 @@ struct ReversionRequest: ClientRequest {
     case .reversionAllowed: .success(())
     case .reversionRefused(.notLeader): .failure(.notLeader(driver.leaderHint))
     case .reversionRefused(.nothingLost(let id)): .failure(.nothingLost(id))
-    default: preconditionFailure("\(response) does not answer whether a peer may start over")
+    default: preconditionFailure("\(response) is not a response to a log reversion request")
     }
   }
 

@@ -25,7 +25,7 @@ struct CurrentRead: Request {
     // Another node leads, or will soon: the read follows it.
     case .readRefused(.notLeader): driver.reads.add(self)
     case .readRefused(.noQuorum(let heard)): self.fail(.noQuorum(heard: heard))
-    default: preconditionFailure("\(response) does not answer a read")
+    default: preconditionFailure("\(response) is not a response to a read")
     }
   }
 
@@ -43,7 +43,7 @@ struct BarrierAnswer: Request {
   func begin(in driver: inout EngineDriver) { driver.hear(self) }
 
   func answer(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) answers nothing")
+    preconditionFailure("\(response) matches no request")
   }
 
   /// The reads wait in the driver, which answers them itself.

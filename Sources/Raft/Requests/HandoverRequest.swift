@@ -23,7 +23,7 @@ struct HandoverRequest: ClientRequest {
     case .transferRefused(.replaced(let other)): .failure(.replaced(by: other))
     case .transferRefused(.givenUp(let id)): .failure(.givenUp(id))
     case .transferRefused(.outcomeUnknown): .failure(.outcomeUnknown)
-    default: preconditionFailure("\(response) does not answer a transfer")
+    default: preconditionFailure("\(response) is not a response to a transfer")
     }
   }
 

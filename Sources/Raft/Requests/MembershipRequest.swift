@@ -28,7 +28,7 @@ struct MembershipRequest: ClientRequest {
       .failure(.preconditionFailed(expected: expected, actual: actual))
     case .membershipRefused(.invalid(let error)): .failure(.invalid(error))
     case .membershipRefused(.outcomeUnknown): .failure(.outcomeUnknown)
-    default: preconditionFailure("\(response) does not answer a membership change")
+    default: preconditionFailure("\(response) is not a response to a membership change")
     }
   }
 

@@ -42,7 +42,7 @@ extension RequestError {
     switch response {
     case .refused(.malformed): self = .malformed
     case .refused(.busy): self = .busy
-    default: preconditionFailure("\(response) does not answer a message")
+    default: preconditionFailure("\(response) is not a response to a message")
     }
   }
 }

@@ -19,7 +19,7 @@ struct ReadRequest: ClientRequest {
     case .readable(let logID, let end): .success(ReadPermit(barrier: logID, end: end))
     case .readRefused(.notLeader): .failure(.notLeader(driver.leaderHint))
     case .readRefused(.noQuorum(let heard)): .failure(.noQuorum(heard: heard))
-    default: preconditionFailure("\(response) does not answer a read")
+    default: preconditionFailure("\(response) is not a response to a read")
     }
   }
 
@@ -38,7 +38,7 @@ struct StateRequest: Request {
   }
 
   func answer(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) answers nothing")
+    preconditionFailure("\(response) matches no request")
   }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {
@@ -59,7 +59,7 @@ struct BarrierRequest: Request {
   }
 
   func answer(_ response: Response, in driver: inout EngineDriver) {
-    preconditionFailure("\(response) answers nothing")
+    preconditionFailure("\(response) matches no request")
   }
 
   func refuse(leader: LeaderHint?) { self.fail(.notLeader(leader)) }

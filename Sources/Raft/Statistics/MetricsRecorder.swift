@@ -19,10 +19,10 @@ public enum Measure {
     case snapshotsBuilt = "raft.snapshots.built.total"
     /// Its machine was restored from a received snapshot.
     case snapshotsInstalled = "raft.snapshots.installed.total"
-    /// It refused a batch of writes: it does not lead, has no quorum contact, is handing over, or
-    /// has a disk that is nearly full.
+    /// It rejected a batch of writes: it does not lead, has no quorum contact, is transferring
+    /// leadership, or has a disk that is nearly full.
     ///
-    /// Writes refused with ``WriteError/overloaded`` do not reach the node's core and are not
+    /// Writes rejected with ``WriteError/overloaded`` do not reach the node's core and are not
     /// counted.
     case refusals = "raft.writes.refused.total"
     /// As leader, it found that a replica's state differs from that of others.

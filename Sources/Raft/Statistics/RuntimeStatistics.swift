@@ -1,7 +1,7 @@
 /// How long a leader's writes took in each stage, and how large its batches were.
 ///
 /// Off until ``RaftNode/startMeasuring()``. Times are taken once for each batch, from its first
-/// command until its last one is answered. Only writes that this node proposed as leader are timed.
+/// command until its last one completes. Only writes that this node proposed as leader are timed.
 public struct RuntimeStatistics: Hashable, Sendable {
   /// A stage of a batch in its leader.
   public enum Stage: Int, Hashable, Sendable, CaseIterable {
@@ -15,9 +15,9 @@ public struct RuntimeStatistics: Hashable, Sendable {
     case commit
     /// From the commit until the machine begins to apply it.
     case wait
-    /// From then until the machine has applied it; each writer is answered right after its command.
+    /// From then until the machine has applied it; each write returns right after its command.
     case apply
-    /// From the first command in the batch until the last one is answered.
+    /// From the first command in the batch until the last one gets its response.
     case total
   }
 
@@ -25,7 +25,7 @@ public struct RuntimeStatistics: Hashable, Sendable {
   public let since: Timestamp
   /// The number of turns of the core.
   public internal(set) var turns: UInt64 = 0
-  /// Batches that were not timed, because 1024 others were under way.
+  /// Batches that were not timed, because 1024 others were in flight.
   public internal(set) var untimed: UInt64 = 0
   private var inputCounts = [UInt64](repeating: 0, count: 64)
   private var stages = [Distribution](repeating: Distribution(), count: Stage.allCases.count)

@@ -20,7 +20,7 @@ public struct IOCompletion: Sendable {
     self.report(self.io, nil)
   }
 
-  /// Reports that the write failed; afterwards the store must refuse all further ones.
+  /// Reports that the write failed; afterwards the store must reject all further ones.
   public func failed(_ error: StorageError) {
     self.report(self.io, error)
   }

@@ -11,11 +11,11 @@
 ///
 /// Writes must return quickly, so a store with a disk needs a thread of its own.
 ///
-/// If a write or a sync fails, the store reports that through the completion and must refuse all
-/// further writes; the node stops. It must never repeat a failed sync and then report success
+/// If a write or a sync fails, the store reports that through the completion and must reject all
+/// further writes; the node stops. It must never retry a failed sync and then report success
 /// (fsyncgate, Rebello et al. ATC'20).
 ///
-/// Terms and indices are below 2^62, because the engine refuses messages with larger ones. The
+/// Terms and indices are below 2^62, because the engine rejects messages with larger ones. The
 /// formats of `RaftStoreCoding` have room for numbers below 2^63, and the checks of
 /// `RaftStoreTesting` ask for that.
 ///
@@ -56,13 +56,13 @@ public protocol LogStore: AnyObject, Sendable {
   /// It needs no sync of its own: it must be durable when a later write is.
   func note(committed: LogID)
 
-  /// Why the store should get no commands at the moment, such as a disk that is nearly full; `nil`
-  /// if it can take them.
+  /// Why the store should currently get no commands, such as a disk that is nearly full; `nil` if
+  /// it can take them.
   ///
-  /// It is an early warning. Meanwhile a leader refuses writes, and hands over if another node can
-  /// lead; a follower refuses messages with commands, which are sent again. The store must still
-  /// accept votes, truncations, purges, the few entries that leaders write of their own accord, and
-  /// commands that were already under way. The node asks in each turn, so the answer must be quick.
+  /// This is an early warning: a leader rejects writes, and transfers leadership if another node
+  /// can lead; a follower rejects messages with commands, which are sent again. The store must
+  /// still accept votes, truncations, purges, the few entries that leaders write themselves, and
+  /// commands that were already in flight. The node asks in each turn, so this must be fast.
   var shortage: StorageError? { get }
 
   /// Reads entries from the first index on.
@@ -79,7 +79,7 @@ public protocol LogStore: AnyObject, Sendable {
   /// The outline of a range of entries that the store holds; called once at each start.
   ///
   /// The default implementation reads all entries. A store that knows where leaderships and
-  /// memberships begin can answer sooner, which shortens the start.
+  /// memberships begin can return sooner, which shortens the start.
   ///
   /// - Throws: the same errors as ``entries(from:through:byteLimit:)``.
   func outline(

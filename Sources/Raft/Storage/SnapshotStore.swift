@@ -18,7 +18,7 @@ public protocol SnapshotStore: AnyObject, Sendable {
   /// - Throws: ``StorageError``; the node continues without the snapshot.
   func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter
 
-  /// Removes a snapshot with damaged content from use.
+  /// Removes a snapshot with corrupt content from use.
   ///
   /// From then on ``latest()`` returns the one before it, if the store keeps several. A node that
   /// cannot restore its newest snapshot starts from that one, unless its log is purged beyond it.
@@ -67,7 +67,7 @@ public protocol SnapshotWriter: AnyObject, Sendable {
 public protocol SnapshotReader: AnyObject, Sendable {
   /// The next piece; `nil` at the end.
   ///
-  /// - Throws: `StorageError` of the kind `corrupted` if the content is damaged, and of the kind
+  /// - Throws: `StorageError` of the kind `corrupted` if the content is corrupt, and of the kind
   ///   ``StorageError/Kind/io`` if it is incomplete.
   func next() async throws(StorageError) -> [UInt8]?
 }
@@ -86,7 +86,7 @@ extension SnapshotMeta {
         """
         the snapshot at \(announced.lastLogID) has \(self.byteCount) bytes with hash \
         \(self.contentHash), \(announced.byteCount) bytes with hash \(announced.contentHash) were \
-        announced: it was changed on the way, or is damaged where it comes from; it is sent again
+        announced: it was changed in transit, or is corrupt at its source; it is sent again
         """)
     }
   }

@@ -4,7 +4,7 @@ extension UnsafeRecovery {
   /// Makes the node the only voter of a cluster of the next generation, and closes the log store.
   ///
   /// All of it is durable when this returns. The writes are ordered and begin with the new
-  /// generation: after an interruption the node belongs to no quorum until you repeat the recovery.
+  /// generation: after an interruption the node belongs to no quorum until you retry the recovery.
   ///
   /// - Parameters:
   ///   - acknowledgement: The end of the log that is continued, as ``lastLogID`` states it.

@@ -21,8 +21,8 @@
 ///   reason: "Ann: the hall with servers 2 and 3 burned down")
 /// ```
 ///
-/// The recovered cluster has the next *generation*: its members refuse messages of the servers that
-/// were left behind, and the other way round. Such a server can join again with an empty folder.
+/// The recovered cluster has the next *generation*: its members reject messages of the servers that
+/// were left behind, and the other way round. Such a server can join again with an empty directory.
 ///
 /// When the node starts, its log continues at a far higher index, so versions and fencing tokens
 /// that are made of indexes do not go back; see <doc:Recovery>.

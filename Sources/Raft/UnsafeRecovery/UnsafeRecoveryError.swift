@@ -26,7 +26,7 @@ extension UnsafeRecoveryError: CustomStringConvertible {
   public var description: String {
     switch self {
     case .noMembership(let id):
-      "node \(id) never belonged to a cluster: there is nothing to recover; found a new one instead"
+      "node \(id) never belonged to a cluster: there is nothing to recover; bootstrap a new one"
     case .notMember(let id, let membership):
       """
       node \(id) is no member by its own log, which says \(membership): recover a server that is \
@@ -42,7 +42,7 @@ extension UnsafeRecoveryError: CustomStringConvertible {
     case .notNeeded(let id):
       "node \(id) is the only voter already: start it, it needs no other node"
     case .tooOften(let cluster):
-      "cluster \(cluster) cannot be recovered any more: found a new one and write the state into it"
+      "cluster \(cluster) cannot be recovered again: bootstrap a new one and copy the state to it"
     case .notAcknowledged(let last):
       """
       the log ends at \(last.map(String.init(describing:)) ?? "nothing"), which is not what was \

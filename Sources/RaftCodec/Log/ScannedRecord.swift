@@ -15,7 +15,7 @@ public struct ScannedRecord: Sendable {
   /// does not check the records around it.
   ///
   /// - Precondition: `index` lies within the array.
-  /// - Throws: ``CodecError`` if the record is damaged or unknown to this build.
+  /// - Throws: ``CodecError`` if the record is corrupt or unknown to this build.
   public init(
     at index: Int = 0, of bytes: [UInt8], offset: Int, salt: UInt64
   ) throws(CodecError) {

@@ -43,7 +43,7 @@ extension SegmentHeader {
 
   /// Reads the header from the first bytes of a file; ignores the bytes after it.
   ///
-  /// - Throws: ``CodecError`` if there are too few bytes, or they are damaged or of another format.
+  /// - Throws: ``CodecError`` if there are too few bytes, or they are corrupt or of another format.
   public init(decoding bytes: [UInt8]) throws(CodecError) {
     let what = "a segment header"
     guard bytes.count >= Self.size else {

@@ -3,10 +3,10 @@
 /// The scanner does not read the file itself. It asks for bytes with ``Step/wants(_:)`` and gets
 /// them through ``supply(_:)``, so it holds only one part of the file at a time.
 ///
-/// An unreadable record is *damage* if it is known to have been synced, otherwise the end of the
-/// log. In a segment with a successor all records were synced, as the successor's header states. In
-/// the last segment, the scanner searches everything after the failure for a record that states a
-/// synced end beyond it.
+/// An unreadable record is *corruption* if it is known to have been synced, otherwise the end of
+/// the log. In a segment with a successor all records were synced, as the successor's header
+/// states. In the last segment, the scanner searches everything after the failure for a record that
+/// states a synced end beyond it.
 public struct SegmentScanner: Sendable {
   /// A result of the scanner, or a request to its caller.
   public enum Step: Sendable {

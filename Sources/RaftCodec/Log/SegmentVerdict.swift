@@ -37,10 +37,10 @@ extension SegmentVerdict: CustomStringConvertible {
     case .torn(let end, let leftover):
       "the records end before \(end), an unfinished write reaches to byte \(leftover)"
     case .damaged(let place, let reason, .laterRecord(let witness)):
-      "the records are damaged from \(place) on (\(reason)): the record at byte \(witness) states "
+      "the records are corrupt from \(place) on (\(reason)): the record at byte \(witness) states "
         + "that they were synced"
     case .damaged(let place, let reason, .nextSegment):
-      "the records are damaged from \(place) on (\(reason)): the next segment states that they "
+      "the records are corrupt from \(place) on (\(reason)): the next segment states that they "
         + "were synced"
     case .unreadable(let place, let reason):
       "the record \(place) cannot be read by this build: \(reason)"

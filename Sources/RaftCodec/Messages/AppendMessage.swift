@@ -14,14 +14,14 @@ public struct AppendMessage: Hashable, Sendable {
   }
 }
 
-/// The answer to an append or heartbeat.
+/// The response to an append or heartbeat.
 public struct AppendReplyMessage: Hashable, Sendable {
   /// The session of the append.
   public var session: UInt64
   /// The result of the append.
   public var response: AppendResponse
 
-  /// Creates an answer.
+  /// Creates a response.
   public init(session: UInt64, response: AppendResponse) {
     self.session = session
     self.response = response

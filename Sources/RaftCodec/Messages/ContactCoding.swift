@@ -4,7 +4,7 @@ extension ByteWriter {
   /// Writes the message header.
   ///
   /// The layout is the same in all protocol versions, so a node can always name the sender that it
-  /// refuses, and the reason.
+  /// rejects, and the reason.
   public mutating func write(_ contact: Contact) {
     self.write(contact.protocolVersion)
     self.write(contact.group)

@@ -65,7 +65,7 @@ extension ByteReader {
   }
 
   mutating func readTransferResponse() throws(CodecError) -> TransferResponse {
-    switch try self.readCase(of: TransferAnswer.self, "the answer to a transfer") {
+    switch try self.readCase(of: TransferAnswer.self, "the response to a transfer") {
     case .accepted: .accepted
     case .voteChanged:
       .voteChanged(expected: try self.readVote(), actual: try self.readVote())

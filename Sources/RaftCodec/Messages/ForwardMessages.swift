@@ -4,7 +4,7 @@ public import RaftEngine
 public struct ForwardRequest: Hashable, Sendable {
   /// The client's session; 0 if it has none.
   public var clientSession: UInt64
-  /// The command's number in the session, by which repetitions are recognized; 0 without a session.
+  /// The command's number in the session, by which retries are recognized; 0 without a session.
   public var serial: UInt64
   /// How long the sender waits, in nanoseconds from receipt; 0 if unknown.
   public var patience: Int64
@@ -22,14 +22,14 @@ public struct ForwardRequest: Hashable, Sendable {
   }
 }
 
-/// The answer to a forwarded command.
+/// The response to a forwarded command.
 @nonexhaustive
 public enum ForwardReply: Hashable, Sendable {
   /// The command was applied at this position, with this encoded response.
   case applied(LogID, response: [UInt8])
   /// The receiver does not lead; its vote names the leader that it follows. Nothing was done.
   case notLeader(Vote)
-  /// The receiver accepts no more work at the moment. Nothing was done.
+  /// The receiver currently accepts no more work. Nothing was done.
   case overloaded
   /// The command may or may not take effect.
   case outcomeUnknown
@@ -79,12 +79,12 @@ extension ByteReader {
     ForwardRequest(
       clientSession: try self.readUInt64("a client's session"),
       serial: try self.readUInt64("a command's number"),
-      patience: try self.readNanoseconds("a client's patience"),
+      patience: try self.readNanoseconds("a client's timeout"),
       command: try self.readCounted("a command"))
   }
 
   mutating func readForwardReply() throws(CodecError) -> ForwardReply {
-    switch try self.readCase(of: ForwardAnswer.self, "the answer to a command") {
+    switch try self.readCase(of: ForwardAnswer.self, "the response to a command") {
     case .applied:
       .applied(try self.readLogID(), response: try self.readCounted("a response"))
     case .notLeader: .notLeader(try self.readVote())

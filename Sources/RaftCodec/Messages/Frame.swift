@@ -4,7 +4,7 @@ public import RaftEngine
 public struct Frame: Hashable, Sendable {
   /// The message header.
   public var contact: Contact
-  /// The number of the exchange: chosen by the sender of a request, and repeated in the answer.
+  /// The number of the exchange: chosen by the sender of a request, and echoed in the response.
   public var exchange: UInt64
   /// The message.
   public var message: WireMessage
@@ -62,7 +62,7 @@ public struct Frame: Hashable, Sendable {
 
   /// Reads the body that belongs to a header.
   ///
-  /// - Throws: ``CodecError`` if the body is damaged, of another length, written in a newer
+  /// - Throws: ``CodecError`` if the body is corrupt, of another length, written in a newer
   ///   protocol, or of an unknown kind.
   public init(_ header: FrameHeader, body: [UInt8]) throws(CodecError) {
     var reader = try Self.checkedBody(header, body)
@@ -82,7 +82,7 @@ public struct Frame: Hashable, Sendable {
   ///
   /// This works for all protocol versions and kinds of messages.
   ///
-  /// - Throws: ``CodecError`` if the body is damaged or of another length.
+  /// - Throws: ``CodecError`` if the body is corrupt or of another length.
   public static func contact(_ header: FrameHeader, body: [UInt8]) throws(CodecError) -> Contact {
     var reader = try self.checkedBody(header, body)
     return try reader.readContact()

@@ -9,7 +9,7 @@ public struct FrameHeader: Hashable, Sendable {
 
   /// The number of the message's kind; later versions may have more kinds.
   public let rawKind: UInt8
-  /// The number of the exchange: chosen by the sender of a request, and repeated in the answer.
+  /// The number of the exchange: chosen by the sender of a request, and echoed in the response.
   public let exchange: UInt64
   /// The length of the body in bytes.
   public let bodyLength: Int
@@ -27,7 +27,7 @@ public struct FrameHeader: Hashable, Sendable {
   ///
   /// - Parameter maximumBodyLength: The longest accepted body.
   /// - Precondition: `index` lies within the array.
-  /// - Throws: ``CodecError`` if the header is invalid, damaged or of a newer version, or announces
+  /// - Throws: ``CodecError`` if the header is invalid, corrupt or of a newer version, or announces
   ///   too long a body. The connection must then be closed.
   public init(
     decoding bytes: [UInt8], at index: Int = 0, maximumBodyLength: Int

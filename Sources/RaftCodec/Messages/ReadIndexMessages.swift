@@ -19,7 +19,7 @@ public struct ReadIndexRequest: Hashable, Sendable {
   }
 }
 
-/// The answer to a request for a read position.
+/// The response to a request for a read position.
 @nonexhaustive
 public enum ReadIndexReply: Hashable, Sendable {
   /// A read is linearizable when the follower has applied everything through this position.
@@ -63,7 +63,7 @@ extension ByteReader {
   }
 
   mutating func readReadIndexReply() throws(CodecError) -> ReadIndexReply {
-    switch try self.readCase(of: ReadIndexAnswer.self, "the answer to a read") {
+    switch try self.readCase(of: ReadIndexAnswer.self, "the response to a read") {
     case .granted: .granted(try self.readOptionalLogID())
     case .notLeader: .notLeader(try self.readVote())
     case .unconfirmed: .unconfirmed

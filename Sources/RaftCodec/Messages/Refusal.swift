@@ -1,6 +1,6 @@
 public import RaftEngine
 
-/// The answer to a message of any kind that the receiver refused.
+/// The response to a message of any kind that the receiver rejected.
 @nonexhaustive
 public enum Refusal: Hashable, Sendable {
   /// The message header does not fit the receiver.
@@ -9,7 +9,7 @@ public enum Refusal: Hashable, Sendable {
   case notMember(committed: LogID)
   /// The receiver does not know this kind of message.
   case unsupported(String)
-  /// The receiver accepts no more work at the moment.
+  /// The receiver currently accepts no more work.
   case overloaded
   /// The receiver has stopped, or failed.
   case failed(String)
@@ -85,17 +85,17 @@ extension ByteWriter {
 
 extension ByteReader {
   mutating func readRefusal() throws(CodecError) -> Refusal {
-    switch try self.readCase(of: RefusalKind.self, "a refusal") {
+    switch try self.readCase(of: RefusalKind.self, "a rejection") {
     case .contact: .contact(try self.readContactRefusal())
     case .notMember: .notMember(committed: try self.readLogID())
-    case .unsupported: .unsupported(try self.readText("a refusal's reason"))
+    case .unsupported: .unsupported(try self.readText("a rejection's reason"))
     case .overloaded: .overloaded
-    case .failed: .failed(try self.readText("a refusal's reason"))
+    case .failed: .failed(try self.readText("a rejection's reason"))
     }
   }
 
   private mutating func readContactRefusal() throws(CodecError) -> ContactRefusal {
-    switch try self.readCase(of: ContactRefusalKind.self, "the reason of a refused contact") {
+    switch try self.readCase(of: ContactRefusalKind.self, "the reason for a rejected contact") {
     case .unknownProtocol:
       .unknownProtocol(
         version: try self.readUInt32("a protocol version"),

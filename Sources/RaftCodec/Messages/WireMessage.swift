@@ -3,39 +3,39 @@ public import RaftEngine
 /// The messages between servers, as they travel over a connection.
 @nonexhaustive
 public enum WireMessage: Hashable, Sendable {
-  /// The answer to a refused message.
+  /// The response to a rejected message.
   case refusal(Refusal)
   /// An append with entries.
   case append(AppendMessage)
-  /// The answer to an append or heartbeat.
+  /// The response to an append or heartbeat.
   case appendReply(AppendReplyMessage)
   /// A heartbeat: an append without entries.
   case heartbeat(AppendHeader)
   /// A candidate's request for a vote.
   case vote(VoteRequest)
-  /// The answer to a vote request.
+  /// The response to a vote request.
   case voteReply(VoteResponse)
   /// A pre-vote request, which changes nothing.
   case preVote(VoteRequest)
-  /// The answer to a pre-vote request.
+  /// The response to a pre-vote request.
   case preVoteReply(VoteResponse)
   /// A transfer request: the receiver is to take over.
   case transfer(TransferRequest)
-  /// The answer to a transfer request.
+  /// The response to a transfer request.
   case transferReply(TransferResponse)
   /// A follower's request for a read position.
   case readIndex(ReadIndexRequest)
-  /// The answer to a request for a read position.
+  /// The response to a request for a read position.
   case readIndexReply(ReadIndexReply)
   /// A piece of a snapshot.
   case snapshotPiece(SnapshotPiece)
-  /// The answer to a piece: how many bytes of the content the receiver has.
+  /// The response to a piece: how many bytes of the content the receiver has.
   case snapshotProgress(UInt64)
-  /// The answer to the last piece, or to any piece if the receiver does not need the snapshot.
+  /// The response to the last piece, or to any piece if the receiver does not need the snapshot.
   case snapshotReply(SnapshotResponse)
   /// A client's command, forwarded to the leader.
   case forward(ForwardRequest)
-  /// The answer to a forwarded command.
+  /// The response to a forwarded command.
   case forwardReply(ForwardReply)
 
   /// The numbers of the kinds in the format; 80 and 81 are reserved.

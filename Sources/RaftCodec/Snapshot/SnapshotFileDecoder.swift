@@ -50,7 +50,7 @@ public struct SnapshotFileDecoder: Sendable {
 
   /// Continues to the next part of the file.
   ///
-  /// - Throws: ``CodecError`` if the file is damaged, incomplete or unknown to this build.
+  /// - Throws: ``CodecError`` if the file is corrupt, incomplete or unknown to this build.
   public mutating func next() throws(CodecError) -> Step {
     while true {
       if case .over(let meta) = self.phase { return .end(meta) }

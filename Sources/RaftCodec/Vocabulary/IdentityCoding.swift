@@ -1,7 +1,7 @@
 public import RaftEngine
 
 extension ByteWriter {
-  /// Writes a node's number: 8 bytes.
+  /// Writes a node ID: 8 bytes.
   public mutating func write(_ node: NodeID) {
     self.write(node.rawValue)
   }
@@ -32,9 +32,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-  /// Reads a node's number.
+  /// Reads a node ID.
   public mutating func readNodeID() throws(CodecError) -> NodeID {
-    NodeID(try self.readUInt64("a node's number"))
+    NodeID(try self.readUInt64("a node ID"))
   }
 
   /// Reads an incarnation.

@@ -11,7 +11,7 @@ public struct Member: Hashable, Sendable {
     case witness = 1
   }
 
-  /// The server's number.
+  /// The server's node ID.
   public let id: NodeID
   /// The address for the other members, in the transport's own form, such as `127.0.0.1:22001`.
   public var address: String
@@ -19,10 +19,10 @@ public struct Member: Hashable, Sendable {
   public var name: String
   /// Texts of the application about this member, such as its public address.
   public var metadata: [String: String]
-  /// The incarnation of the server's data that counts; `nil` until the member has answered a
+  /// The incarnation of the server's data that counts; `nil` until the member has responded to a
   /// leader, which then adds it.
   ///
-  /// Votes and confirmations count only from this incarnation, and the server refuses messages for
+  /// Votes and confirmations count only from this incarnation, and the server rejects messages for
   /// another one. A voter keeps its incarnation: if its data was replaced, it must lose its vote
   /// first.
   public var incarnation: Incarnation?

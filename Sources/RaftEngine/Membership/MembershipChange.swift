@@ -30,7 +30,7 @@ public indirect enum MembershipChange: Hashable, Sendable {
   /// A description without an incarnation keeps the known one.
   ///
   /// A voter may move to another address with its data. Once its incarnation is known, a server
-  /// without that data is refused there.
+  /// without that data is rejected there.
   case updateMembers([Member])
   /// Removes members. Voters must lose their vote first, possibly earlier in the same batch.
   case removeMembers([NodeID])

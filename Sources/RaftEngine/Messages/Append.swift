@@ -9,8 +9,8 @@ public struct AppendHeader: Hashable, Sendable {
   public var promise: Int64
   /// The replication session.
   ///
-  /// The leader begins a new one whenever it begins to track the peer, so that answers from before
-  /// a removal are ignored (etcd-io/raft#349).
+  /// The leader begins a new one whenever it begins to track the peer, so that responses from
+  /// before a removal are ignored (etcd-io/raft#349).
   public var session: UInt64
   /// The position before the first entry; `nil` if the entries begin the log.
   public var previous: LogID?
@@ -54,7 +54,7 @@ public struct StateDigest: Hashable, Sendable {
   }
 }
 
-/// The answer to an append.
+/// The response to an append.
 public struct AppendResponse: Hashable, Sendable {
   /// The result.
   public var outcome: AppendOutcome
@@ -70,7 +70,7 @@ public struct AppendResponse: Hashable, Sendable {
   /// Without it, the member counts as supporting version 1 only, and its clock is not compared.
   public var status: MemberStatus?
 
-  /// An answer.
+  /// A response.
   public init(
     outcome: AppendOutcome, incarnation: Incarnation? = nil, digest: StateDigest? = nil,
     flushAge: UInt32 = 0

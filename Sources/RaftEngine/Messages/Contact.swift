@@ -1,8 +1,8 @@
 /// The header of every message between servers, which the receiver checks first.
 ///
-/// Messages for another cluster, node or incarnation are refused. Messages of senders that are not
+/// Messages for another cluster, node or incarnation are rejected. Messages of senders that are not
 /// in the local membership are accepted: a new learner has no membership yet, and a voter that lags
-/// must answer candidates that it does not know (transcript `lagging-voter-must-vote`).
+/// must respond to candidates that it does not know (transcript `lagging-voter-must-vote`).
 public struct Contact: Hashable, Sendable {
   /// The newest version of the protocol that this build understands.
   public static let currentProtocolVersion: UInt32 = 1
@@ -41,7 +41,7 @@ public struct Contact: Hashable, Sendable {
   }
 }
 
-/// Why a message was refused because of its header.
+/// Why a message was rejected because of its header.
 @nonexhaustive
 public enum ContactRefusal: Error, Hashable, Sendable {
   /// The message has a newer protocol version.
@@ -54,7 +54,7 @@ public enum ContactRefusal: Error, Hashable, Sendable {
   case wrongCluster(theirs: ClusterID, ours: ClusterID)
   /// The sender's cluster has another leadership rule.
   case wrongLeadershipRule(theirs: LeadershipRule, ours: LeadershipRule)
-  /// The message names this node itself as its sender: two servers have the same number.
+  /// The message names this node itself as its sender: two servers have the same node ID.
   case ownMessage(NodeID)
 }
 
@@ -78,14 +78,14 @@ extension ContactRefusal: CustomStringConvertible {
     where (theirs.high, theirs.low) == (ours.high, ours.low):
       """
       the cluster went through an unsafe recovery: the sender belongs to \(theirs), this node to \
-      \(ours); the one of the earlier generation was left behind: empty its folder and add it anew
+      \(ours); the earlier generation was left behind: empty its directory and add it again
       """
     case .wrongCluster(let theirs, let ours):
       "the sender belongs to cluster \(theirs), this node to \(ours): correct the member's address"
     case .wrongLeadershipRule(let theirs, let ours):
       """
-      the sender's cluster was founded with the leadership rule \(theirs), this node's with \(ours): \
-      they are two clusters; correct the member's address
+      the sender's cluster was bootstrapped with the leadership rule \(theirs), this node's with \
+      \(ours): they are two clusters; correct the member's address
       """
     case .ownMessage(let id):
       "the message claims to come from node \(id) itself: two servers run under one id"

@@ -18,7 +18,7 @@ public struct VoteRequest: Hashable, Sendable {
   }
 }
 
-/// The answer to a vote request.
+/// The response to a vote request.
 public struct VoteResponse: Hashable, Sendable {
   /// The receiver's vote after the request; durable if it was granted.
   public var vote: Vote
@@ -28,12 +28,12 @@ public struct VoteResponse: Hashable, Sendable {
   public var lastLogID: LogID?
   /// The receiver's incarnation; `nil` if it states none.
   public var incarnation: Incarnation?
-  /// In a refusal: the committed membership entry, if it does not contain the candidate.
+  /// In a rejection: the committed membership entry, if it does not contain the candidate.
   ///
   /// A removed node that missed its removal learns of it here.
   public var excludedBy: LogID?
 
-  /// An answer.
+  /// A response.
   public init(
     vote: Vote, isGranted: Bool, lastLogID: LogID?, incarnation: Incarnation? = nil,
     excludedBy: LogID? = nil
@@ -63,7 +63,7 @@ public struct TransferRequest: Hashable, Sendable {
   }
 }
 
-/// The answer to a transfer request.
+/// The response to a transfer request.
 public enum TransferResponse: Hashable, Sendable {
   /// The target campaigns; a receiver that is not the target only confirms the receipt.
   case accepted

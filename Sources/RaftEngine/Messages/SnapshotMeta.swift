@@ -39,14 +39,14 @@ public struct SnapshotMeta: Hashable, Sendable {
   }
 }
 
-/// The answer to an offered snapshot.
+/// The response to an offered snapshot.
 public struct SnapshotResponse: Hashable, Sendable {
-  /// The receiver's vote; later than the leader's if the snapshot was refused for that reason.
+  /// The receiver's vote; later than the leader's if the snapshot was rejected for that reason.
   public var vote: Vote
   /// The receiver's incarnation; `nil` if it states none.
   public var incarnation: Incarnation?
 
-  /// An answer.
+  /// A response.
   public init(vote: Vote, incarnation: Incarnation? = nil) {
     self.vote = vote
     self.incarnation = incarnation

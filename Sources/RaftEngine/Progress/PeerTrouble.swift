@@ -3,11 +3,11 @@
 public enum PeerFailure: Hashable, Sendable, CaseIterable {
   /// The peer cannot be reached.
   case unreachable
-  /// The connection broke, or no answer came in time; the peer may have received the request.
+  /// The connection broke, or no response came in time; the peer may have received the request.
   case lost
-  /// The peer refuses messages of this node; the metrics' `refusals` have its ``ContactRefusal``.
+  /// The peer rejects messages of this node; the metrics' `refusals` have its ``ContactRefusal``.
   case refused
-  /// The peer answered with an error of its own.
+  /// The peer responded with an error of its own.
   case remote
   /// The message is larger than the peer, or something on the way to it, accepts.
   case tooLarge
@@ -15,8 +15,8 @@ public enum PeerFailure: Hashable, Sendable, CaseIterable {
   case unreadable
 }
 
-/// Why a peer does not get what it lacks, as far as its leader knows; the page *Recovery* says
-/// what to do.
+/// Why replication to a peer fails, as far as its leader knows; the page *Recovery* says what to
+/// do.
 @nonexhaustive
 public enum PeerTrouble: Hashable, Sendable {
   /// The newest request failed; the leader tries again by itself.
@@ -27,7 +27,7 @@ public enum PeerTrouble: Hashable, Sendable {
   case entryTooLarge(LogIndex)
   /// The peer's log lacks entries that it had confirmed as durable, through this index.
   ///
-  /// The leader sends it nothing, and counts none of its answers, until an operator decides.
+  /// The leader sends it nothing, and counts none of its responses, until an operator decides.
   case lostData(confirmed: LogIndex)
 }
 
@@ -50,9 +50,9 @@ extension PeerFailure: CustomStringConvertible {
   public var description: String {
     switch self {
     case .unreachable: "it cannot be reached"
-    case .lost: "the connection broke, or no answer came in time"
-    case .refused: "it refuses messages of this node"
-    case .remote: "it answers with an error"
+    case .lost: "the connection broke, or no response came in time"
+    case .refused: "it rejects messages from this node"
+    case .remote: "it responds with an error"
     case .tooLarge: "the message is larger than it takes"
     case .unreadable: "this node could not read what is to be sent from its own store"
     }

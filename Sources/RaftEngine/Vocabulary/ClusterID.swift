@@ -1,4 +1,4 @@
-/// The identity of a cluster: 128 random bits, made when it is founded, and a generation.
+/// The identity of a cluster: 128 random bits, made when it is bootstrapped, and a generation.
 ///
 /// Every message names its cluster, so a wrong address cannot make a node take part in another
 /// cluster (etcd#17081). An unsafe recovery raises the ``generation``, which excludes the nodes
@@ -8,7 +8,7 @@ public struct ClusterID: Hashable, Sendable {
   public let high: UInt64
   /// The last 64 random bits.
   public let low: UInt64
-  /// How often an unsafe recovery continued the cluster; 0 after its founding.
+  /// How often an unsafe recovery continued the cluster; 0 after bootstrap.
   public let generation: UInt32
 
   /// Makes an id of these bits.

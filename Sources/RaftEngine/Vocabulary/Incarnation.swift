@@ -1,4 +1,4 @@
-/// The identity of a node's data: a random number, made together with the data folder.
+/// The identity of a node's data: a random number, made together with the data directory.
 ///
 /// A node that lost its disk, or stores its log in memory only, restarts as another incarnation of
 /// the same ``NodeID``. It holds nothing that the earlier one acknowledged, so it must not be

@@ -1,34 +1,34 @@
-/// A moment on a node's own clock, which never goes back and runs while the machine sleeps.
+/// An instant on a node's own clock, which never goes back and runs while the machine sleeps.
 ///
-/// Only differences between moments of one node are meaningful. A clock that stops during sleep
+/// Only differences between instants of one node are meaningful. A clock that stops during sleep
 /// would make a leader trust a lease that has ended, so it must be one like `CLOCK_BOOTTIME`.
 public struct Instant: Hashable, Comparable, Sendable {
   /// Nanoseconds since the clock's origin.
   public let nanoseconds: Int64
 
-  /// Makes the moment so many nanoseconds after the clock's origin.
+  /// Creates the instant this many nanoseconds after the clock's origin.
   public init(nanoseconds: Int64) {
     self.nanoseconds = nanoseconds
   }
 
-  /// Orders moments in time.
+  /// Orders instants chronologically.
   public static func < (left: Instant, right: Instant) -> Bool {
     left.nanoseconds < right.nanoseconds
   }
 
-  /// The moment so many nanoseconds later, or earlier if negative, limited to the clock's range.
+  /// The instant this many nanoseconds later, or earlier if negative, limited to the clock's range.
   public func advanced(byNanoseconds nanoseconds: Int64) -> Instant {
     let (sum, overflow) = self.nanoseconds.addingReportingOverflow(nanoseconds)
     return Instant(nanoseconds: overflow ? (nanoseconds > 0 ? .max : .min) : sum)
   }
 
-  /// Nanoseconds from this moment to the other; negative if the other is earlier.
+  /// Nanoseconds from this instant to the other; negative if the other is earlier.
   public func nanoseconds(to other: Instant) -> Int64 {
     let (difference, overflow) = other.nanoseconds.subtractingReportingOverflow(self.nanoseconds)
     return overflow ? (other > self ? .max : .min) : difference
   }
 
-  /// A moment that no clock reaches.
+  /// An instant that no clock reaches.
   public static let distantFuture = Instant(nanoseconds: .max)
 }
 

@@ -1,10 +1,10 @@
-/// Whether a term can have several leaders; fixed when a cluster is founded.
+/// Whether a term can have several leaders; fixed when a cluster is bootstrapped.
 ///
 /// With ``manyPerTerm`` all votes are ordered, so two candidates of a term cannot block each other:
-/// the one with the higher node number can still win. With ``onePerTerm``, the paper's rule, a node
-/// votes for one candidate of a term and refuses the others.
+/// the one with the higher node ID can still win. With ``onePerTerm``, the paper's rule, a node
+/// votes for one candidate of a term and rejects the others.
 public enum LeadershipRule: UInt8, Hashable, Sendable, CaseIterable {
-  /// A term can have several leaders, one after the other, in the order of their node numbers.
+  /// A term can have several leaders, one after the other, in the order of their node IDs.
   case manyPerTerm = 0
   /// A term has at most one leader (Raft paper §5.2).
   case onePerTerm = 1

@@ -1,7 +1,7 @@
-/// The number of a server, unique in its cluster; the operator chooses it.
+/// The ID of a server, unique in its cluster; the operator chooses it.
 ///
-/// Two servers never run with the same number at once. A server that lost its data, or one that
-/// replaces a removed server, may use the former number: its ``Incarnation`` differs.
+/// Two servers never run with the same ID at once. A server that lost its data, or one that
+/// replaces a removed server, may use the former ID: its ``Incarnation`` differs.
 public struct NodeID: Hashable, Comparable, Sendable, ExpressibleByIntegerLiteral {
   /// The number itself.
   public let rawValue: UInt64
@@ -16,7 +16,7 @@ public struct NodeID: Hashable, Comparable, Sendable, ExpressibleByIntegerLitera
     self.init(value)
   }
 
-  /// Orders nodes by number.
+  /// Orders nodes by ID.
   public static func < (left: NodeID, right: NodeID) -> Bool {
     left.rawValue < right.rawValue
   }

@@ -1,6 +1,6 @@
 /// Random numbers that depend on the seed alone (SplitMix64).
 ///
-/// The engine draws election timeouts and identifiers from it, so that a run can be repeated
+/// The engine draws election timeouts and identifiers from it, so that a run can be reproduced
 /// exactly. It is not fit for secrets.
 public struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
   private var state: UInt64

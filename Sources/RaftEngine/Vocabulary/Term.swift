@@ -1,4 +1,4 @@
-/// The number of an election round; it only grows (thesis §3.3).
+/// The number of an election term; it only grows (thesis §3.3).
 public struct Term: Hashable, Comparable, Sendable, ExpressibleByIntegerLiteral {
   /// The number itself; 0 before the first election.
   public let rawValue: UInt64

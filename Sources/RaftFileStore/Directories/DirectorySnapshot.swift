@@ -67,7 +67,7 @@ public struct DirectorySnapshot: Sendable {
   /// all, also after a power cut. Leftovers of an earlier attempt are removed.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if the content is no
-  ///   directory, is damaged, or names a file outside of the directory; then no directory is made.
+  ///   directory, is corrupt, or names a file outside of the directory; then no directory is made.
   public func unpack(
     _ content: any SnapshotReader, as directory: String
   ) async throws(StorageError) {

@@ -56,7 +56,7 @@ struct DirectoryUnpacking {
       throw self.damaged("a path is not valid text")
     }
     if let refusal = DirectoryFrame.refusal(of: path) {
-      throw self.damaged("a file is refused: \(refusal)")
+      throw self.damaged("a file is rejected: \(refusal)")
     }
     if let previous, !previous.utf8.lexicographicallyPrecedes(path.utf8) {
       throw self.damaged("'\(path)' does not come behind '\(previous)'")
@@ -126,6 +126,6 @@ struct DirectoryUnpacking {
 
   private func damaged(_ what: String) -> StorageError {
     StorageError(
-      .corrupted, "the snapshot of a directory is damaged at byte \(self.offset): \(what)")
+      .corrupted, "the snapshot of a directory is corrupt at byte \(self.offset): \(what)")
   }
 }

@@ -51,7 +51,7 @@ struct FolderOpening: Sendable {
       throw StorageError(
         .foreign,
         "\(self.layout.root) holds the data of node \(found.node), not of node \(self.node): "
-          + "correct the directory or the node's number")
+          + "correct the directory or the node ID")
     }
     guard let cluster = self.cluster, let own = found.cluster else { return }
     try Self.check(own, isAdmittedTo: cluster, in: self.layout)

@@ -8,7 +8,7 @@ internal import RaftConcurrency
 /// reports the newest write. The newest entries stay in memory; older ones are read from the disk
 /// and checked on another thread.
 ///
-/// A failed write or sync is final: it is reported, never repeated, and every later write fails.
+/// A failed write or sync is final: it is reported, never retried, and every later write fails.
 /// Open the directory again to find out what is durable.
 ///
 /// All methods may be called from any thread.
@@ -80,7 +80,7 @@ public final class FileLogStore: LogStore {
   /// state.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if durable records are
-  ///   damaged; the log then refuses all calls.
+  ///   corrupt; the log then rejects all calls.
   public func load() async throws(StorageError) -> StoredLog {
     try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireUnloaded() }
     let (folder, configuration, room) = (self.folder, self.configuration, self.room)
@@ -160,7 +160,7 @@ public final class FileLogStore: LogStore {
   /// Reads entries from `first` on.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.missing` if the first entry is purged or
-  ///   was never written, `StorageError.Kind.corrupted` if its record is damaged.
+  ///   was never written, `StorageError.Kind.corrupted` if its record is corrupt.
   public func entries(
     from first: LogIndex, through last: LogIndex, byteLimit: Int
   ) async throws(StorageError) -> [EntrySlice] {
@@ -241,12 +241,12 @@ public final class FileLogStore: LogStore {
     return verification
   }
 
-  /// The damage that scrubbing has found so far; see ``FileStoreConfiguration/scrubRate``.
+  /// The corruption that scrubbing has found so far; see ``FileStoreConfiguration/scrubRate``.
   public var damage: [StorageError] { self.scrubber?.damage ?? [] }
 
-  /// Calls a closure once for each damage that scrubbing finds, also for damage found earlier.
+  /// Calls a closure once for each corruption that scrubbing finds or has already found.
   ///
-  /// The message names the file, the place and the affected entries. Reading a damaged entry or
+  /// The message names the file, the place and the affected entries. Reading a corrupt entry or
   /// snapshot fails; the node can be rebuilt from the cluster before that happens. The closure is
   /// called on a thread of the store, or immediately by this method, and must not block.
   public func reportDamage(to body: @escaping @Sendable (StorageError) -> Void) {

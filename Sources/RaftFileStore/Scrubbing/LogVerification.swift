@@ -6,6 +6,6 @@ public struct LogVerification: Hashable, Sendable {
   public internal(set) var fileCount = 0
   /// How many bytes were read.
   public internal(set) var byteCount = 0
-  /// The damage found; each error names the file, the place in it, and the last entry before it.
+  /// The corruption found; each error names the file, the offset, and the last entry before it.
   public internal(set) var damage: [StorageError] = []
 }

@@ -46,7 +46,7 @@ public final class FileSnapshotStore: SnapshotStore {
     }
   }
 
-  /// Takes a damaged snapshot out of use; its file is kept as evidence until there are enough other
+  /// Takes a corrupt snapshot out of use; its file is kept as evidence until there are enough other
   /// snapshots.
   public func setAside(_ snapshot: any StoredSnapshot) async {
     guard let snapshot = snapshot as? FileSnapshot else { return }

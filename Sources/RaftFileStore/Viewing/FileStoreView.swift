@@ -9,8 +9,8 @@ public import RaftFiles
 /// ```
 ///
 /// A view skips even the repairs that the next start would make. A running node's unfinished writes
-/// would look like damage, so a directory in use is refused, and no node can start on it while a
-/// view is open. Several views may be open at once.
+/// would look like corruption, so a directory in use is rejected, and no node can start on it while
+/// a view is open. Several views may be open at once.
 ///
 /// All calls block their thread during disk access and need a few megabytes of memory at most,
 /// however long the log is. They may come from any thread.
@@ -43,8 +43,8 @@ public final class FileStoreView: Sendable {
   ///   - fileSystem: The file system of the directory; the machine's own unless set.
   /// - Throws: `StorageError` with kind `StorageError.Kind.missing` if there is no store,
   ///   `StorageError.Kind.locked` if a node uses it, and `StorageError.Kind.foreign` if a newer
-  ///   version wrote it, or if its files belong to several nodes. Damage is no error: see `damage`
-  ///   of ``log``.
+  ///   version wrote it, or if its files belong to several nodes. Corruption is no error: see
+  ///   `damage` of ``log``.
   public static func open(
     directory: String, fileSystem: any FileSystem = SystemFileSystem()
   ) throws(StorageError) -> FileStoreView {
@@ -66,7 +66,7 @@ public final class FileStoreView: Sendable {
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.missing` if the first entry is purged,
   ///   was never written, or is in a file that cannot be read; `StorageError.Kind.corrupted` if its
-  ///   record is damaged.
+  ///   record is corrupt.
   public func entries(
     from first: LogIndex, through last: LogIndex, byteLimit: Int
   ) throws(StorageError) -> [EntrySlice] {
@@ -76,7 +76,7 @@ public final class FileStoreView: Sendable {
       let extent =
         self.log.entries.map { "the log holds entries \($0.lowerBound) to \($0.upperBound)" }
         ?? "the log holds no entry"
-      let damage = self.log.damage.isEmpty ? "" : ", and some of its files are damaged"
+      let damage = self.log.damage.isEmpty ? "" : ", and some of its files are corrupt"
       throw StorageError(.missing, "entry \(first) cannot be found: \(extent)\(damage)")
     }
     return try LogRead(first: first, last: last, byteLimit: byteLimit).readBack(spans)
@@ -109,8 +109,8 @@ public final class FileStoreView: Sendable {
         let process = holder.map { "process \($0)" } ?? "another process"
         throw StorageError(
           .locked,
-          "\(process) uses the store in \(layout.root), and what it writes meanwhile would look like "
-            + "damage: stop it first, or look at a copy that was made while it did not run")
+          "\(process) uses the store in \(layout.root), and what it writes meanwhile would look "
+            + "like corruption: stop it first, or inspect a copy made while it was stopped")
       default: throw StorageError(error)
       }
     }

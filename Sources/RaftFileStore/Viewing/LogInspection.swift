@@ -1,6 +1,6 @@
 public import Raft
 
-/// How much of a store's files is read to find damage.
+/// How much of a store's files is read to find corruption.
 public enum InspectionDepth: Hashable, Sendable {
   /// The newest segment, and the index of each other one. Of snapshots, the beginning and the end.
   case summary
@@ -8,9 +8,9 @@ public enum InspectionDepth: Hashable, Sendable {
   case everything
 }
 
-/// The content of a log, and its damage.
+/// The content of a log, and its corruption.
 ///
-/// If something is damaged, the values are those of the readable parts.
+/// If something is corrupt, the values are those of the readable parts.
 public struct LogInspection: Hashable, Sendable {
   /// The directory of the store.
   public let directory: String
@@ -34,7 +34,7 @@ public struct LogInspection: Hashable, Sendable {
   public internal(set) var membership: LoggedMembership?
   /// The files of the log, in the order of their numbers.
   public internal(set) var segments: [SegmentInspection] = []
-  /// All damage found.
+  /// All corruption found.
   public internal(set) var damage: [StoreDamage] = []
 
   init(directory: String, depth: InspectionDepth) {

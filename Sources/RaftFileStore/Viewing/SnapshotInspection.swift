@@ -10,7 +10,7 @@ public struct SnapshotInspection: Hashable, Sendable {
   public let byteCount: Int
   /// The snapshot's description; `nil` if the snapshot is unfinished or unreadable.
   public internal(set) var meta: SnapshotMeta?
-  /// The damage; `nil` for an intact or unfinished snapshot.
+  /// The corruption; `nil` for an intact or unfinished snapshot.
   public internal(set) var damage: StoreDamage?
 }
 

@@ -2,20 +2,20 @@ public import Raft
 
 /// A changed or missing part of a file store's data.
 public struct StoreDamage: Hashable, Sendable {
-  /// What to do about damage to the log, or to all snapshots.
+  /// What to do about corruption of the log, or of all snapshots.
   public static let advice =
     "Do not start the node with this data or cut anything off: other nodes may rely on what is "
     + "lost. Keep the directory as evidence, and rebuild the node from the cluster in an empty one"
 
-  /// The path of the damaged file, or of the directory in which a file is missing.
+  /// The path of the corrupt file, or of the directory in which a file is missing.
   public let path: String
-  /// The offset of the damage in the file, in bytes; `nil` if it has no single place.
+  /// The offset of the corruption in the file, in bytes; `nil` if it has no single place.
   public let offset: Int?
-  /// The last entry of the log before the damage; `nil` if there is none, or for a snapshot.
+  /// The last entry of the log before the corruption; `nil` if there is none, or for a snapshot.
   public internal(set) var lastReadable: LogID?
   /// The entries of the log that cannot be read any more, if known.
   public internal(set) var lost: ClosedRange<LogIndex>?
-  /// A description of the damage.
+  /// A description of the corruption.
   public let reason: String
 
   init(

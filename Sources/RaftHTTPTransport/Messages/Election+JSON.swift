@@ -39,7 +39,7 @@ extension VoteResponse: JSONShape {
     }
   }
 
-  /// Reads the answer to a vote request.
+  /// Reads the response to a vote request.
   public init(json: JSONNode) throws(JSONError) {
     self.init(
       vote: try json.member("vote", as: Vote.self), isGranted: try json["vote_granted"].bool(),
@@ -91,7 +91,7 @@ extension TransferResponse: JSONShape {
     }
   }
 
-  /// Reads the answer to a transfer request.
+  /// Reads the response to a transfer request.
   public init(json: JSONNode) throws(JSONError) {
     let outer = try JSONVariant(json)
     switch outer.name {
@@ -110,7 +110,7 @@ extension TransferResponse: JSONShape {
         self = .logNotFlushed(
           expected: try content.optional("expected", as: LogID.self),
           actual: try content.optional("actual", as: LogID.self))
-      default: throw inner.unknown("the reason why a transfer was refused")
+      default: throw inner.unknown("the reason why a transfer was rejected")
       }
     default: throw outer.unknown("{\"Ok\":null} or {\"Err\":…}")
     }

@@ -23,14 +23,14 @@ extension ReadBarrierResponse: JSONShape {
     }
   }
 
-  /// Reads the answer to a question.
+  /// Reads the response to a read barrier request.
   public init(json: JSONNode) throws(JSONError) {
     let variant = try JSONVariant(json)
     switch variant.name {
     case "Granted": self = .granted(try LogID(json: variant.required()))
     case "NotLeader": self = .notLeader(try Vote(json: variant.required()))
     case "Unconfirmed": self = .unconfirmed
-    default: throw variant.unknown("the answer to a read")
+    default: throw variant.unknown("the response to a read")
     }
   }
 }

@@ -37,7 +37,7 @@ extension ContactRefusal: JSONShape {
     }
   }
 
-  /// Reads the reason of a refusal.
+  /// Reads the reason for a rejection.
   public init(json: JSONNode) throws(JSONError) {
     let variant = try JSONVariant(json)
     let content = try variant.required()

@@ -48,7 +48,7 @@ extension SnapshotResponse: JSONShape {
     }
   }
 
-  /// Reads the answer to a snapshot.
+  /// Reads the response to a snapshot.
   public init(json: JSONNode) throws(JSONError) {
     self.init(
       vote: try json.member("vote", as: Vote.self),

@@ -11,7 +11,7 @@ internal import RaftJSON
 ///   await handler.respond(to: $0)
 /// }
 /// ```
-/// The answer to a handled request has the status 200 and the body `{"Ok":…}`. Otherwise the body
+/// The response to a handled request has the status 200 and the body `{"Ok":…}`. Otherwise the body
 /// is `{"Err":…}` with a `RequestError`, and the status is 421 if the message is for another node
 /// or cluster (with a text if it is for an unknown group), 400 if it is malformed, 500 if the
 /// reception of a snapshot failed, and 503 if the node is busy or does not run. Unknown paths get
@@ -32,7 +32,7 @@ public struct RaftHTTPHandler: Sendable {
     self.group = group
   }
 
-  /// Handles a request; returns when the node has answered.
+  /// Handles a request; returns when the node has responded.
   public func respond(to request: HTTPRequest) async -> HTTPResponse {
     guard let route = RaftRoute(rawValue: String(request.path)) else {
       return .text("not found", .notFound)

@@ -4,7 +4,7 @@ internal import RaftSockets
 
 /// Carries Raft messages as JSON over HTTP/1.1, in the format of openraft's example servers.
 ///
-/// A member's address is the `host:port` of its raft port, where a ``RaftHTTPHandler`` answers.
+/// A member's address is the `host:port` of its raft port, where a ``RaftHTTPHandler`` responds.
 /// Several requests to one member run at once, each on its own connection. All methods may be
 /// called from any thread.
 public final class HTTPTransport: Transport {

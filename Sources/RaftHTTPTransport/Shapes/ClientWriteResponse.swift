@@ -1,7 +1,7 @@
 public import Raft
 public import RaftJSON
 
-/// The answer to a write or a membership change: `{"log_id":…,"data":…,"membership":…}`.
+/// The response to a write or a membership change: `{"log_id":…,"data":…,"membership":…}`.
 public struct ClientWriteResponse<Data: JSONShape>: JSONShape {
   /// The position of the entry.
   public let logID: LogID
@@ -10,14 +10,14 @@ public struct ClientWriteResponse<Data: JSONShape>: JSONShape {
   /// The membership in the entry; `nil` for an ordinary write.
   public let membership: Membership?
 
-  /// Creates an answer.
+  /// Creates a response.
   public init(logID: LogID, data: Data, membership: Membership?) {
     self.logID = logID
     self.data = data
     self.membership = membership
   }
 
-  /// Writes the answer.
+  /// Writes the response.
   public func write(to writer: inout JSONWriter) {
     writer.object { writer in
       writer.member("log_id", self.logID)
@@ -26,7 +26,7 @@ public struct ClientWriteResponse<Data: JSONShape>: JSONShape {
     }
   }
 
-  /// Reads the answer.
+  /// Reads the response.
   public init(json: JSONNode) throws(JSONError) {
     self.init(
       logID: try json.member("log_id", as: LogID.self),

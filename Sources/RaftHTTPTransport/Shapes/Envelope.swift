@@ -1,6 +1,6 @@
 public import RaftJSON
 
-/// The outcome of a request in an answer: `{"Ok":…}` or `{"Err":…}`.
+/// The outcome of a request in a response: `{"Ok":…}` or `{"Err":…}`.
 public enum Envelope<Value: JSONShape, Failure: JSONShape>: JSONShape {
   /// The request succeeded.
   case success(Value)

@@ -46,7 +46,7 @@ extension MembershipError: JSONShape {
 
 extension MembershipChangeError: JSONShape {
   /// Writes ``ForwardToLeader``, with `"reason":"NoQuorum"` or `"reason":"Transferring"` if the
-  /// leader itself refuses the change, `{"ChangeMembershipError":…}`,
+  /// leader itself rejects the change, `{"ChangeMembershipError":…}`,
   /// `{"PreconditionFailed":{"LastMembershipLogIdMismatch":{"expected":…,"actual":…}}}`,
   /// `{"OutcomeUnknown":{"message":…}}`, `{"NotCaughtUp":{"node_id":4}}` or `{"Fatal":…}`.
   ///

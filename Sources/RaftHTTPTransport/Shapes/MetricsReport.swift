@@ -18,11 +18,11 @@ public import Raft
 public struct MetricsReport: Hashable, Sendable {
   /// A leader's knowledge about one peer.
   public struct Peer: Hashable, Sendable {
-    /// The number of the peer.
+    /// The peer's node ID.
     public var id: NodeID
     /// The last position through which the peer's log agrees with the leader's.
     public var matched: LogID?
-    /// When the leader sent the newest message that the peer answered.
+    /// When the leader sent the newest message that the peer responded to.
     public var acknowledgedAt: Timestamp?
     /// Why the peer does not get the entries that it lacks, as a text; `nil` if there is no
     /// problem.
@@ -63,7 +63,7 @@ public struct MetricsReport: Hashable, Sendable {
 
   /// Why the node does not run; `nil` if it runs.
   public var failure: NodeFailure?
-  /// The node's number.
+  /// The node ID.
   public var id: NodeID
   /// The role with which the node was started.
   public var role: Member.Role
@@ -99,18 +99,18 @@ public struct MetricsReport: Hashable, Sendable {
   public var committedMembership: LoggedMembership
   /// The entry that removed the node.
   public var removedAt: LogID?
-  /// On a leader: its peers, sorted by number; `nil` on other nodes.
+  /// On a leader: its peers, sorted by node ID; `nil` on other nodes.
   public var peers: [Peer]?
   /// On a leader: its own line beside those of the peers, with its durable position and the time of
   /// this report.
   public var own: Peer?
   /// On a leader: the target of a transfer in progress; `nil` if there is none.
   public var transferTarget: NodeID?
-  /// On a leader: the replicas whose states differ, sorted by number.
+  /// On a leader: the replicas whose states differ, sorted by node ID.
   public var divergences: [Divergence] = []
   /// Why the node applies no more entries, as a text; `nil` if it does.
   public var pause: String?
-  /// On a leader: the members whose wall clocks are wrong, sorted by number.
+  /// On a leader: the members whose wall clocks are wrong, sorted by node ID.
   public var clockSkews: [ClockSkew] = []
   /// The version of the state machine that is in force.
   public var machineVersion: Int { self.committedMembership.membership?.terms.machineVersion ?? 1 }

@@ -1,7 +1,7 @@
 public import Raft
 public import RaftJSON
 
-/// A member's description without its number:
+/// A member's description without its node ID:
 /// `{"raft_addr":"127.0.0.1:22001","data":"127.0.0.1:21001"}`.
 ///
 /// `raft_addr` is the member's address, and `data` its metadata under ``apiKey``, empty if there is
@@ -19,7 +19,7 @@ public struct NodeInfo: JSONWritable, Hashable, Sendable {
     self.member = member
   }
 
-  /// Reads the description of the member with this number.
+  /// Reads the description of the member with this node ID.
   public init(json: JSONNode, id: NodeID) throws(JSONError) {
     var member = Member(id: id, address: try json["raft_addr"].string())
     member.name = try json.optional("name", as: String.self) ?? ""

@@ -1,7 +1,7 @@
 public import Raft
 public import RaftJSON
 
-/// A member with its number, as in the list for a bootstrap: `[1,{"raft_addr":…,"data":…}]`.
+/// A member with its node ID, as in the list for a bootstrap: `[1,{"raft_addr":…,"data":…}]`.
 public struct NumberedMember: JSONShape, Hashable, Sendable {
   /// The member.
   public let member: Member

@@ -3,7 +3,7 @@ public import RaftJSON
 
 extension WriteError: JSONShape {
   /// Writes ``ForwardToLeader``, with `"reason":"NoQuorum"` or `"reason":"Transferring"` if the leader
-  /// itself refuses the command, `{"OutcomeUnknown":{"message":…}}`,
+  /// itself rejects the command, `{"OutcomeUnknown":{"message":…}}`,
   /// `{"Overloaded":{"message":…}}`, `{"StorageFull":{"message":…}}`,
   /// `{"TooLarge":{"bytes":…,"limit":…}}`, `{"NotEncodable":{"reason":…}}`,
   /// `{"Invalid":{"reason":…}}`, `{"UnsupportedVersion":{"version":2,"node_ids":[3]}}` or `{"Fatal":…}`.

@@ -44,7 +44,7 @@ extension StorageError {
   static func damaged(_ directory: String, _ what: String) -> StorageError {
     StorageError(
       .corrupted,
-      "the database in \(directory) is damaged: \(what). Keep the directory as evidence, and "
+      "the database in \(directory) is corrupt: \(what). Keep the directory as evidence, and "
         + "rebuild this node from the cluster under a new incarnation")
   }
 }

@@ -9,7 +9,7 @@ internal import RaftConcurrency
 /// are read from the disk and checked on another thread.
 ///
 /// A failed write or sync stops the whole store, with snapshots and machine table: it is reported,
-/// never repeated, and every later write fails. Open the directory again to find out what is
+/// never retried, and every later write fails. Open the directory again to find out what is
 /// durable.
 ///
 /// All methods may be called from any thread.
@@ -39,7 +39,7 @@ public final class RocksDBLogStore: LogStore {
   /// Reads the log's state, and checks its first and last entries.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if these entries are missing
-  ///   or damaged.
+  ///   or corrupt.
   public func load() async throws(StorageError) -> StoredLog {
     try self.queue.withLock { (queue) throws(StorageError) in try queue.requireUnloaded() }
     let database = self.database
@@ -91,7 +91,7 @@ public final class RocksDBLogStore: LogStore {
   /// Reads entries from `first` on.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.missing` if the first entry is purged or
-  ///   was never written, `StorageError.Kind.corrupted` if it is damaged or lost.
+  ///   was never written, `StorageError.Kind.corrupted` if it is corrupt or lost.
   public func entries(
     from first: LogIndex, through last: LogIndex, byteLimit: Int
   ) async throws(StorageError) -> [EntrySlice] {

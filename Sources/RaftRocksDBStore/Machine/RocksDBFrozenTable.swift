@@ -3,9 +3,9 @@ public import Raft
 internal import RaftCodec
 internal import RaftConcurrency
 
-/// A machine's table at one moment.
+/// A machine's table at one point in time.
 ///
-/// While this object exists, RocksDB keeps all versions of the rows at that moment: release it when
+/// While this object exists, RocksDB keeps all versions of the rows at that time: release it when
 /// the snapshot is written.
 public final class RocksDBFrozenTable: FrozenState {
   private static let pieceSize = 64 << 10
@@ -44,7 +44,7 @@ public final class RocksDBFrozenTable: FrozenState {
   ///
   /// Returns at most `count` rows, and fewer if they are long. A thread of the store reads them.
   ///
-  /// - Throws: `StorageError`, of kind `corrupted` if a row is damaged.
+  /// - Throws: `StorageError`, of kind `corrupted` if a row is corrupt.
   public func rows(
     after key: [UInt8]?, atMost count: Int
   ) async throws(StorageError) -> [MachineRow] {

@@ -56,14 +56,14 @@ public final class RocksDBMachineTable: Sendable {
 
   /// The value of a key; `nil` if there is none.
   ///
-  /// - Throws: `StorageError`, of kind `corrupted` if the row is damaged.
+  /// - Throws: `StorageError`, of kind `corrupted` if the row is corrupt.
   public func value(of key: [UInt8]) throws(StorageError) -> [UInt8]? {
     try self.database.value(of: MachineKey.row(key), in: .machine)
   }
 
   /// Writes the changes of a command and its position, completely or not at all.
   ///
-  /// - Throws: `StorageError`; the store then refuses all writes.
+  /// - Throws: `StorageError`; the store then rejects all writes.
   public func apply(_ changes: [RowChange], at position: LogID) throws(StorageError) {
     try self.database.write(.buffered) { rows in
       rows.change(changes)
@@ -116,7 +116,7 @@ public final class RocksDBMachineTable: Sendable {
   public func fill(_ rows: [MachineRow]) throws(StorageError) {
     guard !rows.isEmpty else { return }
     if let position = try self.position() {
-      preconditionFailure("rows are filled into a table that stands at \(position)")
+      preconditionFailure("rows are filled into a table that is at \(position)")
     }
     try self.database.write(.buffered) { batch in
       for row in rows { batch.put(row.value, under: MachineKey.row(row.key), in: .machine) }

@@ -12,7 +12,7 @@ internal import RaftFiles
 ///
 /// The directory belongs to one node and one process at a time. Writes that the log reports as
 /// durable are synced by RocksDB. An unfinished write at the end of RocksDB's own log is cut off at
-/// the next start; any other damage that the checksums of RocksDB or of this store detect is an
+/// the next start; any other corruption that the checksums of RocksDB or of this store detect is an
 /// error with kind `StorageError.Kind.corrupted`.
 ///
 /// The type exists if the package is built with the trait `RocksDB`, which needs the system's
@@ -63,7 +63,7 @@ public final class RocksDBStore: Sendable {
   /// - Throws: `StorageError` with kind `StorageError.Kind.locked` if another process, or another
   ///   store of this one, has the directory open; `StorageError.Kind.foreign` if the data belongs
   ///   to another node or cluster or to another kind of store, or a newer version wrote it;
-  ///   `StorageError.Kind.corrupted` if it is damaged.
+  ///   `StorageError.Kind.corrupted` if it is corrupt.
   public static func open(
     directory: String, node: NodeID, cluster: ClusterID? = nil,
     configuration: RocksDBStoreConfiguration = RocksDBStoreConfiguration()

@@ -48,7 +48,7 @@ struct StoreOpening: Sendable {
       throw StorageError(
         .foreign,
         "\(path) holds the data of node \(found.node), not of node \(self.node): correct the "
-          + "directory or the node's number")
+          + "directory or the node ID")
     }
     let own = try database.state(.cluster) { (reader) throws(CodecError) in
       try reader.readClusterID()

@@ -125,7 +125,7 @@ struct Candidacies {
     guard vote.term > self.candidates[place].refused else {
       throw Finding(
         .candidacies,
-        "node \(node) stands for \(vote), and refused round \(self.candidates[place].refused)")
+        "node \(node) campaigns for \(vote), and rejected term \(self.candidates[place].refused)")
     }
     // It may have refused others since it asked, and stand above them.
     let question = self.candidates[place].question

@@ -65,7 +65,7 @@ struct Checkers {
     case .preVoteRequested:
       guard vote == voteBefore else {
         throw Finding(
-          .promisesKept, "a pre-vote request made node \(node.id) stand behind \(vote)")
+          .promisesKept, "a pre-vote request made node \(node.id) adopt \(vote)")
       }
     case .transferRequested(let request, _):
       try self.promisesKept.tookOver(

@@ -16,14 +16,14 @@ struct ClientOracle {
       throw Finding(.clientOracle, "call \(call.number) is committed again at \(logID)")
     }
     guard call.outcome != .refused else {
-      throw Finding(.clientOracle, "call \(call.number) was refused and is committed at \(logID)")
+      throw Finding(.clientOracle, "call \(call.number) was rejected and is committed at \(logID)")
     }
   }
 
   /// A refused call takes no effect.
   func refused(_ call: ClientCall) throws(Finding) {
     guard call.commitCount == 0 else {
-      throw Finding(.clientOracle, "call \(call.number) is refused and was committed")
+      throw Finding(.clientOracle, "call \(call.number) is rejected and was committed")
     }
   }
 
@@ -80,7 +80,7 @@ struct ClientOracle {
       case .notLeader, .noQuorum, .transferring, .invalid, .outcomeUnknown: true
       }
     guard holds else {
-      throw Finding(.clientOracle, "node \(node) refuses a change without reason: \(refusal)")
+      throw Finding(.clientOracle, "node \(node) rejects a change without reason: \(refusal)")
     }
   }
 }

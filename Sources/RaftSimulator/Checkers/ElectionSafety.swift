@@ -27,7 +27,7 @@ struct ElectionSafety {
       guard known.leader != leader else {
         throw Finding(
           .electionSafety,
-          "node \(node) leads under \(leader) in life \(life), as it did in life \(known.life)")
+          "node \(node) leads under \(leader) in incarnations \(known.life) and \(life)")
       }
       try self.check(leader, known.leader)
     }
@@ -53,7 +53,7 @@ struct ElectionSafety {
 
   private func check(_ one: LeaderID, _ other: LeaderID) throws(Finding) {
     guard self.rule == .manyPerTerm || one.term != other.term else {
-      throw Finding(.electionSafety, "\(one) and \(other) lead in one round")
+      throw Finding(.electionSafety, "\(one) and \(other) lead in one term")
     }
   }
 }

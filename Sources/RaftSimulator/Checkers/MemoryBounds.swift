@@ -22,14 +22,14 @@ struct MemoryBounds {
   func check(_ load: EngineLoad, _ around: Surroundings, node: NodeID) throws(Finding) {
     try self.require(
       load.inflightMax, atMost: self.configuration.appendWindow,
-      "appends under way to a peer, as many as the window allows", node)
+      "appends in flight to a peer, as many as the window allows", node)
     // An append leaves as long as there is room for one byte.
     try self.require(
       load.inflightBytesMax, atMost: self.configuration.inflightBytesMax + self.appendBytesMax - 1,
-      "bytes under way to a peer", node)
+      "bytes in flight to a peer", node)
     try self.require(
       load.snapshotsSent, atMost: self.configuration.snapshotsSentMax,
-      "snapshots on their way to peers", node)
+      "snapshots in flight to peers", node)
     // A stretch has one entry at least.
     try self.require(load.runCount, atMost: around.entryCount, "stretches of its log", node)
     // Members that left may be told of it for a while, but nobody is tracked who was none.

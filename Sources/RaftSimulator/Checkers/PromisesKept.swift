@@ -107,7 +107,7 @@ struct PromisesKept {
     guard vote != before else { return }
     guard request.to == node, request.from == before, before.isCommitted, isHeld else {
       throw Finding(
-        .promisesKept, "node \(node) stands behind \(vote), not \(before), because of \(request)")
+        .promisesKept, "node \(node) holds \(vote), not \(before), because of \(request)")
     }
     self.given[Int(node.rawValue) - 1].promises = []
   }
@@ -120,7 +120,7 @@ struct PromisesKept {
     throw Finding(
       .promisesKept,
       """
-      node \(node) stands behind \(vote) at \(now) of its clock and promised \
+      node \(node) holds \(vote) at \(now) of its clock and promised \
       \(given.holder.map { "node \($0)" } ?? "a leader") to wait until \(given.until)
       """)
   }

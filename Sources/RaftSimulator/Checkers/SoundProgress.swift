@@ -47,7 +47,7 @@ struct SoundProgress {
     guard let after, after.session == before.session, after != before else { return }
     throw Finding(
       .soundProgress,
-      "node \(node) counts an answer from before node \(before.peer) was added again")
+      "node \(node) counts a response from before node \(before.peer) was added again")
   }
 
   /// A leader has taken note of an answer.

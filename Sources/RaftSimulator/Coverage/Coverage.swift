@@ -12,7 +12,7 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var tornTails = 0
   /// Disks that were lost.
   public internal(set) var wipes = 0
-  /// Messages that met another life of their receiver than the one they were meant for.
+  /// Messages that reached another incarnation of their receiver than the intended one.
   public internal(set) var livesRefused = 0
   /// Members that came back to a vote after they had lost their disk.
   public internal(set) var rebuilds = 0
@@ -52,7 +52,7 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var leadersStalled = 0
   /// Removed nodes that got an empty disk.
   public internal(set) var disksEmptied = 0
-  /// Nodes that stood still for a while.
+  /// Nodes that were paused for a while.
   public internal(set) var pauses = 0
   /// Clocks that changed their speed.
   public internal(set) var clockChanges = 0
@@ -68,15 +68,15 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var transfersReplaced = 0
   /// Writes that were acknowledged.
   public internal(set) var writesAcknowledged = 0
-  /// Writes that were refused.
+  /// Writes that were rejected.
   public internal(set) var writesRefused = 0
   /// Writes whose outcome their client never knew.
   public internal(set) var writesUnknown = 0
-  /// Reads that were answered.
+  /// Reads that were served.
   public internal(set) var readsAnswered = 0
   /// Reads that were admitted by a lease.
   public internal(set) var readsByLease = 0
-  /// Linearizable reads that were answered by nodes that did not lead.
+  /// Linearizable reads that were served by nodes that did not lead.
   public internal(set) var readsOfFollowers = 0
   /// Requests of sessions that came twice.
   public internal(set) var requestsDoubled = 0
@@ -84,7 +84,7 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var permitsHeld = 0
   /// Locks and permits that ended before the client's work did.
   public internal(set) var leasesLost = 0
-  /// Fencing tokens that a resource refused, because it had seen a greater one.
+  /// Fencing tokens that a resource rejected, because it had seen a greater one.
   public internal(set) var tokensRefused = 0
   /// Transactions that a watch delivered.
   public internal(set) var changesWatched = 0

@@ -40,7 +40,7 @@ final class FailoverRun {
     try world.run { self.commander(after: nil) == nil && world.now < 60_000 * milliseconds }
     try world.run(through: world.now + Int64(world.dice.number(in: 500...2500)) * milliseconds)
     guard let leader = self.commander(after: nil) else {
-      throw Finding(.liveness, "no leader before the trouble: \(world.nodes.map(\.summary))")
+      throw Finding(.liveness, "no leader before the fault: \(world.nodes.map(\.summary))")
     }
     let vote = leader.engine.vote
     let changes = world.coverage.leaderChanges

@@ -1,8 +1,8 @@
 public import Raft
 import RaftEngine
 
-/// How long a cluster is without a leader, measured in virtual time: your configuration, one
-/// trouble, many seeds.
+/// How long a cluster is without a leader, measured in virtual time: your configuration, one fault,
+/// many seeds.
 ///
 /// ```swift
 /// var configuration = Configuration()
@@ -12,8 +12,8 @@ import RaftEngine
 /// let result = try study.run(.crash, seeds: 1...100)
 /// print(result.longest)
 /// ```
-/// Each run founds a cluster, lets clients write to it for a while, brings the trouble, and looks on
-/// for a minute of virtual time, or as long as you say. All checkers of a simulation look on, too.
+/// Each run bootstraps a cluster, lets clients write to it for a while, injects the fault, and
+/// observes it for a minute of virtual time, or a given span. All of the simulator's checkers run.
 public struct FailoverStudy: Sendable {
   /// What all nodes are configured with.
   public let configuration: Configuration
@@ -21,17 +21,17 @@ public struct FailoverStudy: Sendable {
   public let nodeCount: Int
   /// The longest usual time that a message takes.
   public let networkDelay: Duration
-  /// How long each run looks on after the trouble came.
+  /// How long each run continues after the fault.
   public let span: Duration
 
   /// A study of this configuration.
   ///
   /// - Parameters:
   ///   - configuration: What all nodes are configured with.
-  ///   - nodeCount: How many nodes there are, all voters: 3 to 9. The troubles that need five nodes
+  ///   - nodeCount: How many nodes there are, all voters: 3 to 9. The faults that need five nodes
   ///     take five at least.
   ///   - networkDelay: The longest usual time that a message takes.
-  ///   - span: How long each run looks on after the trouble came, in virtual time.
+  ///   - span: How long each run continues after the fault, in virtual time.
   public init(
     _ configuration: Configuration = Configuration(), nodeCount: Int = 5,
     networkDelay: Duration = .milliseconds(1), span: Duration = .seconds(60)
@@ -43,14 +43,14 @@ public struct FailoverStudy: Sendable {
     self.span = span
   }
 
-  /// What was seen in many runs with one trouble.
+  /// The results of many runs with one fault.
   public struct Result: Hashable, Sendable {
-    /// The trouble.
+    /// The fault.
     public let trouble: FailoverTrouble
     /// How long each cluster had no leader that could commit, the shortest time first; the span
     /// stands for a whole run without.
     public internal(set) var times: [Duration] = []
-    /// The most leaders that one run saw after the trouble came.
+    /// The most leaders that one run saw after the fault.
     public internal(set) var changesMax = 0
     /// What the protocol promises.
     public let bound: FailoverBound
@@ -73,7 +73,7 @@ public struct FailoverStudy: Sendable {
     }
   }
 
-  /// Runs one trouble with each seed.
+  /// Runs one fault with each seed.
   ///
   /// - Throws: The ``Violation`` of the first run in which a checker complains.
   public func run(

@@ -61,7 +61,7 @@ public enum FailoverBound: Hashable, Sendable {
   case newLeader(withinTimeouts: Int)
   /// The leader changes no more often, since none had to.
   case changes(perMinute: Int)
-  /// Nothing: the follower that is ahead stands again and again, and the hub votes for it, though
-  /// it cannot win.
+  /// Nothing: the follower that is ahead campaigns again and again, and the hub votes for it,
+  /// though it cannot win.
   case none
 }

@@ -169,7 +169,7 @@ extension World {
     guard node.isUp else { return }
     self.coverage.pauses += 1
     node.pausedUntil = self.now + self.dice.duration(upTo: 1000 * milliseconds)
-    self.trace(.fault, node, "stands still", mark: .paused(until: node.pausedUntil))
+    self.trace(.fault, node, "is paused", mark: .paused(until: node.pausedUntil))
   }
 
   func stall(_ node: SimulatedNode) {

@@ -70,7 +70,7 @@ extension World {
       leader: leader.engine.vote.leader, peer: peer, losesDisk: self.dice.happens(perMille: 800),
       deadline: self.now + 3000 * milliseconds)
     self.network.hold(from: peer, to: leader.id)
-    self.trace(.fault, leader, "the answers of n\(peer) are held back")
+    self.trace(.fault, leader, "the responses of n\(peer) are held back")
     self.schedule(.returning(plot), in: self.dice.duration(upTo: 100 * milliseconds))
   }
 
@@ -100,7 +100,7 @@ extension World {
       plot.act = .arrival
     case .arrival:
       guard state.effective.membership?.member(plot.peer) != nil else { break }
-      self.trace(.fault, leader, "the answers of n\(plot.peer) arrive")
+      self.trace(.fault, leader, "the responses of n\(plot.peer) arrive")
       self.endRespite()
       return self.release(from: plot.peer, to: leader.id)
     }
@@ -223,7 +223,7 @@ extension World {
     for other in self.nodes where other.id != leader.id {
       self.network.hold(from: other.id, to: leader.id)
     }
-    self.trace(.fault, leader, "the answers that it waits for are held back")
+    self.trace(.fault, leader, "the responses that it waits for are held back")
     let plot = Plot.DeafLeader(leader: leader.engine.vote.leader)
     self.schedule(.deaf(plot), in: self.dice.duration(upTo: 100 * milliseconds))
     // The answers to the round that this one sends will be among those that arrive late.
@@ -238,7 +238,7 @@ extension World {
       guard let leader = self.acting(plot.leader) else { break }
       leader.pausedUntil = self.now + 2000 * milliseconds
       self.coverage.pauses += 1
-      self.trace(.fault, leader, "stands still", mark: .paused(until: leader.pausedUntil))
+      self.trace(.fault, leader, "is paused", mark: .paused(until: leader.pausedUntil))
       plot.act = .question
       return self.schedule(.deaf(plot), in: 100 * milliseconds)
     case .question:

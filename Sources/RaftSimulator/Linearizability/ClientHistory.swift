@@ -36,13 +36,13 @@ public struct ClientHistory: Sendable {
 
   /// The operation took effect, and its client was told so.
   ///
-  /// The answer must belong to the action; a mismatch of an expected version must tell the version
-  /// that was found.
+  /// The response must belong to the action; a mismatch of an expected version must tell the
+  /// version that was found.
   public mutating func succeed(
     _ id: ClientOperation.ID, with answer: ClientOperation.Answer, at time: UInt64 = 0
   ) {
     let action = self.operations[id.rawValue].action
-    precondition(Self.fits(answer, action), "\(id): \(answer) does not answer \(action)")
+    precondition(Self.fits(answer, action), "\(id): \(answer) is not a response to \(action)")
     self.end(id, .succeeded(answer), at: time)
   }
 

@@ -33,7 +33,7 @@ extension ClientOperation.Answer: CustomStringConvertible {
 }
 
 extension ClientOperation.Outcome: CustomStringConvertible {
-  /// The answer, or one word.
+  /// The response, or one word.
   public var description: String {
     switch self {
     case .pending: "pending"

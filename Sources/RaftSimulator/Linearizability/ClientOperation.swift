@@ -44,7 +44,7 @@ public struct ClientOperation: Hashable, Sendable {
 
   /// What a client is told when its operation succeeded.
   public enum Answer: Hashable, Sendable {
-    /// The value is set, and the register has this version now; `nil` if the answer does not say.
+    /// The value is set, and the register has this version now; `nil` if the response does not say.
     case written(version: UInt64?)
     /// The compare-and-set found another state than expected and changed nothing.
     case mismatched(found: RegisterState)
@@ -90,7 +90,7 @@ extension ClientOperation.ID: CustomStringConvertible {
 }
 
 extension ClientOperation: CustomStringConvertible {
-  /// One line with the question, the answer and their times.
+  /// One line with the request, the response and their times.
   public var description: String {
     let asked = "\(self.id) client \(self.client): \(self.action) key \(self.key)"
     let times = "\(Self.seconds(self.invokedAt)) to \(self.endedAt.map(Self.seconds) ?? "…")"

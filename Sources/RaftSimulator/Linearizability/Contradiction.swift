@@ -1,4 +1,4 @@
-/// Answers that exclude each other whatever the order of the operations.
+/// Responses that exclude each other whatever the order of the operations.
 public enum Contradiction: Hashable, Sendable {
   /// The reader saw a value that nobody had asked to write by then.
   case phantom(reader: ClientOperation.ID, value: UInt64)
@@ -8,7 +8,7 @@ public enum Contradiction: Hashable, Sendable {
   /// it saw a register that was never written.
   case overwritten(
     reader: ClientOperation.ID, writer: ClientOperation.ID?, overwriter: ClientOperation.ID)
-  /// The compare-and-set was refused although it found what it expected.
+  /// The compare-and-set was rejected although it found what it expected.
   case mismatchWithoutReason(ClientOperation.ID)
   /// Both gave the register the same version.
   case versionReused(ClientOperation.ID, ClientOperation.ID)
@@ -34,7 +34,7 @@ extension Contradiction: CustomStringConvertible {
     case .overwritten(let reader, nil, let overwriter):
       "\(reader) saw no value, though \(overwriter) had set one before \(reader) was asked"
     case .mismatchWithoutReason(let swap):
-      "\(swap) was refused although it found what it expected"
+      "\(swap) was rejected although it found what it expected"
     case .versionReused(let first, let second):
       "\(first) and \(second) both gave the register the same version"
     case .versionWentBack(let earlier, let later):

@@ -1,10 +1,10 @@
 /// What a ``LinearizabilityChecker`` found out about a history.
 public enum LinearizabilityVerdict: Hashable, Sendable {
-  /// There is an order that explains all answers.
+  /// There is an order that explains all responses.
   case linearizable
   /// There is none.
   case violation(LinearizabilityEvidence)
-  /// The effort or the memory was used up before an answer was found; nothing is claimed.
+  /// The effort or the memory was used up before a verdict was reached; nothing is claimed.
   ///
   /// The effort is counted in operations looked at.
   case undecided(after: Int)
@@ -21,14 +21,14 @@ extension LinearizabilityVerdict: CustomStringConvertible {
   }
 }
 
-/// Why the operations on one register have no order that explains all answers.
+/// Why the operations on one register have no order that explains all responses.
 public struct LinearizabilityEvidence: Hashable, Sendable {
   /// The register.
   public let key: Int
   /// The operation whose end made the history impossible: with this event, and not before, no
   /// order was left.
   public let culprit: ClientOperation
-  /// Answers that exclude each other, if two suffice to see it.
+  /// Responses that exclude each other, if two suffice to see it.
   public let contradiction: Contradiction?
   /// An order that explains everything before that event; operations of which nothing could be
   /// seen are left out.

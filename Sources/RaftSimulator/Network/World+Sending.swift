@@ -87,10 +87,10 @@ extension World {
     _ packet: Packet, _ refusal: ContactRefusal, by node: SimulatedNode
   ) throws(Finding) {
     guard case .wrongIncarnation(_, let reached) = refusal else {
-      throw Finding(.soundCommands, "\(node.summary) refuses n\(packet.from): \(refusal)")
+      throw Finding(.soundCommands, "\(node.summary) rejects n\(packet.from): \(refusal)")
     }
     self.coverage.livesRefused += 1
-    self.trace(.fault, node, "refuses n\(packet.from): \(refusal)")
+    self.trace(.fault, node, "rejects n\(packet.from): \(refusal)")
     self.lost(packet)
     guard !self.network.isCut(from: node.id, to: packet.from) else { return }
     let delay = self.dice.duration(upTo: 20 * milliseconds)

@@ -1,4 +1,4 @@
-/// Which troubles a run meets, and how often.
+/// Which faults a run injects, and how often.
 public struct Profile: Hashable, Sendable {
   /// A trouble and how often it comes compared with the others.
   struct Weight: Hashable, Sendable {
@@ -51,7 +51,7 @@ public struct Profile: Hashable, Sendable {
       (.deafLeader, 1), (.respite, 2),
     ])
 
-  /// No troubles but the delays of a good network and good disks.
+  /// No faults except the delays of a good network and good disks.
   public static let calm = Profile(
     "calm", "no faults: the protocol when nothing goes wrong", [], losses: [0],
     drifts: [0, 100], diskDelays: [0, 1, 10])
@@ -98,7 +98,7 @@ public struct Profile: Hashable, Sendable {
       (.bridge, 1), (.heal, 6), (.brokenConnections, 3), (.stallLeaderDisk, 1), (.weather, 1),
     ], gaps: [100, 400])
 
-  /// Nodes that stand still, and clocks that run apart.
+  /// Paused nodes and drifting clocks.
   public static let pauses = Profile(
     "pauses", "paused nodes, drifting clocks",
     [
@@ -107,7 +107,7 @@ public struct Profile: Hashable, Sendable {
       (.weather, 1), (.deafLeader, 3),
     ], drifts: [100, 20_000, 100_000])
 
-  /// Nodes that lose their disks and come back under their old number.
+  /// Nodes that lose their disks and come back under their old node ID.
   public static let wipes = Profile(
     "wipes", "nodes that lose their disks and keep their node ID",
     [

@@ -28,7 +28,7 @@ public struct Recording: Sendable {
   public var loss: String? {
     var losses: [String] = []
     if self.content.tornCount > 0 {
-      losses.append("damaged records, left out: \(self.content.tornCount)")
+      losses.append("corrupt records, left out: \(self.content.tornCount)")
     }
     if self.content.cutCount > 0 {
       losses.append("records that the file is too short for: \(self.content.cutCount)")

@@ -142,7 +142,7 @@ extension ReportScript {
       const title = el("h2", "", "", side);
       const where = item.node >= 0 ? " · " + name(item.node) : "";
       if (item.type === "step") link(item.step, "Step " + item.step, title);
-      else el("span", "", {fault: "Event", ask: "Call", answer: "Answer"}[item.type]
+      else el("span", "", {fault: "Event", ask: "Call", answer: "Response"}[item.type]
         || "Violation", title);
       el("span", "", where + " · " + seconds(item.time), title);
       stateTable(item.order, item.type === "step" ? item.node : -1, item.was, side);
@@ -150,7 +150,7 @@ extension ReportScript {
         el("h3", "", item.title || "What happened", side);
         el("pre", "", item.text, side);
         if (item.call) {
-          el("pre", "was", item.call.question + "\n" + (item.call.answer || "no answer yet"), side);
+          el("pre", "was", item.call.question + "\n" + (item.call.answer || "pending"), side);
         }
         el("p", "was", "between step " + item.step + " and the next", side);
         return;

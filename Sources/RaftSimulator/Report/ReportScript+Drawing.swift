@@ -80,7 +80,7 @@ extension ReportScript {
         if (s.kind === "cut") drawCut(s, y, size, svg);
         const x = laneX[s.node];
         if (s.kind === "cut" || x < 0) continue;
-        const words = {down: "stopped", paused: "stands still", diskStalls: "its disk stalls"};
+        const words = {down: "stopped", paused: "paused", diskStalls: "its disk stalls"};
         let shape;
         if (s.kind === "down") {
           shape = make("rect", {
@@ -122,7 +122,7 @@ extension ReportScript {
         make("rect", {
           x: clientX + call.slot * 6, y, width: 4, height: Math.max(3, end - y), rx: 2,
           fill: `var(${ENDS[call.ending]})`,
-        }, svg).tip = `${call.question}\n${call.answer || "no answer"}`;
+        }, svg).tip = `${call.question}\n${call.answer || "no response"}`;
       }
     }
 

@@ -2,12 +2,12 @@ import Raft
 
 /// A timeline as text: a row per event, a column per node.
 ///
-/// Every node's column begins with what the node is: `L` leads, `C` stands for election, `F`
-/// follows, `l` learns, `z` stands still, `x` has no power; a `s` behind it tells that its disk
-/// stalls. The column `net` shows who reaches whom while links are cut, as in `1|23`.
+/// Every node's column begins with what the node is: `L` leads, `C` campaigns, `F` follows, `l`
+/// learns, `z` is paused, `x` has no power; an `s` after it means that its disk stalls. The column
+/// `net` shows who reaches whom while links are cut, as in `1|23`.
 ///
-/// In the node's text, `<` is the input, `>` what was sent, `!` a trouble, `?` a client's call and
-/// `=` its answer; all else are changes of the node's state.
+/// In the node's text, `<` is the input, `>` what was sent, `!` a fault, `?` a client's call and
+/// `=` its response; all else are changes of the node's state.
 public struct TextTimeline {
   /// Which steps are shown.
   public enum Detail: Hashable, Sendable {

@@ -1,7 +1,7 @@
 public import Raft
 
-/// A stretch of a run as people look at it: what every node did, which messages went where, what
-/// troubles came and what clients were told.
+/// A stretch of a run as people look at it: what every node did, which messages went where, which
+/// faults occurred and what clients were told.
 ///
 /// A ``TimelineRecorder`` makes it from a trace; ``TextTimeline`` and ``ReportPage`` show it. All
 /// things in it are numbered by one order, in which they happened.
@@ -23,7 +23,7 @@ public struct Timeline: Sendable {
   public internal(set) var steps: [Step] = []
   /// The messages of which something is seen in these steps, in the order of sending.
   public internal(set) var messages: [Message] = []
-  /// The troubles, in order.
+  /// The faults, in order.
   public internal(set) var faults: [Fault] = []
   /// What clients asked, in order.
   public internal(set) var calls: [Call] = []
@@ -32,7 +32,7 @@ public struct Timeline: Sendable {
   /// How many things have happened, the omitted ones included.
   public internal(set) var end = 0
 
-  /// A moment of the run.
+  /// A point in time in the run.
   public struct Moment: Hashable, Sendable {
     /// The place among all that happened.
     public let order: Int
@@ -44,7 +44,7 @@ public struct Timeline: Sendable {
 
   /// One input that one node was given, and what came of it.
   public struct Step: Hashable, Sendable {
-    /// When it was; its number is the moment's step.
+    /// When it happened; its number is the step at that time.
     public let moment: Moment
     /// The node.
     public let node: NodeID
@@ -82,7 +82,7 @@ public struct Timeline: Sendable {
     public internal(set) var lost: Moment?
   }
 
-  /// A trouble that came or ended.
+  /// A fault that began or ended.
   public struct Fault: Hashable, Sendable {
     /// When.
     public let moment: Moment

@@ -18,7 +18,7 @@ public enum TraceMark: Hashable, Sendable {
 
   /// How a call of a client ended.
   public enum CallEnd: String, Hashable, Sendable, CaseIterable {
-    /// It was answered.
+    /// It got a response.
     case answered
     /// It takes no effect.
     case refused
@@ -36,11 +36,11 @@ public enum TraceMark: Hashable, Sendable {
   case wentDown
   /// The node started.
   case cameUp
-  /// The node stands still until this time, in nanoseconds.
+  /// The node is paused until this time, in nanoseconds.
   case paused(until: Int64)
   /// The node's disk makes nothing durable until this time, in nanoseconds.
   case diskStalls(until: Int64)
-  /// No node stands still, and no disk stalls any more.
+  /// No node is paused, and no disk stalls any more.
   case troublesEnd
   /// The client made the call of this number.
   case asked(call: Int)

@@ -14,9 +14,9 @@ public struct TraceRecord: Hashable, Sendable {
     case sent
     /// A message that never arrives.
     case lost
-    /// A trouble came, or ended.
+    /// A fault began or ended.
     case fault
-    /// A client asked, or was answered.
+    /// A client sent a request or got a response.
     case client
   }
 
@@ -24,7 +24,7 @@ public struct TraceRecord: Hashable, Sendable {
   public struct NodeState: Hashable, Sendable {
     /// How it takes part.
     public let role: ServerState
-    /// The vote that it stands behind.
+    /// The vote that it holds.
     public let vote: Vote
     /// The last entry that was purged.
     public let purged: LogID?

@@ -34,7 +34,7 @@ struct CommandReader {
 
   mutating func expect(_ word: String) throws(CommandFault) {
     let found = try self.take("'\(word)'")
-    guard found == word[...] else { throw self.fault("'\(found)' stands where '\(word)' belongs") }
+    guard found == word[...] else { throw self.fault("expected '\(word)', found '\(found)'") }
   }
 
   func finish() throws(CommandFault) {
@@ -72,7 +72,7 @@ struct CommandReader {
   mutating func someNodes() throws(CommandFault) -> [NodeID] {
     let ids = self.nodes()
     guard ids.isEmpty else { return ids }
-    throw self.fault(self.next.map { "'\($0)' stands where a node belongs" } ?? "which node?")
+    throw self.fault(self.next.map { "expected a node, found '\($0)'" } ?? "which node?")
   }
 
   mutating func register() throws(CommandFault) -> Int {
@@ -99,7 +99,7 @@ struct CommandReader {
     let one = try self.node()
     let arrow = try self.take("'->'")
     guard arrow == "->" || arrow == "<->" else {
-      throw self.fault("'\(arrow)' stands where '->' or '<->' belongs")
+      throw self.fault("expected '->' or '<->', found '\(arrow)'")
     }
     let other = try self.node()
     guard one != other else { throw self.fault("node \(one) needs no way to itself") }

@@ -32,7 +32,7 @@ extension TranscriptCommand {
   private static func readOwner(_ reader: inout CommandReader) throws(CommandFault) -> NodeID {
     let word = try reader.take("a node")
     guard word.hasSuffix(":"), let id = CommandReader.node(word.dropLast()) else {
-      throw reader.fault("'\(word)' stands where 'NODE:' belongs")
+      throw reader.fault("expected 'NODE:', found '\(word)'")
     }
     return id
   }

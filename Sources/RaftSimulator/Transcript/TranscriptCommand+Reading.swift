@@ -71,7 +71,7 @@ extension TranscriptCommand {
   private static func readFounding(_ reader: inout CommandReader) throws(CommandFault) -> Self {
     let word = try reader.take("a node")
     guard word.hasSuffix(":"), let id = CommandReader.node(word.dropLast()) else {
-      throw reader.fault("'\(word)' stands where 'NODE:' belongs")
+      throw reader.fault("expected 'NODE:', found '\(word)'")
     }
     return .found(id, try reader.someNodes())
   }

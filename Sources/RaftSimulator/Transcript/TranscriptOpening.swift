@@ -62,7 +62,7 @@ struct TranscriptOpening {
         last.leader.term <= vote.term
       else {
         throw CommandFault(
-          "node \(id) holds an entry of a later round than \(vote); name the log first")
+          "node \(id) holds an entry of a later term than \(vote); name the log first")
       }
       self.disks[Self.place(id)].vote = vote
     case .committed(let id, let index):

@@ -275,7 +275,7 @@ extension World {
   ) throws(Finding) {
     guard let question = node.answered(ticket) else {
       throw Finding(
-        .soundCommands, "answers \(ticket) twice: \(PlainWords.of(response)) of \(node.summary)")
+        .soundCommands, "two responses to \(ticket): \(PlainWords.of(response)) of \(node.summary)")
     }
     self.onResponse?(ticket, response)
     switch (question, response) {
@@ -323,7 +323,7 @@ extension World {
       break
     default:
       throw Finding(
-        .soundCommands, "answers \(PlainWords.of(question)) by \(PlainWords.of(response))")
+        .soundCommands, "responds to \(PlainWords.of(question)) with \(PlainWords.of(response))")
     }
   }
 

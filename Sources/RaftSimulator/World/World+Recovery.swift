@@ -61,7 +61,7 @@ extension World {
   private func endTroubles() {
     self.phase = .healing
     self.liftTroubles()
-    self.trace(.fault, "the troubles end", mark: .troublesEnd)
+    self.trace(.fault, "the faults end", mark: .troublesEnd)
   }
 
   /// Everything that troubles the network, the nodes and the disks ends; who is down starts.
@@ -144,7 +144,7 @@ extension World {
       }
     case .refused:
       guard call.commitCount == 0 else {
-        throw Finding(.clientOracle, "call \(call.number) was refused and took effect")
+        throw Finding(.clientOracle, "call \(call.number) was rejected and took effect")
       }
     case .pending, .found, .unknown:
       break

@@ -86,7 +86,7 @@ extension StoreBench {
   ) throws {
     guard !slices.isEmpty else {
       throw Deviation(
-        expected: "at least one entry of \(first)...\(last)", found: "an empty answer")
+        expected: "at least one entry of \(first)...\(last)", found: "an empty result")
     }
     var next = first
     for slice in slices {

@@ -1,14 +1,14 @@
 /// Stores whose power can be cut.
 ///
 /// The cases of ``PowerCutSuite`` use the stores without interruption. After each call and at each
-/// report they take a copy of what a power cut would leave at that moment, and later open each copy
+/// report they take a copy of what a power cut would leave at that time, and later open each copy
 /// like any place.
 ///
 /// For a store on a ``SimulatedFileSystem``, the copy is a copy of the disk after a simulated
 /// crash. For a store on the machine's own disk it may be a copy of its files, which shows what
 /// remains when the process ends.
 public protocol CrashingStoreFactory: StoreFactory {
-  /// Copies what a power cut at this moment would leave of a place.
+  /// Copies what a power cut at this time would leave of a place.
   ///
   /// The stores at `place` stay open and may be writing. Called from any thread, also within their
   /// reports. Where the result depends on chance, use the seed. If log and snapshots are on two

@@ -4,9 +4,9 @@ internal import Raft
 ///
 /// For stores of a ``DamagingStoreFactory``. Each case writes, waits until everything is durable,
 /// closes the stores, and opens copies in each of which one byte is changed: every byte, or some
-/// hundreds of them if there are many. A store may refuse such a copy when it is opened or read, or
+/// hundreds of them if there are many. A store may reject such a copy when it is opened or read, or
 /// return the complete data. It must not continue with less data or other data. Only the very last
-/// write may be missing, since its damage looks like an unfinished write.
+/// write may be missing, since its corruption looks like an unfinished write.
 public enum DamageSuite {
   /// The cases.
   public static let cases: [StoreCase] = [
@@ -39,7 +39,7 @@ public enum DamageSuite {
     _ name: String, body: @escaping @Sendable (StoreBench) async throws -> Void
   ) -> StoreCase {
     StoreCase(
-      name, contract: "damage is an error of kind corrupted, and is never taken for absence",
+      name, contract: "corruption is an error of kind corrupted, and is never taken for absence",
       retention: .acrossReopening, trial: .damage, body: body)
   }
 }
@@ -75,7 +75,7 @@ extension StoreBench {
     await self.close()
     let byteCount = try damage.byteCount(medium)
     guard byteCount > 0 else {
-      throw Deviation(expected: "bytes of the \(medium) to damage", found: "none")
+      throw Deviation(expected: "bytes of the \(medium) to corrupt", found: "none")
     }
     let step = (byteCount + Self.damagesMax - 1) / Self.damagesMax
     for offset in stride(from: 0, to: byteCount, by: step) {
@@ -85,8 +85,8 @@ extension StoreBench {
       } catch {
         let deviation = Deviation(error)
         throw Deviation(
-          expected: "\(deviation.expected), or an error that reports the damage, if byte "
-            + "\(offset) of \(byteCount) of the \(medium) is another",
+          expected: "\(deviation.expected), or an error that reports the corruption, if byte "
+            + "\(offset) of \(byteCount) of the \(medium) is changed",
           found: deviation.found)
       }
       try await copy.remove()

@@ -1,6 +1,6 @@
 import RaftFiles
 
-/// Whether bytes of a file were safe from a power cut at some moment.
+/// Whether bytes of a file were safe from a power cut at some point.
 public enum FileCoverage: Hashable, Sendable {
   /// All bytes and all names in the file's path were written and then synced.
   case covered

@@ -60,7 +60,7 @@ public final class SimulatedFileSystem: FileSystem {
     }
   }
 
-  /// Renames a file and replaces an existing one; refuses directories.
+  /// Renames a file and replaces an existing one; fails for directories.
   public func rename(_ path: String, to newPath: String) throws(FileError) {
     try self.disk.withLock { (disk) throws(FileError) in
       try disk.rename(DiskPath(path), to: DiskPath(newPath))

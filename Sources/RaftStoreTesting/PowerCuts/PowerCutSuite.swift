@@ -1,6 +1,6 @@
 internal import Raft
 
-/// What stores must keep after a power cut at any moment.
+/// What stores must keep after a power cut at any time.
 ///
 /// For stores of a ``CrashingStoreFactory``. The stores of a case run without interruption, but
 /// after each call and at each report the case copies what a power cut would leave. Each copy must

@@ -161,12 +161,12 @@ public enum SnapshotStoreSuite {
         do throws(StorageError) {
           _ = try await writer.commit()
         } catch {
-          try expect(error.kind, is: .corrupted, "kind of the refusal")
+          try expect(error.kind, is: .corrupted, "kind of the rejection")
           try await bench.expectLatest(StoreBench.meta(at: 5), content: content)
           continue
         }
         throw Deviation(
-          expected: "content that was not announced to be refused", found: "a snapshot")
+          expected: "content that was not announced to be rejected", found: "a snapshot")
       }
       let writer = try await bench.snapshots.begin(announced)
       try await writer.write(content)

@@ -38,7 +38,7 @@ enum FrameUpgrade {
   struct Reply {
     private var head: [UInt8] = []
     private static let bytesMax = 16 << 10
-    private static let noHTTP = "its answer to the request for frames is not HTTP"
+    private static let noHTTP = "its response to the request for frames is not HTTP"
 
     /// Reads bytes up to the end of the head; `nil` if the head is not complete.
     mutating func read(_ input: UnsafeRawBufferPointer, _ offset: inout Int) -> Outcome? {
@@ -64,7 +64,7 @@ enum FrameUpgrade {
       guard status != 426 else { return .refused("it accepts only encrypted connections") }
       guard status == 101 else {
         return status < 500 || status == 501
-          ? .unknown : .refused("it answered the request for frames with HTTP \(status)")
+          ? .unknown : .refused("it responded to the request for frames with HTTP \(status)")
       }
       for line in lines.dropFirst() {
         let parts = line.split(separator: ":", maxSplits: 1)
@@ -73,7 +73,7 @@ enum FrameUpgrade {
         else { continue }
         return .accepted(frameBytesMax: count)
       }
-      return .refused("its answer does not state the longest frame")
+      return .refused("its response does not state the longest frame")
     }
   }
 }

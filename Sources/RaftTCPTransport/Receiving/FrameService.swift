@@ -206,7 +206,7 @@ final class FrameService: UpgradedConnection {
     self.isFlushDue = false
     guard !self.isOver else { return }
     guard self.connection.write(self.answers.takeBytes()) != .refused else {
-      return self.end(because: "it does not read the answers")
+      return self.end(because: "it does not read the responses")
     }
     self.closeIfDrained()
   }

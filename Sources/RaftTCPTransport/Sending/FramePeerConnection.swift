@@ -145,7 +145,7 @@ extension WireMessage {
   /// The error for a message that is not the expected answer.
   fileprivate var failure: TransportError {
     guard case .refusal(let refusal) = self else {
-      return .malformed("an unexpected answer of the kind \(self.kind)")
+      return .malformed("an unexpected response of the kind \(self.kind)")
     }
     return TransportError(refusal)
   }

@@ -109,7 +109,7 @@ final class Lane: ConnectionHandler, LoopResident {
     }
     if self.asked.isEmpty { self.silence?.move(to: self.silenceMax) }
     self.asked[exchange] = question
-    if self.asked.count > Self.questionsMax { self.end(because: "it does not answer") }
+    if self.asked.count > Self.questionsMax { self.end(because: "it does not respond") }
   }
 
   private func write(
@@ -235,7 +235,7 @@ final class Lane: ConnectionHandler, LoopResident {
         guard connection.isOpen else { return }
         self.silence?.move(to: self.asked.isEmpty ? Self.idleMax : self.silenceMax)
       } catch {
-        self.end(because: "it sent an invalid answer: \(error)")
+        self.end(because: "it sent an invalid response: \(error)")
       }
     }
   }
@@ -249,7 +249,7 @@ final class Lane: ConnectionHandler, LoopResident {
   func connectionDidClose(_ connection: Connection, because reason: CloseReason) {
     switch self.stage {
     case .asking(let own, _) where own === connection:
-      self.failed("it did not answer the request for frames: \(connection.error(for: reason))")
+      self.failed("no response to the request for frames: \(connection.error(for: reason))")
     case .open(let own) where own === connection:
       self.lost(
         "\(connection.error(for: reason))", isTrouble: reason != .finished || !self.asked.isEmpty)
@@ -262,7 +262,7 @@ final class Lane: ConnectionHandler, LoopResident {
     if case .open = self.stage, self.asked.isEmpty {
       self.hangUp()
     } else {
-      self.end(because: "it does not answer")
+      self.end(because: "it does not respond")
     }
   }
 

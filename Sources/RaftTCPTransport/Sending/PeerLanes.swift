@@ -38,7 +38,7 @@ final class PeerLanes {
         case .success(.appendReply(let answer)): reply(.success(answer.response))
         case .success(.refusal(let refusal)): reply(.failure(TransportError(refusal)))
         case .success(let other):
-          reply(.failure(.malformed("an unexpected answer of the kind \(other.kind)")))
+          reply(.failure(.malformed("an unexpected response of the kind \(other.kind)")))
         case .failure(.failed(let error)): reply(.failure(error))
         case .failure(.speaksJSON): self.json.send(request, reply)
         }

@@ -40,7 +40,7 @@ final class Call<Response: Sendable>: Sendable {
   /// How the call ended, in words.
   func outcome() async throws -> String {
     switch try await self.result() {
-    case .success(let response): "the answer \(response)"
+    case .success(let response): "response \(response)"
     case .failure(let error): "the error \"\(error)\""
     }
   }
@@ -50,7 +50,7 @@ final class Call<Response: Sendable>: Sendable {
     switch try await self.result() {
     case .success(let response): return response
     case .failure(let error):
-      throw Deviation(expected: "an answer to \(self.name)", error: error)
+      throw Deviation(expected: "a response to \(self.name)", error: error)
     }
   }
 
@@ -59,7 +59,7 @@ final class Call<Response: Sendable>: Sendable {
     switch try await self.result() {
     case .success(let response):
       throw Deviation(
-        expected: "an error of \(self.name), because \(reason)", found: "the answer \(response)")
+        expected: "an error of \(self.name), because \(reason)", found: "response \(response)")
     case .failure(let error): return error
     }
   }

@@ -32,8 +32,8 @@ public struct TransportCase: Sendable, Identifiable {
   /// Tests transports of this factory in a new network.
   ///
   /// A rule about what the transport does not have, such as a limit or streamed appends, returns at
-  /// once. `limit` is the longest wait for a message, for an answer, and for the end of a call whose
-  /// own time limit has passed.
+  /// once. `limit` is the longest wait for a message, for a response, and for the end of a call
+  /// whose own timeout has passed.
   ///
   /// - Throws: ``TransportFinding`` if the transports, or the factory, break the rule.
   public func run(

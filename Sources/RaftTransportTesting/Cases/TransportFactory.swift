@@ -37,7 +37,7 @@ public protocol TransportFactory: Sendable {
   /// The largest command, in bytes, that one append may carry, or less; `nil`, the default, if the
   /// transport has no such limit.
   ///
-  /// A command of twice this length must be refused.
+  /// A command of twice this length must be rejected.
   var commandBytesMax: Int? { get }
 
   /// Whether a node learns through `RaftNode.connectionEnded(with:)` that a peer's process has
@@ -51,7 +51,7 @@ public protocol TransportFactory: Sendable {
 
   /// Opens a server's transport, and makes the node reachable.
   ///
-  /// Pass messages to the node as usual, but do not run it: the case answers in its place.
+  /// Pass messages to the node as usual, but do not run it: the test case responds in its place.
   ///
   /// - Parameters:
   ///   - node: The node that gets the messages.

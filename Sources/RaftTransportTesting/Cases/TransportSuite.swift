@@ -1,7 +1,7 @@
 /// All rules for a transport.
 ///
-/// The cases send every kind of message, from one server to another, and answer in the place of the
-/// node that gets it. So they see all that arrives, and decide when an answer leaves.
+/// The cases send every kind of message, from one server to another, and respond in the place of
+/// the node that gets it. So they see all that arrives, and decide when a response leaves.
 public enum TransportSuite {
   /// All cases.
   public static let cases: [TransportCase] = [

@@ -144,6 +144,6 @@ enum AppendRules {
     try expect(arrived.header, is: request.header, "header of \(name)")
     try expect(arrived.plainEntries, is: request.plainEntries, "entries of \(name)")
     answer(.success(response))
-    try expect(try await call.answer(), is: response, "answer to \(name)")
+    try expect(try await call.answer(), is: response, "response to \(name)")
   }
 }

@@ -18,14 +18,14 @@ enum ErrorRules {
 
   private static let refusals = TransportCase(
     "The refusal of a message reaches the sender as the node gave it",
-    contract: "refused: pass on the ContactRefusal unchanged"
+    contract: "rejected: pass on the ContactRefusal unchanged"
   ) { bench in
     let (connection, peer) = try await bench.pair()
     for kind in try await bench.kinds(over: connection, to: peer) {
       for refusal in Self.all {
         let call = bench.call(kind, over: connection)
         try await peer.next(of: call).fail(.refused(refusal))
-        let error = try await call.failure(because: "the node refused it")
+        let error = try await call.failure(because: "the node rejected it")
         try expect(error, is: .refused(refusal), "error of \(kind.name)")
       }
     }
@@ -33,7 +33,7 @@ enum ErrorRules {
 
   private static let failures = TransportCase(
     "Another error of the node reaches the sender as one of the peer",
-    contract: "remote: the peer answered another RequestError"
+    contract: "remote: the peer returned another RequestError"
   ) { bench in
     let (connection, peer) = try await bench.pair()
     let errors: [RequestError] = [.busy, .malformed, .stopped(.shutdown)]
@@ -41,10 +41,10 @@ enum ErrorRules {
       for answer in errors {
         let call = bench.call(kind, over: connection)
         try await peer.next(of: call).fail(answer)
-        let error = try await call.failure(because: "the node answered \(answer)")
+        let error = try await call.failure(because: "the node responded with \(answer)")
         guard case .remote = error else {
           throw Deviation(
-            expected: "\(kind.name) answered with \(answer): the error remote",
+            expected: "\(kind.name) rejected with \(answer): the error remote",
             error: error)
         }
       }

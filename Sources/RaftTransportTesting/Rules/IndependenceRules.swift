@@ -35,7 +35,7 @@ enum IndependenceRules {
       answer(.success(VoteResponse(vote: vote, isGranted: true, lastLogID: nil)))
     }
     for (term, call) in zip(terms, calls) {
-      try expect(try await call.answer().vote, is: vote(term), "vote in the answer")
+      try expect(try await call.answer().vote, is: vote(term), "vote in the response")
     }
   }
 

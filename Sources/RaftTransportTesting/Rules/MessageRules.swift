@@ -5,7 +5,7 @@ internal import RaftStoreTesting
 enum MessageRules {
   static let cases = [Self.votes, Self.preVotes, Self.transfers, Self.reads]
 
-  static let unchanged = "Messages may be lost, repeated, late and out of order, but not changed"
+  static let unchanged = "Messages may be lost, duplicated, late and out of order, but not changed"
 
   private static let voteRequests = [
     VoteRequest(
@@ -40,7 +40,7 @@ enum MessageRules {
         try expect(header, is: contact, "header of the vote request")
         try expect(arrived, is: request, "vote request")
         answer(.success(response))
-        try expect(try await call.answer(), is: response, "answer to the vote request")
+        try expect(try await call.answer(), is: response, "response to the vote request")
       }
       connection.close()
     }
@@ -63,7 +63,7 @@ enum MessageRules {
       try expect(header, is: Samples.contact, "header of the pre-vote request")
       try expect(arrived, is: request, "pre-vote request")
       answer(.success(response))
-      try expect(try await call.answer(), is: response, "answer to the pre-vote request")
+      try expect(try await call.answer(), is: response, "response to the pre-vote request")
     }
   }
 
@@ -95,7 +95,7 @@ enum MessageRules {
       try expect(header, is: Samples.contact, "header of the transfer request")
       try expect(arrived, is: request, "transfer request")
       answer(.success(response))
-      try expect(try await call.answer(), is: response, "answer to the transfer request")
+      try expect(try await call.answer(), is: response, "response to the transfer request")
     }
   }
 
@@ -121,7 +121,7 @@ enum MessageRules {
       try expect(header, is: Samples.contact, "header of the question for a read")
       try expect(arrived, is: request, "question for a read")
       answer(.success(response))
-      try expect(try await call.answer(), is: response, "answer to the question for a read")
+      try expect(try await call.answer(), is: response, "response to the read barrier request")
     }
   }
 }

@@ -31,13 +31,13 @@ enum SnapshotRules {
         throw Deviation(expected: "the content that was sent", found: "other bytes")
       }
       answer(.success(response))
-      try expect(try await call.answer(), is: response, "answer to the snapshot")
+      try expect(try await call.answer(), is: response, "response to the snapshot")
     }
   }
 
   private static let broken = TransportCase(
     "A snapshot whose content cannot be read to its end is not answered as installed",
-    contract: "Never invent an answer"
+    contract: "Never invent a response"
   ) { bench in
     let (connection, peer) = try await bench.pair()
     var request = Samples.snapshot(Samples.content(300_000))

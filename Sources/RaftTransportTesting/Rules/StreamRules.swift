@@ -8,7 +8,7 @@ enum StreamRules {
   ]
 
   private static let orderly = "Appends arrive in the order of the calls"
-  private static let once = "The answer, or the failure, goes to the reply, exactly once"
+  private static let once = "The response, or the failure, goes to the reply, exactly once"
 
   /// After how long no further append is expected while others have no answer.
   private static let pause = Duration.milliseconds(100)
@@ -92,7 +92,7 @@ enum StreamRules {
       throw Deviation(expected: "a failure of the append", found: "no reply")
     }
     if case .success(let response) = reply.result {
-      throw Deviation(expected: "a failure of the append", found: "the answer \(response)")
+      throw Deviation(expected: "a failure of the append", found: "response \(response)")
     }
     connection.close()
     try expect(replies.count, is: 0, "further replies")
@@ -100,13 +100,13 @@ enum StreamRules {
 
   private static let refusals = Self.rule(
     "The refusal of a streamed append reaches the sender as the node gave it",
-    contract: "refused: pass on the ContactRefusal unchanged"
+    contract: "rejected: pass on the ContactRefusal unchanged"
   ) { bench, connection, peer, replies in
     let refusal = ContactRefusal.wrongNode(meant: 2, reached: 9)
     try await Self.stream(0..<1, over: connection, replies, on: bench)
     try await peer.next("an append").fail(.refused(refusal))
     guard case .failure(let error)? = await replies.next(within: bench.patience)?.result else {
-      throw Deviation(expected: "the refusal", found: "no failure")
+      throw Deviation(expected: "the rejection", found: "no failure")
     }
     try expect(error, is: .refused(refusal), "error of the append")
   }
@@ -151,7 +151,7 @@ enum StreamRules {
       }
       if reply.number == 1, case .success(let response) = reply.result {
         throw Deviation(
-          expected: "a failure of an append to a closed connection", found: "the answer \(response)"
+          expected: "a failure of an append to a closed connection", found: "response \(response)"
         )
       }
     }
@@ -189,10 +189,10 @@ enum StreamRules {
       }
       switch reply.result {
       case .success(let response):
-        try expect(response, is: Self.response(to: reply.number), "answer to \(reply.number)")
+        try expect(response, is: Self.response(to: reply.number), "response to \(reply.number)")
       case .failure(let error):
         throw Deviation(
-          expected: "the peer's answer to append \(reply.number)", error: error)
+          expected: "the response to append \(reply.number)", error: error)
       }
     }
     let call = bench.call(.append, over: connection)

@@ -6,8 +6,8 @@ enum TimeRules {
   static let cases = [Self.silence, Self.lateAnswers, Self.cut]
 
   private static let inTime =
-    "Each call ends within its time limit, with an answer of the peer or an error that says whether "
-    + "the peer may have received the request"
+    "Each call ends within its time limit, with a response from the peer or an error that says "
+    + "whether the peer may have received the request"
   private static let limit = Duration.milliseconds(300)
 
   private static let silence = TransportCase(
@@ -26,7 +26,7 @@ enum TimeRules {
     let calls = kinds.map { bench.call($0, over: connection, within: Self.limit) }
     var errors: [MessageKind: TransportError] = [:]
     for (kind, call) in zip(kinds, calls) {
-      let error = try await call.failure(because: "no answer comes")
+      let error = try await call.failure(because: "no response comes")
       switch error {
       case .unreachable, .connectionLost, .timedOut: errors[kind] = error
       default:
@@ -71,7 +71,7 @@ enum TimeRules {
     while late == nil, ContinuousClock.now < end {
       // On a busy machine the time may be over before the message leaves.
       let first = ask(1, within: Self.limit)
-      _ = try await first.failure(because: "the peer does not answer")
+      _ = try await first.failure(because: "the peer does not respond")
       late = await peer.next(after: Self.limit)
     }
     guard let late else {
@@ -79,7 +79,7 @@ enum TimeRules {
     }
     let second = ask(2, within: .seconds(1))
     late.succeed()
-    _ = try await second.failure(because: "only an earlier request was answered")
+    _ = try await second.failure(because: "only an earlier request got a response")
     let third = ask(3, within: bench.patience)
     while true {
       let arrival = try await peer.next(of: third)
@@ -91,7 +91,7 @@ enum TimeRules {
       answer(.success(VoteResponse(vote: request.vote, isGranted: true, lastLogID: nil)))
       break
     }
-    try expect(try await third.answer().vote.term, is: 3, "term in the third answer")
+    try expect(try await third.answer().vote.term, is: 3, "term in the third response")
   }
 
   private static let cut = TransportCase(
@@ -129,6 +129,6 @@ extension TransportBench {
       }
       try await ContinuousClock().sleep(for: .milliseconds(20))
     }
-    throw Deviation(expected: "\(kind.name) is answered again", found: "\(outcome) each time")
+    throw Deviation(expected: "\(kind.name) gets a response again", found: "\(outcome) each time")
   }
 }

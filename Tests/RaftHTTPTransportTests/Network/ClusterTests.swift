@@ -60,8 +60,8 @@ struct ClusterTests {
       let report = MetricsReport(metrics, at: Timestamp(nanoseconds: .max))
       #expect(
         report.peers?.first { $0.id == 9 }?.trouble == """
-          it refuses messages of this node: the leader tries again by itself; it says: the message \
-          is for node 9, this is node \(other.id): correct the member's address
+          it rejects messages from this node: the leader tries again by itself; it says: the \
+          message is for node 9, this is node \(other.id): correct the member's address
           """)
     }
   }

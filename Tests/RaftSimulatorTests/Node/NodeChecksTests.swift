@@ -73,7 +73,7 @@ struct NodeChecksTests {
   func unanswered() {
     let checks = NodeChecks(
       lines: [], calls: [Self.call(.read(key: 0), .pending, from: 0, to: nil)])
-    #expect(checks.violation()?.evidence.hasPrefix("never answered") == true)
+    #expect(checks.violation()?.evidence.hasPrefix("no response") == true)
   }
 
   @Test("A read that does not see what was acknowledged before it began is found")

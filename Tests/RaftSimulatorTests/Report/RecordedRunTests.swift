@@ -136,7 +136,7 @@ struct RecordedRunTests {
     let recording = try Recording(bytes)
     #expect(
       recording.loss
-        == "n1: damaged records, left out: 1, records that the file is too short for: 1")
+        == "n1: corrupt records, left out: 1, records that the file is too short for: 1")
     let recorded = RecordedRun([recording])
     #expect(recorded.notes.last == recording.loss)
     #expect(TextTimeline(recorded.timeline()).text.contains("! missing steps before"))

@@ -49,7 +49,7 @@ struct TranscriptLanguageTests {
       ("cluster 3 voters\nwrite 1 e=1", "f:2: what is written is a register and a number"),
       ("cluster 3 voters\nwrite 1 a=1000", "f:2: what is written is a register and a number"),
       ("cluster 3 voters\nhold words 1 -> 2", "f:2: there is no kind 'words'; there are messages"),
-      ("cluster 3 voters\ncut 1 2", "f:2: '2' stands where '->' or '<->' belongs"),
+      ("cluster 3 voters\ncut 1 2", "f:2: expected '->' or '<->', found '2'"),
       ("cluster 3 voters\ncut 1 -> 1", "f:2: node 1 needs no way to itself"),
       (
         "cluster 3 voters\nadvance 5",

@@ -19,18 +19,18 @@ struct PeerTests {
     static let all = [
       Nonsense(
         testDescription: "no HTTP", answer: "220 mail.example ESMTP\r\n\r\n",
-        reason: "its answer to the request for frames is not HTTP"),
+        reason: "its response to the request for frames is not HTTP"),
       Nonsense(
         testDescription: "a head without end", answer: String(repeating: "x", count: 20 << 10),
-        reason: "its answer to the request for frames is not HTTP"),
+        reason: "its response to the request for frames is not HTTP"),
       Nonsense(
         testDescription: "a failure", answer: "HTTP/1.1 502 Bad Gateway\r\n\r\n",
-        reason: "it answered the request for frames with HTTP 502"),
+        reason: "it responded to the request for frames with HTTP 502"),
       Nonsense(
         testDescription: "no limit", answer: "HTTP/1.1 101 Switching Protocols\r\n\r\n",
-        reason: "its answer does not state the longest frame"),
+        reason: "its response does not state the longest frame"),
       Nonsense(
-        testDescription: "nothing", answer: "", reason: "it did not answer the request for frames"),
+        testDescription: "nothing", answer: "", reason: "no response to the request for frames"),
     ]
   }
 
@@ -57,10 +57,10 @@ struct PeerTests {
     try await StagedPeer.with { connection in
       while try await connection.read() != nil {}
     } _: { staged in
-      await #expect(throws: TransportError.unreachable("it does not answer")) {
+      await #expect(throws: TransportError.unreachable("it does not respond")) {
         try await staged.vote()
       }
-      await staged.lines.next(with: "it does not answer")
+      await staged.lines.next(with: "it does not respond")
     }
   }
 
@@ -119,7 +119,7 @@ struct PeerTests {
       }
     } _: { staged in
       await #expect(
-        throws: TransportError.malformed("an unexpected answer of the kind snapshotProgress")
+        throws: TransportError.malformed("an unexpected response of the kind snapshotProgress")
       ) { try await staged.vote() }
       await #expect(throws: TransportError.remote("it is busy")) { try await staged.vote() }
       await #expect {
@@ -127,7 +127,7 @@ struct PeerTests {
       } throws: { error in
         if case TransportError.connectionLost = error { true } else { false }
       }
-      await staged.lines.next(with: "it sent an invalid answer")
+      await staged.lines.next(with: "it sent an invalid response")
     }
   }
 

@@ -111,7 +111,7 @@ struct UnsafeRecoveryTests {
       await #expect(throws: RequestError.refused(refusal)) {
         _ = try await alone.respond(to: candidate, contact: contact)
       }
-      #expect(refusal.description.contains("empty its folder and add it anew"))
+      #expect(refusal.description.contains("empty its directory and add it again"))
 
       // Nor does one come back with its data by being added.
       try await alone.addLearner(TestCluster.member(old.id), admission: .atOnce)

@@ -73,7 +73,7 @@ struct RecordingTests {
         .voteAnswered(
           VoteResponse(vote: vote, isGranted: false, lastLogID: nil), from: 2,
           under: Vote(leader: LeaderID(term: 2, node: 1), isCommitted: false)),
-        "voteAnswered(from n2, refused under T2-N1, holds T3-N2*, log through nothing)"
+        "voteAnswered(from n2, rejected under T2-N1, holds T3-N2*, log through nothing)"
       ),
       (
         .snapshotAnswered(vote, through: logID, sent),
@@ -100,18 +100,18 @@ struct RecordingTests {
           .voteChanged(
             expected: vote, actual: Vote(leader: LeaderID(term: 4, node: 3), isCommitted: true)),
           from: 2, under: vote),
-        "transferAnswered(from n2, refused under T3-N2, holds T4-N3*)"
+        "transferAnswered(from n2, rejected under T3-N2, holds T4-N3*)"
       ),
       (
         .transferAnswered(.logNotFlushed(expected: logID, actual: nil), from: 2, under: vote),
         """
-        transferAnswered(from n2, refused under T3-N2, log durable through nothing, not 41 of \
+        transferAnswered(from n2, rejected under T3-N2, log durable through nothing, not 41 of \
         term 3)
         """
       ),
       (
         .transferAnswered(nil, from: 2, under: vote),
-        "transferAnswered(from n2, no answer under T3-N2)"
+        "transferAnswered(from n2, no response under T3-N2)"
       ),
       (
         .flushed(IOID(sequence: 12, vote: vote, logID: logID)),

@@ -90,8 +90,8 @@ struct KeptMachineTests {
     #expect(
       error.message == """
         the log is purged through T1-N1.4, but there is no snapshot: a snapshot was lost, or was \
-        kept only in memory; restore it, or remove this node and add it anew with an empty \
-        folder; a log on disk needs a snapshot store on disk
+        kept only in memory; restore it, or remove this node and add it again with an empty \
+        directory; a log on disk needs a snapshot store on disk
         """)
   }
 

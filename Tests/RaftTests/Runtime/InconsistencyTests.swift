@@ -106,7 +106,7 @@ struct InconsistencyTests {
     } catch {
       #expect(error.kind == .corrupted)
       #expect(error.message.contains(state.finding))
-      #expect(error.message.contains("remove this node and add it anew"))
+      #expect(error.message.contains("remove this node and add it again"))
     }
   }
 

@@ -60,7 +60,7 @@ struct ReceptionTests {
         Issue.record("a snapshot with another hash was taken")
         return
       }
-      #expect(error.message.contains("changed on the way"))
+      #expect(error.message.contains("changed in transit"))
       let latest = try await solo.snapshots.latest()
       #expect(latest == nil)
       let next = await Self.offer(ScriptedLeader.snapshot(at: 6), to: solo).value

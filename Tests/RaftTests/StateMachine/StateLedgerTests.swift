@@ -115,7 +115,7 @@ struct StateLedgerTests {
       Self.divergence(of: 3, at: 512, by: .outvoted(by: [1, 2])).description == """
         the state of node 3 differs after entry 512 from that of node 1, node 2 (digest \
         0000000000000008 instead of 0000000000000007): remove the member and add it again with an \
-        empty folder, and look for what its machine depends on
+        empty directory, and look for what its machine depends on
         """)
     #expect(
       Self.divergence(of: 3, at: 512, by: .undecided(leader: 1)).description == """

@@ -30,7 +30,7 @@ struct FaultTests {
     #expect(
       finding?.description == """
         The question for a read and its answer arrive unchanged, if the transport has it: violated
-          contract: Messages may be lost, repeated, late and out of order, but not changed
+          contract: Messages may be lost, duplicated, late and out of order, but not changed
           expected: question for a read: ReadBarrierRequest(acceptsLease: true)
           found:    question for a read: ReadBarrierRequest(acceptsLease: false)
         """)

@@ -11,7 +11,7 @@ package struct TemporaryFolder: Sendable {
     var template = Array("\(parent)/\(prefix)XXXXXX".utf8CString)
     guard mkdtemp(&template) != nil else {
       throw Failure(
-        .unusable, "no temporary folder can be made in \(parent): \(systemMessage(errno))")
+        .unusable, "cannot create a temporary directory in \(parent): \(systemMessage(errno))")
     }
     self.path = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
   }

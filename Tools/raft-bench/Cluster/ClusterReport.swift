@@ -123,7 +123,7 @@ struct ClusterReport: Sendable {
       }
     }
     return Chart(
-      title: "Latency of a request, by how many are answered (at each point: clients)",
+      title: "Latency of a request, by throughput (at each point: clients)",
       axis: "requests a second", labels: labels, curves: curves, bottom: 100)
   }
 }

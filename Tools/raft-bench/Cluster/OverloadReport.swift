@@ -45,10 +45,10 @@ struct OverloadReport: Sendable {
       complaints.append("\(self.afterwards.name): fewer than 80 % of the best writes a second")
     }
     for row in self.rows where row.outcome.errors > 0 {
-      complaints.append("\(row.name): requests failed without a proper refusal")
+      complaints.append("\(row.name): requests failed without a proper rejection")
     }
     for row in [self.best, self.reader, self.afterwards] where row.outcome.refusals > 0 {
-      complaints.append("\(row.name): requests were refused")
+      complaints.append("\(row.name): requests were rejected")
     }
     for row in [self.reader, self.writer] where row.outcome.operations == 0 {
       complaints.append("\(row.name): no request succeeded")

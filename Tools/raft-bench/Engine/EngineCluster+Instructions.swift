@@ -160,7 +160,7 @@ extension EngineCluster {
     _ ticket: Ticket, _ response: Response, of place: Int
   ) throws(BenchFailure) {
     guard let question = self.questions.removeValue(forKey: ticket.number) else {
-      throw BenchFailure("node \(place + 1) answers \(ticket) twice: \(response)")
+      throw BenchFailure("node \(place + 1) responds to \(ticket) twice: \(response)")
     }
     let (id, life) = (self.nodes[place][0].id, self.nodes[place][0].incarnation)
     switch (question, response) {
@@ -180,7 +180,7 @@ extension EngineCluster {
     case (.snapshot(let leader, let meta, let sent), .snapshot(let vote)):
       self.post(leader, .snapshotAnswered(vote, through: meta.lastLogID, sent, by: life))
     default:
-      throw BenchFailure("node \(place + 1) answers \(question) by \(response)")
+      throw BenchFailure("node \(place + 1) responds to \(question) with \(response)")
     }
   }
 }

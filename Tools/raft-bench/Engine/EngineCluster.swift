@@ -93,7 +93,7 @@ struct EngineCluster {
     // Members are named and the longest promise is agreed on along with heartbeats.
     for _ in 0..<5 { try self.beat() }
     guard self.leader == 0, self.answers == [.bootstrapped] else {
-      throw BenchFailure("no cluster was founded: \(self.answers), \(self.nodes[0][0])")
+      throw BenchFailure("no cluster was bootstrapped: \(self.answers), \(self.nodes[0][0])")
     }
     self.answers = []
   }

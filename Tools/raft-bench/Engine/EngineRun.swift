@@ -144,7 +144,7 @@ struct EngineRun {
       }
     guard right == expected, cluster.answers.count == expected else {
       throw BenchFailure(
-        "\(right) of \(expected) wishes were met, \(cluster.answers.count) answered")
+        "\(right) of \(expected) requests succeeded, \(cluster.answers.count) responses")
     }
   }
 }

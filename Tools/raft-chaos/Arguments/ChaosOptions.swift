@@ -37,7 +37,7 @@ struct ChaosOptions: Equatable, Sendable {
     self.format = try arguments.choice("format") ?? .text
     self.isKept = arguments.has("keep")
     self.folder = arguments.value("folder")
-    if self.folder == "" { throw arguments.error("--folder names no folder") }
+    if self.folder == "" { throw arguments.error("--folder names no directory") }
     self.isEncrypted = arguments.has("tls")
     self.syncsLie = arguments.has("lying-syncs")
     self.readsAreStale = arguments.has("stale-reads")

@@ -139,14 +139,14 @@ final class Repeaters: Sendable {
       if let refusal = answer.refusal {
         // Where the clocks of servers jump, its time may be over.
         self.session = nil
-        if refusal != "unknownSession" { self.owner.find("a session is refused: \(refusal)") }
+        if refusal != "unknownSession" { self.owner.find("a session is rejected: \(refusal)") }
         return nil
       }
       self.owner.state.withLock { $0.commands += 1 }
       if self.chance.next() % 4 == 0, let again = await self.repeat(text), again.refusal == nil {
         self.owner.state.withLock { $0.repetitions += 1 }
         if again != answer {
-          self.owner.find("a command was answered \(answer), and then \(again)")
+          self.owner.find("a command got the response \(answer), and then \(again)")
         }
       }
       return answer

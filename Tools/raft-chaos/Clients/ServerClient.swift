@@ -142,7 +142,7 @@ final class ServerClient: Sendable {
       within: ChaosCluster.stepTimeout
     ) { (error: JSON) in ("\(error)", false, nil) }
     guard case .done = outcome else {
-      throw Failure(.failed, "the cluster could not be founded: \(outcome)")
+      throw Failure(.failed, "the cluster could not be bootstrapped: \(outcome)")
     }
   }
 
@@ -208,7 +208,7 @@ final class ServerClient: Sendable {
         return hasEffect ? .unknown(text) : .refused(text)
       }
     } catch {
-      return .unknown("an answer that is not understood: \(error)")
+      return .unknown("the response cannot be parsed: \(error)")
     }
   }
 

@@ -24,8 +24,8 @@ struct TallyReport {
       rows.append(["  " + effect, "\(count)"])
     }
     rows.append(["clients"])
-    rows.append(["  calls on registers, answered", "\(self.tally.succeeded)"])
-    rows.append(["  calls on registers, refused without effect", "\(self.tally.failed)"])
+    rows.append(["  calls on registers, completed", "\(self.tally.succeeded)"])
+    rows.append(["  calls on registers, rejected without effect", "\(self.tally.failed)"])
     rows.append(["  calls on registers of unknown outcome", "\(self.tally.unknown)"])
     rows.append(["  writes acknowledged, to be there for ever", "\(self.tally.acknowledged)"])
     rows.append(["  of these looked for, at each member", "\(self.tally.lookups)"])

@@ -63,7 +63,7 @@ struct FinalCheck: Sendable {
     var lines: [String] = []
     for server in self.cluster.servers {
       guard let report = await self.cluster.client.metrics(of: server.place.api) else {
-        lines.append("server \(server.id) does not answer: \(server.process.logTail)")
+        lines.append("server \(server.id) does not respond: \(server.process.logTail)")
         continue
       }
       let applied = report.applied.map { "\($0)" } ?? "nothing"
@@ -72,7 +72,7 @@ struct FinalCheck: Sendable {
       }
       lines.append(
         "server \(server.id) is \(report.state) in term \(report.vote.leader.term), applied "
-          + "\(applied)\(peers.isEmpty ? "" : ", trouble with " + peers.joined(separator: "; "))")
+          + "\(applied)\(peers.isEmpty ? "" : ", problems with " + peers.joined(separator: "; "))")
     }
     return lines.joined(separator: "\n    ")
   }

@@ -80,7 +80,7 @@ struct FlipRound: Sendable {
     try await self.cluster.start(server)
     let start = ContinuousClock.now
     do throws(Failure) {
-      try await self.cluster.wait(for: "the damage to be told", within: Self.noticeLimit) {
+      try await self.cluster.wait(for: "the corruption to be reported", within: Self.noticeLimit) {
         server.wordsOnDamage.count > wordCount && server.rebuildCount > rebuilt
           || !flip.isThere
       }

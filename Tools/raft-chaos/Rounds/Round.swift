@@ -89,7 +89,7 @@ struct Round: Sendable {
       }
       if let unexplained {
         findings.append(
-          "server \(server.id) speaks of damage, and nobody damaged that: \(unexplained)")
+          "server \(server.id) reports corruption that was not injected: \(unexplained)")
       }
     }
     return findings

@@ -160,7 +160,7 @@ struct Stage: Sendable {
         Failure(
           failure.code,
           "the round with seed \(seed) could not be played: \(failure)\n\(words)"
-            + "what there is is kept in \(place.path)"))
+            + "its files are kept in \(place.path)"))
     case .success(let tally):
       total.add(tally)
       for finding in tally.findings { self.timeline.tell("FOUND: \(finding.what)") }

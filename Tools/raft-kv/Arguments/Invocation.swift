@@ -56,7 +56,7 @@ enum Invocation: Command {
     .init("transfer", .transfer) {
       let target = UInt64($0.operands[0]).map { NodeID($0) }
       guard target != nil || $0.operands[0] == "any" else {
-        throw UsageError("SERVER must be a number or 'any', not '\($0.operands[0])'")
+        throw UsageError("SERVER must be a node ID or 'any', not '\($0.operands[0])'")
       }
       return try .transfer(to: target, ClientOptions($0))
     },

@@ -94,15 +94,15 @@ struct ServeOptions: Equatable, HostOptions {
 
   private mutating func takeStore(_ arguments: Arguments) throws(UsageError) {
     var data = arguments.value("data")
-    if data == "" { throw arguments.error("--data is empty: give a folder") }
+    if data == "" { throw arguments.error("--data is empty: give a directory") }
     // Other paths are formed by appending to this one.
     while let path = data, path.count > 1, path.hasSuffix("/") { data?.removeLast() }
     let store = try arguments.choice("store", of: Store.self)
     switch store {
     case .file where data == nil, .rocksdb where data == nil:
-      throw arguments.error("--store \(store?.rawValue ?? "") needs a folder: --data DIR")
+      throw arguments.error("--store \(store?.rawValue ?? "") needs a directory: --data DIR")
     case .memory where data != nil:
-      throw arguments.error("--store memory keeps nothing in a folder: leave out --data")
+      throw arguments.error("--store memory keeps nothing in a directory: leave out --data")
     default:
       self.data = data
       self.store = store ?? (data == nil ? .memory : .file)

@@ -17,9 +17,9 @@ extension ClientError: CustomStringConvertible {
   var description: String {
     switch self {
     case .outOfTime(let last):
-      "no leader did this in time, nothing was changed; last answer: \(last)"
+      "no leader did this in time, nothing was changed; last response: \(last)"
     case .outcomeUnknown(let last):
-      "the write may or may not have taken effect: check before you repeat it; last answer: \(last)"
+      "the write may or may not have taken effect: check before you retry; last response: \(last)"
     case .refused(let reason): reason
     case .cancelled: "cancelled"
     }

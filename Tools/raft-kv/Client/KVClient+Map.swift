@@ -69,7 +69,7 @@ extension KVClient {
       switch error {
       case .outOfTime(let last), .outcomeUnknown(let last):
         throw .refused(
-          forgetful.isEmpty ? "no server delivers the changes\(since); last answer: \(last)" : lost)
+          forgetful.isEmpty ? "no server sends the changes\(since); last response: \(last)" : lost)
       case .refused, .cancelled: throw error
       }
     }

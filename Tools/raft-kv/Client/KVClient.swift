@@ -332,7 +332,7 @@ final class KVClient: Sendable {
         case .failure(let refusal): return .advised(advice(refusal))
         }
       } catch {
-        return .advised(.unknown("the answer cannot be parsed: \(error)"))
+        return .advised(.unknown("the response cannot be parsed: \(error)"))
       }
     case .success(let response) where Self.isFromBusyServer(response):
       return .advised(.wait("\(WriteError.overloaded)"))

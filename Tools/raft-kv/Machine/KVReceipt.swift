@@ -53,7 +53,7 @@ extension KVResponse: JSONShape {
       self.addition = .session(SessionID(try session.uint64()))
     } else if let refusal = try json.optional("refused") {
       guard let known = SessionRefusal(rawValue: try refusal.string()) else {
-        throw refusal.mismatch(expected: "the reason of a refusal")
+        throw refusal.mismatch(expected: "the reason for a rejection")
       }
       self.addition = .refusal(known)
     } else {

@@ -277,12 +277,12 @@ struct API: Sendable {
       switch try Envelope<Linearizer, LinearizableReadError>(json: root) {
       case .success(let linearizer): return linearizer
       case .failure(let refusal):
-        throw FollowerReadError("leader \(leader) at \(address) refused: \(refusal.error)")
+        throw FollowerReadError("leader \(leader) at \(address) rejected it: \(refusal.error)")
       }
     } catch let error as FollowerReadError {
       throw error
     } catch {
-      throw FollowerReadError("leader \(leader) at \(address) did not answer: \(error)")
+      throw FollowerReadError("leader \(leader) at \(address) did not respond: \(error)")
     }
   }
 

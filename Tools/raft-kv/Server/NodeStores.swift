@@ -31,7 +31,7 @@ struct NodeStores: Sendable {
       throw StorageError(
         .foreign,
         "\(data) holds a \(found.rawValue) store: serve it with --store \(found.rawValue), or name "
-          + "another folder")
+          + "another directory")
     }
     self = try await Self.open(data, of: options.id, as: options.store, files: options.files)
   }

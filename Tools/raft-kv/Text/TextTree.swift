@@ -14,7 +14,7 @@ enum TextTree {
     }
     guard status.st_mode & S_IFMT == S_IFDIR else { return [path] }
     guard let names = self.names(in: path) else {
-      throw Failure(.unusable, "the folder \(path) cannot be read: \(systemMessage(errno))")
+      throw Failure(.unusable, "the directory \(path) cannot be read: \(systemMessage(errno))")
     }
     var files: [String] = []
     var rest = names.map { self.joining(path, $0) }

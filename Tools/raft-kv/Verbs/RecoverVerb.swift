@@ -20,7 +20,7 @@ struct RecoverVerb {
         folder, of: self.options.id, as: NodeStores.kind(of: folder) ?? .file)
     } catch {
       let advice = error.kind == .locked ? "; stop the server first" : ""
-      throw Failure(.unusable, "the data folder \(folder) cannot be used: \(error)\(advice)")
+      throw Failure(.unusable, "the data directory \(folder) cannot be used: \(error)\(advice)")
     }
     do throws(UnsafeRecoveryError) {
       let (id, log, snapshots) = (self.options.id, store.log, store.snapshots)
@@ -73,7 +73,7 @@ struct RecoverVerb {
     }
     return """
       \(record)
-      Start the server, and add the others, with empty folders, by 'raft-kv join'.
+      Start the server, and add the others, with empty directories, by 'raft-kv join'.
 
       """
   }

@@ -77,11 +77,11 @@ struct StatusVerb {
         if let id = members.first(where: { $0.metadata[NodeInfo.apiKey] == address })?.id {
           rows.append(
             [
-              "\(id)", address, "no answer", "-", "-", "-", "-", "-",
+              "\(id)", address, "no response", "-", "-", "-", "-", "-",
               Self.lag(of: id, behind: leader),
             ])
         } else {
-          rows.append(["-", address, "no answer"])
+          rows.append(["-", address, "no response"])
         }
         notes += "\(error)\n"
       case .success(let report):

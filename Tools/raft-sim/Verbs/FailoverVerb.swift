@@ -63,7 +63,7 @@ struct FailoverVerb: Equatable {
   }
 
   private static let head = """
-    trouble       pre-vote   median    longest     bound   changes  most  kept
+    fault         pre-vote   median    longest     bound   changes  most  kept
 
     """
 

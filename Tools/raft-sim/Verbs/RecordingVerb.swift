@@ -67,7 +67,7 @@ struct RecordingVerb {
     }
     let page = ReportPage(run.timeline(of: self.options.shown, command: command)).html
     guard Output.write(page, toFile: path) else {
-      Output.complain("raft-sim: \(path) cannot be written: check the folder and the disk\n")
+      Output.complain("raft-sim: \(path) cannot be written: check the directory and the disk\n")
       return 1
     }
     Output.write("\(run.stepCount) steps; the page is in \(path)\n")

@@ -49,7 +49,7 @@ struct ReplayVerb {
   }
 
   private static func unwritable(_ path: String) -> Int32 {
-    Output.complain("raft-sim: \(path) cannot be written: check the folder and the disk\n")
+    Output.complain("raft-sim: \(path) cannot be written: check the directory and the disk\n")
     return 1
   }
 }

@@ -30,7 +30,7 @@ extension LogInspection {
     let sum = "\(counted(files, "file")) with \(counted(bytes, "byte")) of records, \(self.extent)"
     return self.damage.isEmpty
       ? "sound: \(sum)\n" + self.complaints
-      : "DAMAGED: \(sum)\n" + self.complaints
+      : "CORRUPT: \(sum)\n" + self.complaints
   }
 
   private var owner: String {
@@ -71,7 +71,7 @@ extension LogInspection {
         "\n\(segment.path), bytes \(start) to \(end): an unfinished write; it was never reported as "
         + "durable, and the next start cuts it off.\n"
     }
-    for damage in self.damage { text += "\nDAMAGED \(damage)\n" }
+    for damage in self.damage { text += "\nCORRUPT \(damage)\n" }
     return self.damage.isEmpty ? text : text + "\n\(StoreDamage.advice).\n"
   }
 }

@@ -25,7 +25,7 @@ enum SnapshotText {
     }
     for snapshot in snapshots {
       guard let damage = snapshot.damage else { continue }
-      text += "\nDAMAGED \(damage)\n"
+      text += "\nCORRUPT \(damage)\n"
     }
     return snapshots.contains { $0.damage != nil } ? text + "\n\(self.advice)\n" : text
   }
@@ -57,7 +57,7 @@ enum SnapshotText {
 
   private static let advice = """
     A start uses the newest readable snapshot, if the log contains the entries after it. If there is
-    none, keep the folder as evidence, start the server with an empty one, and join it again.
+    none, keep the directory as evidence, start the server with an empty one, and join it again.
     """
 }
 

@@ -19,7 +19,7 @@ struct CertificatesVerb: Equatable, Sendable {
     var members: [UInt64] = []
     for text in list("members") {
       guard let member = UInt64(text) else {
-        throw arguments.error("--members: '\(text)' is not a server's number")
+        throw arguments.error("--members: '\(text)' is not a node ID")
       }
       members.append(member)
     }
@@ -29,7 +29,7 @@ struct CertificatesVerb: Equatable, Sendable {
       throw arguments.error("name the servers with --members, or clients with --clients")
     }
     for client in self.clients where client.contains("/") || client.hasPrefix(".") {
-      throw arguments.error("--clients: '\(client)' cannot be the name of a folder")
+      throw arguments.error("--clients: '\(client)' cannot be the name of a directory")
     }
     self.hosts = arguments.has("hosts") ? list("hosts") : ["localhost", "127.0.0.1", "::1"]
     self.days = try arguments.number("days", in: 1...36500) ?? 365

@@ -5,9 +5,9 @@ import Synchronization
 
 /// A log store in one file that only grows, and in memory for reading.
 ///
-/// Record: magic u32, length u32, checksum u64 over (synced, body), synced u64, body.
-/// `synced` is how long the file was known to be durable when the record was made: a bad record
-/// before that is damage, one behind it is what a crash left.
+/// Record: magic u32, length u32, checksum u64 over (synced, body), synced u64, body. `synced` is
+/// how long the file was known to be durable when the record was made: a bad record before that is
+/// corruption, one after it is what a crash left.
 public final class AppendLog: LogStore {
   private struct State {
     var slices: [EntrySlice] = []
@@ -90,7 +90,7 @@ public final class AppendLog: LogStore {
       while start + Self.headSize <= bytes.count {
         if bytes[start] == 0x31, let (_, next, synced) = Self.record(in: bytes, at: start) {
           if synced > UInt64(end) {
-            throw StorageError(.corrupted, "the log is damaged at byte \(end)")
+            throw StorageError(.corrupted, "the log is corrupt at byte \(end)")
           }
           start = next
         } else {
@@ -116,7 +116,7 @@ public final class AppendLog: LogStore {
     return stored
   }
 
-  /// Finishes what is under way.
+  /// Finishes the writes in flight.
   public func close() async {
     await withCheckedContinuation { continuation in
       let isIdle = state.withLock { state in

@@ -40,7 +40,7 @@ public struct Counter: StateMachine {
     }
   }
 
-  /// Answers with the number after the change.
+  /// Responds with the number after the change.
   public mutating func apply(_ command: Command, in context: ApplyContext) -> Int64 {
     switch command {
     case .add(let amount): self.value &+= amount

@@ -2,7 +2,7 @@ import Dispatch
 import Raft
 import Synchronization
 
-/// A log store over a ``Journal``, for one life of a node.
+/// A log store over a ``Journal``, for one run of a node.
 ///
 /// Calls change the log in memory and return; a queue writes what arrived meanwhile to the journal,
 /// in order, and reports the newest write of each batch, which covers those before it.

@@ -1,6 +1,6 @@
 import Raft
 
-/// Asks whoever leads, beginning with any server, until one answers or the time is over.
+/// Sends the request to the leader, starting at any server, until one responds or time runs out.
 ///
 /// After an unknown outcome it does not ask again: the command may have taken effect.
 func askLeader<Answer>(

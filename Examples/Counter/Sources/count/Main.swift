@@ -8,7 +8,7 @@ struct Server {
   let journal = Journal()
   let snapshots = MemorySnapshotStore()
 
-  /// A node over all that the server kept from earlier lives.
+  /// A node over all that the server kept from earlier runs.
   func start(on network: InProcessNetwork) throws -> RaftNode<Counter> {
     let node = try RaftNode(
       id: self.id, machine: Counter(), logStore: JournalStore(over: self.journal),

@@ -5,7 +5,7 @@ import Prometheus
 import RaftService
 import ServiceLifecycle
 
-/// One of three servers that keep notes together; its number is the argument.
+/// One of three servers that keep notes together; its node ID is the argument.
 @main struct Main {
   static func main() async throws {
     guard let id = CommandLine.arguments.last.flatMap(UInt64.init), (1...3).contains(id) else {
@@ -34,7 +34,7 @@ import ServiceLifecycle
         address: .hostname("127.0.0.1", port: 18100 + Int(id))),
       logger: logger)
 
-    // The same server founds the cluster, whenever it is started for the first time.
+    // The same server bootstraps the cluster, whenever it is started for the first time.
     async let founding = id == 1 ? server.node.bootstrapOnce(with: Self.members) : false
     // Groups end their last service first: requests that have begun still find the node.
     try await ServiceGroup(

@@ -7,7 +7,7 @@ func addRoutes(to router: Router<BasicRequestContext>, over node: RaftNode<Noteb
     let name = try context.parameters.require("name")
     let text: String?
     do throws(ReadError) {
-      // Shows every write that was answered before, whichever server answered it.
+      // Shows every write that any server has acknowledged before.
       try await node.linearizableRead()
       text = try await node.read { $0.texts[name] }
     } catch .notLeader(let leader?) {
@@ -31,7 +31,7 @@ func addRoutes(to router: Router<BasicRequestContext>, over node: RaftNode<Noteb
     } catch .transferring(to: let next) {
       throw HTTPError(asking: next, for: request)
     } catch {
-      // A note may be written twice, so a client can repeat the request even if the outcome is unknown.
+      // A note may be written twice, so a client can retry even if the outcome is unknown.
       throw HTTPError(.serviceUnavailable, message: "\(error)")
     }
     return HTTPResponse.Status.noContent

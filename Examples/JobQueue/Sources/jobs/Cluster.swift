@@ -3,7 +3,7 @@ import RaftService
 
 /// Where the servers are.
 struct Cluster: Sendable {
-  /// Where each server answers HTTP requests; the other servers reach it at the next port.
+  /// Where each server serves HTTP requests; the other servers reach it at the next port.
   let servers: [SocketAddress]
 
   struct NoServers: Error, CustomStringConvertible {
@@ -18,7 +18,7 @@ struct Cluster: Sendable {
     }
   }
 
-  /// The servers as the members of a Raft cluster, with the numbers from 1 on.
+  /// The servers as the members of a Raft cluster, with node IDs from 1 on.
   var members: [Member] {
     self.servers.enumerated().map { place, server in
       Member(id: NodeID(UInt64(place + 1)), address: "\(server.withPort(server.port + 1))")

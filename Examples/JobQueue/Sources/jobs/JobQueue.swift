@@ -26,7 +26,7 @@ struct JobQueue: SynchronousStateMachine, Codable {
     let token: UInt64
   }
 
-  /// A client may repeat each of them until it has an answer, without harm.
+  /// A client may safely retry each of them until it gets a response.
   enum Command: Codable, Hashable {
     case add(name: String, work: String)
     /// A worker has one job at most: if it asks again, it gets the same one, with a new token.

@@ -3,8 +3,8 @@ import Foundation
 /// The program; `jobs help` says what it does.
 @main struct Jobs {
   private static let help = """
-    jobs serve NUMBER FOLDER   runs server 1, 2 or 3 of the queue, with its data in the folder
-    jobs work FOLDER           does jobs until it is stopped, with the results in the folder
+    jobs serve ID DIRECTORY    runs server 1, 2 or 3 of the queue, with its data in DIRECTORY
+    jobs work DIRECTORY        does jobs until it is stopped, with the results in DIRECTORY
     jobs add NAME TEXT         adds a job: to write the text in capital letters
     jobs list                  shows the jobs that are not done yet
 

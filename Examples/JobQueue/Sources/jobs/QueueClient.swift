@@ -1,11 +1,11 @@
 import Foundation
 import RaftHTTP
 
-/// A client of all servers: it asks one after the other until it has an answer.
+/// A client of all servers: it asks one after the other until it has a response.
 actor QueueClient {
   private let servers: [SocketAddress]
   private let http: HTTPClient
-  /// The server that answered last, which probably leads.
+  /// The server that responded last, which probably leads.
   private var place = 0
 
   enum Failure: Error, CustomStringConvertible {
@@ -17,7 +17,7 @@ actor QueueClient {
     var description: String {
       switch self {
       case .refused(let reason): reason
-      case .noAnswer(let reason): "no server answered in time: \(reason)"
+      case .noAnswer(let reason): "no server responded in time: \(reason)"
       }
     }
   }

@@ -2,10 +2,10 @@ import RaftFiles
 
 /// What the jobs change: here a file for each job, in your program perhaps a database.
 ///
-/// A worker that was suspended cannot know that another one has its job by now. So this is where the
-/// fencing tokens are checked: the greatest token of each job is remembered, and smaller ones are refused.
-/// A worker may also die between its result and its report to the queue. So the first result counts, and
-/// the next worker finds it.
+/// A worker that was suspended cannot know that another one has its job by now. So this is where
+/// the fencing tokens are checked: the greatest token of each job is remembered, and smaller ones
+/// are rejected. A worker may also die between its result and its report to the queue. So the first
+/// result counts, and the next worker finds it.
 struct Results: Sendable {
   let folder: String
   private let files = SystemFileSystem()
@@ -31,7 +31,7 @@ struct Results: Sendable {
 
   /// Adds a line with the token, which is at least that of the last line.
   private func add(_ step: String, to job: String, _ token: UInt64) throws -> Bool {
-    // Does not wait: if another worker is here at this moment, it throws, and the job comes again.
+    // Does not wait: if another worker is here right now, it throws, and the job comes again.
     let lock = try self.files.lock(FilePath.joining(self.folder, ".\(job).lock"))
     defer { lock.release() }
     let path = FilePath.joining(self.folder, job)

@@ -11,15 +11,15 @@ func serve(_ number: Int, of cluster: Cluster, in folder: String) async throws {
     await answer(request, by: server.node)
   }
   async let end: Void = server.runUntilTerminated()
-  // The same server founds the cluster, when it is started for the first time.
+  // The same server bootstraps the cluster, when it is started for the first time.
   if number == 1 { try await server.node.bootstrapOnce(with: cluster.members) }
-  print("server \(number) answers at \(clients.address)")
+  print("server \(number) listens on \(clients.address)")
   try await end
 }
 
 /// `POST /commands` applies a command, `GET /jobs` lists the jobs; both in JSON.
 ///
-/// Status 503 means: ask another server. The command may have taken effect, but a repetition does no harm.
+/// Status 503 means: ask another server. The command may have taken effect, but a retry is safe.
 func answer(_ request: HTTPRequest, by node: RaftNode<JobQueue>) async -> HTTPResponse {
   do {
     switch (request.method, request.path) {

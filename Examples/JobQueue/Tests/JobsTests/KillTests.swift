@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Servers and workers as processes")
 struct KillTests {
-  /// Random numbers that a seed repeats: SplitMix64.
+  /// Reproducible random numbers from a seed: SplitMix64.
   private struct Seeded: RandomNumberGenerator {
     var state: UInt64
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import jobs
 
-/// Three servers and some workers, each a process of its own, in a folder that is removed at the end.
+/// Three servers and some workers, each a process of its own, in a temporary directory.
 final class Processes {
   let cluster: Cluster
   let folder = FileManager.default.temporaryDirectory.appending(path: "jobs-\(UUID())").path
@@ -28,7 +28,7 @@ final class Processes {
     for _ in 0..<workers { self.workers.append(try self.start(["work", "results"])) }
   }
 
-  /// Kills a server, and starts it again over its folder.
+  /// Kills a server, and starts it again over its directory.
   func restartServer(_ place: Int) throws {
     self.kill(self.servers[place])
     let number = place + 1

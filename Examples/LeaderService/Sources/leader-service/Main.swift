@@ -4,7 +4,7 @@ import RaftService
 @main struct Main {
   static func main() async throws {
     guard CommandLine.arguments.count == 2 else {
-      print("usage: leader-service FOLDER, for the data of the servers")
+      print("usage: leader-service DIRECTORY, for the data of the servers")
       return
     }
     var servers: [RaftServer<Bills>] = []

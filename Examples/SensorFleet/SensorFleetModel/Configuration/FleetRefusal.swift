@@ -41,12 +41,12 @@ extension FleetRefusal: CustomStringConvertible {
   package var description: String {
     switch self {
     case .alreadyFounded: "the fleet has its shards already"
-    case .notFounded: "the fleet has no shards yet: found it first"
+    case .notFounded: "the fleet has no shards yet: run 'sensor-fleet found' first"
     case .badParameters(let fault): fault
     case .unknownServer(let id): "there is no server \(id)"
     case .unknownShard(let id): "there is no shard \(id)"
     case .otherStore(let id, let expected):
-      "server \(id) has the data folder '\(expected)'; give a new folder a new number"
+      "server \(id) has the data directory '\(expected)'; a new one needs a new node ID"
     case .startedSince(let id): "server \(id) has started again meanwhile"
     case .staleEpoch(let shard, let current): "shard \(shard) is in epoch \(current) by now"
     case .notPrimary(let shard, let primary):
@@ -58,7 +58,7 @@ extension FleetRefusal: CustomStringConvertible {
     case .notInService(let id): "server \(id) is not in service"
     case .cannotLeave(let reason): reason
     case .hasLeft(let id):
-      "server \(id) has left the fleet: to use it again, start it with an empty folder and --join"
+      "server \(id) has left the fleet: to rejoin, start it with an empty directory and --join"
     case .told(_, let text): text
     }
   }

@@ -53,8 +53,8 @@ package struct FleetCondition: Equatable, Sendable {
     }
     if spare <= 0 {
       self.risks.append(
-        "no server with a vote may fail: \(voters.count - silent.count) of \(voters.count) answer, "
-          + "and the log needs \(voters.count / 2 + 1)")
+        "no server with a vote may fail: \(voters.count - silent.count) of \(voters.count) "
+          + "respond, and the log needs \(voters.count / 2 + 1)")
     }
     let voteless = fleet.servers.filter { $0.state == .inService && !voters.contains($0.id) }
     if !voteless.isEmpty {

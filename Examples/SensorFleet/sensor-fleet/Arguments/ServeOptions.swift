@@ -44,7 +44,7 @@ struct ServeOptions: Equatable, HostOptions {
     self.api = try arguments.servedAddress("api")
     self.raft = try arguments.servedAddress("raft")
     self.data = try arguments.required("data")
-    guard !self.data.isEmpty else { throw arguments.error("--data names no folder") }
+    guard !self.data.isEmpty else { throw arguments.error("--data names no directory") }
     self.zone = arguments.value("zone") ?? "zone-\(id)"
     if arguments.has("found"), arguments.has("join") {
       throw arguments.error("--found makes a new cluster, --join enters one: choose")

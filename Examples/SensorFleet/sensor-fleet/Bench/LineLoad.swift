@@ -168,7 +168,7 @@ struct LineLoad: Sendable {
       if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
       guard SteadyClock.now < deadline else {
         let last = response?.text.trimmed ?? "none"
-        throw Failure(.failed, "\(store.name) does not store readings; last answer: \(last)")
+        throw Failure(.failed, "\(store.name) does not store readings; last response: \(last)")
       }
       turn += 1
       try? await ContinuousClock().sleep(for: Self.pause)

@@ -76,7 +76,7 @@ final class MeasuredInfluxDB: MeasuredStore {
   func unacknowledged(_ response: HTTPResponse) throws(Failure) -> [Int]? {
     if response.status == .noContent { return [] }
     guard response.status.code >= 500 else {
-      throw Failure(.failed, "InfluxDB refuses readings: \(response.text)")
+      throw Failure(.failed, "InfluxDB rejected readings: \(response.text)")
     }
     return nil
   }

@@ -123,7 +123,7 @@ struct MeasuredFleet: MeasuredStore {
     guard let rejected = try? answer["rejected"].elements().count(where: { _ in true }),
       rejected == 0,
       let missing = try? answer["unacknowledged"].elements().map({ try $0.int() - 1 })
-    else { throw Failure(.failed, "sensor-fleet refuses readings: \(response.text)") }
+    else { throw Failure(.failed, "sensor-fleet rejected readings: \(response.text)") }
     return missing
   }
 

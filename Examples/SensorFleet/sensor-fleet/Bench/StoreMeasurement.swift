@@ -74,7 +74,7 @@ struct StoreMeasurement: Sendable {
     while (try? self.rows(of: await self.answer(to: question, 0), question))?.isEmpty != false {
       if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
       guard start.duration(to: .now) < Self.startTimeout else {
-        throw Failure(.failed, "\(self.store.name) answers no query after its restart")
+        throw Failure(.failed, "\(self.store.name) serves no query after its restart")
       }
       try? await ContinuousClock().sleep(for: .milliseconds(10))
     }
@@ -113,7 +113,7 @@ struct StoreMeasurement: Sendable {
       let wanted = self.load.readings.rows(for: question)
       guard rows.count == wanted else {
         throw Failure(
-          .failed, "\(self.store.name) answers with \(rows.count) of \(wanted) rows: \(question)")
+          .failed, "\(self.store.name) responds with \(rows.count) of \(wanted) rows: \(question)")
       }
     }
     return times.sorted()[count / 2]
@@ -144,7 +144,7 @@ struct StoreMeasurement: Sendable {
     of answer: [UInt8]?, _ question: SeriesQuestion
   ) throws(Failure) -> [Double] {
     guard let answer else {
-      throw Failure(.failed, "\(self.store.name) does not answer: \(question)")
+      throw Failure(.failed, "\(self.store.name) did not respond: \(question)")
     }
     do throws(JSONError) {
       var numbers: [Double] = []
@@ -153,7 +153,7 @@ struct StoreMeasurement: Sendable {
       }
       return numbers
     } catch {
-      throw Failure(.failed, "\(self.store.name) answers \(question) with \(error)")
+      throw Failure(.failed, "\(self.store.name) responded to \(question) with \(error)")
     }
   }
 }

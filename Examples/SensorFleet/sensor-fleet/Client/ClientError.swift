@@ -12,7 +12,7 @@ enum ClientError: ExitCodeError, CustomStringConvertible {
   /// The error as text.
   var description: String {
     switch self {
-    case .outOfTime(let last): "no server did it in time; last answer: \(last.trimmed)"
+    case .outOfTime(let last): "no server succeeded in time; last response: \(last.trimmed)"
     case .notFound(let reason), .refused(let reason): reason.trimmed
     }
   }

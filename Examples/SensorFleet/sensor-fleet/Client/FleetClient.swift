@@ -34,7 +34,7 @@ final class FleetClient: Sendable {
       do throws(JSONError) {
         outcome = try Self.outcome(JSONDocument(response.body).root)
       } catch {
-        throw .refused("an answer that is not understood: \(error): \(response.text)")
+        throw .refused("the response cannot be parsed: \(error): \(response.text)")
       }
       // All other causes are checked before readings are sent.
       let tooOld = MomentReader.Fault.expired.problem

@@ -64,7 +64,7 @@ struct FleetVerification: Sendable {
         }
       }
     } catch {
-      throw .refused("an answer that is not understood: \(error)")
+      throw .refused("the response cannot be parsed: \(error)")
     }
     for (time, values) in self.ledger.readings(of: device) {
       for value in values where found[value.name]?[time] != value.value {

@@ -17,7 +17,7 @@ struct Rehearsal: Sendable {
     case left = "server left and joined again"
     case diskFull = "disk full"
     case moved = "server back at new addresses"
-    case emptied = "server back with an empty folder"
+    case emptied = "server back with an empty directory"
 
     /// Those of one run: the failures, and half of what operators do or meet.
     ///
@@ -149,7 +149,7 @@ struct Rehearsal: Sendable {
       else { return }
       try await self.kill(
         server.id, "the primary of shard \(shard.shard)", pause, .folder(joining: peer.api))
-      try await self.rig.settle("the empty folder to be filled") { fleet in
+      try await self.rig.settle("the empty directory to be filled") { fleet in
         fleet.server(server.id)?.state == .inService
       }
     }
@@ -168,7 +168,7 @@ struct Rehearsal: Sendable {
     }
     try await server.restart(.folder(joining: peer.api))
     self.rig.refreshClient()
-    self.rig.timeline.tell("server \(server.id) joins again with an empty folder")
+    self.rig.timeline.tell("server \(server.id) joins again with an empty directory")
   }
 
   /// Lets a primary run out of room for a while.
@@ -197,7 +197,7 @@ struct Rehearsal: Sendable {
       switch change {
       case .nothing: ""
       case .addresses: " at new addresses"
-      case .folder: " with an empty folder"
+      case .folder: " with an empty directory"
       }
     self.rig.timeline.tell("server \(server.id) is started again after \(pause.forPeople)\(news)")
   }

@@ -62,8 +62,8 @@ extension FleetAPI {
       try? await ContinuousClock().sleep(for: Self.queryPause)
     }
     return .text(
-      "\(FleetCondition.shards(waiting.sorted())): no owner answers now; replicas are unavailable, or "
-        + "a primary changes\n", .serviceUnavailable)
+      "\(FleetCondition.shards(waiting.sorted())): no owner responds now; replicas are "
+        + "unavailable, or a primary changes\n", .serviceUnavailable)
   }
 
   /// Asks the owners of these shards at the same time, each for all of its shards.

@@ -19,7 +19,7 @@ extension FleetAPI {
       if let address = self.fleet.otherAddress(of: id, than: member.metadata[NodeInfo.apiKey]) {
         return .text(
           "server \(id) is in service at \(address): stop it first, or give the new one another "
-            + "number\n", .serviceUnavailable)
+            + "node ID\n", .serviceUnavailable)
       }
       if try root.optional("is_member")?.bool() == true {
         guard self.fleet.node.member(member.id) != nil else {
@@ -59,7 +59,7 @@ extension FleetAPI {
   /// Has a server leave: others take over its shards, and then it is removed.
   func leave(_ request: HTTPRequest) async -> HTTPResponse {
     guard let id = request.queryValue("server").flatMap({ UInt64($0) }) else {
-      return .text("server: the number of the server to remove is missing\n", .badRequest)
+      return .text("server: the node ID of the server to remove is missing\n", .badRequest)
     }
     let server = ServerID(id)
     let isMember = self.fleet.node.member(NodeID(id)) != nil
@@ -84,7 +84,7 @@ extension FleetAPI {
   /// Removes a server without shards from the log's cluster.
   func partHere(_ request: HTTPRequest) async -> HTTPResponse {
     guard let id = request.queryValue("server").flatMap({ UInt64($0) }) else {
-      return .text("server: a number is missing\n", .badRequest)
+      return .text("server: a node ID is missing\n", .badRequest)
     }
     guard self.fleet.host.configuration.server(ServerID(id)) == nil else {
       return .text("server \(id) still belongs to the fleet\n", .conflict)

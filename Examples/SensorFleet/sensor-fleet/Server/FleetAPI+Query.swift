@@ -79,8 +79,8 @@ extension FleetAPI {
       return .text("device: there is no reading of '\(query.device)'\n", .notFound)
     case .tooLong:
       return .text(
-        "the answer has more than \(bytesMax >> 20) MiB: ask for a shorter time, an aggregate, or "
-          + "pieces (limit), or use 'sensor-fleet export'\n", .badRequest)
+        "the response has more than \(bytesMax >> 20) MiB: ask for a shorter time, an aggregate, "
+          + "or pieces (limit), or use 'sensor-fleet export'\n", .badRequest)
     case .notOwner:
       return nil
     case .failed(let error):

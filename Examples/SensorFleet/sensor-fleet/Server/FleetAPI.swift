@@ -129,7 +129,7 @@ struct FleetAPI: Sendable {
 
   private func renew(_ request: HTTPRequest) async -> HTTPResponse {
     guard let id = request.queryValue("server").flatMap({ UInt64($0) }) else {
-      return .text("server: a number is missing\n", .badRequest)
+      return .text("server: a node ID is missing\n", .badRequest)
     }
     do throws(LeaderError) {
       let index = try await self.fleet.freshIndexHere(for: ServerID(id))

@@ -30,7 +30,7 @@ struct FleetIdentity: Equatable, Sendable {
       }
       bytes = try files.readFile(at: path)
     } catch {
-      throw Failure(.unusable, "the data folder \(folder) cannot be used: \(error)")
+      throw Failure(.unusable, "the data directory \(folder) cannot be used: \(error)")
     }
     guard let identity = FleetIdentity(bytes) else {
       throw Failure(.unusable, "\(path) is not what this program writes: correct --data")
@@ -38,8 +38,8 @@ struct FleetIdentity: Equatable, Sendable {
     guard identity.server == id else {
       throw Failure(
         .unusable,
-        "the folder \(folder) belongs to server \(identity.server), not \(id): correct --data or "
-          + "--id")
+        "the directory \(folder) belongs to server \(identity.server), not \(id): correct --data "
+          + "or --id")
     }
     return identity
   }

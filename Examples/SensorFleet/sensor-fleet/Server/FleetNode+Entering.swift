@@ -46,7 +46,7 @@ extension FleetNode {
     do throws(BootstrapError) {
       try await self.node.bootstrap(with: [self.member])
     } catch {
-      throw Failure(.failed, "the cluster could not be founded: \(error)")
+      throw Failure(.failed, "the cluster could not be bootstrapped: \(error)")
     }
   }
 
@@ -54,8 +54,8 @@ extension FleetNode {
     Failure(
       .unusable,
       "server \(self.id) is a member of the fleet '\(claim.fleet)', whose data is not in "
-        + "\(self.data): it founds no second fleet. To bring it back, "
-        + (hasFounded ? "empty that folder, and " : "")
+        + "\(self.data): it will not bootstrap a second fleet. To bring it back, "
+        + (hasFounded ? "empty that directory, and " : "")
         + "start it with --join \(claim.leader) instead of --found")
   }
 
@@ -84,7 +84,7 @@ extension FleetNode {
     else { return }
     throw Failure(
       .unusable,
-      "the folder \(self.data) belongs to the fleet '\(own)', and \(address) to '\(name)': "
+      "the directory \(self.data) belongs to the fleet '\(own)', and \(address) to '\(name)': "
         + "correct --data or --join")
   }
 
@@ -101,7 +101,7 @@ extension FleetNode {
     at address: SocketAddress, _ logger: NodeLogger
   ) async throws(Failure) {
     let deadline = SteadyClock.now + Self.joinTimeout
-    var last = "no answer" {
+    var last = "no response" {
       didSet { if last != oldValue { logger.log(.info, "waiting to join", ["reason": last]) } }
     }
     while SteadyClock.now < deadline, !Task.isCancelled {

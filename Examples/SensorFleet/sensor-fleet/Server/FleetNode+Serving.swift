@@ -70,11 +70,11 @@ extension FleetNode {
       let receipt = try await self.propose(
         .register(
           self.id, zone: self.zone, address: self.apiAddress, store: self.identity.store))
-      if let refusal = receipt.refusal { throw LeaderError("the log refused it: \(refusal)") }
+      if let refusal = receipt.refusal { throw LeaderError("command rejected: \(refusal)") }
     }
     let receipt = try await self.propose(.started(self.id, store: self.identity.store))
-    if let refusal = receipt.refusal { throw LeaderError("the log refused it: \(refusal)") }
-    guard let starts = receipt.starts else { throw LeaderError("the leader's answer lacks starts") }
+    if let refusal = receipt.refusal { throw LeaderError("command rejected: \(refusal)") }
+    guard let starts = receipt.starts else { throw LeaderError("the response lacks starts") }
     self.host.started(starts)
     logger.log(.notice, starts == 1 ? "in service" : "in service again", ["start": starts])
   }
@@ -107,10 +107,10 @@ extension FleetNode {
   private func replace(_ former: FleetServer) async throws(LeaderError) {
     // The process with the former folder may still run, as long as the leader hears of it.
     guard former.state == .failed || former.state == .joining else {
-      throw LeaderError("this folder is new: waits until the server with the former one is lost")
+      throw LeaderError("new directory: waiting until the server with the former one is lost")
     }
     let receipt = try await self.propose(.leave(self.id))
-    if let refusal = receipt.refusal { throw LeaderError("this folder is new: \(refusal)") }
+    if let refusal = receipt.refusal { throw LeaderError("new directory: \(refusal)") }
   }
 
   /// Stores the name of the fleet in the folder, as soon as it is known.

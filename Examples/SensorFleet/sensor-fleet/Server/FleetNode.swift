@@ -90,7 +90,7 @@ final class FleetNode: Sendable {
         index: try root["index"].uint64(), starts: try root.optional("starts")?.uint64(),
         refusal: try root.optional("refusal").map(FleetRefusal.told))
     } catch {
-      throw LeaderError("the leader's answer is not understood: \(error)")
+      throw LeaderError("the leader's response cannot be parsed: \(error)")
     }
   }
 
@@ -131,7 +131,7 @@ final class FleetNode: Sendable {
     do throws(JSONError) {
       return try root["index"].uint64()
     } catch {
-      throw LeaderError("the leader's answer is not understood: \(error)")
+      throw LeaderError("the leader's response cannot be parsed: \(error)")
     }
   }
 

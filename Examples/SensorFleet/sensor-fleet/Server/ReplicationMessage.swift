@@ -138,7 +138,7 @@ struct ReplicationAnswer: Equatable, Sendable {
       case 0: self.parts.append(.stored(through: value))
       case 1: self.parts.append(.mismatch(agreesThrough: value))
       case 2: self.parts.append(.refused(known: Epoch(value)))
-      default: throw .invalid("an answer of kind \(kind)")
+      default: throw .invalid("a response of kind \(kind)")
       }
     }
   }

@@ -22,7 +22,7 @@ enum StoreError: Error, CustomStringConvertible {
     case .file(let error): "\(error)"
     case .log(let error): error.message
     case .damaged(let place):
-      "damaged data, the disk cannot be trusted: \(place); give the server a new folder and number"
+      "corrupt data, the disk cannot be trusted: \(place); use a new directory and node ID"
     case .unreadable(let place): "a mistake of sensor-fleet: it cannot read \(place)"
     }
   }

@@ -65,7 +65,7 @@ extension FleetClient {
     do throws(JSONError) {
       return try DevicePage(response.body)
     } catch {
-      throw .refused("an answer that is not understood: \(error)")
+      throw .refused("the response cannot be parsed: \(error)")
     }
   }
 }

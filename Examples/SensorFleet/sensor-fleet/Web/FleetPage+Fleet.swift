@@ -15,7 +15,7 @@ extension FleetPage {
       try {
         response = await fetch(target);
       } catch {
-        throw new Error("This server does not answer.");
+        throw new Error("This server does not respond.");
       }
       if (!response.ok) throw new Error((await response.text()).trim());
       return response.json();
@@ -41,7 +41,7 @@ extension FleetPage {
       const rows = fleet.servers.map(server => {
         const known = fleet.configuration.servers.find(s => s.id === server.id);
         const raft = server.status ? server.status.raft : null;
-        const role = raft ? raft.state : "no answer";
+        const role = raft ? raft.state : "no response";
         const count = test => shards.filter(test).length;
         const row = make("tr");
         row.append(...[

@@ -50,7 +50,7 @@ import RaftMemoryStore
 
 /// Gives each shard without an owner to a server, under each leadership of this node.
 ///
-/// Writes through the handle are refused once the leadership has ended.
+/// Writes through the handle are rejected once the leadership has ended.
 func assignShards(_ node: RaftNode<Owners>, to servers: [UInt64]) async {
   await node.whileLeading { leadership in
     guard let shards = try? await leadership.read(.readIndex, { $0.shards }) else { return }

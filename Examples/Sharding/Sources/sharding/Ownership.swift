@@ -18,8 +18,8 @@ struct Ownership: Sendable {
 
   /// Applies everything that is committed now, and extends the ownership from when the question was asked.
   ///
-  /// Between machines the leader answers a request of yours with the index of its barrier, and the server
-  /// waits for `.applied(atLeast:)`.
+  /// Between machines the leader responds to a request of yours with the index of its barrier, and
+  /// the server waits for `.applied(atLeast:)`.
   mutating func renew(
     for node: RaftNode<Owners>, asking leader: RaftNode<Owners>
   ) async throws(ReadError) {

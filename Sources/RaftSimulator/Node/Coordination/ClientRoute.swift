@@ -61,7 +61,7 @@ final class ClientRoute: @unchecked Sendable {
       throw await self.silence()
     }
     await self.clock.untilAwake()
-    self.note("is answered", response)
+    self.note("gets a response", response)
     return response
   }
 

@@ -40,7 +40,7 @@ final class CoordinationRecord: @unchecked Sendable {
       guard let known = self.answers[index], !known.isSame(as: response) else { return }
       throw Finding(
         .stateMachineSafety,
-        "the answer is \(PlainWords.of(response)), another node's was \(PlainWords.of(known))")
+        "the response is \(PlainWords.of(response)), another node's was \(PlainWords.of(known))")
     }
     self.last = index
     self.answers[index] = response

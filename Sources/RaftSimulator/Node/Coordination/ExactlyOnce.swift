@@ -52,7 +52,7 @@ struct ExactlyOnce {
         guard response == first else {
           throw Self.broken(
             command,
-            "is repeated and answered \(PlainWords.of(response)), not as the first time: "
+            "is retried and gets \(PlainWords.of(response)), not as the first time: "
               + PlainWords.of(first))
         }
       } else {
@@ -61,14 +61,14 @@ struct ExactlyOnce {
         effect = CoordinationEffect(command: command, response: response, context: context)
       }
     case (.open, .opened), (.close, .closed), (.open, .refused), (.once, .refused): break
-    default: throw Self.broken(command, "is answered \(PlainWords.of(response))")
+    default: throw Self.broken(command, "gets the response \(PlainWords.of(response))")
     }
     if let effect {
       let alone = try? self.expected.apply(.plain(effect.command), in: context)
       guard case .done(effect.response) = alone else {
         throw Self.broken(
           effect.command,
-          "is answered \(PlainWords.of(effect.response)), but without a session "
+          "gets \(PlainWords.of(effect.response)), but without a session "
             + PlainWords.of(alone as Any))
       }
     }
@@ -93,7 +93,7 @@ struct ExactlyOnce {
     for case (let command, .answered(let response)) in self.calls {
       guard let place = left[command]?.firstIndex(of: response) else {
         throw Self.broken(
-          command, "was answered \(PlainWords.of(response)), and had no such effect")
+          command, "got the response \(PlainWords.of(response)), and had no such effect")
       }
       left[command]?.remove(at: place)
     }

@@ -9,9 +9,9 @@ extension SimulatedExecutor {
   /// Makes this process one that can simulate: tasks made on a simulating thread run there.
   ///
   /// Process-wide and for good, so it belongs into an executable of its own, or into a child
-  /// process of a test; no library calls it by itself. While no run is under way, and that is
-  /// always so for programs that only call this, tasks run where they would have.
-  /// Calling it again changes nothing.
+  /// process of a test; no library calls it by itself. While no run is in progress, and that is
+  /// always so for programs that only call this, tasks run where they would have. Calling it again
+  /// changes nothing.
   public static func install() {
     guard !SimulatedThread.isInstalled.exchange(true, ordering: .relaxed) else { return }
     _createExecutors(factory: SimulatedExecutors.self)

@@ -7,9 +7,9 @@ import Synchronization
 /// a virtual clock goes on.
 ///
 /// Whatever becomes ready on the simulating thread goes to a list, from which the seed picks the
-/// next job. When the list is empty the clock jumps to the next moment somebody waits for, and
-/// everybody whose moment has come is ready together. Nothing else decides, so the same seed
-/// gives the same run, in every process.
+/// next job. When the list is empty the clock jumps to the next time somebody waits for, and
+/// everybody whose time has come is ready together. Nothing else decides, so the same seed gives
+/// the same run, in every process.
 ///
 /// Work that becomes ready on any other thread has escaped: the run ends at once and says so.
 ///
@@ -67,7 +67,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
   ///   - stepsMax: After how many jobs the run ends anyhow.
   ///   - probe: Called after every job with the number of the choice; `false` ends the run.
   ///   - body: What is run; the run ends when it returns.
-  /// - Precondition: ``install()`` was called, and no other run is under way in this process.
+  /// - Precondition: ``install()`` was called, and no other run is in progress in this process.
   public func run(
     stepsMax: Int, probe: (_ choice: Int) -> Bool = { _ in true },
     body: @escaping @Sendable () async -> Void

@@ -63,7 +63,7 @@ final class CallBook: @unchecked Sendable {
   func end(_ number: Int, _ outcome: Outcome) {
     let call = self.calls[number]
     guard call.outcome == .pending else {
-      self.world.fail(.clientOracle, "a call was answered twice: \(call), then \(outcome)")
+      self.world.fail(.clientOracle, "a call got two responses: \(call), then \(outcome)")
       return
     }
     self.calls[number].outcome = outcome
@@ -170,7 +170,7 @@ extension CallBook.Outcome: CustomStringConvertible {
       responses.map { "\($0.isEffective ? "done" : "mismatch") at \($0.index)" }
         .joined(separator: ", ")
     case .read(let value, let index): "value \(value) as of \(index.map(String.init) ?? "-")"
-    case .refused(let error): "refused, \(PlainWords.of(error))"
+    case .refused(let error): "rejected, \(PlainWords.of(error))"
     case .notRead: "not read"
     case .unknown: "unknown"
     case .done: "done"

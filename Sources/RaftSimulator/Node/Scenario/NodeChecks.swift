@@ -35,7 +35,7 @@ struct NodeChecks {
   private func brokenPromise(of call: CallBook.Call) -> String? {
     switch (call.wish, call.outcome) {
     case (_, .pending):
-      return "never answered"
+      return "no response"
     case (.write(let commands), .written(let responses)):
       return self.lost(commands, responses)
     case (.write(let commands), .refused):
@@ -51,7 +51,7 @@ struct NodeChecks {
   private func lost(
     _ commands: [SimulatedCommand], _ responses: [SimulatedMachine.Response]
   ) -> String? {
-    guard commands.count == responses.count else { return "\(responses.count) answers" }
+    guard commands.count == responses.count else { return "\(responses.count) responses" }
     for (command, response) in zip(commands, responses) {
       guard let place = self.places[command.value] else { return "acknowledged and lost" }
       let line = self.lines[place]
@@ -59,7 +59,7 @@ struct NodeChecks {
         line.isEffective == response.isEffective
       else { return "acknowledged as \(response), applied as \(line)" }
       guard response.found == self.value(of: command.key, before: place) else {
-        return "the register did not hold what the answer \(response) says"
+        return "the register did not hold what the response \(response) says"
       }
     }
     return self.torn(commands)

@@ -43,7 +43,7 @@ final class NodeFaults: @unchecked Sendable {
   func heal() async {
     self.isHealing = true
     self.cluster.network.heal()
-    self.world.note(.fault, "the troubles end", mark: .troublesEnd)
+    self.world.note(.fault, "the faults end", mark: .troublesEnd)
     self.noteCutLinks()
     for station in self.cluster.stations {
       station.pausedUntil = self.world.now
@@ -66,7 +66,7 @@ final class NodeFaults: @unchecked Sendable {
       self.troubleNetwork(fault, at: station)
     case .brokenConnections:
       let peer = self.cluster.leader ?? station
-      self.tell("its connections break, and it lives", peer)
+      self.tell("its connections break, but it keeps running", peer)
       for _ in 1...self.world.draw(1...4) { self.cluster.endConnections(of: peer) }
     case .pause, .pauseLeader: self.pause(station)
     case .slowDisk:
@@ -99,7 +99,7 @@ final class NodeFaults: @unchecked Sendable {
       if self.world.happens(500) { triggers?.purgeLog(through: LogIndex(.max)) }
     case .election:
       self.world.coverage.electionsRequested += 1
-      self.tell("is asked to stand for election", station)
+      self.tell("is asked to campaign", station)
       station.life?.node.triggers
         .startElection(self.world.happens(250) ? .atOnce : .whenPromising)
     case .transfer: self.transfer(to: station)
@@ -121,7 +121,7 @@ final class NodeFaults: @unchecked Sendable {
   private func pause(_ station: NodeStation) {
     self.world.coverage.pauses += 1
     station.pausedUntil = self.world.now + self.world.draw(1_000_000...2_000_000_000)
-    self.tell("stands still", station, mark: .paused(until: station.pausedUntil))
+    self.tell("is paused", station, mark: .paused(until: station.pausedUntil))
   }
 
   /// Does something after a while, unless everything is healed before.

@@ -1,6 +1,6 @@
 public import Raft
 
-/// Puts something of the caller's own between the nodes of a simulated run and what they stand on.
+/// Puts something of the caller's own between the nodes of a simulated run and what they depend on.
 ///
 /// To see whether the simulation would notice a store or a transport with a bug.
 public protocol NodeInterposer: Sendable {

@@ -9,7 +9,7 @@ final class NodePlay: @unchecked Sendable {
   private(set) var clientsShallEnd = false
   private var clientsRunning = 0
   /// What the scenario is doing, for reports of what never ended.
-  private(set) var phase = "founding"
+  private(set) var phase = "bootstrapping"
 
   init(world: NodeWorld, interposer: (any NodeInterposer)?) {
     self.world = world
@@ -96,7 +96,7 @@ final class NodePlay: @unchecked Sendable {
         } catch .witness {
           // It founds nothing.
         } catch {
-          self.world.fail(.liveness, "founding: \(error)")
+          self.world.fail(.liveness, "bootstrapping: \(error)")
         }
       }
     }

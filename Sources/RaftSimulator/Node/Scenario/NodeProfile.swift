@@ -2,12 +2,12 @@ public import Raft
 
 /// How the nodes of a simulated run are set up, and how rough their world is.
 public struct NodeProfile: Sendable {
-  /// How many nodes there are; the first ones found the cluster.
+  /// How many nodes there are; the first ones bootstrap the cluster.
   public var nodeCount = 5
-  /// How many of them found the cluster.
+  /// How many of them bootstrap the cluster.
   public var founderCount = 3
   /// Which nodes are witnesses for as long as they are members; never the first one, and no
-  /// majority of the founders.
+  /// majority of the initial members.
   public var witnesses: Set<NodeID> = []
   /// How many clients call.
   public var clientCount = 4

@@ -71,7 +71,7 @@ public struct NodeSimulation {
     self.guests = guests
   }
 
-  /// Runs from the founding of the cluster to its end; blocks the calling thread.
+  /// Runs from the cluster's bootstrap to its end; blocks the calling thread.
   ///
   /// - Parameter sink: Gets everything that happens, in order; it changes nothing.
   /// - Precondition: ``SimulatedExecutor/install()`` was called in this process, and no other
@@ -114,7 +114,7 @@ public struct NodeSimulation {
     case .deadlocked:
       play.world.fail(
         .liveness,
-        "nothing is ready and nobody sleeps; unanswered: "
+        "nothing is ready and nobody sleeps; pending: "
           + "\(play.book.unanswered.prefix(5).map(\.description)); \(play.state)")
     case .outOfSteps(let steps):
       play.world.fail(.liveness, "not finished after \(steps) steps; \(play.state)")
