@@ -128,7 +128,7 @@ let package = Package(
     module("RaftHTTP", on: ["RaftCollections", "RaftPlatform", "RaftSockets"]),
     // Empty unless the trait is on.
     module("RaftTLS", on: ["RaftPlatform", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
-    module("RaftSessions", on: ["Raft", "RaftConcurrency"]),
+    module("RaftSessions", on: ["RaftCollections", "Raft", "RaftConcurrency"]),
     module("RaftCoordination", on: ["RaftCollections", "Raft", "RaftSessions", "RaftConcurrency"]),
     // Formats.
     module("RaftCodec", on: ["RaftCollections", "RaftEngine", "CRaftChecksum"]),

@@ -41,7 +41,7 @@ extension Decoder {
           ],
         ],
         write: { map in
-          let entries = map.map { SortedMap.Entry(key: $0, value: $1) }
+          let entries = map.map { ValueMap.Entry(key: $0, value: $1) }
           return FrozenMap.members(of: entries, after: UInt8(ascii: "{")) + [UInt8(ascii: "}")]
         },
         read: { bytes in

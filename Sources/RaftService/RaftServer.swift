@@ -141,7 +141,6 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       await opened?.close()
       throw error
     }
-    self.node.logEvents(to: logger)
     (logStore as? FileLogStore)?.reportDamage { [corruption] error in
       logger.log(.error, "corruption found", ["reason": error])
       if options.stopsOnCorruption { corruption.keep(error) }
@@ -182,6 +181,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       return phase == .ready
     }
     guard isReady else { return }
+    self.node.logEvents(to: self.options.logger)
     let failure = await withTaskGroup(of: Void.self) { group -> NodeFailure? in
       group.addTask {
         _ = await self.corruption.race(work)

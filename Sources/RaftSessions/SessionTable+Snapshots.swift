@@ -1,4 +1,5 @@
 import Raft
+import RaftCollections
 
 extension SessionTable {
   /// Stands for a discarded response; a Codable value never begins with it.
@@ -8,7 +9,7 @@ extension SessionTable {
   /// them.
   func write(to sink: SnapshotSink) async throws {
     var piece = PayloadWriter()
-    for id in self.order[self.next...] {
+    for id in self.order {
       guard let session = self.parts[Self.part(of: id)][id] else { continue }
       // A piece holds whole sessions. Only a table that is not limited yet has such a large one.
       guard session.answers.reduce(0, { $0 + $1.bytes }) <= Self.bytesMax else {

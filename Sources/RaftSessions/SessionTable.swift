@@ -1,4 +1,5 @@
 public import Raft
+public import RaftCollections
 
 /// The open sessions and the responses that their clients may still ask for.
 ///
@@ -89,10 +90,9 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   ///
   /// A session leaves the table only when it is looked at. So every server has the same ones, also
   /// after a snapshot was restored.
-  @usableFromInline var order: [UInt64] = []
-  @usableFromInline var next = 0
+  @usableFromInline var order = Deque<UInt64>()
   /// How many sessions there are, with ended ones that are not removed yet.
-  @inlinable var count: Int { self.order.count - self.next }
+  @inlinable var count: Int { self.order.count }
   @usableFromInline var usage = Usage()
   /// The large responses, the oldest first; some may be gone.
   var large: ArraySlice<(session: UInt64, serial: UInt64)> = []
@@ -214,18 +214,12 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   /// of them.
   @inlinable
   mutating func look(_ now: Timestamp) {
-    guard self.next < self.order.count else { return }
-    let id = self.order[self.next]
-    self.next += 1
+    guard let id = self.order.popFirst() else { return }
     let part = Self.part(of: id)
     if self.parts[part][id]?.isExpired(at: now) == false {
       self.order.append(id)
     } else {
       self.replace(id, by: nil)
-    }
-    if self.next > 1024, self.next * 2 > self.order.count {
-      self.order.removeFirst(self.next)
-      self.next = 0
     }
   }
 }

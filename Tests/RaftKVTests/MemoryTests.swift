@@ -37,7 +37,7 @@ struct MemoryTests {
 
   @Test("A removed key does not stay in the tree as a bound")
   func bounds() {
-    var map = raft_kv.SortedMap()
+    var map = ValueMap()
     let keys = (100..<300).map { Key($0.isMultiple(of: 7) ? "\($0) kept" : "\($0) removed") }
     for key in keys { map[key] = VersionedValue(value: "", version: 1) }
     for key in keys where key.text.hasSuffix("removed") { map[key] = nil }

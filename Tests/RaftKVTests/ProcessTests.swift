@@ -121,9 +121,9 @@ struct ProcessTests {
           ["serve", "--id", "2", option, api, other, "127.0.0.1:0"], in: folder)
         #expect(outcome.ending == .exited(2))
         #expect(
-          outcome.errors
-            == "raft-kv: \(option): \(api) is already in use: choose another port, or stop the "
-            + "process that listens there\n")
+          outcome.errors.drop { $0 != " " }
+            == " error server failed node=2 reason=\"\(option): \(api) is already in use: choose another port, or stop the "
+            + "process that listens there\"\n")
       }
     }
   }
@@ -138,7 +138,7 @@ struct ProcessTests {
       let inUse = try await Program.run(Self.serve(1, "--data", data), in: folder)
       #expect(inUse.ending == .exited(2))
       #expect(
-        inUse.errors.hasPrefix("raft-kv: the data folder \(data) cannot be used: process "))
+        inUse.errors.contains("reason=\"the data directory \(data) cannot be used: process "))
       first.signal(SIGTERM)
       #expect(await first.end(within: .seconds(20).patient) == .exited(0))
 

@@ -208,10 +208,11 @@ struct RocksDBTests {
         ], in: folder)
       #expect(outcome.ending == .exited(2))
       #expect(
-        outcome.errors
-          == "raft-kv: the data folder \(folder)/data cannot be used: this raft-kv was built without "
+        outcome.errors.drop { $0 != " " }
+          == " error server failed node=1 reason=\""
+          + "the data directory \(folder)/data cannot be used: this raft-kv was built without "
           + "RocksDB: install librocksdb-dev, and build it with 'swift build --traits RocksDB "
-          + "--product raft-kv'\n")
+          + "--product raft-kv'\"\n")
       #expect(access("\(folder)/data", F_OK) != 0)
     }
   }

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("The map behind the machine")
 struct SortedMapTests {
-  private typealias Map = raft_kv.SortedMap
+  private typealias Map = ValueMap
 
   /// Some keys begin alike, some are long, some are not ASCII; small numbers lie close together.
   private static func key(_ number: UInt64) -> Key {

@@ -31,7 +31,7 @@ package struct LogOptions: Equatable, Sendable {
 
   /// Runs a server with its logger; the reason for which it ended is the last line of the log.
   package func report(
-    of node: NodeID, _ serve: (NodeLogger) async throws -> Void
+    of node: NodeID, in data: String?, _ serve: (NodeLogger) async throws -> Void
   ) async -> Report {
     let logger = NodeLogger.standardError(level: self.level, format: self.format).of(node)
     do {
@@ -42,7 +42,8 @@ package struct LogOptions: Equatable, Sendable {
       let failure =
         switch error {
         case let failure as Failure: failure
-        case is StorageError: Failure(.unusable, "the data directory cannot be used: \(error)")
+        case is StorageError:
+          Failure(.unusable, "the data directory \(data ?? "") cannot be used: \(error)")
         case is ConfigurationError: Failure(.usage, "\(error)")
         case is NodeFailure: Failure(.failed, "the node stopped: \(error)")
         default: Failure(.failed, "\(error)")

@@ -11,7 +11,7 @@ extension KVClient {
   /// Keys may change while many are read; returns the revision from which a watch shows the changes.
   @discardableResult
   func list(
-    under prefix: Key, _ body: (SortedMap.Entry) -> Void
+    under prefix: Key, _ body: (ValueMap.Entry) -> Void
   ) async throws(ClientError) -> UInt64 {
     var revision: UInt64?
     var last: Key?

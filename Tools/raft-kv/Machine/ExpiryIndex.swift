@@ -11,7 +11,7 @@ struct ExpiryIndex: Sendable {
     }
   }
 
-  private var expiries = RaftCollections.SortedMap<Expiry, Void>()
+  private var expiries = SortedMap<Expiry, Void>()
 
   /// When the next key expires, in milliseconds since 1970.
   var next: UInt64? { self.expiries.first?.key.time }

@@ -19,7 +19,7 @@ struct FrozenKeptMap: FrozenState {
     {
       let entries = try rows.compactMap { row in
         try KeptRow.key(in: row.key).map {
-          SortedMap.Entry(key: $0, value: try KeptRow.value(row.value))
+          ValueMap.Entry(key: $0, value: try KeptRow.value(row.value))
         }
       }
       try await sink.write(FrozenMap.members(of: entries, after: separator))

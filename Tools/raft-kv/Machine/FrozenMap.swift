@@ -9,7 +9,7 @@ struct FrozenMap: FrozenState {
   /// A write ends with the entry that reaches this count or size.
   private static let (pieceCount, pieceBytes) = (32, 1 << 20)
 
-  let values: SortedMap
+  let values: ValueMap
   var isExtended = false
 
   /// Writes `{"key":{"value":"…","version":3},…}`, sorted by key, so that equal maps have equal
@@ -18,7 +18,7 @@ struct FrozenMap: FrozenState {
     if self.isExtended { try await sink.write(Array(Self.mark.utf8)) }
     var separator = UInt8(ascii: "{")
     var iterator = self.values.makeIterator()
-    var entries: [SortedMap.Entry] = []
+    var entries: [ValueMap.Entry] = []
     while true {
       var size = 0
       while entries.count < Self.pieceCount, size < Self.pieceBytes, let entry = iterator.next() {
@@ -35,7 +35,7 @@ struct FrozenMap: FrozenState {
   }
 
   /// The members in this order, with `separator` before them and without a closing brace.
-  static func members(of entries: [SortedMap.Entry], after separator: UInt8) -> [UInt8] {
+  static func members(of entries: [ValueMap.Entry], after separator: UInt8) -> [UInt8] {
     var writer = JSONWriter()
     writer.object { writer in
       for entry in entries { writer.member(entry.key.text, entry.value) }

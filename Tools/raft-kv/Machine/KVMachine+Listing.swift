@@ -5,7 +5,7 @@ extension KVMachine {
   struct Listing: Sendable {
     /// The index of a log entry that left the keys like this; watch from here on to stay current.
     let revision: UInt64
-    var entries: [SortedMap.Entry] = []
+    var entries: [ValueMap.Entry] = []
     /// Whether no key follows.
     var isComplete = true
   }

@@ -7,7 +7,7 @@ struct KVMachine: SynchronousStateMachine {
   /// How many keys one command removes because their time is over.
   static let expiriesMax = 1000
 
-  private(set) var values = SortedMap()
+  private(set) var values = ValueMap()
   private(set) var expiries = ExpiryIndex()
   private(set) var history = ChangeHistory()
   /// Whether a command was applied that earlier versions of this program do not know.

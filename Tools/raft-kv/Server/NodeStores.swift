@@ -30,7 +30,7 @@ struct NodeStores: Sendable {
     if let found = Self.kind(of: data), found != options.store {
       throw StorageError(
         .foreign,
-        "\(data) holds a \(found.rawValue) store: serve it with --store \(found.rawValue), or name "
+        "it holds a \(found.rawValue) store: serve it with --store \(found.rawValue), or name "
           + "another directory")
     }
     self = try await Self.open(data, of: options.id, as: options.store, files: options.files)

@@ -10,7 +10,8 @@ struct ServeVerb {
 
   /// Runs the server until it is asked to stop.
   func serve(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    await self.options.log.report(of: NodeID(self.options.id.rawValue)) { logger in
+    await self.options.log.report(of: NodeID(self.options.id.rawValue), in: self.options.data) {
+      logger in
       try await FleetServing(options: self.options, logger: logger).run(until: stop)
     }
   }

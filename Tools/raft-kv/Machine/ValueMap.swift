@@ -1,9 +1,9 @@
 import RaftCollections
 
 /// The keys of the machine with their values.
-typealias SortedMap = RaftCollections.SortedMap<Key, VersionedValue>
+typealias ValueMap = SortedMap<Key, VersionedValue>
 
-extension SortedMap {
+extension ValueMap {
   /// A key and its value.
   struct Entry: Sendable {
     let key: Key
