@@ -254,9 +254,11 @@ struct APITests {
   func otherRoutes() async throws {
     try await ServerUnderTest.with([1]) { servers in
       let server = servers[0]
-      let head = try await server.http.send(
-        HTTPRequest(.head, "/metrics"), to: server.api, within: .seconds(20).patient)
-      #expect(head.status == .ok && head.body.isEmpty)
+      for path in ["/metrics", "/metrics/text", "/switches"] {
+        let head = try await server.http.send(
+          HTTPRequest(.head, path), to: server.api, within: .seconds(20).patient)
+        #expect(head.status == .ok && head.body.isEmpty)
+      }
       for (path, body) in [("/none", nil), ("/write", nil), ("/", nil), ("/metrics", "null")] {
         let response = try await server.ask(path, body)
         #expect(response.status == .notFound)

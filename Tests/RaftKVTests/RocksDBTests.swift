@@ -207,12 +207,12 @@ struct RocksDBTests {
           "\(folder)/data", "--store", "rocksdb",
         ], in: folder)
       #expect(outcome.ending == .exited(2))
-      #expect(
-        outcome.errors.drop { $0 != " " }
-          == " error server failed node=1 reason=\""
-          + "the data directory \(folder)/data cannot be used: this raft-kv was built without "
-          + "RocksDB: install librocksdb-dev, and build it with 'swift build --traits RocksDB "
-          + "--product raft-kv'\"\n")
+      let expected: Substring = """
+         error server failed node=1 reason="the data directory \(folder)/data cannot be used: this \
+        raft-kv was built without RocksDB: install librocksdb-dev, and build it with 'swift build \
+        --traits RocksDB --product raft-kv'"\n
+        """
+      #expect(outcome.errors.drop { $0 != " " } == expected)
       #expect(access("\(folder)/data", F_OK) != 0)
     }
   }

@@ -134,3 +134,7 @@ struct ServerUnderTest: Sendable {
     #expect(text.contains(#""membership":{"configs":[[\#(ids)]]"#))
   }
 }
+
+extension Announcement {
+  var raftAddress: SocketAddress { get throws { try SocketAddress(parsing: self.member.address) } }
+}

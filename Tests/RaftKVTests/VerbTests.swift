@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftHTTP
 import RaftJSON
 import RaftPlatform
+import RaftServing
 import TestPace
 import Testing
 

@@ -33,7 +33,7 @@ struct VersionTests {
       try await ServerUnderTest.formCluster([servers[0]])
       let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
       let (old, raft) = (
-        servers[1], try SocketAddress(parsing: servers[1].announcement.member.address)
+        servers[1], try servers[1].announcement.raftAddress
       )
       _ = try await client.write(Self.delete)
       #expect(try await old.text("/commands") == #"{"Ok":["Set","CompareAndSet"]}"#)

@@ -82,7 +82,7 @@ struct WatchTests {
       _ = try await leader.text("/trigger/purge", #"{"through":1000}"#)
       try await leader.await(noMore: #""purged":null"#, in: "/metrics")
       try await KVClient([leader.api], http: leader.http, patience: .ample)
-        .join(2, api: other.api, raft: SocketAddress(parsing: other.announcement.member.address))
+        .join(2, api: other.api, raft: other.announcement.raftAddress)
       let revision = try await JSONDocument(leader.text("/list", "{}")).root["Ok"]["revision"]
         .uint64()
       _ = try await leader.text("/write", #"{"Set":{"key":"b","value":"2"}}"#)
