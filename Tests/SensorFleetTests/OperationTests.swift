@@ -215,7 +215,7 @@ struct OperationTests {
       let late = Task { try await Self.store(5, in: rig) }
       try await FleetVerification(rig: rig, ledger: before).run()
       try await rig.wait(for: "the server to say so") {
-        rig.all[0].logTail.contains("is full: no readings are stored here")
+        rig.all[0].logTail.contains("error disk is full directory=")
       }
       disk.set(.freeBytes, -1)
       try await FleetVerification(rig: rig, ledger: try await late.value).run()

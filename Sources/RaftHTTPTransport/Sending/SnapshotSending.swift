@@ -6,7 +6,7 @@ public enum SnapshotSending: Hashable, Sendable {
   /// in memory, the receiver two.
   case pieces(bytesMax: Int)
 
-  /// In one message, as openraft's example servers expect it.
+  /// In one message.
   ///
   /// Both sides hold the whole snapshot in memory, and each byte takes up to four in the message,
   /// so the snapshot must be small.
