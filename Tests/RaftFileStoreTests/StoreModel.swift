@@ -70,7 +70,9 @@ enum Step: Hashable, Sendable {
     var ends: [UInt32] = []
     for (place, size) in sizes.enumerated() {
       let mark = UInt8(truncatingIfNeeded: first.rawValue + UInt64(place) + 31 * term)
-      bytes += (0..<size).map { mark ^ UInt8(truncatingIfNeeded: $0) }
+      for start in stride(from: 0, to: size, by: 256) {
+        bytes += Self.patterns[Int(mark)].prefix(size - start)
+      }
       ends.append(UInt32(bytes.count))
     }
     let run = EntryRun(
@@ -78,6 +80,8 @@ enum Step: Hashable, Sendable {
       byteCount: bytes.count, kind: .command, timestamp: Timestamp(nanoseconds: term))
     return EntrySlice(EntryChunk(run: run, bytes: bytes, ends: ends))
   }
+
+  private static let patterns = (0...UInt8.max).map { mark in (0...UInt8.max).map { mark ^ $0 } }
 
   static func vote(_ term: UInt64) -> Step {
     .vote(Vote(leader: LeaderID(term: Term(term), node: 1), isCommitted: false))

@@ -116,7 +116,10 @@ extension [UInt8] {
     if size < self.count {
       self.removeLast(self.count - size)
     } else {
-      self += [UInt8](repeating: 0, count: size - self.count)
+      // By blocks, since debug builds would fill megabytes byte by byte.
+      while self.count < size { self += Self.zeros.prefix(size - self.count) }
     }
   }
+
+  private static let zeros = [UInt8](repeating: 0, count: 1 << 16)
 }
