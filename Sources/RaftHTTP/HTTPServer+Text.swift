@@ -1,7 +1,7 @@
 extension HTTPServer {
   /// Serves requests at this `host:port`, on a thread of its own.
   ///
-  /// Handlers have no time limit, as those that write to a node need it: only the node knows whether
+  /// Handlers have no timeout, as those that write to a node need it: only the node knows whether
   /// a command took effect, and it has limits of its own.
   ///
   /// - Throws: `SocketAddressError` if the text is no address, or `SocketError`.

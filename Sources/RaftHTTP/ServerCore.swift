@@ -74,7 +74,8 @@ final class ServerCore {
   func shutdown(within limit: Duration, _ waiter: CheckedContinuation<Void, Never>) {
     self.waiters.append(waiter)
     self.isDraining = true
-    self.listener?.closeOnLoop()
+    // The listener retains this object, and with it all that the handler uses.
+    self.listener.take()?.closeOnLoop()
     for served in self.connections.values { served.drain() }
     if let earlier = self.drainTimer { self.loop.cancel(earlier) }
     self.drainTimer = self.loop.schedule(after: limit) {

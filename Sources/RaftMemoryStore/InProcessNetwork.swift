@@ -30,7 +30,7 @@ public final class InProcessNetwork: Sendable {
     self.clock = nil
   }
 
-  /// Creates a network without nodes, whose calls end within their time limits on this clock.
+  /// Creates a network without nodes, whose calls end within their timeouts on this clock.
   ///
   /// Use the clock of the nodes.
   public init(clock: any NodeClock) {

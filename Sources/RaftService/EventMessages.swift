@@ -47,7 +47,7 @@ struct EventMessages {
   /// The message; `nil` for what the node has logged by itself.
   private static func message(for change: NodeEvent.Change) -> Message? {
     switch change {
-    case .began(let now): (.info, "node started", now.fields)
+    case .began(let now): now.failure == nil ? (.info, "node started", now.fields) : nil
     case .missed(let count, let now):
       (.notice, "events were not logged", now.fields.merging(["missed": count]) { $1 })
     case .vote(let vote): (.debug, "vote changed", ["vote": vote])
@@ -69,10 +69,9 @@ struct EventMessages {
     case .stateAgrees(let peer, let entry):
       (.notice, "replica agrees again", ["peer": peer, "entry": entry])
     case .clockSkews([]): (.notice, "clocks agree again", [:])
-    case .applyingPaused, .clockSkews: nil
+    case .applyingPaused, .clockSkews, .snapshotFailed: nil
     case .snapshotBegan: (.debug, "building snapshot", [:])
     case .snapshotBuilt(let entry): (.info, "snapshot built", ["entry": entry])
-    case .snapshotFailed: (.warning, "snapshot failed", [:])
     case .snapshotSent(let peer): (.debug, "sending snapshot", ["peer": peer])
     case .snapshotOffered(let entry): (.debug, "receiving snapshot", ["entry": entry])
     case .snapshotReceived(let entry): (.debug, "snapshot received", ["entry": entry])

@@ -129,8 +129,11 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       let address = try options.announcedAddress()
       let transport = try TCPTransport(for: Machine.self, settings)
       opened = transport
+      let wrapped = options.wrapTransport(
+        options.relocation?.transport(over: transport) ?? transport)
+      // A wrapper may not pass the limit on, and a longer command would block the log.
       let node = try makeNode(
-        options.wrapTransport(options.relocation?.transport(over: transport) ?? transport))
+        WrappingTransport(wrapped, commandBytesMax: transport.commandBytesMax) { peer, _ in peer })
       let port = try await transport.open(options.address, for: node)
       (self.node, self.port, self.transport, self.options) = (node, port, transport, options)
       self.member = Member(
@@ -182,9 +185,17 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     }
     guard isReady else { return }
     self.node.logEvents(to: self.options.logger)
+    let fatal = Promise<StorageError>()
     let failure = await withTaskGroup(of: Void.self) { group -> NodeFailure? in
       group.addTask {
-        _ = await self.corruption.race(work)
+        await work()
+        await self.node.shutdown()
+      }
+      group.addTask {
+        guard let error = await self.corruption.value(), await self.becomesDispensable() else {
+          return
+        }
+        fatal.keep(error)
         await self.node.shutdown()
       }
       group.addTask { await self.settleRelocation() }
@@ -199,7 +210,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       }
     }
     await self.close()
-    if let failure = self.corruption.current.map(NodeFailure.storage) ?? failure { throw failure }
+    if let failure = fatal.current.map(NodeFailure.storage) ?? failure { throw failure }
   }
 
   /// Takes part in the cluster until the process is asked to end by SIGTERM, or by Ctrl-C (SIGINT).
@@ -208,7 +219,24 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ///
   /// - Throws: `NodeFailure` if the node stopped by itself.
   public func runUntilTerminated() async throws(NodeFailure) {
-    try await self.run(alongside: { _ = await TerminationSignal.next() })
+    try await self.runUntilTerminated(alongside: { _ = await Promise<Void>().value() })
+  }
+
+  /// Runs the server as ``run(alongside:)`` does; SIGTERM or SIGINT cancels the work, and the server
+  /// stops when that has returned.
+  ///
+  /// - Throws: `NodeFailure` if the node stopped by itself.
+  public func runUntilTerminated(alongside work: @escaping @Sendable () async -> Void)
+    async throws(NodeFailure)
+  {
+    try await self.run {
+      await withTaskGroup(of: Void.self) { group in
+        group.addTask { await work() }
+        group.addTask { _ = await TerminationSignal.next() }
+        await group.next()
+        group.cancelAll()
+      }
+    }
   }
 
   /// Asks the node to stop, and waits until it takes no requests any more; ``run()`` then returns.
@@ -221,6 +249,13 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     }
     await self.node.shutdown()
     if neverRan { await self.close() }
+  }
+
+  /// Waits until the other voters are a quorum; without one, the server could never be rebuilt.
+  private func becomesDispensable() async -> Bool {
+    await self.node.watch(\.effectiveMembership).contains { [id = self.node.id] logged in
+      logged.membership?.isQuorum { $0 != id } == true
+    }
   }
 
   private func settleRelocation() async {

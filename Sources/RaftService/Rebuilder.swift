@@ -6,7 +6,8 @@ public import Raft
 /// let rebuilder = Rebuilder(directory: "data")
 /// options.stopsOnCorruption = true
 /// try await rebuilder.run {
-///   let store = try await FileStore.open(directory: "data", node: 3)
+///   try await FileStore.open(directory: "data", node: 3)
+/// } serve: { store in
 ///   let server = try await RaftServer(
 ///     id: 3, machine: Counter(), logStore: store.log, snapshotStore: store.snapshots, options: options)
 ///   async let _ = rebuilder.rejoin { try await askLeaderToAddVoter(server.member) }
@@ -34,19 +35,26 @@ public struct Rebuilder: Sendable {
   /// Such a server must not bootstrap: it would start a second cluster.
   public var isRebuilding: Bool { self.directory.isBeingRebuilt }
 
-  /// Calls `serve`; whenever that throws because of corruption, moves the data aside and calls it
-  /// again.
+  /// Opens the store and serves; whenever the store or the node finds corruption, moves the data
+  /// aside and starts again.
   ///
-  /// - Parameter serve: Opens the store, and runs a server with a new machine in its initial state.
-  /// - Throws: Any other error of `serve`; the corruption if three rebuilds in a row ended with
+  /// - Parameters:
+  ///   - open: Opens the store in the directory, and no other.
+  ///   - serve: Runs a server with a new machine in its initial state.
+  /// - Throws: Any other error of the two; the corruption if three rebuilds in a row ended with
   ///   corruption before the server rejoined; `StorageError` if the data cannot be moved.
-  public func run(_ serve: () async throws -> Void) async throws {
+  public func run<Store>(open: () async throws -> Store, serve: (Store) async throws -> Void)
+    async throws
+  {
     var attempts = 0
     while true {
+      var isOpen = false
       do {
-        return try await serve()
+        let store = try await open()
+        isOpen = true
+        return try await serve(store)
       } catch {
-        var cause = error as? StorageError
+        var cause = isOpen ? nil : error as? StorageError
         if case NodeFailure.storage(let stored) = error { cause = stored }
         attempts = self.isRebuilding ? attempts + 1 : 1
         guard let cause, cause.kind == .corrupted, attempts <= 3, !Task.isCancelled else {

@@ -26,6 +26,8 @@ public struct ServerOptions: Sendable {
   public var logger = NodeLogger.standardError()
   /// Whether the server stops with `NodeFailure.storage` as soon as the file store's scrubber finds
   /// corruption, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
+  ///
+  /// A server whose vote every quorum needs does not stop.
   public var stopsOnCorruption = false
   /// Whether the server raises the process's limit of open files to the hard limit.
   public var raisesDescriptorLimit = true

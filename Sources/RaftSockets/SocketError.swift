@@ -30,7 +30,7 @@ public enum SocketError: Error, Equatable, Sendable {
   /// The operating system reported another error; `code` is its errno.
   case system(operation: String, code: Int32)
 
-  /// The operation that exceeded its time limit.
+  /// The operation that exceeded its timeout.
   public enum Waiting: String, Equatable, Sendable {
     /// Making a connection.
     case connect

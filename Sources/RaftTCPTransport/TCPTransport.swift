@@ -69,13 +69,19 @@ public final class TCPTransport: Transport {
   ///   - machine: The state machine's type; its media type decides how commands are written as
   ///     JSON.
   ///   - configuration: The limits and options.
-  /// - Throws: ``TCPTransportError`` if the system provides no thread or descriptor.
+  /// - Throws: ``TCPTransportError`` if a limit is below 1, or the system provides no thread or
+  ///   descriptor.
   public init<Machine: StateMachine>(
     for machine: Machine.Type, _ configuration: Configuration = Configuration()
   ) throws(TCPTransportError) {
-    precondition(
-      configuration.snapshotBytesPerSecondMax ?? 1 > 0,
-      "snapshotBytesPerSecondMax is at least 1, or nil")
+    guard
+      min(
+        configuration.snapshotBytesPerSecondMax ?? 1, configuration.messageBytesMax,
+        configuration.connectionsMax) > 0
+    else {
+      throw TCPTransportError(
+        "snapshotBytesPerSecondMax, messageBytesMax and connectionsMax must be at least 1")
+    }
     do throws(SocketError) {
       self.loop = try EventLoop.start(named: "raft-transport")
     } catch {
@@ -103,7 +109,7 @@ public final class TCPTransport: Transport {
   /// ``Configuration/messageBytesMax``, since any peer may need it as JSON in Base64.
   public var commandBytesMax: Int? { self.json.commandBytesMax }
 
-  /// How many connections were rejected, or ended by an error or a time limit.
+  /// How many connections were rejected, or ended by an error or a timeout.
   public var troubleCount: Int { self.log.count }
 
   /// Makes a connection to a member; it connects when the first message is sent.

@@ -62,6 +62,7 @@ struct RaftServerTests {
     let messages = Guarded<[String]>([])
     var options = ServerOptions(address: "127.0.0.1:0")
     options.transport.messageBytesMax = 1 << 18
+    options.wrapTransport = { Wrapper(base: $0) }
     options.logger = NodeLogger(level: .notice) { record in
       messages.withLock { $0.append(record.description) }
     }
@@ -84,38 +85,59 @@ struct RaftServerTests {
     #expect(!log.contains { $0.hasPrefix("node started") })
   }
 
-  @Test(
-    "Corruption that the scrubber finds is logged, and stops the server if that is wanted",
-    arguments: [false, true])
-  func corruption(stops: Bool) async throws {
+  @Test("Corruption is logged, and stops a server that the quorum does not need")
+  func corruption() async throws {
     try await Self.withFolder { folder in
-      let logged = Promise<String>()
-      var options = ServerOptions(address: "127.0.0.1:0")
-      options.stopsOnCorruption = stops
-      options.logger = NodeLogger(level: .error) { logged.keep($0.message) }
-      let store = try await FileStore.open(directory: folder, node: 1)
-      let server = try await RaftServer(
-        id: 1, machine: Tape(), logStore: store.log, snapshotStore: store.snapshots,
-        options: options)
-      let end = Task { try await server.run() }
-      try await server.node.bootstrap(with: [server.member])
-      try await server.node.wait(for: .servingLeader, within: Self.limit)
-      _ = try await server.node.write([1])
-      server.node.triggers.buildSnapshot()
-      _ = await server.node.metricsUpdates.first { $0.snapshot != nil }
-      for name in try SystemFileSystem().names(in: "\(folder)/snapshots") {
-        #expect(Output.write("other", toFile: "\(folder)/snapshots/\(name)"))
+      func start(_ id: NodeID) async throws -> (server: RaftServer<Tape>, logged: Promise<String>) {
+        let logged = Promise<String>()
+        var options = ServerOptions(address: "127.0.0.1:0")
+        options.stopsOnCorruption = true
+        options.logger = NodeLogger(level: .error) { logged.keep($0.message) }
+        let store = try await FileStore.open(directory: "\(folder)/\(id)", node: id)
+        let server = try await RaftServer(
+          id: id, machine: Tape(), logStore: store.log, snapshotStore: store.snapshots,
+          options: options)
+        return (server, logged)
       }
-      #expect(await logged.value(within: Self.limit) == "corruption found")
-      if stops {
+      let (voter, learner) = try await (start(1), start(2))
+      let end = Task { try await learner.server.run() }
+      try await Self.with(voter.server) { node in
+        try await node.bootstrap(with: [voter.server.member])
+        try await node.wait(for: .servingLeader, within: Self.limit)
+        _ = try await node.addLearner(learner.server.member)
+        for (server, logged) in [voter, learner] {
+          _ = await server.node.metricsUpdates.first { $0.applied != nil }
+          server.node.triggers.buildSnapshot()
+          _ = await server.node.metricsUpdates.first { $0.snapshot != nil }
+          let snapshots = "\(folder)/\(server.node.id)/snapshots"
+          for name in try SystemFileSystem().names(in: snapshots) {
+            #expect(Output.write("other", toFile: "\(snapshots)/\(name)"))
+          }
+          #expect(await logged.value(within: Self.limit) == "corruption found")
+        }
         let failure = await #expect(throws: NodeFailure.self) { try await end.value }
-        #expect(failure == store.log.damage.first.map(NodeFailure.storage))
-      } else {
-        #expect(try await server.node.write([2]) == 2)
-        await server.shutdown()
-        try await end.value
+        #expect(failure?.description.contains("\(folder)/2/snapshots/") == true)
+        #expect(try await node.write([1]) == 1)
       }
     }
+  }
+
+  @Test("A server that has stopped releases its node")
+  func released() async throws {
+    weak var retained: MemoryLogStore?
+    do {
+      let log = MemoryLogStore()
+      retained = log
+      var options = ServerOptions(address: "127.0.0.1:0")
+      options.logger = NodeLogger { _ in }
+      let server = try await RaftServer(
+        id: 1, machine: Tape(), logStore: log, snapshotStore: MemorySnapshotStore(),
+        options: options)
+      try await server.run { _ = try? await server.node.bootstrap(with: [server.member]) }
+    }
+    let deadline = ContinuousClock.now + Self.limit
+    while retained != nil, ContinuousClock.now < deadline { await Task.yield() }
+    #expect(retained == nil)
   }
 
   @Test("A record is one line, whatever its values contain")
@@ -203,6 +225,13 @@ struct RaftServerTests {
       exit(7)
     }
   }
+}
+
+/// A transport that does not pass the limit of commands on.
+private struct Wrapper: Transport {
+  let base: any Transport
+
+  func connection(to member: Member) -> any PeerConnection { self.base.connection(to: member) }
 }
 
 /// Sends this process SIGTERM as soon as it handles the signal; before, the signal would end it at once.

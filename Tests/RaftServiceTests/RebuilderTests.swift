@@ -14,7 +14,11 @@ struct RebuilderTests {
     // With a slash at its end it is the same directory.
     let rebuilder = Rebuilder(directory: data + "/", logger: NodeLogger { _ in })
     await #expect(throws: StorageError(.io, "other")) {
-      try await rebuilder.run { throw StorageError(.io, "other") }
+      try await rebuilder.run(
+        open: { () -> Int in throw StorageError(.io, "other") }, serve: { _ in })
+    }
+    await #expect(throws: StorageError(.corrupted, "another store")) {
+      try await rebuilder.run(open: {}, serve: { throw StorageError(.corrupted, "another store") })
     }
     await rebuilder.rejoin { Issue.record("nothing was rebuilt") }
     var starts = 0
@@ -25,7 +29,10 @@ struct RebuilderTests {
         #expect(mkdir(data, 0o700) == 0)
         #expect(Output.write("\(starts)", toFile: data + "/IDENTITY"))
         let error = StorageError(.corrupted, "\(starts)")
-        throw starts == 2 ? NodeFailure.storage(error) : error
+        guard starts == 2 else { throw error }
+        return error
+      } serve: { (error: StorageError) in
+        throw NodeFailure.storage(error)
       }
     }
     for number in 1...3 {

@@ -141,6 +141,14 @@ struct ProgramTests {
 
 @Suite("The words of sensor-fleet")
 struct InvocationTests {
+  @Test("The help of each subcommand names all its options")
+  func helpNamesOptions() {
+    for subcommand in Invocation.subcommands {
+      let help = Invocation.help(on: subcommand.name)
+      for option in subcommand.guide.options { #expect(help.contains("  --\(option.name)")) }
+    }
+  }
+
   @Test(
     "What makes no sense is refused with what was expected",
     arguments: [

@@ -33,6 +33,8 @@ extension EngineDriver {
     case .snapshotReceived(let snapshot, let ticket):
       self.received = snapshot
       self.step(.snapshotReceived(snapshot.meta, ticket))
+      self.execute()
+      self.received = nil
     case .receptionFailed(let ticket, let error):
       if case .request(let offer as SnapshotOffer)? = self.takeQuestion(ticket) {
         offer.reply.resume(returning: .failure(.interrupted(error)))
@@ -58,10 +60,7 @@ extension EngineDriver {
     case .versionAssumed(let version, let peer):
       self.assume(version, of: peer)
     case .snapshotFailed(let error):
-      if case EncodingError.invalidValue(_, let context) = error {
-        self.core.log(
-          .error, "state cannot be encoded, so the log grows", ["reason": context.debugDescription])
-      }
+      self.core.logSnapshotFailure(error)
       self.step(.snapshotBuildFailed)
     case .watched:
       break

@@ -227,7 +227,6 @@ struct EngineDriver {
       }
       self.handle(consume event)
       self.execute()
-      if self.received != nil { self.received = nil }
       self.keepAsked()
     }
     if !self.batch.writes.ends.isEmpty, self.failure == nil { self.proposeWrites(of: core) }

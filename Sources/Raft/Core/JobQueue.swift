@@ -108,7 +108,7 @@ final class JobQueue<Job: Sendable>: Sendable {
   /// Removes and returns all waiting jobs.
   func removeAll() -> [Job] {
     self.state.withLock { state in
-      defer { state.jobs.removeAll() }
+      defer { state.jobs = Deque() }
       return Array(state.jobs)
     }
   }

@@ -158,7 +158,8 @@ struct LogTail {
   /// Removes the writers of all entries from this index on, unless the machine has them.
   mutating func takeWriters(from index: LogIndex) -> [Writer] {
     var taken: [Writer] = []
-    for place in self.items.indices where self.items[place].slice.last >= index {
+    for place in self.items.indices
+    where !self.items[place].writers.isEmpty && self.items[place].slice.last >= index {
       taken.append(contentsOf: self.items[place].writers)
       self.items[place].writers = []
     }

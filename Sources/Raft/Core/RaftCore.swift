@@ -124,6 +124,15 @@ final class RaftCore: Sendable {
     logger?.of(self.id).log(level, message, fields)
   }
 
+  /// Logs the reason; a machine may decline snapshots, so only a logger hears of all errors.
+  func logSnapshotFailure(_ error: any Error) {
+    if case EncodingError.invalidValue(_, let context) = error {
+      self.log(.error, "snapshot failed", ["reason": context.debugDescription])
+    } else if self.warnings.withLock({ $0 != nil }) {
+      self.log(.warning, "snapshot failed", ["reason": error])
+    }
+  }
+
   /// Sends the core an event; it is dropped if the node has stopped.
   func post(_ event: consuming Event) {
     _ = self.mailbox.post(event)

@@ -61,11 +61,11 @@ public struct NodeLogger: Sendable {
   }
 
   /// A logger that writes one line to standard error for each record.
+  ///
+  /// A thread does the writing. While its reader is 1 MiB behind, records are dropped; the next one
+  /// has their number in the field `dropped_before`.
   public static func standardError(level: Level = .info, format: Format = .text) -> NodeLogger {
-    NodeLogger(level: level) { record in
-      let line = record.line(format) + "\n"
-      while write(STDERR_FILENO, line, line.utf8.count) < 0, errno == EINTR {}
-    }
+    NodeLogger(level: level) { LineWriter.standardError.add($0, as: format) }
   }
 
   /// Logs a message with the descriptions of these values, unless its level is too low.
@@ -104,7 +104,7 @@ extension NodeLogger.Record: CustomStringConvertible {
     guard format == .json else { return "\(self.date) \(self.level.rawValue) \(self)" }
     let head = [("time", self.date), ("level", self.level.rawValue), ("message", self.message)]
     let fields = self.fields.sorted(by: <).map { name, value in
-      (head.contains { $0.0 == name } ? "fields.\(name)" : name, value)
+      (head.contains { $0.0 == name } || name.hasPrefix("fields.") ? "fields.\(name)" : name, value)
     }
     let members = (head + fields).map { "\"\(Self.escaped($0))\":\"\(Self.escaped($1))\"" }
     return "{\(members.joined(separator: ","))}"

@@ -22,7 +22,7 @@ public struct Configuration: Hashable, Sendable {
   /// Whether election timeouts and heartbeat intervals have an effect; default `true`.
   ///
   /// If `false`, no election and no heartbeat is due, as if ``isElectionEnabled`` and
-  /// ``isHeartbeatEnabled`` were off too; other time limits still apply. These three are for tests
+  /// ``isHeartbeatEnabled`` were off too; other timeouts still apply. These three are for tests
   /// and maintenance. They and ``isPreVoteEnabled`` are initial values: ``RaftNode/switches``
   /// changes them later.
   public var isTickEnabled = true
@@ -83,9 +83,9 @@ public struct Configuration: Hashable, Sendable {
   /// One append is always sent, whatever its size, so at most this many bytes and one append are
   /// kept for a peer.
   public var inflightBytesMax = 16 << 20
-  /// The time limit of an append or heartbeat; default 500 ms.
+  /// The timeout of an append or heartbeat; default 500 ms.
   public var appendTimeout: Duration = .milliseconds(500)
-  /// The time limit of a whole snapshot, sent or received; default 5 minutes.
+  /// The timeout of a whole snapshot, sent or received; default 5 minutes.
   public var snapshotTimeout: Duration = .seconds(300)
   /// The longest pause between two pieces of a snapshot that is being received; default 10 s.
   ///

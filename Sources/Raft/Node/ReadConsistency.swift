@@ -15,7 +15,7 @@ public struct ReadConsistency: Hashable, Sendable {
   ///
   /// A node that does not lead can ask for ``ReadPolicy/readIndex`` and ``ReadPolicy/lease``. For
   /// ``ReadPolicy/custom(ageMax:ifStale:within:)`` it asks as for ``ReadPolicy/readIndex``, which is
-  /// always fresh enough, and takes `within` for the time limit of the whole read.
+  /// always fresh enough, and takes `within` for the timeout of the whole read.
   public static func linearizable(_ policy: ReadPolicy) -> ReadConsistency {
     ReadConsistency(policy: policy)
   }

@@ -2,7 +2,7 @@ public import Raft
 public import RaftHTTP
 internal import RaftSockets
 
-/// Carries Raft messages as JSON over HTTP/1.1, in the format of openraft's example servers.
+/// Carries Raft messages as JSON over HTTP/1.1.
 ///
 /// A member's address is the `host:port` of its raft port, where a ``RaftHTTPHandler`` responds.
 /// Several requests to one member run at once, each on its own connection. All methods may be

@@ -6,7 +6,7 @@ enum TimeRules {
   static let cases = [Self.silence, Self.lateAnswers, Self.cut]
 
   private static let inTime =
-    "Each call ends within its time limit, with a response from the peer or an error that says "
+    "Each call ends within its timeout, with a response from the peer or an error that says "
     + "whether the peer may have received the request"
   private static let limit = Duration.milliseconds(300)
 

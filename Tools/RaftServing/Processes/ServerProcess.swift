@@ -78,7 +78,8 @@ package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
     let child = try await self.launch(with: options)
     if await child.line(within: .seconds(30)) != nil || self.isEndExpected { return }
     if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
-    await self.killAndReap()
+    // A process that has closed its output is about to end by itself.
+    if await child.end(within: .seconds(1)) == nil { await self.kill() }
     throw Failure(.failed, "a server does not start: \(self.logTail)")
   }
 
@@ -108,7 +109,10 @@ package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
   /// Kills the process, and waits until it is gone.
   package func kill() async {
     self.expectEnd()
-    await self.killAndReap()
+    guard let child else { return }
+    child.signal(SIGKILL)
+    // In a task of its own, so that a cancelled caller leaves no process behind.
+    _ = await Task { await child.end(within: .seconds(30)) }.value
   }
 
   /// Sends SIGTERM, and waits for exit status 0.
@@ -127,13 +131,6 @@ package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
     guard ending == .exited(0) else {
       throw Failure(.failed, "server \(self.id) did not stop cleanly: \(ending)")
     }
-  }
-
-  private func killAndReap() async {
-    guard let child else { return }
-    child.signal(SIGKILL)
-    // In a task of its own, so that a cancelled caller leaves no process behind.
-    _ = await Task { await child.end(within: .seconds(30)) }.value
   }
 
   // MARK: The log

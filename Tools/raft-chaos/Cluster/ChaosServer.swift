@@ -141,6 +141,8 @@ final class ChaosServer: Sendable {
 
   /// What it said of damage.
   var wordsOnDamage: [String] {
-    self.process.logLines.filter { $0.contains(" rebuilding after corruption ") }.map(String.init)
+    self.process.logLines.filter {
+      $0.contains(" corruption found ") || $0.contains(" after corruption ")
+    }.map(String.init)
   }
 }

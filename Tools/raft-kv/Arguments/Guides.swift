@@ -30,7 +30,7 @@ extension Guide {
     Option(
       "rebuild-from", "ADDRS",
       "After corruption: move the data aside, start empty, and ask these servers (API "
-        + "addresses) to add this one again. Default: report the corruption and stop."),
+        + "addresses) to add this one again. Default: log it, and stop if the data is needed."),
     Option(
       "role", "replica|witness",
       "A witness votes and holds no data; the membership must agree. Default: replica."),

@@ -26,16 +26,18 @@ struct KVServer: Sendable {
   func run(
     until stop: Promise<ExitCode>, whenReady: @escaping @Sendable (Announcement) -> Void
   ) async throws {
-    guard let rebuilder else { return try await self.runOnce(until: stop, whenReady) }
-    try await rebuilder.run { try await self.runOnce(until: stop, whenReady) }
+    let open = { try await (self.host(), NodeStores(self.options)) }
+    guard let rebuilder else { return try await self.serve(open(), until: stop, whenReady) }
+    try await rebuilder.run(open: open) { try await self.serve($0, until: stop, whenReady) }
   }
 
-  private func runOnce(
-    until stop: Promise<ExitCode>, _ whenReady: @escaping @Sendable (Announcement) -> Void
+  private func serve(
+    _ parts: (ServerHost, NodeStores), until stop: Promise<ExitCode>,
+    _ whenReady: @escaping @Sendable (Announcement) -> Void
   ) async throws {
-    try await self.host().run(until: stop, whenReady: whenReady) { settings in
-      let stores = try await NodeStores(self.options)
-      return try await RaftServer(
+    let (host, stores) = parts
+    try await host.run(until: stop, whenReady: whenReady) { settings in
+      try await RaftServer(
         id: self.options.id, machine: stores.machine, logStore: stores.log,
         snapshotStore: stores.snapshots, options: settings)
     } service: { node, member, http, port in

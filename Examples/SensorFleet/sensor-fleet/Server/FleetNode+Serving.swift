@@ -50,7 +50,7 @@ extension FleetNode {
         self.noteFleet()
         told = ""
       } catch {
-        if !Task.isCancelled, told != error.description {
+        if !Task.isCancelled, self.node.metrics.failure == nil, told != error.description {
           logger.log(.warning, "renewing ownership failed", ["reason": error])
         }
         told = error.description
