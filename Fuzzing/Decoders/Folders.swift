@@ -44,8 +44,22 @@ extension Decoder {
   ///
   /// Nothing but a store writes one, so the bytes stay as they are.
   static var stores: Decoder {
-    Decoder(
-      "stores", segments.map(Self.bytes(of:)), write: { $0 },
+    // Random records need not continue the segment before them, as those of a store do.
+    let leader = LeaderID(term: 5, node: 6)
+    let run = EntryRun(
+      leader: leader, first: 8, count: 3, byteCount: 3, kind: .command, timestamp: .epoch)
+    let records: [LogRecord] = [
+      .purge(through: LogID(leader: leader, index: 7)),
+      .vote(Vote(leader: leader, isCommitted: true)),
+      .entries(EntryBlock(run: run, bytes: [1, 2, 3], ends: [1, 2, 3])),
+      .truncate(after: LogID(leader: leader, index: 9)),
+      .commitWatermark(LogID(leader: leader, index: 8)), .seal,
+    ]
+    let corpus = segments.map {
+      Segment(header: $0.header, records: Array(records.prefix($0.records.count)))
+    }
+    return Decoder(
+      "stores", corpus.map(Self.bytes(of:)), write: { $0 },
       read: { bytes in
         let (segment, header) = try Self.sealedSegment(bytes)
         let disk = SimulatedFileSystem(journal: .nothing)

@@ -66,8 +66,9 @@ struct RaftServerTests {
     options.logger = NodeLogger(level: .notice) { record in
       messages.withLock { $0.append(record.description) }
     }
+    let store = MemoryLogStore()
     let server = try await RaftServer(
-      id: 1, machine: Tape(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+      id: 1, machine: Tape(), logStore: store, snapshotStore: MemorySnapshotStore(),
       options: options)
     try await server.run {
       await withTaskExecutorPreference(server.executor) {
@@ -77,6 +78,9 @@ struct RaftServerTests {
           try await server.node.write([UInt8](repeating: 0, count: 1 << 18))
         }
         #expect((try? await server.node.write([1])) == 1)
+        // The short entry does not keep the memory of the rejected one.
+        let entries = try? await store.entries(from: 0, through: 9, byteLimit: .max)
+        #expect(entries?.last { $0.byteCount == 1 }?.chunk.bytes.capacity ?? .max < 100)
       }
     }
     let log = messages.withLock { $0 }

@@ -76,7 +76,7 @@ extension EngineDriver {
     var opened: Instant?
     if run.kind == .command {
       let writes = self.takeBatch()
-      chunk = EntryChunk(run: run, bytes: writes.payloads.buffer, ends: writes.ends)
+      chunk = EntryChunk(run: run, bytes: writes.payloads.buffer.compact, ends: writes.ends.compact)
       writers = writes.writers
       opened = writes.opened
     } else {

@@ -44,3 +44,14 @@ extension Mailbox.WriteBatch {
         first: first, last: self.ends.count - 1, form: writer.form, token: writer.token))
   }
 }
+
+extension Array {
+  /// The elements without much spare capacity, which rejected writes leave in a batch.
+  ///
+  /// Caches count entries by their length, so nothing would limit that memory.
+  @inline(__always)
+  var compact: Self {
+    self.capacity - self.count <= Swift.min(self.count + 64, 1 << 20)
+      ? self : self.withUnsafeBufferPointer { Array($0) }
+  }
+}

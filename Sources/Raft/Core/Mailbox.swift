@@ -23,7 +23,7 @@ final class Mailbox: Sendable {
     }
 
     mutating func removeAll() {
-      self.payloads.buffer.removeAll(keepingCapacity: true)
+      self.payloads.buffer = []
       self.ends.removeAll(keepingCapacity: true)
       self.writers.removeAll(keepingCapacity: true)
       self.bounds.removeAll(keepingCapacity: true)

@@ -263,7 +263,7 @@ struct LogWriter: Sendable {
       }
     }
     if end - self.aheadEnd >= Self.aheadSize { self.aheadEnd = end }
-    self.buffer.removeAll()
+    if self.buffer.count > 4 << 20 { self.buffer = ByteWriter() } else { self.buffer.removeAll() }
   }
 
   private mutating func sync() throws(StorageError) {

@@ -5,7 +5,7 @@
 
 /// Has all threads take memory from one place. In the places that glibc gives to further threads, it
 /// asks the system for every single page, which a program feels that keeps millions of texts.
-/// Large blocks go back to the system when they are freed.
+/// Large blocks go back to the system when they are freed, and threads get stacks of 1 MiB.
 ///
 /// To be called before there are other threads.
 void raft_share_memory(void);

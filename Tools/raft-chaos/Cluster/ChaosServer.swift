@@ -26,6 +26,8 @@ final class ChaosServer: Sendable {
     var flips: [SealedData.Flip] = []
   }
 
+  /// Held while the certificate is written, which a start and a fault may do at once.
+  private let issuing = Guarded(())
   let id: NodeID
   let place: NetworkPlace
   /// Everything that belongs to it.
@@ -71,7 +73,9 @@ final class ChaosServer: Sendable {
 
   /// Gives it a new certificate, which its next connections use.
   func renewCertificate() throws(Failure) {
-    try self.launch.certificates?.issue(member: self.id.rawValue)
+    try self.issuing.withLock { _ throws(Failure) in
+      try self.launch.certificates?.issue(member: self.id.rawValue)
+    }
   }
 
   // MARK: Its process
