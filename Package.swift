@@ -220,8 +220,8 @@ let package = Package(
     program(
       "sensor-fleet",
       on: [
-        "RaftCollections", "Raft", "RaftFileStore", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
-        "RaftConcurrency", "RaftCodec", "RaftFiles", "RaftCommandLine", "RaftServing",
+        "CRaftMemory", "RaftCollections", "Raft", "RaftFileStore", "RaftHTTP", "RaftHTTPTransport",
+        "RaftJSON", "RaftConcurrency", "RaftCodec", "RaftFiles", "RaftCommandLine", "RaftServing",
         "RaftService", "SensorFleetModel",
       ],
       in: "Examples/SensorFleet"),

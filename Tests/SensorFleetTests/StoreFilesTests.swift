@@ -255,6 +255,27 @@ struct StoreFilesTests {
     #expect(names.first?.hasPrefix("0000") == false)
   }
 
+  @Test("A store reports when too many records wait to be merged")
+  func backlog() async throws {
+    let store = try await StoreThread.open(
+      "f", of: ServerID(1), SimulatedFileSystem(), recentBytes: 0)
+    let payload = Array(String(repeating: "x", count: 7 << 20).utf8)
+    for number in 1...2 {
+      let record = ShardRecord(
+        point: LogPoint(sequence: UInt64(number), epoch: Epoch(1)), payload: payload)
+      await withCheckedContinuation { continuation in
+        store.submit { store throws(StoreError) in
+          _ = try store.append([record], to: Self.shard)
+          return { continuation.resume() }
+        } orElse: {
+          continuation.resume()
+        }
+      }
+      #expect(store.tally.withLock { $0.isBacklogged } == (number == 2))
+    }
+    await store.end()
+  }
+
   @Test("Whoever waits for a store that fails is told")
   func failure() async throws {
     let files = SimulatedFileSystem()

@@ -1,3 +1,4 @@
+import CRaftMemory
 import Raft
 import RaftCommandLine
 import RaftConcurrency
@@ -11,6 +12,7 @@ enum Main {
   static let program = "sensor-fleet"
 
   static func main() {
+    raft_share_memory()
     let invocation = Invocation.parseOrExit()
     let (parent, interruption): (Int32?, ProgramRun.Interruption) =
       switch invocation {

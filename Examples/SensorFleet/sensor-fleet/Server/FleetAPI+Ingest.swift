@@ -186,6 +186,7 @@ extension FleetAPI {
     _ attempt: IngestAttempt
   ) async -> IngestOutcome {
     if owner == self.fleet.id {
+      if self.isBacklogged { return .unknown }
       return await self.fleet.host.ingest(block.bytes, count: count, into: shard, attempt)
     }
     guard let address = self.fleet.address(of: owner),
@@ -207,8 +208,11 @@ extension FleetAPI {
     }
   }
 
+  private var isBacklogged: Bool { self.fleet.host.store.tally.withLock { $0.isBacklogged } }
+
   /// Stores readings that another server forwarded, if this server owns their shard.
   func ingestHere(_ request: HTTPRequest) async -> HTTPResponse {
+    if self.isBacklogged { return Self.busy }
     guard let place = request.queryValue("shard").flatMap({ Int($0) }),
       let shard = self.fleet.host.configuration.shard(ShardID(max(0, place)))?.shard, place >= 0
     else { return .text("shard: there is no such shard\n", .badRequest) }

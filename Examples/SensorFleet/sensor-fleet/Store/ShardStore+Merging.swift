@@ -46,7 +46,7 @@ extension ShardStore {
     self.nextLook = now + Self.lookInterval
     let isSweep = now >= self.nextSweep
     if isSweep { self.nextSweep = now + Self.sweepInterval }
-    let isLogLong = self.logs.values.reduce(0) { $0 + $1.recentBytes } > self.recentBytesMax
+    let isLogLong = self.recentBytes > self.recentBytesMax
     guard isSweep || isLogLong else { return nil }
     var sweep = Sweep()
     if isSweep {
@@ -66,6 +66,11 @@ extension ShardStore {
       merges: merges, births: self.logs.values.compactMap(\.birthWithoutBlocks),
       logEnd: self.logEnd, folder: self.blockFolder, number: self.newestFile, files: self.files)
   }
+
+  /// Whether merging has fallen so far behind that memory would grow without limit.
+  var isBacklogged: Bool { self.recentBytes > 3 * max(self.recentBytesMax, 4 << 20) }
+
+  private var recentBytes: Int { self.logs.values.reduce(0) { $0 + $1.recentBytes } }
 
   /// The files that shards use less than half of.
   private var poorFiles: Set<UInt64> {

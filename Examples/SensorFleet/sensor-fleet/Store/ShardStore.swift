@@ -14,6 +14,8 @@ final class ShardStore {
     var syncs = 0
     /// Whether the disk has no room for readings.
     var isFull = false
+    /// Whether so many records wait in memory to be merged that new readings must wait.
+    var isBacklogged = false
     /// Why records are not merged; empty if they are.
     var trouble = ""
   }

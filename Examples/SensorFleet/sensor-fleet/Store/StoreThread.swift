@@ -164,7 +164,8 @@ final class StoreThread: Sendable {
   }
 
   private func report() {
-    let tally = self.desk.store.tally
+    var tally = self.desk.store.tally
+    tally.isBacklogged = self.desk.store.isBacklogged
     self.tally.withLock { $0 = tally }
   }
 
