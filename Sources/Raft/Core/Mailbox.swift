@@ -265,12 +265,13 @@ final class Mailbox: Sendable {
   ) throws(WriteError) {
     let entries = writes.ends.count
     let bytes = writes.payloads.buffer.count
+    var encoded = 0
     for number in 0..<count {
-      let start = writes.payloads.buffer.count
       encode(&writes.payloads, number)
-      let length = writes.payloads.buffer.count - start
-      let encoded = writes.payloads.buffer.count - bytes
-      let total = encoded + (number + 1) * EntryChunk.entryOverhead
+      // Sizes in memory, which `room` bounds, cannot overflow.
+      let length = writes.payloads.buffer.count &- bytes &- encoded
+      encoded &+= length
+      let total = encoded &+ (number &+ 1) &* EntryChunk.entryOverhead
       guard length <= self.writeBytesMax, total <= room, writes.payloads.refusal == nil else {
         writes.ends.removeLast(writes.ends.count - entries)
         writes.payloads.buffer.removeLast(encoded)
@@ -281,7 +282,7 @@ final class Mailbox: Sendable {
         throw total > self.pendingBytesMax
           ? .tooLarge(bytes: total, limit: self.pendingBytesMax) : .overloaded
       }
-      writes.ends.append(UInt32(writes.payloads.buffer.count))
+      writes.ends.append(UInt32(bytes &+ encoded))
     }
   }
 
