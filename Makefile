@@ -2,6 +2,8 @@
 # The former needs the Swift toolchain, make, bash, awk, curl, git and jq. Results go to .build.
 
 SWIFT ?= swift
+# Package.swift makes warnings errors if this is 1.
+export SWIFT_RAFT_STRICT ?= 1
 # How long `make soak` goes on.
 SOAK_MINUTES ?= 60
 # How long `make fuzz` tries each decoder, and which; all if none is named.

@@ -9,7 +9,11 @@ let language: [SwiftSetting] = [
   .enableUpcomingFeature("MemberImportVisibility"),
   .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
 ]
-let strict: [SwiftSetting] = language + [.treatAllWarnings(as: .error)]
+/// Warnings are errors only in the project's own checks, whose Makefile sets this variable: Xcode
+/// and Swift Build suppress the warnings of dependencies, which conflicts with the setting.
+let strict: [SwiftSetting] =
+  language
+  + (Context.environment["SWIFT_RAFT_STRICT"] == "1" ? [.treatAllWarnings(as: .error)] : [])
 
 /// A target of the library; of the programs, if it lies in another folder than Sources.
 func module(_ name: String, on lower: [Target.Dependency] = [], in folder: String? = nil) -> Target
@@ -61,6 +65,7 @@ let ecosystem: [Target.Dependency] = [
 // A target imports only targets of lower layers; ARCHITECTURE.md lists them.
 let package = Package(
   name: "swift-raft",
+  platforms: [.macOS(.v15)],
   products: [
     .library(name: "Raft", targets: ["Raft"]),
     .library(name: "RaftService", targets: ["RaftService"]),
@@ -106,7 +111,7 @@ let package = Package(
   // Each is used behind a trait alone, so that it is fetched only if the trait is on.
   dependencies: [
     .package(url: "https://github.com/apple/swift-log.git", from: "1.7.0"),
-    .package(url: "https://github.com/apple/swift-metrics.git", from: "2.5.0"),
+    .package(url: "https://github.com/apple/swift-metrics.git", from: "2.7.0"),
     .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.5.0"),
   ],
   targets: [

@@ -6,6 +6,7 @@ import PackageDescription
 
 let package = Package(
   name: "Counter",
+  platforms: [.macOS(.v15)],
   dependencies: [
     .package(name: "swift-raft", path: "../..")
   ],

@@ -5,6 +5,7 @@ import PackageDescription
 
 let package = Package(
   name: "Notes",
+  platforms: [.macOS(.v15)],
   dependencies: [
     .package(
       name: "swift-raft", path: "../..", traits: ["ServiceLifecycle", "SwiftLog", "SwiftMetrics"]),

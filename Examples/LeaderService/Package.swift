@@ -5,6 +5,7 @@ import PackageDescription
 
 let package = Package(
   name: "LeaderService",
+  platforms: [.macOS(.v15)],
   dependencies: [
     .package(name: "swift-raft", path: "../..")
   ],

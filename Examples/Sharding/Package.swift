@@ -5,6 +5,7 @@ import PackageDescription
 
 let package = Package(
   name: "Sharding",
+  platforms: [.macOS(.v15)],
   dependencies: [
     .package(name: "swift-raft", path: "../..")
   ],
