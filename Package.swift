@@ -135,6 +135,9 @@ let package = Package(
     module("RaftTLS", on: ["RaftPlatform", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
     module("RaftSessions", on: ["RaftCollections", "Raft", "RaftConcurrency"]),
     module("RaftCoordination", on: ["RaftCollections", "Raft", "RaftSessions", "RaftConcurrency"]),
+    module(
+      "RaftCluster",
+      on: ["RaftCollections", "Raft", "RaftSessions", "RaftCoordination", "RaftConcurrency"]),
     // Formats.
     module("RaftCodec", on: ["RaftCollections", "RaftEngine", "CRaftChecksum"]),
     // Stores and transports.
@@ -161,7 +164,7 @@ let package = Package(
       "RaftService",
       on: [
         "RaftPlatform", "Raft", "RaftFileStore", "RaftTCPTransport", "RaftSockets",
-        "RaftConcurrency", "RaftFiles",
+        "RaftConcurrency", "RaftFiles", "RaftCluster", "RaftCoordination",
       ] + ecosystem),
     // Products for tests.
     module(

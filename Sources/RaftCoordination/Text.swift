@@ -1,16 +1,16 @@
 /// A text in the order of its UTF-8 bytes, which is the same in every version of Swift.
-struct Text: Comparable, Sendable {
-  let string: String
+package struct Text: Comparable, Sendable {
+  package let string: String
 
-  init(_ string: String) {
+  package init(_ string: String) {
     self.string = string
   }
 
-  static func == (left: Text, right: Text) -> Bool {
+  package static func == (left: Text, right: Text) -> Bool {
     left.string.utf8.elementsEqual(right.string.utf8)
   }
 
-  static func < (left: Text, right: Text) -> Bool {
+  package static func < (left: Text, right: Text) -> Bool {
     left.string.utf8.lexicographicallyPrecedes(right.string.utf8)
   }
 }

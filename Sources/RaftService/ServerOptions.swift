@@ -10,6 +10,26 @@ public struct ServerOptions: Sendable {
   ///
   /// It is required if the server listens on all addresses of the machine, as with `0.0.0.0`.
   public var advertisedAddress: String?
+  /// The `host:port` of the initial servers' raft ports, in the same order on all servers.
+  ///
+  /// With peers, the server forms a cluster, joins it, and rejoins after a loss of its disk by itself.
+  public var peers: [String] = []
+  /// A backup from which a new cluster takes its state; a server that has data ignores it.
+  public var restore: String?
+  /// Whether `raftctl` may operate the server through its raft port; under TLS it needs an operator's
+  /// certificate.
+  public var allowsOperators = false
+  /// How long the cluster remembers the idempotency keys of this server's writes.
+  public var keyLifetime: Duration = .seconds(600)
+  /// Declares that the machine stores nothing itself although it implements `recover()`.
+  ///
+  /// Locks and idempotency keys need a machine whose state is in memory.
+  public var isStateInMemory = false
+  /// How long a server that shuts down keeps working after it reports that it is not ready, so that
+  /// load balancers notice.
+  public var shutdownDelay: Duration = .zero
+  /// How long a shutdown waits for the application's work, and again for locks and writes in flight.
+  public var drainTimeout: Duration = .seconds(10)
   /// What clients and operators need to know of the server, such as an address for clients.
   public var metadata: [String: String] = [:]
   /// The node's timeouts, limits and policies.
@@ -48,16 +68,47 @@ public struct ServerOptions: Sendable {
     self.advertisedAddress = advertised
     self.metadata = metadata
     self.configuration = configuration
-    self.configuration.applyMarker = configuration.applyMarker ?? "\(directory)/APPLYING"
-    // Room for long commands in Base64, but for none whose frame a server with the default limit
-    // would reject.
-    if configuration.writeBytesMax > self.transport.messageBytesMax / 2 {
-      self.transport.messageBytesMax = self.transport.messageBytesMax / 3 * 4
-    }
     self.transport.security = security
     self.transport.log = log
     self.logger = logger ?? .standardError(level: .warning)
     if let log { self.logger = NodeLogger(level: .warning) { log($0.description) } }
+    self.complete(for: directory)
+  }
+
+  /// The settings of a server that is created from a directory and peers.
+  @usableFromInline
+  init(
+    _ address: String, _ directory: String, peers: [String],
+    _ configure: (inout ServerOptions) throws -> Void
+  ) rethrows {
+    self.init(address: address)
+    self.peers = peers
+    self.logger = .standardError(level: .notice)
+    try configure(&self)
+    self.complete(for: directory)
+  }
+
+  private mutating func complete(for directory: String) {
+    self.configuration.applyMarker = self.configuration.applyMarker ?? "\(directory)/APPLYING"
+    // Room for long commands in Base64, but for none whose frame a server with the default limit
+    // would reject.
+    let limit = TCPTransport.Configuration().messageBytesMax
+    if self.configuration.writeBytesMax > limit / 2, self.transport.messageBytesMax == limit {
+      self.transport.messageBytesMax = limit / 3 * 4
+    }
+  }
+
+  /// The position of this server in ``peers``, from 1.
+  @usableFromInline
+  package func nodeID() throws -> NodeID {
+    let own = "\(try self.announcedAddress())".lowercased()
+    let peers = try self.peers.map { try SocketAddress(parsing: $0.filter { !$0.isWhitespace }) }
+    guard let position = peers.firstIndex(where: { "\($0)".lowercased() == own }) else {
+      throw TCPTransportError(
+        "\(own) is not among the peers \(self.peers): spell it as they do, or give this further "
+          + "server a node ID that no member has")
+    }
+    return NodeID(UInt64(position + 1))
   }
 
   /// The address at which the others reach the server; its port may still be 0.

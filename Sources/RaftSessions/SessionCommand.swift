@@ -258,9 +258,9 @@ struct MarkedCommand: Encodable {
 
 /// A hash that is the same on every server.
 @usableFromInline
-enum Fingerprint {
+package enum Fingerprint {
   @usableFromInline
-  static func of(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+  package static func of(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
     var hash = UInt64(bytes.count) &* 0x9E37_79B9_7F4A_7C15
     var place = 0
     while place + 8 <= bytes.count {

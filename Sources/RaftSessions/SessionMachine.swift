@@ -70,6 +70,7 @@ where Machine.Response: Codable {
     } else if try await self.wrapped.recover() != nil {
       throw PersistentMachineError()
     }
+    VolatileRecovery.noteDefault()
     return nil
   }
 
@@ -160,9 +161,7 @@ where Machine.Response: Codable {
         throw StorageError(
           .foreign, "the snapshot has sessions of version \(version): update this server")
       }
-      while case let count = try Self.length(await reader.read(4)), count > 0 {
-        try table.read(PayloadReader(await reader.read(count)))
-      }
+      while let piece = try await reader.nextPiece() { try table.read(piece) }
     }
     try await self.wrapped.restore(from: snapshot, reading: reader)
     self.table = table
@@ -174,11 +173,6 @@ where Machine.Response: Codable {
   private static func isMark(_ bytes: [UInt8]) throws -> Bool {
     var reader = PayloadReader(bytes)
     return try reader.read(UInt64.self) == self.mark
-  }
-
-  private static func length(_ bytes: [UInt8]) throws -> Int {
-    var reader = PayloadReader(bytes)
-    return Int(try reader.read(UInt32.self))
   }
 }
 
@@ -219,39 +213,5 @@ private struct FrozenSessions<Response: Codable & Sendable>: FrozenState {
     try await sink.write(self.head)
     try await self.table.write(to: sink)
     try await self.machine.write(to: sink)
-  }
-}
-
-/// Reads parts of a snapshot's beginning, then the rest as any reader.
-private final class PiecewiseReader: SnapshotReader, @unchecked Sendable {
-  private let content: any SnapshotReader
-  /// Bytes that were read ahead; used by one task at a time, as every reader.
-  private var ahead: ArraySlice<UInt8> = []
-
-  init(_ content: any SnapshotReader) {
-    self.content = content
-  }
-
-  /// The next bytes, which stay there; `nil` if fewer are left.
-  func peek(_ count: Int) async throws(StorageError) -> [UInt8]? {
-    while self.ahead.count < count {
-      guard let piece = try await self.content.next() else { return nil }
-      self.ahead += piece
-    }
-    return Array(self.ahead.prefix(count))
-  }
-
-  func read(_ count: Int) async throws(StorageError) -> [UInt8] {
-    guard let bytes = try await self.peek(count) else {
-      throw StorageError(.corrupted, "the snapshot ends within its sessions")
-    }
-    self.ahead = self.ahead.dropFirst(count)
-    return bytes
-  }
-
-  func next() async throws(StorageError) -> [UInt8]? {
-    guard !self.ahead.isEmpty else { return try await self.content.next() }
-    defer { self.ahead = [] }
-    return Array(self.ahead)
   }
 }

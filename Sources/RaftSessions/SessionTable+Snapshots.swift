@@ -27,11 +27,11 @@ extension SessionTable {
         piece.write(try await self.encoded(answer.response, for: sink))
       }
       if piece.bytes.count >= 1 << 16 {
-        try await Self.write(piece, to: sink)
+        try await sink.write(piece: piece)
         piece = PayloadWriter()
       }
     }
-    if !piece.bytes.isEmpty { try await Self.write(piece, to: sink) }
+    if !piece.bytes.isEmpty { try await sink.write(piece: piece) }
     try await sink.write { $0.write(UInt32(0)) }
   }
 
@@ -52,11 +52,6 @@ extension SessionTable {
       guard self.isLimited else { throw error }
       return [Self.discarded]
     }
-  }
-
-  private static func write(_ piece: PayloadWriter, to sink: SnapshotSink) async throws {
-    try await sink.write { $0.write(UInt32(piece.bytes.count)) }
-    try await sink.write(piece.bytes)
   }
 
   /// Adds the sessions of a piece.

@@ -134,6 +134,14 @@ public final class TCPTransport: Transport {
   public func open<Machine>(
     _ address: String, for node: RaftNode<Machine>, group: UInt64 = 0
   ) async throws(TCPTransportError) -> RaftPort {
+    try await self.open(address, for: node, group: group) { _ in nil }
+  }
+
+  /// Opens the port, which also takes service calls.
+  package func open<Machine>(
+    _ address: String, for node: RaftNode<Machine>, group: UInt64 = 0,
+    services: @escaping ServiceRequest.Handler
+  ) async throws(TCPTransportError) -> RaftPort {
     let handler = RaftHTTPHandler(node, group: group)
     var configuration = HTTPServer.Configuration.raftPort(
       bodyBytesMax: self.configuration.messageBytesMax,
@@ -153,7 +161,10 @@ public final class TCPTransport: Transport {
     do {
       let server = try await HTTPServer.bind(
         to: try SocketAddress(parsing: address), on: self.loop, configuration
-      ) { await handler.respond(to: $0) }
+      ) {
+        if let response = await ServiceRoute.respond(to: $0, by: services) { return response }
+        return await handler.respond(to: $0)
+      }
       return RaftPort(server)
     } catch {
       throw TCPTransportError(error)
@@ -172,6 +183,15 @@ public final class TCPTransport: Transport {
   public func close() async {
     await self.http.close()
     await self.loop.shutdown()
+  }
+}
+
+extension TCPTransport: ServiceCaller {
+  package func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    try await ServiceRoute.call(
+      name, body, at: address, member: member, within: limit, over: self.http)
   }
 }
 

@@ -62,7 +62,7 @@ struct Writer: Sendable {
     case single
     /// One response for each entry, in an array.
     case several
-    /// The position of a blank entry.
+    /// The position of a blank entry, or of the last of several envelopes.
     case barrier
     /// One report when the command is committed, and one when it is applied.
     case submission

@@ -20,7 +20,7 @@ extension FlightFacts: CustomStringConvertible {
         + (self.flag(2) ? " within \(self.words[2]) ns" : "") + ", request \(self.words[0])"
     case .transferAnswered: "from n\(self.peer), \(self.takeover)"
     case .electionRequested, .campaignRequested, .heartbeatRequested, .barrierProposed,
-      .snapshotRequested, .snapshotBuildFailed, .applyingPaused, .elapsed:
+      .snapshotRequested, .snapshotBuildFailed, .applyingPaused, .envelopesWanted, .elapsed:
       ""
     case .purgeRequested: "through \(self.words[0])"
     case .versionWanted, .supportLearned: "version \(self.words[0])\(self.flag() ? ", paused" : "")"

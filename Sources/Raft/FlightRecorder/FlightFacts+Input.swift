@@ -112,6 +112,7 @@ extension FlightFacts {
       self.set(peer: peer)
       self.words[0] = UInt64(support.machineVersion)
       self.setFlag(support.isPaused)
+    case .envelopesWanted: self.init(.envelopesWanted)
     case .applyingPaused: self.init(.applyingPaused)
     case .shortageChanged(let isShort):
       self.init(.shortageChanged)

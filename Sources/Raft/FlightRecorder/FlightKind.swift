@@ -41,4 +41,5 @@ package enum FlightKind: UInt8, Hashable, Sendable, CaseIterable {
   case versionWanted = 38
   case supportLearned = 39
   case applyingPaused = 40
+  case envelopesWanted = 41
 }

@@ -12,6 +12,10 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var levels = (version: 1, feature: 1)
   @exclusivity(unchecked) @usableFromInline var checksFields = false
   @exclusivity(unchecked) @usableFromInline var marker: ApplyMarker?
+  /// Set before the node runs.
+  @exclusivity(unchecked) @usableFromInline var envelopes: (any EnvelopeHandler)?
+  /// Whether the next entry may be an envelope.
+  @exclusivity(unchecked) @usableFromInline var hasEnvelopes = false
 
   @usableFromInline
   init(_ machine: Machine) {
@@ -26,6 +30,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
 
   @usableFromInline var version: Int { Machine.version }
 
+  @inlinable var acceptsEnvelopes: Bool { self.envelopes != nil }
+
   @usableFromInline var hasCostlyCoding: Bool {
     Machine.Command.self is any Encodable.Type && Machine.Command.self != [UInt8].self
   }
@@ -34,6 +40,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   func adopt(_ terms: Membership.Terms) {
     self.levels = (terms.machineVersion, terms.libraryLevel)
     self.checksFields = terms.checksFields
+    self.hasEnvelopes = terms.hasEnvelopes
   }
 
   @usableFromInline
@@ -54,6 +61,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   func apply(_ slice: EntrySlice) async throws {
     let run = slice.chunk.run
     guard run.kind == .command else {
+      self.envelopes?.reach(run.leader)
       self.answerBarrier(slice)
       return
     }
@@ -65,11 +73,15 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     for offset in slice.offsets {
       let index = run.first + offset
       marker?.mark(index)
-      let command = try self.decode(
-        PayloadReader(chunk.bytes, chunk.payloadRange(at: offset)), at: index)
+      let payload = PayloadReader(chunk.bytes, chunk.payloadRange(at: offset))
       let context = ApplyContext(
         logID: LogID(leader: run.leader, index: index), timestamp: run.timestamp,
         version: levels.version, featureLevel: levels.feature)
+      if self.hasEnvelopes, payload.isEnvelope {
+        try await self.applyEnvelope(payload, in: context)
+        continue
+      }
+      let command = try self.decode(payload, at: index)
       let response = try await self.machine.apply(command, in: context)
       if isAwaited, let writer = self.writers.writer(at: index) {
         self.answer(writer, response, at: index)
@@ -87,6 +99,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     _ slice: EntrySlice, _ writers: [Writer], _ next: inout Int
   ) throws where Machine: SynchronousStateMachine {
     guard slice.chunk.run.kind == .command else {
+      self.envelopes?.reach(slice.chunk.run.leader)
       self.answerBarrier(slice, writers, &next)
       return
     }
@@ -102,11 +115,17 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     for offset in slice.offsets {
       let (index, end) = (first + offset, Int(ends[offset]))
       marker?.mark(index)
-      let command = try self.decode(PayloadReader(bytes, start..<end), at: index)
+      let range = start..<end
       start = end
       let context = ApplyContext(
         logID: LogID(leader: leader, index: index), timestamp: timestamp, version: levels.version,
         featureLevel: levels.feature)
+      if self.hasEnvelopes, PayloadReader(bytes, range).isEnvelope {
+        try self.applyEnvelopeInline(PayloadReader(bytes, range), in: context)
+        self.answerEnvelope(at: context.logID, offset: offset, writers, &next)
+        continue
+      }
+      let command = try self.decode(PayloadReader(bytes, range), at: index)
       let response = try self.machine.apply(command, in: context)
       guard next < writers.count else {
         if isAwaited, let writer = self.writers.writer(at: first + offset) {
@@ -193,13 +212,21 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   // MARK: The state
 
   @usableFromInline
-  func recover() async throws -> LogID? { try await self.machine.recover() }
+  func recover() async throws -> LogID? {
+    let (position, isDefault) = try await VolatileRecovery.recover(&self.machine)
+    self.envelopes?.machineRecovered(isInMemory: isDefault && position == nil)
+    return position
+  }
 
   @usableFromInline
-  func freeze() async throws -> any FrozenState { try await self.machine.freeze() }
+  func freeze() async throws -> any FrozenState {
+    let state = try await self.machine.freeze()
+    return self.hasEnvelopes ? self.envelopes?.freeze(before: state) ?? state : state
+  }
 
   @usableFromInline
   func restore(from meta: SnapshotMeta, reading content: any SnapshotReader) async throws {
+    let content = try await self.envelopes?.restore(from: meta, reading: content) ?? content
     try await self.machine.restore(from: meta, reading: content)
   }
 

@@ -100,6 +100,10 @@ extension MachineWorker {
       throw self.pause(
         ApplyPause(at: index, version: terms.machineVersion, supported: self.versionMax))
     }
+    guard !terms.hasEnvelopes || self.machine.acceptsEnvelopes else {
+      throw self.pause(
+        ApplyPause(at: index, reason: "the cluster forwards writes, which needs a RaftServer"))
+    }
     self.machine.adopt(terms)
   }
 

@@ -5,6 +5,8 @@ protocol UntypedMachine: AnyObject, Sendable {
   var version: Int { get }
   /// Whether commands are `Codable`, and so too slow to encode under a lock that the core needs.
   var hasCostlyCoding: Bool { get }
+  /// Whether the node can apply a log with envelopes.
+  var acceptsEnvelopes: Bool { get }
   /// Applies the following entries under the versions of this membership.
   func adopt(_ terms: Membership.Terms)
   /// Names each entry there while it is applied.

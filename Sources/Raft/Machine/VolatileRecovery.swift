@@ -10,16 +10,23 @@ package enum VolatileRecovery {
   static let objection = TaskLocal<Guarded<(any Error)?>?>(wrappedValue: nil)
 
   /// Notes that the default of `recover()` runs.
-  static func noteDefault() { self.isDefault.get()?.withLock { $0 = true } }
+  package static func noteDefault() { self.isDefault.get()?.withLock { $0 = true } }
+
+  /// Recovers the machine, and says whether the default of `recover()` ran.
+  static func recover(_ machine: inout some StateMachine) async throws -> (LogID?, isDefault: Bool)
+  {
+    let isDefault = Guarded(false)
+    let position = try await self.isDefault.withValue(isDefault) { try await machine.recover() }
+    return (position, isDefault.withLock { $0 })
+  }
 
   /// Recovers the machine, and fails with the error if it seems to have a database.
   package static func require(of machine: inout some StateMachine, else error: any Error)
     async throws
   {
-    let isDefault = Guarded(false)
-    let position = try await self.isDefault.withValue(isDefault) { try await machine.recover() }
+    let (position, isDefault) = try await self.recover(&machine)
     guard position == nil else { throw error }
-    guard !isDefault.withLock({ $0 }) else { return }
+    guard !isDefault else { return }
     guard let objection = self.objection.get() else { throw error }
     objection.withLock { $0 = error }
   }

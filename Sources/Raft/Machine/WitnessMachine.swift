@@ -11,6 +11,7 @@ final class WitnessMachine: UntypedMachine {
   static let applying = EntryApplying(waiting: { _ in }, inline: { _, _, _ in })
 
   var version: Int { self.writers.version }
+  var acceptsEnvelopes: Bool { true }
   var hasCostlyCoding: Bool { self.writers.hasCostlyCoding }
   func adopt(_ terms: Membership.Terms) {}
   func markEntries(in marker: ApplyMarker) {}

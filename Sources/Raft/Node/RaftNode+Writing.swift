@@ -81,7 +81,7 @@ extension RaftNode {
     return try result.get()
   }
 
-  /// The only way of commands into the log: each must be valid, and readable once it is encoded.
+  /// Proposes commands: each must be valid, and readable once it is encoded.
   @inlinable @inline(__always)
   func propose(
     count: Int, form: Writer.Form, token: ReplyToken, boundTo leadership: LeaderID?,
@@ -95,7 +95,9 @@ extension RaftNode {
     return self.core.propose(
       count: count, form: form, token: token, boundTo: leadership, version: version
     ) { writer, number in
+      let start = writer.buffer.count
       writer.encode(command(number), of: Machine.self)
+      if self.box.acceptsEnvelopes { writer.rejectEnvelope(from: start) }
     }
   }
 

@@ -36,11 +36,33 @@ extension Engine {
     guard let current = self.effective, version > current.terms.machineVersion,
       self.prospect(ofVersion: version) == .available
     else { return }
+    var terms = current.terms
+    terms.machineVersion = version
+    self.proposeTerms(current.with(terms))
+  }
+
+  /// The members that may have a library without envelopes, as far as this leader knows.
+  package var membersWithoutEnvelopes: [NodeID] {
+    guard let current = self.effective else { return [] }
+    return current.members.map(\.id).filter {
+      !(self.support(of: $0, self.lead)?.isAnnounced ?? (current.terms.libraryLevel >= 3))
+    }
+  }
+
+  /// Appends the membership that allows envelopes, if that is possible now.
+  mutating func envelopesWanted() {
+    guard let current = self.effective, !current.terms.hasEnvelopes,
+      self.membersWithoutEnvelopes.isEmpty, self.lead.map(self.canMaintain) == true
+    else { return }
+    var terms = current.terms
+    terms.allowEnvelopes()
+    self.proposeTerms(current.with(terms))
+  }
+
+  private mutating func proposeTerms(_ membership: Membership) {
     self.withLead { engine, lead in
-      var terms = current.terms
-      terms.machineVersion = version
       lead.isMaintaining = true
-      engine.propose(engine.kept(current.with(terms), lead), timestamp: engine.lastTimestamp, &lead)
+      engine.propose(engine.kept(membership, lead), timestamp: engine.lastTimestamp, &lead)
     }
   }
 
@@ -95,6 +117,7 @@ extension Engine {
     guard !membership.isWitness(id) else { return false }
     let support = self.support(of: id, lead) ?? PeerSupport(machineVersion: 1)
     return support.isPaused || support.machineVersion < membership.terms.machineVersion
+      || membership.terms.hasEnvelopes && !support.isAnnounced
   }
 
   private func support(of id: NodeID, _ lead: Leadership?) -> PeerSupport? {

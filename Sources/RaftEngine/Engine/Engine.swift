@@ -243,6 +243,7 @@ package struct Engine: Hashable, Sendable {
     case .shortageChanged(let isShort):
       self.shortageChanged(isShort)
     case .versionWanted(let version): self.versionWanted(version)
+    case .envelopesWanted: self.envelopesWanted()
     case .supportLearned(let support, let peer): self.supportLearned(support, of: peer)
     case .applyingPaused: self.applyingPaused()
     case .elapsed:

@@ -95,6 +95,8 @@ package enum Input: Hashable, Sendable {
   case reversionAllowed(NodeID, Ticket)
   /// The application, or a command, needs this version of the state machine.
   case versionWanted(Int)
+  /// A write needs an envelope.
+  case envelopesWanted
 
   // From peers.
 

@@ -24,6 +24,14 @@ extension Membership.Terms {
     self.libraryLevel < 3 || self.featureLevel & 0x100 == 0 && self.machineVersion == 1
   }
 
+  /// Whether the log may have envelopes after this membership, which older libraries cannot read.
+  ///
+  /// It is never switched off again.
+  package var hasEnvelopes: Bool { self.featureLevel & 0x200 != 0 }
+
+  /// Sets ``hasEnvelopes``.
+  package mutating func allowEnvelopes() { self.featureLevel |= 0x200 }
+
   /// The feature level of a new cluster.
   package static let initialFeatureLevel: UInt32 = 0x100 | 3
 

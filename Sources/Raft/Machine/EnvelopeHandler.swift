@@ -1,0 +1,103 @@
+/// Applies envelopes: entries that carry data of the library, usually before a command.
+///
+/// The handler's state is replicated like the machine's, and it is called where the machine would be:
+/// one call at a time, in the order of the log.
+@usableFromInline
+package protocol EnvelopeHandler: AnyObject, Sendable {
+  /// Notes whether the machine left `recover()` to the library; called before all other methods.
+  func machineRecovered(isInMemory: Bool)
+  /// Reads an envelope up to its command, and says what to do with that.
+  func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction
+  /// Takes the response to the command of the last envelope.
+  func finish(with response: any Sendable)
+  /// Notes that all entries of earlier leaderships are applied.
+  func reach(_ leadership: LeaderID)
+  /// Returns the handler's state, followed by the machine's.
+  func freeze(before machine: any FrozenState) -> any FrozenState
+  /// Replaces the handler's state, and returns the machine's part of the snapshot.
+  func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
+    -> any SnapshotReader
+}
+
+/// What becomes of the command in an envelope.
+@usableFromInline
+package enum EnvelopeAction {
+  case skip
+  case apply
+  /// The handler needs the response.
+  case applyAndFinish
+}
+
+extension PayloadReader {
+  /// The first bytes of an envelope; no UTF-8 text or `Codable` value begins with them.
+  @inlinable package static var envelopeMark: UInt64 { 0xC1_50_4C_56_4E_45_9D_F6 }
+
+  /// Whether the bytes begin with ``envelopeMark``.
+  @inlinable package var isEnvelope: Bool {
+    self.withUnsafeBytes {
+      $0.count >= 8 && $0.loadUnaligned(as: UInt64.self).littleEndian == Self.envelopeMark
+    }
+  }
+}
+
+extension PayloadWriter {
+  /// Rejects the command from `start` on if it would be taken for an envelope.
+  @usableFromInline
+  mutating func rejectEnvelope(from start: Int) {
+    guard PayloadReader(self.buffer, start..<self.buffer.count).isEnvelope else { return }
+    self.reject("the command begins with eight bytes that the library reserves", from: start)
+  }
+}
+
+extension MachineBox {
+  /// Opens an envelope, and returns the command that the machine shall apply.
+  @inlinable
+  func open(_ payload: PayloadReader, in context: ApplyContext) throws
+    -> (command: Machine.Command, needsResponse: Bool)?
+  {
+    var payload = payload
+    let action: EnvelopeAction?
+    do {
+      action = try self.envelopes?.open(&payload, in: context)
+    } catch {
+      throw ApplyPause(at: context.logID.index, decoding: "envelope", error)
+    }
+    guard let action, action != .skip else { return nil }
+    return (try self.decode(payload, at: context.logID.index), action == .applyAndFinish)
+  }
+
+  @inlinable @inline(never)
+  func applyEnvelope(_ payload: PayloadReader, in context: ApplyContext) async throws {
+    if let (command, needsResponse) = try self.open(payload, in: context) {
+      let response = try await self.machine.apply(command, in: context)
+      if needsResponse { self.envelopes?.finish(with: response) }
+    }
+    var next = 0
+    self.answerEnvelope(at: context.logID, offset: 0, [], &next)
+  }
+
+  @inlinable @inline(never)
+  func applyEnvelopeInline(_ payload: PayloadReader, in context: ApplyContext) throws
+  where Machine: SynchronousStateMachine {
+    guard let (command, needsResponse) = try self.open(payload, in: context) else { return }
+    let response = try self.machine.apply(command, in: context)
+    if needsResponse { self.envelopes?.finish(with: response) }
+  }
+
+  /// Resumes the writer whose last envelope this is: the next one in `writers`, or an expected one.
+  @usableFromInline
+  func answerEnvelope(at logID: LogID, offset: Int, _ writers: [Writer], _ next: inout Int) {
+    let token: ReplyToken
+    if next < writers.count {
+      guard writers[next].last == offset else { return }
+      token = writers[next].token
+      next += 1
+    } else {
+      guard self.writers.isAwaited(through: logID.index),
+        let writer = self.writers.writer(at: logID.index), writer.last == logID.index
+      else { return }
+      token = writer.token
+    }
+    token.continuation(for: LogID.self).resume(returning: .success(logID))
+  }
+}

@@ -1,0 +1,72 @@
+extension RaftNode {
+  /// The node's source of time.
+  package var clock: any NodeClock { self.core.clock }
+
+  /// Sets the handler of envelopes; call it before the node runs.
+  package func handleEnvelopes(with handler: any EnvelopeHandler) {
+    self.box.envelopes = handler
+  }
+
+  /// Encodes an entry in the form and within the limits of this node's own writes.
+  package func encodeEntry(_ body: (inout PayloadWriter) -> Void) throws(WriteError) -> [UInt8] {
+    try self.core.mailbox.encodeAhead(1) { writer, _ in
+      writer.buffer.reserveCapacity(192)
+      body(&writer)
+    }.payloads.buffer
+  }
+
+  /// Lets this leadership append envelopes, or returns the members that may not understand them.
+  ///
+  /// - Throws: ``WriteError/noQuorum`` also if it has to be tried again later.
+  package func allowEnvelopes(as leadership: LeaderID) async throws(WriteError) -> [NodeID] {
+    try await withUnsafeContinuation {
+      self.core.send(EnvelopesRequest(leadership: leadership, reply: $0))
+    }.get()
+  }
+
+  /// Appends all envelopes or none, and waits until they are applied here.
+  ///
+  /// They must be readable, and ``allowEnvelopes(as:)`` must have succeeded for this leadership.
+  package func append(envelopes: [[UInt8]], version: Int, as leadership: LeaderID)
+    async throws(WriteError)
+  {
+    guard !envelopes.isEmpty else { return }
+    let core = self.core
+    _ = try await withUnsafeContinuation { (reply: Reply<LogID, WriteError>) in
+      let refusal = core.mailbox.propose(
+        count: envelopes.count, form: .barrier, token: ReplyToken(reply), boundTo: leadership,
+        version: version, opened: core.instruments.isTiming ? core.clock.now() : nil
+      ) { $0.write(envelopes[$1]) }
+      if let refusal { reply.resume(returning: .failure(refusal)) }
+    }.get()
+  }
+}
+
+private struct EnvelopesRequest: Request {
+  let leadership: LeaderID
+  let reply: Reply<[NodeID], WriteError>
+
+  func begin(in driver: inout EngineDriver) {
+    self.reply.resume(returning: self.lacking(&driver).map { .success($0) } ?? .failure(.noQuorum))
+  }
+
+  private func lacking(_ driver: inout EngineDriver) -> [NodeID]? {
+    guard driver.engine.leadership == self.leadership, driver.acceptsWrites() else { return nil }
+    if driver.engine.effective?.terms.hasEnvelopes == true { return [] }
+    // A new leader first learns which libraries its peers have.
+    guard !driver.expectsFirstResponses() else { return nil }
+    let lacking = driver.engine.membersWithoutEnvelopes
+    guard lacking.isEmpty else { return lacking }
+    driver.step(.envelopesWanted)
+    driver.execute()
+    return driver.engine.effective?.terms.hasEnvelopes == true ? [] : nil
+  }
+
+  func answer(_ response: Response, in driver: inout EngineDriver) {
+    preconditionFailure("\(response) matches no request")
+  }
+
+  func stop(_ failure: NodeFailure, isBegun: Bool) {
+    self.reply.resume(returning: .failure(.stopped(failure)))
+  }
+}

@@ -1,0 +1,92 @@
+package import Raft
+
+/// Why a request to a cluster has no response, and whether it may have taken effect.
+public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConvertible {
+  /// The cause of a failure.
+  @nonexhaustive
+  public enum Kind: String, Sendable, Codable {
+    /// No leader took the request in time, the task was cancelled, or this server has stopped. Retry.
+    case unavailable
+    /// Too many writes wait, or too many idempotency keys are stored. Retry later.
+    case overloaded
+    /// The leader's disk is nearly full.
+    case storageFull
+    /// The request is not valid, or the command cannot be encoded.
+    case invalid
+    /// The command is longer than the limit.
+    case tooLarge
+    /// A server lacks what the request needs, for example during an upgrade.
+    case unsupported
+    /// The idempotency key was used for another command.
+    case keyReused
+    /// The lock under which the command was written is no longer held.
+    case lockLost
+    /// The request may have taken effect, or may still do so, once.
+    case outcomeUnknown
+    /// An earlier write with this idempotency key took effect, but its response was not kept.
+    case responseDiscarded
+  }
+
+  /// The cause.
+  public let kind: Kind
+  /// The details, for people.
+  public let message: String
+
+  /// Creates an error.
+  public init(_ kind: Kind, _ message: String) {
+    self.kind = kind
+    self.message = message
+  }
+
+  /// `false` if this request certainly had no effect, and never will.
+  public var mayHaveTakenEffect: Bool {
+    self.kind == .outcomeUnknown || self.kind == .responseDiscarded
+  }
+
+  /// A suitable status for an HTTP response.
+  public var httpStatus: Int {
+    switch self.kind {
+    case .invalid: 400
+    case .lockLost: 409
+    case .responseDiscarded: 410
+    case .tooLarge: 413
+    case .keyReused: 422
+    case .overloaded: 429
+    case .unsupported: 501
+    case .unavailable: 503
+    case .outcomeUnknown: 504
+    case .storageFull: 507
+    }
+  }
+
+  /// The message, and whether the request may have taken effect.
+  public var description: String {
+    switch self.kind {
+    case .outcomeUnknown: "outcome unknown: \(self.message)"
+    case .responseDiscarded: self.message
+    default: "no effect: \(self.message)"
+    }
+  }
+}
+
+extension ClusterError {
+  package init(_ error: WriteError) {
+    switch error {
+    case .notLeader, .transferring: self.init(.unavailable, "the leader is changing")
+    case .noQuorum: self.init(.unavailable, "the leader has no contact with a majority")
+    case .stopped(let failure): self.init(.unavailable, "\(failure)")
+    case .outcomeUnknown: self.init(.outcomeUnknown, "the leader lost its majority")
+    case .overloaded: self.init(.overloaded, "too many writes are waiting")
+    case .storageFull: self.init(.storageFull, "the leader's disk is nearly full")
+    case .tooLarge(let bytes, let limit):
+      self.init(.tooLarge, "the command takes \(bytes) bytes, and the limit is \(limit)")
+    case .notEncodable(let reason), .invalid(let reason): self.init(.invalid, reason)
+    case .unsupportedVersion(let shortfall): self.init(.unsupported, "\(shortfall)")
+    }
+  }
+
+  /// Whether the cause usually passes by itself.
+  package var isTransient: Bool {
+    [.unavailable, .overloaded, .storageFull, .lockLost, .outcomeUnknown].contains(self.kind)
+  }
+}

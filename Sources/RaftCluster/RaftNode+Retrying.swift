@@ -1,0 +1,26 @@
+package import Raft
+
+extension RaftNode {
+  /// Reads the machine, and retries while there is no leader or this node is behind.
+  package func read<Value: Sendable>(
+    _ consistency: ReadConsistency, retryingFor limit: Duration,
+    _ body: @escaping @Sendable (Machine) -> Value
+  ) async throws(ClusterError) -> Value {
+    let deadline = self.clock.now() + limit
+    while true {
+      do throws(ReadError) {
+        return try await self.read(consistency, body)
+      } catch {
+        switch error {
+        case .witness: throw ClusterError(.unsupported, "a witness has no state")
+        case .stopped(let failure): throw ClusterError(.unavailable, "\(failure)")
+        case .notLeader, .noQuorum: await self.clock.sleep(for: Outbox.tick)
+        }
+      }
+      guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
+      guard self.clock.now() < deadline else {
+        throw ClusterError(.unavailable, "timeout: no leader confirmed that this server is current")
+      }
+    }
+  }
+}

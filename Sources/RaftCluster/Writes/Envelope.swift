@@ -1,0 +1,74 @@
+package import Raft
+package import RaftCoordination
+
+/// What precedes a command that was written at any server; FORMATS.md has the layout.
+package struct Envelope: Hashable, Sendable {
+  /// An idempotency key.
+  package struct Key: Hashable, Sendable {
+    static let lengths = 1...256
+
+    package let text: String
+    /// A hash of the command.
+    let fingerprint: UInt64
+    /// How long the key is kept, in nanoseconds.
+    let lifetime: UInt64
+  }
+
+  /// A grant of a lock, without which the command is skipped.
+  package struct Fence: Hashable, Sendable {
+    package let name: String
+    package let token: UInt64
+
+    package init(name: String, token: UInt64) {
+      self.name = name
+      self.token = token
+    }
+  }
+
+  /// A random number of the run of the server at which the writer waits.
+  package var origin: UInt64 = 0
+  /// The number of the write at its origin.
+  package var serial: UInt64 = 0
+  package var key: Key?
+  package var fence: Fence?
+  /// Takes the place of the application's command.
+  package var coordination: Coordination.Command?
+
+  /// One bit for each part that needs the replicated keys or locks.
+  var flags: UInt8 {
+    (self.key == nil ? 0 : 1) | (self.fence == nil ? 0 : 2) | (self.coordination == nil ? 0 : 4)
+  }
+}
+
+extension Envelope {
+  /// Reads the envelope, and leaves the reader before the command.
+  package init(from reader: inout PayloadReader) throws {
+    guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
+      case let flags = try reader.read(UInt8.self), flags <= 4
+    else { throw ClusterError(.unsupported, "the envelope has an unknown form") }
+    self.origin = try reader.read()
+    self.serial = try reader.read()
+    if flags & 1 != 0 {
+      self.key = try Key(text: reader.read(), fingerprint: reader.read(), lifetime: reader.read())
+    }
+    if flags & 2 != 0 { self.fence = try Fence(name: reader.read(), token: reader.read()) }
+    if flags & 4 != 0 { self.coordination = try Coordination.decode(reader) }
+  }
+
+  func write(to writer: inout PayloadWriter) {
+    writer.write(PayloadReader.envelopeMark)
+    writer.write(self.flags)
+    writer.write(self.origin)
+    writer.write(self.serial)
+    if let key {
+      writer.write(key.text)
+      writer.write(key.fingerprint)
+      writer.write(key.lifetime)
+    }
+    if let fence {
+      writer.write(fence.name)
+      writer.write(fence.token)
+    }
+    if let coordination { Coordination.encode(coordination, into: &writer) }
+  }
+}

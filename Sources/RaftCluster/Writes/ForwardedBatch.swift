@@ -1,0 +1,116 @@
+import Raft
+import RaftConcurrency
+
+/// Envelopes that one leadership appends together and at most once, and no other does.
+struct ForwardedBatch: Hashable, Sendable {
+  /// The name of the service call.
+  static let call = "write"
+
+  var cluster = ClusterID(high: 0, low: 0)
+  var sender: NodeID = 0
+  let leadership: LeaderID
+  let origin: UInt64
+  let number: UInt64
+  /// The origin sends no batch with a lower number any more.
+  let oldest: UInt64
+  /// The version of the state machine that the commands need.
+  var version = 1
+  var envelopes: [[UInt8]] = []
+
+  enum Reply: Hashable, Sendable {
+    /// The batch may be in the log, which tells the origin the rest.
+    case accepted
+    /// It never enters the log.
+    case rejected(ClusterError)
+    /// The receiver does not have this leadership, and cannot speak for an earlier copy.
+    case notLeading
+  }
+}
+
+extension ForwardedBatch {
+  init(_ bytes: [UInt8]) throws {
+    var reader = PayloadReader(bytes)
+    try self.init(
+      cluster: ClusterID(high: reader.read(), low: reader.read(), generation: reader.read()),
+      sender: NodeID(reader.read(UInt64.self)),
+      leadership: LeaderID(
+        term: Term(reader.read(UInt64.self)), node: NodeID(reader.read(UInt64.self))),
+      origin: reader.read(), number: reader.read(), oldest: reader.read(),
+      version: Int(reader.read(UInt32.self)))
+    while !reader.isAtEnd {
+      let count = Int(try reader.read(UInt32.self))
+      guard count >= 8, reader.isEnvelope else { throw ClusterError(.invalid, "not an envelope") }
+      self.envelopes.append(try reader.read(count: count))
+    }
+  }
+
+  var bytes: [UInt8] {
+    var writer = PayloadWriter()
+    writer.write(self.cluster.high)
+    writer.write(self.cluster.low)
+    writer.write(self.cluster.generation)
+    writer.write(self.sender.rawValue)
+    writer.write(self.leadership.term.rawValue)
+    writer.write(self.leadership.node.rawValue)
+    writer.write(self.origin)
+    writer.write(self.number)
+    writer.write(self.oldest)
+    writer.write(UInt32(clamping: self.version))
+    for envelope in self.envelopes {
+      writer.write(UInt32(envelope.count))
+      writer.write(envelope)
+    }
+    return writer.bytes
+  }
+}
+
+extension ForwardedBatch.Reply {
+  /// Reads a reply; an unknown one says nothing about the batch.
+  init(_ bytes: [UInt8]) {
+    var reader = PayloadReader(bytes.dropFirst())
+    if bytes.first == 1, let error = try? reader.decode(ClusterError.self) {
+      self = .rejected(error)
+    } else {
+      self = bytes == [0] ? .accepted : .notLeading
+    }
+  }
+
+  var bytes: [UInt8] {
+    guard case .rejected(let error) = self else { return [self == .accepted ? 0 : 2] }
+    var writer = PayloadWriter()
+    writer.write(UInt8(1))
+    writer.encode(error)
+    return writer.bytes
+  }
+}
+
+/// A leader's replies to the batches that their origins may send again.
+///
+/// Memory suffices, since a leadership ends with its process.
+struct BatchLedger {
+  private struct Origin {
+    var oldest: UInt64 = 0
+    var replies: [(number: UInt64, reply: Promise<ForwardedBatch.Reply>)] = []
+  }
+
+  private var leadership = Vote.initial.leader
+  private var origins: [UInt64: Origin] = [:]
+
+  /// Notes a batch for a leadership that this process has or had; `nil` if it is obsolete.
+  mutating func note(_ batch: ForwardedBatch) -> (Promise<ForwardedBatch.Reply>, isNew: Bool)? {
+    if batch.leadership > self.leadership {
+      (self.leadership, self.origins) = (batch.leadership, [:])
+    }
+    var origin = self.origins[batch.origin] ?? Origin()
+    guard batch.leadership == self.leadership, batch.number >= origin.oldest else { return nil }
+    if let known = origin.replies.first(where: { $0.number == batch.number }) {
+      return (known.reply, false)
+    }
+    let reply = Promise<ForwardedBatch.Reply>()
+    origin.oldest = max(origin.oldest, batch.oldest)
+    origin.replies.removeAll { $0.number < batch.oldest }
+    origin.replies.append((batch.number, reply))
+    self.origins[batch.origin] = origin
+    return (reply, true)
+  }
+}

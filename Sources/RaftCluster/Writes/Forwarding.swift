@@ -1,0 +1,252 @@
+package import Raft
+import RaftConcurrency
+package import RaftCoordination
+import RaftSessions
+
+/// Takes writes at any replica, and gets each into the log exactly once.
+///
+/// The ``Outbox`` decides what is sent, and the leader's ``BatchLedger`` drops repeated batches. The
+/// writer gets the response that its own server's machine returns.
+package final class Forwarding<Machine: StateMachine>: Sendable {
+  private let node: RaftNode<Machine>
+  private let caller: any ServiceCaller
+  private let keyLifetime: UInt64
+  private let outbox: Outbox
+  private let applier: EnvelopeApplier
+  private let ledger = Guarded(BatchLedger())
+
+  /// Creates it before the node runs; the seed must differ between all servers and starts.
+  package init(
+    _ node: RaftNode<Machine>, caller: any ServiceCaller,
+    seed: UInt64 = .random(in: .min ... .max), keyLifetime: Duration = .seconds(600),
+    isStateInMemory: Bool = false
+  ) {
+    (self.node, self.caller) = (node, caller)
+    self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
+    self.outbox = Outbox(
+      origin: seed, clock: node.clock, bytesMax: node.configuration.pendingBytesMax)
+    self.applier = EnvelopeApplier(self.outbox)
+    node.handleEnvelopes(with: self.applier)
+    if isStateInMemory { self.outbox.allowState() }
+    if node.configuration.role == .witness { self.outbox.close("a witness takes no writes") }
+  }
+
+  /// Whether no write waits.
+  package var isIdle: Bool { self.outbox.isEmpty }
+
+  /// Sends writes until the node stops or the task is cancelled.
+  package func run() async {
+    await withDiscardingTaskGroup { group in
+      group.addTask {
+        for await vote in self.node.watch(\.vote) {
+          self.outbox.follow(vote.isCommitted ? vote.leader : nil)
+        }
+        self.outbox.close("this server has stopped")
+      }
+      group.addTask {
+        for await case let pause? in self.node.watch(\.pause) { self.outbox.close("\(pause)") }
+      }
+      for await _ in self.outbox.wakeups {
+        while let (batch, serials) = self.outbox.nextBatch() {
+          group.addTask {
+            self.outbox.settle(batch.number, serials, rejection: await self.send(batch, serials))
+          }
+        }
+      }
+      group.cancelAll()
+    }
+  }
+
+  // MARK: Writers
+
+  package func write(
+    _ command: Machine.Command, key: String? = nil, fence: Envelope.Fence? = nil,
+    within limit: Duration
+  ) async throws(ClusterError) -> Machine.Response {
+    do { try Machine.validate(command) } catch { throw ClusterError(.invalid, "\(error)") }
+    var envelope = Envelope(fence: fence)
+    if let key { envelope.key = try self.key(key, of: command) }
+    do throws(ClusterError) {
+      return try await self.submit(envelope, version: Machine.version(of: command), within: limit) {
+        $0.encode(command, of: Machine.self)
+      }
+    } catch {
+      // Beside older releases, the leader still takes what it always took.
+      guard error.kind == .unsupported, envelope.flags == 0, self.node.isLeader else { throw error }
+    }
+    do { return try await self.node.write(command) } catch { throw ClusterError(error) }
+  }
+
+  /// A client of the locks and the configuration that are replicated beside the machine.
+  package var coordination: CoordinationClient {
+    CoordinationClient(clock: self.node.clock) { command, limit throws(SessionError) in
+      do throws(ClusterError) {
+        return try await self.submit(Envelope(coordination: command), version: 1, within: limit) {
+          _ in
+        }
+      } catch {
+        throw error.mayHaveTakenEffect ? .outcomeUnknown(error.message) : .notWritten(error.message)
+      }
+    } read: { query in
+      try await self.node.read(query.consistency, retryingFor: .seconds(10)) { _ in
+        self.applier.state.coordination.answer(query)
+      }
+    }
+  }
+
+  /// Waits until the node has started, and throws if it can never hold a lock.
+  package func requireLocks() async throws(ClusterError) {
+    try await self.node.read(.local, retryingFor: .zero) { _ in }
+    guard self.outbox.allowsState else { throw .durableMachine }
+  }
+
+  private func key(_ text: String, of command: Machine.Command) throws(ClusterError) -> Envelope.Key
+  {
+    guard Envelope.Key.lengths.contains(text.utf8.count) else {
+      throw ClusterError(.invalid, "an idempotency key has 1 to 256 bytes")
+    }
+    var writer = PayloadWriter()
+    writer.isCanonical = true
+    Machine.encode(command, into: &writer)
+    return Envelope.Key(
+      text: text, fingerprint: writer.bytes.withUnsafeBytes(Fingerprint.of),
+      lifetime: self.keyLifetime)
+  }
+
+  private func submit<Response>(
+    _ envelope: Envelope, version: Int, within limit: Duration,
+    command: (inout PayloadWriter) -> Void
+  ) async throws(ClusterError) -> Response {
+    var envelope = envelope
+    (envelope.origin, envelope.serial) = (self.outbox.origin, self.outbox.nextSerial())
+    let bytes: [UInt8]
+    do {
+      bytes = try self.node.encodeEntry {
+        envelope.write(to: &$0)
+        command(&$0)
+      }
+    } catch {
+      throw ClusterError(error)
+    }
+    switch await self.outbox.submit(envelope, bytes, version: version, within: limit) {
+    case .failed(let error): throw error
+    case .applied(let response): if let response = response as? Response { return response }
+    case .repeated(let bytes):
+      var reader = PayloadReader(bytes)
+      if let type = Response.self as? any Decodable.Type,
+        let decoded = try? reader.decode(type) as Any, let response = decoded as? Response
+      {
+        return response
+      }
+    }
+    throw ClusterError(.responseDiscarded, "the command took effect, but its response was not kept")
+  }
+
+  // MARK: Sending
+
+  /// Sends a batch until the leader replies; returns the reason if it never enters the log.
+  private func send(_ batch: ForwardedBatch, _ serials: [UInt64]) async -> ClusterError? {
+    let (metrics, leader) = (self.node.metrics, batch.leadership.node)
+    guard leader != self.node.id else { return await self.append(batch, metrics) }
+    // A leader that removes itself is only in the committed membership.
+    let member =
+      metrics.effectiveMembership.membership?.member(leader)
+      ?? metrics.committedMembership.membership?.member(leader)
+    guard let address = member?.address else {
+      return ClusterError(.unavailable, "the address of the leader is not known yet")
+    }
+    var batch = batch
+    (batch.cluster, batch.sender) = (metrics.cluster ?? batch.cluster, self.node.id)
+    let body = batch.bytes
+    var (isFirst, obstacle) = (true, "")
+    repeat {
+      do throws(TransportError) {
+        let reply = try await self.caller.call(
+          ForwardedBatch.call, body, at: address, member: leader,
+          within: self.node.configuration.appendTimeout * (2 + body.count >> 20))
+        switch ForwardedBatch.Reply(reply) {
+        case .accepted: return nil
+        case .rejected(let error): return error
+        case .notLeading: obstacle = "node \(leader) no longer leads"
+        }
+      } catch {
+        obstacle = "the leader, node \(leader): \(error)"
+        switch error {
+        case .unreachable where isFirst: return ClusterError(.unavailable, obstacle)
+        case .tooLarge where isFirst: return ClusterError(.tooLarge, obstacle)
+        case .unsupported where isFirst: return .olderRelease([leader])
+        default: break
+        }
+      }
+      isFirst = false
+      await self.node.clock.sleep(for: Outbox.tick)
+    } while !Task.isCancelled && self.outbox.shouldResend(batch.number, serials, after: obstacle)
+    return nil
+  }
+
+  // MARK: Leading
+
+  /// Handles the batch of another server.
+  package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    guard request.name == ForwardedBatch.call else { return nil }
+    let (batch, metrics) = (try ForwardedBatch(request.body), self.node.metrics)
+    guard metrics.state == .leader, metrics.vote.leader == batch.leadership,
+      metrics.cluster ?? batch.cluster == batch.cluster,
+      request.sender ?? batch.sender == batch.sender,
+      let (reply, isNew) = self.ledger.withLock({ $0.note(batch) })
+    else { return ForwardedBatch.Reply.notLeading.bytes }
+    if isNew {
+      // Long commands are not decoded on the thread that sends heartbeats.
+      var rejection =
+        request.body.count > 1 << 16
+        ? await Task { Self.check(batch, metrics) }.value : Self.check(batch, metrics)
+      if rejection == nil { rejection = await self.append(batch, metrics) }
+      reply.keep(rejection.map { .rejected($0) } ?? .accepted)
+    }
+    return await reply.wait().bytes
+  }
+
+  /// Rejects what the sender would never see applied, and what this build could not apply.
+  private static func check(_ batch: ForwardedBatch, _ metrics: Metrics) -> ClusterError? {
+    guard metrics.effectiveMembership.membership?.member(batch.sender) != nil else {
+      return ClusterError(.unavailable, "node \(batch.sender) is not a member")
+    }
+    guard batch.version <= Machine.version else {
+      return ClusterError(.unsupportedVersion(.init(version: batch.version, members: [metrics.id])))
+    }
+    do {
+      for bytes in batch.envelopes {
+        var reader = PayloadReader(bytes).rejectingUnknownFields(of: Machine.self)
+        if try Envelope(from: &reader).coordination == nil { _ = try Machine.decode(reader) }
+      }
+      return nil
+    } catch {
+      return ClusterError(
+        .unsupported, "the leader cannot decode the command: \("\(error)".prefix(1000))")
+    }
+  }
+
+  /// Appends a batch; returns the reason if it never enters the log.
+  private func append(_ batch: ForwardedBatch, _ metrics: Metrics) async -> ClusterError? {
+    do throws(WriteError) {
+      if metrics.committedMembership.membership?.terms.hasEnvelopes != true {
+        let lacking = try await self.node.allowEnvelopes(as: batch.leadership)
+        guard lacking.isEmpty else { return .olderRelease(lacking) }
+      }
+      try await self.node.append(
+        envelopes: batch.envelopes, version: batch.version, as: batch.leadership)
+      return nil
+    } catch {
+      return error == .outcomeUnknown ? nil : ClusterError(error)
+    }
+  }
+}
+
+extension ClusterError {
+  fileprivate static func olderRelease(_ members: [NodeID]) -> ClusterError {
+    ClusterError(
+      .unsupported,
+      "forwarded writes, idempotency keys and locks need this release of the library on all members: "
+        + "upgrade, start or remove \(members.map { "node \($0)" }.joined(separator: ", "))")
+  }
+}

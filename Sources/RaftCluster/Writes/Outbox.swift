@@ -1,0 +1,290 @@
+import Raft
+import RaftCollections
+import RaftConcurrency
+import Synchronization
+
+/// The writes that wait at this server, from the call until this server has applied them.
+///
+/// A write is in at most one batch that can still enter the log. It is queued again only if the leader
+/// rejected that batch for good, or if this server has applied an entry of a later leadership without
+/// having met the write. So it is applied at most once, and a queued write has had no effect.
+final class Outbox: Sendable {
+  enum Outcome: Sendable {
+    case applied(any Sendable)
+    /// The key is known, with this encoded response.
+    case repeated([UInt8])
+    case failed(ClusterError)
+  }
+
+  struct Write: Sendable {
+    let bytes: [UInt8]
+    let version: Int
+    let needsState: Bool
+    var deadline: Instant
+    let writer: UnsafeContinuation<Outcome, Never>
+    /// `nil` while it is queued.
+    var batch: (number: UInt64, leadership: LeaderID)?
+    /// Whether it may be among entries that this server got only as a snapshot.
+    var mayBeInSnapshot = false
+    /// Whether it needs a batch of its own, since it may be the reason why one was rejected.
+    var isAlone = false
+  }
+
+  private struct State {
+    var writes = SortedMap<UInt64, Write>()
+    var queue = SortedMap<UInt64, Void>()
+    var bytes = 0
+    /// The leadership to which batches go, and its batches that have no reply yet.
+    var leadership: LeaderID?
+    var inFlight: [UInt64] = []
+    var lastBatch: UInt64 = 0
+    /// All entries of leaderships before this one are applied.
+    var reached = Vote.initial.leader
+    /// Why the last attempt failed.
+    var obstacle: String?
+    var isBackingOff = false
+    var isTicking = false
+    /// No deadline is before this.
+    var earliest = Instant(nanoseconds: .max)
+    var allowsState = false
+    var closed: String?
+
+    mutating func end(_ serial: UInt64, with outcome: Outcome) {
+      guard let write = self.writes.removeValue(forKey: serial) else { return }
+      if write.batch == nil { self.queue[serial] = nil }
+      self.bytes -= write.bytes.count
+      write.writer.resume(returning: outcome)
+    }
+
+    mutating func giveUp(_ serial: UInt64, _ reason: String) {
+      let isSent = self.writes[serial]?.batch != nil
+      self.end(serial, with: .failed(ClusterError(isSent ? .outcomeUnknown : .unavailable, reason)))
+    }
+
+    mutating func requeue(_ serial: UInt64) {
+      self.writes[serial]?.batch = nil
+      self.writes[serial]?.mayBeInSnapshot = false
+      self.queue[serial] = ()
+    }
+
+    mutating func limit(_ serial: UInt64, to deadline: Instant) {
+      guard let former = self.writes[serial]?.deadline else { return }
+      self.writes[serial]?.deadline = min(former, deadline)
+      self.earliest = min(self.earliest, deadline)
+    }
+  }
+
+  /// The precision of deadlines, and the pause before a retry.
+  static let tick: Duration = .milliseconds(20)
+  /// How long a write still waits when its task is cancelled, or a snapshot may have hidden it.
+  private static let grace: Duration = .seconds(1)
+  private static let writesMax = 1 << 16
+  private static let inFlightMax = 8
+  private static let batchBytesMax = 1 << 18
+
+  let origin: UInt64
+  /// Has an element whenever ``nextBatch()`` may have one.
+  let wakeups: AsyncStream<Void>
+  private let waker: AsyncStream<Void>.Continuation
+  private let clock: any NodeClock
+  private let bytesMax: Int
+  private let serials = Atomic<UInt64>(0)
+  private let state = Guarded(State())
+
+  init(origin: UInt64, clock: any NodeClock, bytesMax: Int) {
+    (self.origin, self.clock, self.bytesMax) = (origin, clock, bytesMax)
+    (self.wakeups, self.waker) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+  }
+
+  var isEmpty: Bool { self.state.withLock { $0.writes.isEmpty } }
+
+  /// Whether the machine's state is in memory, so that keys and locks are restored together with it.
+  var allowsState: Bool { self.state.withLock { $0.allowsState } }
+
+  func allowState() { self.state.withLock { $0.allowsState = true } }
+
+  // MARK: Writers
+
+  func nextSerial() -> UInt64 { self.serials.add(1, ordering: .relaxed).newValue }
+
+  /// Queues the bytes of an envelope and its command, and waits for the outcome.
+  func submit(_ envelope: Envelope, _ bytes: [UInt8], version: Int, within limit: Duration) async
+    -> Outcome
+  {
+    let (now, serial) = (self.clock.now(), envelope.serial)
+    return await withTaskCancellationHandler {
+      await withUnsafeContinuation { writer in
+        let write = Write(
+          bytes: bytes, version: version, needsState: envelope.flags != 0,
+          deadline: now + limit, writer: writer)
+        do throws(ClusterError) {
+          try self.add(write, as: serial)
+        } catch {
+          writer.resume(returning: .failed(error))
+        }
+      }
+    } onCancel: {
+      // The runtime holds the task's lock here, which resuming the writer under ours also takes.
+      Task { self.state.withLock { $0.limit(serial, to: self.clock.now() + Self.grace) } }
+    }
+  }
+
+  private func add(_ write: Write, as serial: UInt64) throws(ClusterError) {
+    let (isFirst, wasTicking) = try self.state.withLock { state throws(ClusterError) in
+      if let reason = state.closed { throw ClusterError(.unavailable, reason) }
+      guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
+      guard state.writes.count < Self.writesMax, write.bytes.count <= self.bytesMax - state.bytes
+      else { throw ClusterError(WriteError.overloaded) }
+      state.writes[serial] = write
+      state.queue[serial] = ()
+      state.bytes += write.bytes.count
+      state.earliest = min(state.earliest, write.deadline)
+      return (state.queue.count == 1, exchange(&state.isTicking, with: true))
+    }
+    if isFirst { self.waker.yield() }
+    guard !wasTicking else { return }
+    Task { repeat { await self.clock.sleep(for: Self.tick) } while self.expire() }
+  }
+
+  /// Ends a pause, and the writes that are overdue; returns whether any are left.
+  private func expire() -> Bool {
+    self.update { state in
+      state.isBackingOff = false
+      if case let now = self.clock.now(), state.earliest <= now {
+        let reason = state.leadership == nil ? "no leader is known" : state.obstacle
+        state.earliest = Instant(nanoseconds: .max)
+        for (serial, write) in state.writes {
+          if write.deadline <= now {
+            state.giveUp(serial, "timeout: \(reason ?? "this server did not see the write commit")")
+          } else {
+            state.earliest = min(state.earliest, write.deadline)
+          }
+        }
+      }
+      state.isTicking = !state.writes.isEmpty
+      return state.isTicking
+    }
+  }
+
+  /// Fails all present and future writes.
+  func close(_ reason: String) {
+    self.state.withLock { state in
+      state.closed = state.closed ?? reason
+      for (serial, _) in state.writes { state.giveUp(serial, reason) }
+    }
+    self.waker.finish()
+  }
+
+  private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
+    let (value, hasQueued) = self.state.withLock { (body(&$0), !$0.queue.isEmpty) }
+    if hasQueued { self.waker.yield() }
+    return value
+  }
+
+  // MARK: Sending
+
+  /// Sends further batches to this leadership.
+  func follow(_ leadership: LeaderID?) {
+    self.update { state in
+      (state.leadership, state.inFlight) = (leadership, [])
+      (state.obstacle, state.isBackingOff) = (nil, false)
+    }
+  }
+
+  /// Takes queued writes, if they can be sent now.
+  func nextBatch() -> (batch: ForwardedBatch, serials: [UInt64])? {
+    self.state.withLock { state in
+      guard let leadership = state.leadership, leadership >= state.reached, !state.isBackingOff,
+        state.inFlight.count < Self.inFlightMax
+      else { return nil }
+      let number = state.lastBatch + 1
+      var batch = ForwardedBatch(
+        leadership: leadership, origin: self.origin, number: number,
+        oldest: state.inFlight.first ?? number)
+      var (serials, bytes): ([UInt64], Int) = ([], 0)
+      while let serial = state.queue.first?.key, let write = state.writes[serial] {
+        guard state.allowsState || !write.needsState else {
+          state.end(serial, with: .failed(.durableMachine))
+          continue
+        }
+        bytes += write.isAlone ? Self.batchBytesMax : write.bytes.count
+        guard serials.isEmpty || bytes <= Self.batchBytesMax else { break }
+        state.queue[serial] = nil
+        state.writes[serial]?.batch = (number, leadership)
+        serials.append(serial)
+        batch.envelopes.append(write.bytes)
+        batch.version = max(batch.version, write.version)
+      }
+      guard !serials.isEmpty else { return nil }
+      state.lastBatch = number
+      state.inFlight.append(number)
+      return (batch, serials)
+    }
+  }
+
+  /// Notes why a batch has no reply, and returns whether it is worth sending again.
+  func shouldResend(_ number: UInt64, _ serials: [UInt64], after obstacle: String) -> Bool {
+    self.state.withLock { state in
+      guard state.inFlight.contains(number) else { return false }
+      state.obstacle = obstacle
+      return serials.contains { state.writes[$0]?.batch?.number == number }
+    }
+  }
+
+  /// Ends the sending of a batch; with a rejection, it never enters the log.
+  func settle(_ number: UInt64, _ serials: [UInt64], rejection: ClusterError?) {
+    self.update { state in
+      state.inFlight.removeAll { $0 == number }
+      state.obstacle = rejection?.message
+      guard let rejection else { return }
+      for serial in serials where state.writes[serial]?.batch?.number == number {
+        if rejection.kind == .unavailable {
+          state.isBackingOff = true
+          state.requeue(serial)
+        } else if !rejection.isTransient, serials.count > 1 {
+          state.writes[serial]?.isAlone = true
+          state.requeue(serial)
+        } else {
+          state.end(serial, with: .failed(rejection))
+        }
+      }
+    }
+  }
+
+  // MARK: Applying
+
+  func complete(_ serial: UInt64, with outcome: Outcome) {
+    self.state.withLock { $0.end(serial, with: outcome) }
+  }
+
+  /// Notes that the log has no further entries of leaderships before this one.
+  func reach(_ leadership: LeaderID) {
+    self.update { state in
+      guard leadership > state.reached else { return }
+      state.reached = leadership
+      for (serial, write) in state.writes {
+        guard let sent = write.batch?.leadership, sent < leadership else { continue }
+        if !write.mayBeInSnapshot { state.requeue(serial) }
+      }
+    }
+  }
+
+  /// Notes that a snapshot replaces entries up to one of this leadership.
+  func skipEntries(through leadership: LeaderID) {
+    self.update { state in
+      for (serial, write) in state.writes {
+        guard let sent = write.batch?.leadership, sent <= leadership else { continue }
+        state.writes[serial]?.mayBeInSnapshot = true
+        state.limit(serial, to: self.clock.now() + Self.grace)
+      }
+    }
+    self.reach(leadership)
+  }
+}
+
+extension ClusterError {
+  static let durableMachine = ClusterError(
+    .unsupported,
+    "locks and idempotency keys need a state machine in memory; if this one implements recover() "
+      + "but stores nothing, set ServerOptions.isStateInMemory")
+}

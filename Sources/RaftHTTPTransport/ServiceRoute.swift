@@ -1,0 +1,55 @@
+package import Raft
+package import RaftHTTP
+internal import RaftSockets
+
+/// Service calls as `POST /service/NAME` with binary bodies.
+package enum ServiceRoute {
+  private static let prefix = "/service/"
+
+  /// Whether operators may send the request, and not only members.
+  static func isForOperators(_ request: HTTPRequest) -> Bool {
+    request.path.hasPrefix(Self.prefix + ServiceRequest.operatorPrefix)
+  }
+
+  /// The handler's response; `nil` if the request is no service call.
+  package static func respond(to request: HTTPRequest, by handler: ServiceRequest.Handler) async
+    -> HTTPResponse?
+  {
+    guard request.path.hasPrefix(Self.prefix) else { return nil }
+    guard request.method == .post else {
+      return HTTPResponse(.methodNotAllowed, headers: ["Allow": "POST"])
+    }
+    let call = ServiceRequest(
+      name: String(request.path.dropFirst(Self.prefix.count)), body: request.body,
+      sender: request.identity?.member.map { NodeID($0) })
+    do {
+      return try await handler(call).map { HTTPResponse(.ok, body: $0) }
+        ?? .text("not found", .notFound)
+    } catch {
+      return .text("\(error)", .badRequest)
+    }
+  }
+
+  /// Sends a call once.
+  package static func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration,
+    over client: HTTPClient
+  ) async throws(TransportError) -> [UInt8] {
+    let target: SocketAddress
+    do { target = try SocketAddress(parsing: address) } catch { throw .unreachable("\(error)") }
+    var request = HTTPRequest(.post, Self.prefix + name, body: body, repetition: .harmful)
+    request.member = member?.rawValue
+    let response: HTTPResponse
+    do throws(HTTPClientError) {
+      response = try await client.send(request, to: target, within: limit)
+    } catch {
+      throw TransportError(error)
+    }
+    switch response.status {
+    case .ok: return response.body
+    case .notFound: throw .unsupported("the call '\(name)'; it may run an older release")
+    case .contentTooLarge: throw .tooLarge("raise the limit of the peer's raft port")
+    default: throw .remote(String(decoding: response.body.prefix(1024), as: UTF8.self))
+    }
+  }
+}
