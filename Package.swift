@@ -164,7 +164,8 @@ let package = Package(
       "RaftService",
       on: [
         "RaftPlatform", "Raft", "RaftFileStore", "RaftTCPTransport", "RaftSockets",
-        "RaftConcurrency", "RaftFiles", "RaftCluster", "RaftCoordination",
+        "RaftConcurrency", "RaftFiles", "RaftCluster", "RaftCoordination", "RaftSessions",
+        "RaftCodec", "RaftHTTPTransport",
       ] + ecosystem),
     // Products for tests.
     module(
@@ -177,7 +178,7 @@ let package = Package(
       "RaftSimulator",
       on: [
         "RaftCollections", "RaftPlatform", "Raft", "RaftEngine", "RaftMemoryStore",
-        "RaftConcurrency", "RaftSessions", "RaftCoordination", "RaftJSON",
+        "RaftConcurrency", "RaftSessions", "RaftCoordination", "RaftJSON", "RaftCluster",
       ]),
     // Tools: the programs, and what they have in common.
     .target(name: "CRaftMemory", path: "Tools/CRaftMemory"),

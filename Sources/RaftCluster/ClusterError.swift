@@ -85,6 +85,23 @@ extension ClusterError {
     }
   }
 
+  init(_ error: MembershipChangeError) {
+    switch error {
+    case .invalid(let reason): self.init(.invalid, "\(reason)")
+    case .outcomeUnknown, .notCaughtUp:
+      self.init(.outcomeUnknown, "the change is not committed yet")
+    default: self.init(.unavailable, "\(error)")
+    }
+  }
+
+  init(_ error: TransferError) {
+    switch error {
+    case .notMember, .notVoter, .witness, .noOtherVoter: self.init(.invalid, "\(error)")
+    case .outcomeUnknown: self.init(.outcomeUnknown, "the new leader is not known yet")
+    default: self.init(.unavailable, "\(error)")
+    }
+  }
+
   /// Whether the cause usually passes by itself.
   package var isTransient: Bool {
     [.unavailable, .overloaded, .storageFull, .lockLost, .outcomeUnknown].contains(self.kind)

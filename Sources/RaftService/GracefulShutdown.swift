@@ -4,7 +4,32 @@ public import ServiceLifecycle
 
 /// A server ends in order when its service group shuts down gracefully, as when its task is
 /// cancelled: a leader hands its leadership over first.
-extension RaftServer: Service {}
+extension RaftServer: Service {
+  /// Runs the server together with the application's services, which should listen to no signals.
+  ///
+  /// At a shutdown the server reports that it is not ready, shuts the group down gracefully, releases
+  /// its locks, transfers its leadership and stops.
+  ///
+  /// - Throws: `NodeFailure` if the node stopped by itself; the error of the group.
+  public func run(alongside services: ServiceGroup) async throws {
+    try await self.run { try await Self.drainWhenCancelled(services) }
+  }
+
+  /// Runs the server together with the application's services until SIGTERM or SIGINT.
+  public func runUntilTerminated(alongside services: ServiceGroup) async throws {
+    try await self.runUntilTerminated { try await Self.drainWhenCancelled(services) }
+  }
+
+  private static func drainWhenCancelled(_ services: ServiceGroup) async throws {
+    // Detached, so that the shutdown of an outer group does not reach it before its turn.
+    let running = Task.detached { try await services.run() }
+    try await withTaskCancellationHandler {
+      try await running.value
+    } onCancel: {
+      Task { await services.triggerGracefulShutdown() }
+    }
+  }
+}
 
 /// A node ends in order when its service group shuts down gracefully, as when its task is cancelled:
 /// a leader hands its leadership over first.

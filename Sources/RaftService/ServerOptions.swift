@@ -1,4 +1,5 @@
 public import Raft
+import RaftSessions
 public import RaftSockets
 public import RaftTCPTransport
 
@@ -10,7 +11,7 @@ public struct ServerOptions: Sendable {
   ///
   /// It is required if the server listens on all addresses of the machine, as with `0.0.0.0`.
   public var advertisedAddress: String?
-  /// The `host:port` of the initial servers' raft ports, in the same order on all servers.
+  /// The `host:port` of the initial servers' raft ports, the same on all servers.
   ///
   /// With peers, the server forms a cluster, joins it, and rejoins after a loss of its disk by itself.
   public var peers: [String] = []
@@ -80,11 +81,14 @@ public struct ServerOptions: Sendable {
   init(
     _ address: String, _ directory: String, peers: [String],
     _ configure: (inout ServerOptions) throws -> Void
-  ) rethrows {
+  ) throws {
     self.init(address: address)
     self.peers = peers
     self.logger = .standardError(level: .notice)
     try configure(&self)
+    guard try !self.peerAddresses().isEmpty else {
+      throw TCPTransportError("no peers are given: list the address of each initial server")
+    }
     self.complete(for: directory)
   }
 
@@ -98,17 +102,34 @@ public struct ServerOptions: Sendable {
     }
   }
 
-  /// The position of this server in ``peers``, from 1.
+  /// The node ID of a server that was given none.
+  ///
+  /// It is the server's position in ``peers``, from 1. A further server's ID is a number from 1000 to
+  /// 2^32 that depends only on its address.
   @usableFromInline
-  package func nodeID() throws -> NodeID {
+  package func nodeID() throws(TCPTransportError) -> NodeID {
     let own = "\(try self.announcedAddress())".lowercased()
-    let peers = try self.peers.map { try SocketAddress(parsing: $0.filter { !$0.isWhitespace }) }
-    guard let position = peers.firstIndex(where: { "\($0)".lowercased() == own }) else {
-      throw TCPTransportError(
-        "\(own) is not among the peers \(self.peers): spell it as they do, or give this further "
-          + "server a node ID that no member has")
+    if let position = try self.peerAddresses().firstIndex(of: own) {
+      return NodeID(UInt64(position + 1))
     }
-    return NodeID(UInt64(position + 1))
+    return NodeID(1000 + Array(own.utf8).withUnsafeBytes(Fingerprint.of) % (1 << 32 - 1000))
+  }
+
+  /// The peers in one spelling, without repetitions.
+  func peerAddresses() throws(TCPTransportError) -> [String] {
+    var addresses: [String] = []
+    for text in self.peers.flatMap({ $0.split { $0.isWhitespace || $0 == "," } }) {
+      let address: SocketAddress
+      do { address = try SocketAddress(parsing: text.lowercased()) } catch {
+        throw TCPTransportError("a peer is not valid: \(error)")
+      }
+      guard !address.isUnspecified, address.port != 0 else {
+        throw TCPTransportError(
+          "the peer \(address) is not an address at which a server is reached")
+      }
+      if !addresses.contains("\(address)") { addresses.append("\(address)") }
+    }
+    return addresses
   }
 
   /// The address at which the others reach the server; its port may still be 0.

@@ -80,13 +80,13 @@ package struct ServerHost: Sendable {
   ///   - stop: Kept when the server shall stop.
   ///   - whenReady: Called once, when both ports are open and the stores have been read.
   ///   - makeServer: Creates the server with ``settings``.
-  ///   - makeService: Creates the service from the node, its description with the actual ports, a
+  ///   - makeService: Creates the service from the server, its description with the actual ports, a
   ///     client, and the API port.
   /// - Throws: ``Failure`` if a port cannot be opened; the error of the node or of a task.
   package func run<Machine>(
     until stop: Promise<ExitCode>, whenReady: @escaping @Sendable (Announcement) -> Void,
     server makeServer: (ServerOptions) async throws -> RaftServer<Machine>,
-    service makeService: (RaftNode<Machine>, Member, HTTPClient, HTTPServer) -> HostedService
+    service makeService: (RaftServer<Machine>, Member, HTTPClient, HTTPServer) -> HostedService
   ) async throws {
     let server: RaftServer<Machine>
     do {
@@ -113,7 +113,7 @@ package struct ServerHost: Sendable {
     }
     let ready = self.announcement(of: server, port)
     let http = HTTPClient(on: loop, self.security.client(self.client))
-    let service = makeService(server.node, ready.member, http, port)
+    let service = makeService(server, ready.member, http, port)
     started.keep(service)
     let failure = Promise<any Error>()
     try await server.run {

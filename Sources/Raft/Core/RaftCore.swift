@@ -30,6 +30,8 @@ final class RaftCore: Sendable {
   let extensions = Extensions()
   /// The description of each server in the newest call of `addVoter`.
   let joining = Guarded<[NodeID: Member]>([:])
+  /// `nil` before the stores are read.
+  let identity = Guarded<NodeIdentity?>(nil)
   let switches: Guarded<EngineSwitches>
   let mailbox: Mailbox
   let board: MetricsBoard
@@ -197,6 +199,7 @@ final class RaftCore: Sendable {
       return await self.refuseToRun(error)
     }
     let (recovery, position) = start
+    self.identity.withLock { $0 = NodeIdentity(of: self.id, recovery) }
     let opened: EngineDriver
     do throws(StorageError) {
       opened = try EngineDriver(self, recovery)

@@ -3,6 +3,8 @@ package struct Recovery: Sendable {
   package let engine: Engine.Recovered
   package let incarnation: Incarnation
   package let snapshot: (any StoredSnapshot)?
+  /// The memberships of the snapshot and of the log.
+  let memberships: [LoggedMembership]
   /// The reconciled content of the log store.
   private let stored: StoredLog
   /// The last entry that the log store reported, before it was reconciled.
@@ -66,7 +68,9 @@ package struct Recovery: Sendable {
     }
     recovered.log = LogIDList(purged: stored.purged, last: stored.purged)
     self.stored = stored
-    try await Self.outline(logStore, through: stored.last, role, into: &recovered)
+    self.memberships =
+      try await [recovered.membership.effective]
+      + Self.outline(logStore, through: stored.last, role, into: &recovered)
     recovered.committed = try Self.committed(stored, recovered, kept)
     if let committed = recovered.committed {
       recovered.membership.commit(through: committed.index)
@@ -102,13 +106,13 @@ package struct Recovery: Sendable {
     stored.last = snapshot
   }
 
-  /// Reads from the log what the engine must know of it.
+  /// Reads from the log what the engine must know of it, and returns its memberships.
   private static func outline(
     _ logStore: any LogStore, through last: LogID?, _ role: Member.Role?,
     into recovered: inout Engine.Recovered
-  ) async throws(StorageError) {
+  ) async throws(StorageError) -> [LoggedMembership] {
     guard let last, case let first = recovered.log.last.nextIndex, first <= last.index else {
-      return
+      return []
     }
     let outline = try await logStore.outline(from: first, through: last.index)
     if let role, outline.kinds.contains(role == .witness ? .command : .withheld) {
@@ -139,6 +143,7 @@ package struct Recovery: Sendable {
       else { continue }
       recovered.membership.append(membership)
     }
+    return outline.memberships
   }
 
   /// The error of a node that starts with the stores of the other role.

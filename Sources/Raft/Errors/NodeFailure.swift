@@ -1,6 +1,6 @@
 /// Why a node has stopped.
 @nonexhaustive
-public enum NodeFailure: Error, Hashable, Sendable {
+public enum NodeFailure: Error, Hashable, Sendable, Codable {
   /// The application stopped it.
   case shutdown
   /// Its log store failed, or its snapshot store did during a start or an installation. A failure

@@ -1,5 +1,5 @@
 /// The leader that the asked node knows, to which the request can be sent instead.
-public struct LeaderHint: Hashable, Sendable {
+public struct LeaderHint: Hashable, Sendable, Codable {
   /// The leader.
   public let id: NodeID
   /// The leader's description in the membership; `nil` if it is no member.
@@ -37,7 +37,7 @@ extension LeaderHint {
 
 /// A write failed, or its outcome is unknown.
 @nonexhaustive
-public enum WriteError: Error, Hashable, Sendable {
+public enum WriteError: Error, Hashable, Sendable, Codable {
   /// Another node leads, or none is known to; the command did not take effect. Send it to the
   /// leader.
   ///
@@ -75,7 +75,7 @@ public enum WriteError: Error, Hashable, Sendable {
 
 /// A read failed; trying again does no harm.
 @nonexhaustive
-public enum ReadError: Error, Hashable, Sendable {
+public enum ReadError: Error, Hashable, Sendable, Codable {
   /// Another node leads, or none is known to; or this node lags behind the leader, or did not reach
   /// it in time. Ask the leader.
   case notLeader(LeaderHint?)
@@ -89,7 +89,7 @@ public enum ReadError: Error, Hashable, Sendable {
 
 /// A membership change failed, or its outcome is unknown.
 @nonexhaustive
-public enum MembershipChangeError: Error, Hashable, Sendable {
+public enum MembershipChangeError: Error, Hashable, Sendable, Codable {
   /// Another node leads, or none is known to; nothing was changed. Ask the leader.
   case notLeader(LeaderHint?)
   /// This node leads without quorum contact; nothing was changed. Retry later.
@@ -116,7 +116,7 @@ public enum MembershipChangeError: Error, Hashable, Sendable {
 
 /// A transfer of leadership failed, or its outcome is unknown.
 @nonexhaustive
-public enum TransferError: Error, Hashable, Sendable {
+public enum TransferError: Error, Hashable, Sendable, Codable {
   /// Another node leads, or none is known to; nothing was changed. Ask the leader.
   case notLeader(LeaderHint?)
   /// The target is the node that was asked, which leads already.
@@ -145,7 +145,7 @@ public enum TransferError: Error, Hashable, Sendable {
 
 /// Bootstrapping a cluster failed.
 @nonexhaustive
-public enum BootstrapError: Error, Hashable, Sendable {
+public enum BootstrapError: Error, Hashable, Sendable, Codable {
   /// The node has a log or a vote already: it belongs to a cluster, or has bootstrapped one.
   case notAllowed(last: LogID?, vote: Vote)
   /// The members do not make this node a voter.
@@ -160,7 +160,7 @@ public enum BootstrapError: Error, Hashable, Sendable {
 
 /// A peer was not allowed to start over.
 @nonexhaustive
-public enum LogReversionError: Error, Hashable, Sendable {
+public enum LogReversionError: Error, Hashable, Sendable, Codable {
   /// Another node leads, or none is known to. Ask the leader.
   case notLeader(LeaderHint?)
   /// This leader knows of no lost data on the peer.

@@ -18,6 +18,7 @@ final class Instruments: Sendable {
   }
 
   private struct State {
+    var recorders: [(any MetricsRecorder)?] = [nil, nil]
     var recorder: (any MetricsRecorder)?
     var statistics: RuntimeStatistics?
     /// Batches in the order of the log.
@@ -47,8 +48,13 @@ final class Instruments: Sendable {
 
   // MARK: From outside
 
-  func set(_ recorder: (any MetricsRecorder)?) {
-    self.state.withLock { $0.recorder = recorder }
+  /// Replaces the application's recorder, or that of the server around the node.
+  func set(_ recorder: (any MetricsRecorder)?, ofServer: Bool = false) {
+    self.state.withLock { state in
+      state.recorders[ofServer ? 1 : 0] = recorder
+      let all = state.recorders.compactMap { $0 }
+      state.recorder = all.count > 1 ? Recorders(all: all) : all.first
+    }
     self.version.wrappingAdd(1, ordering: .releasing)
   }
 

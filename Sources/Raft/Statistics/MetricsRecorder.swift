@@ -88,4 +88,26 @@ extension RaftNode {
     // A quiet node needs a turn to notice the change.
     self.core.post(.watched)
   }
+
+  /// Reports to this recorder beside the application's; call it before the node runs.
+  package func setServerRecorder(_ recorder: any MetricsRecorder) {
+    self.core.instruments.set(recorder, ofServer: true)
+  }
+}
+
+/// Several recorders as one.
+struct Recorders: MetricsRecorder {
+  let all: [any MetricsRecorder]
+
+  func add(_ count: Int, to counter: Measure.Counter) {
+    for recorder in self.all { recorder.add(count, to: counter) }
+  }
+
+  func set(_ gauge: Measure.Gauge, to value: UInt64) {
+    for recorder in self.all { recorder.set(gauge, to: value) }
+  }
+
+  func record(_ size: Int, in histogram: Measure.Histogram) {
+    for recorder in self.all { recorder.record(size, in: histogram) }
+  }
 }

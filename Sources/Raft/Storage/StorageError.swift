@@ -1,8 +1,8 @@
 /// A failure of a store.
-public struct StorageError: Error, Hashable, Sendable {
+public struct StorageError: Error, Hashable, Sendable, Codable {
   /// The kind of a failure, for code that handles it.
   @nonexhaustive
-  public enum Kind: Hashable, Sendable {
+  public enum Kind: Hashable, Sendable, Codable {
     /// The device or the system reported an error, or a sender sent nothing for too long.
     case io
     /// No space is left.

@@ -34,6 +34,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   /// Whether no write waits.
   package var isIdle: Bool { self.outbox.isEmpty }
 
+  /// Fails all present and future writes.
+  package func close() { self.outbox.close("this server has stopped") }
+
   /// Sends writes until the node stops or the task is cancelled.
   package func run() async {
     await withDiscardingTaskGroup { group in
@@ -41,7 +44,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         for await vote in self.node.watch(\.vote) {
           self.outbox.follow(vote.isCommitted ? vote.leader : nil)
         }
-        self.outbox.close("this server has stopped")
+        self.close()
       }
       group.addTask {
         for await case let pause? in self.node.watch(\.pause) { self.outbox.close("\(pause)") }
@@ -60,11 +63,11 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   // MARK: Writers
 
   package func write(
-    _ command: Machine.Command, key: String? = nil, fence: Envelope.Fence? = nil,
+    _ command: Machine.Command, key: String? = nil, fence: WriteEnvelope.Fence? = nil,
     within limit: Duration
   ) async throws(ClusterError) -> Machine.Response {
     do { try Machine.validate(command) } catch { throw ClusterError(.invalid, "\(error)") }
-    var envelope = Envelope(fence: fence)
+    var envelope = WriteEnvelope(fence: fence)
     if let key { envelope.key = try self.key(key, of: command) }
     do throws(ClusterError) {
       return try await self.submit(envelope, version: Machine.version(of: command), within: limit) {
@@ -81,7 +84,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package var coordination: CoordinationClient {
     CoordinationClient(clock: self.node.clock) { command, limit throws(SessionError) in
       do throws(ClusterError) {
-        return try await self.submit(Envelope(coordination: command), version: 1, within: limit) {
+        return try await self.submit(
+          WriteEnvelope(coordination: command), version: 1, within: limit
+        ) {
           _ in
         }
       } catch {
@@ -100,21 +105,22 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     guard self.outbox.allowsState else { throw .durableMachine }
   }
 
-  private func key(_ text: String, of command: Machine.Command) throws(ClusterError) -> Envelope.Key
+  private func key(_ text: String, of command: Machine.Command) throws(ClusterError)
+    -> WriteEnvelope.Key
   {
-    guard Envelope.Key.lengths.contains(text.utf8.count) else {
+    guard WriteEnvelope.Key.lengths.contains(text.utf8.count) else {
       throw ClusterError(.invalid, "an idempotency key has 1 to 256 bytes")
     }
     var writer = PayloadWriter()
     writer.isCanonical = true
     Machine.encode(command, into: &writer)
-    return Envelope.Key(
+    return WriteEnvelope.Key(
       text: text, fingerprint: writer.bytes.withUnsafeBytes(Fingerprint.of),
       lifetime: self.keyLifetime)
   }
 
   private func submit<Response>(
-    _ envelope: Envelope, version: Int, within limit: Duration,
+    _ envelope: WriteEnvelope, version: Int, within limit: Duration,
     command: (inout PayloadWriter) -> Void
   ) async throws(ClusterError) -> Response {
     var envelope = envelope
@@ -217,7 +223,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     do {
       for bytes in batch.envelopes {
         var reader = PayloadReader(bytes).rejectingUnknownFields(of: Machine.self)
-        if try Envelope(from: &reader).coordination == nil { _ = try Machine.decode(reader) }
+        if try WriteEnvelope(from: &reader).coordination == nil { _ = try Machine.decode(reader) }
       }
       return nil
     } catch {

@@ -108,7 +108,8 @@ final class Outbox: Sendable {
   func nextSerial() -> UInt64 { self.serials.add(1, ordering: .relaxed).newValue }
 
   /// Queues the bytes of an envelope and its command, and waits for the outcome.
-  func submit(_ envelope: Envelope, _ bytes: [UInt8], version: Int, within limit: Duration) async
+  func submit(_ envelope: WriteEnvelope, _ bytes: [UInt8], version: Int, within limit: Duration)
+    async
     -> Outcome
   {
     let (now, serial) = (self.clock.now(), envelope.serial)

@@ -58,7 +58,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private(set) var state = ServiceState()
   private let outbox: Outbox
   /// The envelope whose command the machine is applying.
-  private var current: (envelope: Envelope, context: ApplyContext)?
+  private var current: (envelope: WriteEnvelope, context: ApplyContext)?
 
   init(_ outbox: Outbox) {
     self.outbox = outbox
@@ -69,7 +69,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
-    let envelope = try Envelope(from: &payload)
+    let envelope = try WriteEnvelope(from: &payload)
     let isOwn = envelope.origin == self.outbox.origin
     self.state.keys.expire(at: context.timestamp)
     if let outcome = self.outcomeWithoutMachine(of: envelope, in: context) {
@@ -81,7 +81,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     return .applyAndFinish
   }
 
-  private func outcomeWithoutMachine(of envelope: Envelope, in context: ApplyContext)
+  private func outcomeWithoutMachine(of envelope: WriteEnvelope, in context: ApplyContext)
     -> Outbox.Outcome?
   {
     if let command = envelope.coordination {

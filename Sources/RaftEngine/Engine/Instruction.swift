@@ -150,7 +150,7 @@ package enum ReversionRefusal: Hashable, Sendable {
 
 /// Why a node stopped by itself.
 @nonexhaustive
-public enum StopReason: Hashable, Sendable {
+public enum StopReason: Hashable, Sendable, Codable {
   /// A leader's message contradicts an entry that this node knows to be committed.
   ///
   /// Some node lost data that it had acknowledged. Nothing was overwritten here; compare the logs

@@ -1,5 +1,5 @@
 /// A server as the membership describes it.
-public struct Member: Hashable, Sendable {
+public struct Member: Hashable, Sendable, Codable {
   /// Whether a member has the log's content or only its positions.
   public enum Role: UInt8, Hashable, Sendable, CaseIterable {
     /// An ordinary member: a learner, or a voter if a configuration names it.

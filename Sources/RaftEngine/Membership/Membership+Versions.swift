@@ -51,7 +51,7 @@ extension Member {
 }
 
 /// A version of the state machine that some members do not support.
-public struct VersionShortfall: Hashable, Sendable {
+public struct VersionShortfall: Hashable, Sendable, Codable {
   /// The version that is needed.
   public let version: Int
   /// The members that run an older version, or have not announced theirs; sorted by ID.

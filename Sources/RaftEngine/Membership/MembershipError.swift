@@ -1,6 +1,6 @@
 /// Why members and configurations are not a valid membership.
 @nonexhaustive
-public enum MembershipError: Error, Hashable, Sendable {
+public enum MembershipError: Error, Hashable, Sendable, Codable {
   /// A membership has one configuration, or two if it is joint, but not this many.
   case configurationCount(Int)
   /// A configuration without voters cannot decide anything.

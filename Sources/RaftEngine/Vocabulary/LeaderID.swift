@@ -1,5 +1,5 @@
 /// A leadership: a term and the node that campaigned in it.
-public struct LeaderID: Hashable, Sendable {
+public struct LeaderID: Hashable, Sendable, Codable {
   /// The term.
   public let term: Term
   /// The node that campaigned.

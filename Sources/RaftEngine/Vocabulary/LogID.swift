@@ -2,7 +2,7 @@
 ///
 /// Two entries with the same `LogID` are the same, and so are all entries before them (log
 /// matching, thesis §3.5), because each ``LeaderID`` leads at most once.
-public struct LogID: Hashable, Sendable {
+public struct LogID: Hashable, Sendable, Codable {
   /// The leadership that wrote the entry.
   public let leader: LeaderID
   /// The entry's index in the log.

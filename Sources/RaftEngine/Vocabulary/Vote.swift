@@ -2,7 +2,7 @@
 ///
 /// An uncommitted vote belongs to a candidate, a committed one to a leader. A node replaces its
 /// vote only as the cluster's ``LeadershipRule`` allows, so it never returns to an earlier one.
-public struct Vote: Hashable, Sendable {
+public struct Vote: Hashable, Sendable, Codable {
   /// The leadership.
   public let leader: LeaderID
   /// Whether a quorum elected it.

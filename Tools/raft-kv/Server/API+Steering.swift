@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftService
 
 /// Requests of operators that concern one server alone: triggers and switches.
 extension API {
@@ -30,10 +31,8 @@ extension API {
         return SwitchesReport(self.node.switches)
       }
     case (.get, "/metrics/text"):
-      let gauges = StandingGauges(
-        standing: await self.node.standing, stateAge: self.measures.stateAge)
       let port = await self.portStatistics().map(Self.text) ?? ""
-      return .text(self.measures.text + gauges.text + port)
+      return .text(await self.server.prometheusText + port)
     default:
       return nil
     }

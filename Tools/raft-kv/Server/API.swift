@@ -3,6 +3,7 @@ import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftService
 import RaftServing
 
 /// Answers the requests of clients and operators.
@@ -21,12 +22,11 @@ struct API: Sendable {
 
   /// This server as a member, with the addresses that other servers and clients use.
   let member: Member
+  let server: RaftServer<KVReplica>
   let node: RaftNode<KVReplica>
   let http: HTTPClient
   /// The counters of the port for clients; `nil` if it is closed.
   let portStatistics: @Sendable () async -> HTTPServer.Statistics?
-  /// The counters and measurements of the node.
-  let measures: MeasureBoard
   /// When a watch last confirmed that this server is current; all watches share it.
   let currentAt = Guarded<Instant?>(nil)
   let longWrites = WriteQueue()

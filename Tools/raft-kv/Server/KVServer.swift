@@ -40,12 +40,11 @@ struct KVServer: Sendable {
       try await RaftServer(
         id: self.options.id, machine: stores.machine, logStore: stores.log,
         snapshotStore: stores.snapshots, options: settings)
-    } service: { node, member, http, port in
-      let measures = MeasureBoard()
-      node.setMetricsRecorder(measures)
+    } service: { server, member, http, port in
+      let node = server.node
       let api = API(
-        member: member, node: node, http: http,
-        portStatistics: { [weak port] in await port?.statistics }, measures: measures)
+        member: member, server: server, node: node, http: http,
+        portStatistics: { [weak port] in await port?.statistics })
       var service = HostedService { await api.answer($0) }
       service.tasks.append {
         async let _: Void = self.rejoin(node, as: member, over: http)

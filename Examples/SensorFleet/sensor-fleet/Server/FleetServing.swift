@@ -40,7 +40,8 @@ struct FleetServing: Sendable {
       try await RaftServer(
         id: id, machine: FleetMachine { host.follow($0, at: $1) }, logStore: store.log,
         snapshotStore: store.snapshots, options: settings)
-    } service: { node, member, http, _ in
+    } service: { server, member, http, _ in
+      let node = server.node
       let fleet = FleetNode(
         member: member, identity: identity, zone: options.zone, data: options.data, node: node,
         host: host, http: http, cuts: self.cuts)

@@ -80,3 +80,14 @@ struct StandingGauges {
     return lines.isEmpty ? "" : "# TYPE \(name) gauge\n" + lines.joined()
   }
 }
+
+extension RaftServer {
+  /// The server's counters and gauges in the text format of Prometheus, version 0.0.4.
+  public var prometheusText: String {
+    get async {
+      let standing = await self.node.standing
+      return self.measures.text
+        + StandingGauges(standing: standing, stateAge: self.measures.stateAge).text
+    }
+  }
+}

@@ -2,7 +2,7 @@ package import Raft
 package import RaftCoordination
 
 /// What precedes a command that was written at any server; FORMATS.md has the layout.
-package struct Envelope: Hashable, Sendable {
+package struct WriteEnvelope: Hashable, Sendable {
   /// An idempotency key.
   package struct Key: Hashable, Sendable {
     static let lengths = 1...256
@@ -40,7 +40,7 @@ package struct Envelope: Hashable, Sendable {
   }
 }
 
-extension Envelope {
+extension WriteEnvelope {
   /// Reads the envelope, and leaves the reader before the command.
   package init(from reader: inout PayloadReader) throws {
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,

@@ -1,0 +1,105 @@
+package import Raft
+
+/// Takes requests that only the leader can carry out at any member, and retries them until a deadline.
+package struct Administration<Machine: StateMachine>: Sendable {
+  /// Each can be repeated without harm.
+  package enum Request: Hashable, Sendable, Codable {
+    case remove(NodeID)
+    /// Without a target, it is done when `from` no longer leads.
+    case transfer(to: NodeID?, from: NodeID?)
+  }
+
+  private struct Call: Codable {
+    let cluster: ClusterID?
+    let request: Request
+  }
+
+  private static var call: String { "manage" }
+  private static var attempt: Duration { .seconds(2) }
+
+  private let node: RaftNode<Machine>
+  private let caller: any ServiceCaller
+
+  package init(_ node: RaftNode<Machine>, caller: any ServiceCaller) {
+    (self.node, self.caller) = (node, caller)
+  }
+
+  package func perform(_ request: Request, within limit: Duration) async throws(ClusterError) {
+    let deadline = self.node.clock.now() + limit
+    var isUncertain = false
+    while let error = await self.send(request) {
+      isUncertain = isUncertain || error.mayHaveTakenEffect
+      guard error.isTransient, !Task.isCancelled, self.node.metrics.failure == nil,
+        self.node.clock.now() < deadline
+      else { throw isUncertain ? ClusterError(.outcomeUnknown, error.message) : error }
+      await self.node.clock.sleep(for: Outbox.tick * 5)
+    }
+  }
+
+  private func send(_ request: Request) async -> ClusterError? {
+    let metrics = self.node.metrics
+    // A member that has removed itself may not hear of the next leader.
+    if request == .remove(metrics.id), metrics.removedAt != nil { return nil }
+    guard metrics.state != .leader else { return await self.carryOut(request) }
+    guard let leader = self.node.leader?.member else {
+      return ClusterError(.unavailable, "no leader is known")
+    }
+    do throws(TransportError) {
+      return try await self.caller.call(
+        Self.call, with: Call(cluster: metrics.cluster, request: request), at: leader.address,
+        member: leader.id, within: Self.attempt * 2 + self.node.configuration.electionTimeoutMax)
+    } catch {
+      let message = "the leader \(leader): \(error)"
+      switch error {
+      case .unsupported: return ClusterError(.unsupported, message)
+      case .unreachable: return ClusterError(.unavailable, message)
+      default: return ClusterError(.outcomeUnknown, message)
+      }
+    }
+  }
+
+  /// Handles the request of another member.
+  package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    guard request.name == Self.call else { return nil }
+    let call: Call = try request.body.decoded()
+    guard call.cluster == self.node.metrics.cluster else {
+      return [UInt8](encoding: ClusterError(.unavailable, "another cluster has that address"))
+    }
+    return [UInt8](encoding: await self.carryOut(call.request))
+  }
+
+  private func carryOut(_ request: Request) async -> ClusterError? {
+    guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
+    switch request {
+    case .remove(let id):
+      guard await self.hasQuorum(without: id) else {
+        return ClusterError(
+          .unavailable, "without node \(id), too few voters would respond for a majority")
+      }
+      do { try await self.node.removeMember(id, within: Self.attempt) } catch {
+        return ClusterError(error)
+      }
+    case .transfer(let target, let former):
+      let id = self.node.id
+      guard target.map({ $0 != id }) ?? (former ?? id == id) else { return nil }
+      do { try await self.node.transferLeadership(to: target, within: Self.attempt) } catch {
+        return ClusterError(error)
+      }
+    }
+    return nil
+  }
+
+  /// Whether the other voters could commit a removal, which would otherwise stop the cluster.
+  private func hasQuorum(without id: NodeID) async -> Bool {
+    let standing = await self.node.standing
+    let window = UInt64(self.node.configuration.electionTimeoutMax.nanoseconds)
+    let heard = standing.metrics.replication.filter { peer in
+      peer.replacedBy == nil && peer.trouble == nil
+        && peer.acknowledgedAt.map { $0.nanoseconds + window > standing.now.nanoseconds } == true
+    }
+    let rest = self.node.voterIDs.filter { $0 != id }
+    // The node itself rejects the removal of the last voter.
+    return rest.isEmpty
+      || rest.count { $0 == self.node.id || heard.map(\.id).contains($0) } > rest.count / 2
+  }
+}

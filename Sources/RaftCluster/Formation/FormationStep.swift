@@ -1,0 +1,78 @@
+import Raft
+
+/// What a server that is no member does after it has greeted all its peers.
+///
+/// A cluster is bootstrapped only if all peers respond that they are empty, and only by one of them.
+/// Its membership names their incarnations. An incarnation belongs to one cluster for ever, and any
+/// two clusters of the same peers need a common one for their majorities unless one of them has lost
+/// its majority's disks. So at most one of them can commit.
+enum FormationStep: Hashable, Sendable {
+  typealias Response = (address: String, result: Result<Greeting, TransportError>)
+
+  case bootstrap([Member])
+  /// Ask this leader to be added.
+  case join(Member)
+  case wait(Obstacle)
+
+  /// Decides by the responses of all peers, and the greetings of members that are no peers.
+  init(_ own: Greeting, _ responses: [Response], others: [Greeting]) {
+    let greetings = responses.compactMap { try? $0.result.get() }
+    let members = (greetings + others).filter { $0.cluster != nil }
+    if !members.isEmpty || own.cluster != nil {
+      self = Self.joining(own, members)
+    } else if greetings.count < responses.count {
+      let reasons = responses.compactMap { address, result -> String? in
+        guard case .failure(let error) = result else { return nil }
+        return "\(address) (\(error))"
+      }
+      self = .wait(.init(.notice, "waiting for peers", reasons.joined(separator: ", ")))
+    } else {
+      self = Self.forming(own, greetings)
+    }
+  }
+
+  private static func joining(_ own: Greeting, _ members: [Greeting]) -> FormationStep {
+    let led = members.filter { $0.leader != nil && own.cluster ?? $0.cluster == $0.cluster }
+    guard let first = led.first, let leader = first.leader else {
+      if let lost = members.lazy.compactMap(\.lostMajority).first { return .wait(.majority(lost)) }
+      return .wait(.init(.notice, "waiting for a leader", "the cluster exists, but has no leader"))
+    }
+    guard let other = led.first(where: { $0.cluster != first.cluster }) else {
+      return .join(leader)
+    }
+    return .conflict("\(first.member) and \(other.member) belong to different clusters")
+  }
+
+  private static func forming(_ own: Greeting, _ greetings: [Greeting]) -> FormationStep {
+    if let other = greetings.first(where: { $0.peers != own.peers }) {
+      return .conflict(
+        "\(other.member) has the peers \(other.peers), and this server \(own.peers): "
+          + "give all servers the same peers")
+    }
+    // Two addresses may lead to one server.
+    var servers: [Greeting] = []
+    for greeting in greetings.sorted(by: { $0.member.id < $1.member.id }) {
+      if let last = servers.last?.member, last.id == greeting.member.id {
+        guard last.incarnation != greeting.member.incarnation else { continue }
+        return .conflict(
+          "\(last.address) and \(greeting.member.address) both have the node ID \(last.id): "
+            + "give them different IDs, or list the peers in the same order")
+      }
+      servers.append(greeting)
+    }
+    let restoring = servers.filter { $0.backup != nil }
+    if let other = restoring.first(where: { $0.backup != restoring[0].backup }) {
+      return .conflict("\(restoring[0].member) and \(other.member) have different backups")
+    }
+    guard let first = (restoring.isEmpty ? servers : restoring).first(where: \.canBootstrap) else {
+      return .conflict("no peer can bootstrap: they are witnesses, or have voted in a lost cluster")
+    }
+    guard first.member.id == own.member.id, first.member.incarnation == own.member.incarnation
+    else { return .wait(.init(.info, "waiting for the bootstrap", "by \(first.member)")) }
+    return .bootstrap(servers.map(\.member))
+  }
+
+  private static func conflict(_ reason: String) -> FormationStep {
+    .wait(.init(.error, "peers disagree", reason))
+  }
+}

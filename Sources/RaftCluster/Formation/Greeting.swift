@@ -1,0 +1,50 @@
+import Raft
+
+/// What servers tell each other in order to form a cluster, or to find one.
+struct Greeting: Hashable, Sendable, Codable {
+  static let call = "hello"
+
+  /// The server, with the incarnation of its data.
+  var member: Member
+  /// Its peers, sorted.
+  var peers: [String]
+  /// `nil` if the server is empty.
+  var cluster: ClusterID?
+  /// Whether its log has more than the entry of a bootstrap.
+  var hasHistory = false
+  /// Whether it could bootstrap a cluster.
+  var canBootstrap = false
+  /// The checksum of the backup that it would restore.
+  var backup: UInt64?
+  /// The leader, if the server has contact with it.
+  var leader: Member?
+  /// The voters that lost their data, if the rest is no majority.
+  var lostMajority: [NodeID]?
+}
+
+extension ServiceCaller {
+  /// Sends a `Codable` request once, and decodes the response.
+  func call<Response: Decodable>(
+    _ name: String, with request: some Encodable, at address: String, member: NodeID?,
+    within limit: Duration
+  ) async throws(TransportError) -> Response {
+    let bytes = try await self.call(
+      name, [UInt8](encoding: request), at: address, member: member, within: limit)
+    do { return try bytes.decoded() } catch { throw .malformed("\(error)") }
+  }
+}
+
+extension [UInt8] {
+  /// The body of a service call or of its response.
+  package init(encoding value: some Encodable) {
+    var writer = PayloadWriter()
+    writer.encode(value)
+    self = writer.bytes
+  }
+
+  /// The value in the body of a service call or of its response.
+  package func decoded<Value: Decodable>(as type: Value.Type = Value.self) throws -> Value {
+    var reader = PayloadReader(self)
+    return try reader.decode()
+  }
+}

@@ -1,0 +1,31 @@
+import Raft
+import RaftConcurrency
+
+/// Where a server is between its creation and its end.
+final class Lifecycle: Sendable {
+  enum Phase {
+    case created, running, closed
+  }
+
+  /// Whether this task belongs to the work that a shutdown waits for.
+  static let isInWork = TaskLocal(wrappedValue: false)
+
+  let phase = Guarded(Phase.created)
+  /// Kept when the shutdown begins.
+  let stopping = Promise<Void>()
+  /// Kept when the application's work is over, and locks must be released.
+  let releasing = Promise<Void>()
+  /// The calls that hold a lock, or wait for one.
+  let holders = Guarded(0)
+  /// Kept when the node takes no more requests.
+  let stopped = Promise<Void>()
+  /// Responds to service calls while the server runs.
+  let handler = Guarded<ServiceRequest.Handler?>(nil)
+
+  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    guard let handler = self.handler.withLock({ $0 }) else {
+      throw ClusterError(.unavailable, "the server is not running")
+    }
+    return try await handler(request)
+  }
+}

@@ -1,0 +1,99 @@
+public import Raft
+public import RaftCluster
+import RaftConcurrency
+public import RaftCoordination
+
+/// A lock that this server holds; see ``RaftServer/withLock(_:lease:within:_:)``.
+public struct HeldLock<Machine: StateMachine>: Sendable {
+  /// The lock's name.
+  public let name: String
+  /// The fencing token, which is greater than that of every earlier holder.
+  ///
+  /// Pass it to systems outside the cluster, so that they can reject a former holder.
+  public let token: UInt64
+  let forwarding: Forwarding<Machine>
+
+  /// Writes as ``RaftServer/write(_:key:within:)`` does, but only while the lock is held.
+  ///
+  /// - Throws: `ClusterError`, of the kind `lockLost` if the lease had ended at the command's place
+  ///   in the log.
+  @discardableResult
+  public func write(
+    _ command: Machine.Command, key: String? = nil, within limit: Duration = .seconds(10)
+  ) async throws(ClusterError) -> Machine.Response {
+    try await self.forwarding.write(
+      command, key: key, fence: WriteEnvelope.Fence(name: self.name, token: self.token),
+      within: limit)
+  }
+}
+
+extension RaftServer {
+  /// Semaphores, the holders of locks, and shared configuration, all replicated beside the machine.
+  public var coordination: CoordinationClient { self.forwarding.coordination }
+
+  /// Runs the body while it holds a lock of the cluster, and returns the body's result.
+  ///
+  /// The lease is renewed while the body runs. The body is cancelled if that fails, or if the server
+  /// shuts down.
+  ///
+  /// - Parameters:
+  ///   - name: The lock.
+  ///   - lease: After how long the lock is free again if this server fails.
+  ///   - limit: How long to wait for the lock; with `.zero` it is taken only if it is free now.
+  ///   - body: The work.
+  /// - Throws: The body's error; `CoordinationError` if the lock was not acquired in time or was lost;
+  ///   `ClusterError` if the machine cannot have locks; `CancellationError`.
+  public func withLock<Value: Sendable>(
+    _ name: String, lease: Duration = .seconds(15), within limit: Duration = .seconds(60),
+    _ body: @escaping @Sendable (HeldLock<Machine>) async throws -> Value
+  ) async throws -> Value {
+    try await self.holding { owner in
+      try await self.coordination.withLock(name, by: owner, lease: lease, within: limit) {
+        try await body(HeldLock(name: name, token: $0, forwarding: self.forwarding))
+      }
+    }
+  }
+
+  /// Runs a job on one of the servers that call this, until the task is cancelled or the server stops.
+  ///
+  /// If that server fails, another one starts the job after the lease; if it shuts down, at once. A
+  /// job that returns, or throws a `ClusterError` of a passing kind such as `unavailable`, starts again
+  /// on the next server.
+  ///
+  /// - Throws: Any other error of the job; `ClusterError` if the machine cannot have locks.
+  public func runOnOneServer(
+    _ name: String, lease: Duration = .seconds(15),
+    _ job: @escaping @Sendable (HeldLock<Machine>) async throws -> Void
+  ) async throws {
+    try await self.holding { owner in
+      try await self.coordination.lead(name, by: owner, lease: lease) { token in
+        do {
+          try await job(HeldLock(name: name, token: token, forwarding: self.forwarding))
+        } catch let error as ClusterError where error.isTransient {
+          self.logger.log(.info, "job interrupted", ["job": name, "reason": error])
+        }
+      }
+    }
+  }
+
+  /// Runs the body in such a way that a shutdown cancels it, and waits for it.
+  private func holding<Value: Sendable>(
+    _ body: @escaping @Sendable (_ owner: String) async throws -> Value
+  ) async throws -> Value {
+    try await self.forwarding.requireLocks()
+    self.lifecycle.holders.withLock { $0 += 1 }
+    defer { self.lifecycle.holders.withLock { $0 -= 1 } }
+    return try await withThrowingTaskGroup(of: Value?.self) { group in
+      group.addTask { try await body("node \(self.node.id)") }
+      group.addTask {
+        _ = await self.lifecycle.releasing.value()
+        return nil
+      }
+      for try await value in group {
+        group.cancelAll()
+        if let value { return value }
+      }
+      throw CancellationError()
+    }
+  }
+}

@@ -1,0 +1,64 @@
+public import Raft
+public import RaftCluster
+
+extension RaftServer {
+  /// Replicates a command from any server, applies it exactly once, and returns its response.
+  ///
+  /// The command is retried across changes of the leader. When the method returns, this server's
+  /// machine has applied it.
+  ///
+  /// - Parameters:
+  ///   - command: The command.
+  ///   - key: Makes the retries of your own clients safe: for ``ServerOptions/keyLifetime``, the same
+  ///     command with this key gets the first response at any server, and is not applied again. It has
+  ///     1 to 256 bytes, and needs a `Codable` response.
+  ///   - limit: How long to retry.
+  /// - Throws: `ClusterError`, which says whether the command may have taken effect.
+  @discardableResult
+  public func write(
+    _ command: Machine.Command, key: String? = nil, within limit: Duration = .seconds(10)
+  ) async throws(ClusterError) -> Machine.Response {
+    try await self.forwarding.write(command, key: key, within: limit)
+  }
+
+  /// Reads this server's machine; by default it shows every write that any server has acknowledged.
+  ///
+  /// - Parameters:
+  ///   - consistency: How current the state must be.
+  ///   - limit: How long to retry while there is no leader.
+  ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile.
+  public func read<Value: Sendable>(
+    _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
+    _ body: @escaping @Sendable (Machine) -> Value
+  ) async throws(ClusterError) -> Value {
+    try await self.node.read(consistency, retryingFor: limit, body)
+  }
+
+  /// Removes a member, from any server; nothing happens if it is none.
+  ///
+  /// The removal is rejected if the voters that remain and respond would be no majority. A removed
+  /// server does not rejoin unless its directory is emptied.
+  public func removeMember(_ id: NodeID, within limit: Duration = .seconds(10))
+    async throws(ClusterError)
+  {
+    try await self.administration.perform(.remove(id), within: limit)
+  }
+
+  /// Makes this voter the leader, or any other than the present one; call it on any server.
+  public func transferLeadership(to id: NodeID? = nil, within limit: Duration = .seconds(10))
+    async throws(ClusterError)
+  {
+    let request = Administration<Machine>.Request.transfer(to: id, from: self.node.metrics.leader)
+    try await self.administration.perform(request, within: limit)
+  }
+
+  /// Bootstraps a cluster of these voters, for servers without peers; several of them may call it.
+  ///
+  /// - Throws: `BootstrapError.notAllowed` also if another member responds that the cluster exists.
+  package func bootstrap(with members: [Member]) async throws(BootstrapError) {
+    try await self.formation.bootstrap(with: members)
+  }
+
+  /// Adds to the metadata with which the server joins; call it before the server runs.
+  package func describe(_ metadata: [String: String]) { self.formation.describe(metadata) }
+}
