@@ -284,7 +284,7 @@ let package = Package(
       ]),
     tests(
       of: "RaftService",
-      with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore"] + ecosystem + [
+      with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing"] + ecosystem + [
         .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
         .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
         .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),

@@ -134,6 +134,12 @@ public final class HTTPServer: Sendable {
     }
   }
 
+  /// Waits until the task is cancelled, and then calls ``shutdown(within:)``.
+  public func serveUntilCancelled(drainingWithin limit: Duration = .seconds(10)) async {
+    for await _ in AsyncStream<Never>(Never.self, { _ in }) {}
+    await self.shutdown(within: limit)
+  }
+
   /// Stops accepting connections, closes idle ones, and waits for running requests.
   ///
   /// After `limit`, running requests are cancelled and their connections closed. Returns when all

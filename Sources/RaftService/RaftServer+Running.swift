@@ -127,11 +127,14 @@ extension RaftServer {
     }
     self.lifecycle.releasing.keep(())
     let deadline = clock.now() + limit
-    while self.lifecycle.holders.withLock({ $0 > 0 }) || !self.forwarding.isIdle,
-      clock.now() < deadline, self.node.metrics.failure == nil
-    {
-      await clock.sleep(for: .milliseconds(5))
+    func wait(while isBusy: () -> Bool) async {
+      while isBusy(), clock.now() < deadline, self.node.metrics.failure == nil {
+        await clock.sleep(for: .milliseconds(5))
+      }
     }
+    await wait { self.lifecycle.holders.withLock { $0 > 0 } }
+    self.forwarding.beginShutdown()
+    await wait { !self.forwarding.isIdle }
     await self.stopNode()
   }
 

@@ -56,7 +56,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     peers: [String], configure: (inout ServerOptions) throws -> Void = { _ in }
   ) async throws {
     let options = try ServerOptions(address, directory, peers: peers, configure)
-    let id = try id ?? options.nodeID()
+    let id = try id ?? options.nodeID(in: directory)
     let store = try await FileStore.open(directory: directory, node: id)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,
@@ -71,7 +71,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     peers: [String], configure: (inout ServerOptions) throws -> Void = { _ in }
   ) async throws where Machine: SynchronousStateMachine {
     let options = try ServerOptions(address, directory, peers: peers, configure)
-    let id = try id ?? options.nodeID()
+    let id = try id ?? options.nodeID(in: directory)
     let store = try await FileStore.open(directory: directory, node: id)
     try await self.init(
       id: id, machine: machine, logStore: store.log, snapshotStore: store.snapshots,

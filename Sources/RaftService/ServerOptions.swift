@@ -1,4 +1,5 @@
 public import Raft
+import RaftFileStore
 import RaftSessions
 public import RaftSockets
 public import RaftTCPTransport
@@ -105,14 +106,15 @@ public struct ServerOptions: Sendable {
   /// The node ID of a server that was given none.
   ///
   /// It is the server's position in ``peers``, from 1. A further server's ID is a number from 1000 to
-  /// 2^32 that depends only on its address.
+  /// 2^32 that depends only on its address, and stays with its directory when it becomes a peer.
   @usableFromInline
-  package func nodeID() throws(TCPTransportError) -> NodeID {
+  package func nodeID(in directory: String? = nil) throws(TCPTransportError) -> NodeID {
     let own = "\(try self.announcedAddress())".lowercased()
-    if let position = try self.peerAddresses().firstIndex(of: own) {
-      return NodeID(UInt64(position + 1))
-    }
-    return NodeID(1000 + Array(own.utf8).withUnsafeBytes(Fingerprint.of) % (1 << 32 - 1000))
+    let derived = NodeID(1000 + Array(own.utf8).withUnsafeBytes(Fingerprint.of) % (1 << 32 - 1000))
+    guard let position = try self.peerAddresses().firstIndex(of: own),
+      directory.flatMap(FileStore.node(in:)) != derived
+    else { return derived }
+    return NodeID(UInt64(position + 1))
   }
 
   /// The peers in one spelling, without repetitions.

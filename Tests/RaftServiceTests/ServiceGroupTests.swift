@@ -53,6 +53,35 @@ struct ServiceGroupTests {
     }
   }
 
+  @Test("The application's group drains while its server is not ready, and still writes")
+  func drained() async throws {
+    struct Draining: Service {
+      let server: RaftServer<Entries>
+      let begun: AsyncStream<Never>.Continuation
+
+      func run() async throws {
+        self.begun.finish()
+        try await gracefulShutdown()
+        #expect(await !self.server.readiness.passes)
+        try await self.server.write(1)
+      }
+    }
+    try await PeerGroup.with { group in
+      try await group.stop(0)
+      let server = try await RaftServer(
+        Entries(), at: group.addresses[0], in: "\(group.directory)/0", peers: group.addresses)
+      let (begun, begin) = AsyncStream.makeStream(of: Never.self)
+      let services = ServiceGroup(
+        services: [Draining(server: server, begun: begin)], logger: Logger(label: "services"))
+      let end = Task { try await server.run(alongside: services) }
+      for await _ in begun {}
+      try await server.waitUntilReady()
+      end.cancel()
+      try await end.value
+      #expect(try await group[1].read { $0.numbers } == [1])
+    }
+  }
+
   @Test("A node that fails ends the group with its error, which is the last line of its log")
   func failed() async throws {
     let log = InMemoryLogHandler()

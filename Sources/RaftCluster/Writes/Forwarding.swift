@@ -34,6 +34,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   /// Whether no write waits.
   package var isIdle: Bool { self.outbox.isEmpty }
 
+  /// Rejects further writes.
+  package func beginShutdown() { self.outbox.reject("this server is shutting down") }
+
   /// Fails all present and future writes.
   package func close() { self.outbox.close("this server has stopped") }
 
@@ -66,7 +69,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     _ command: Machine.Command, key: String? = nil, fence: WriteEnvelope.Fence? = nil,
     within limit: Duration
   ) async throws(ClusterError) -> Machine.Response {
-    do { try Machine.validate(command) } catch { throw ClusterError(.invalid, "\(error)") }
+    do { try Machine.validate(command) } catch {
+      throw ClusterError(.invalid, (error as? ClusterError)?.message ?? "\(error)")
+    }
     var envelope = WriteEnvelope(fence: fence)
     if let key { envelope.key = try self.key(key, of: command) }
     do throws(ClusterError) {
@@ -138,6 +143,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     case .failed(let error): throw error
     case .applied(let response): if let response = response as? Response { return response }
     case .repeated(let bytes):
+      if Response.self == Void.self, let response = () as? Response { return response }
       var reader = PayloadReader(bytes)
       if let type = Response.self as? any Decodable.Type,
         let decoded = try? reader.decode(type) as Any, let response = decoded as? Response

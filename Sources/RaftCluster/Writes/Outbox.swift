@@ -167,6 +167,9 @@ final class Outbox: Sendable {
     }
   }
 
+  /// Fails all future writes.
+  func reject(_ reason: String) { self.state.withLock { $0.closed = $0.closed ?? reason } }
+
   /// Fails all present and future writes.
   func close(_ reason: String) {
     self.state.withLock { state in

@@ -30,7 +30,7 @@ package struct ServiceState: Sendable {
     return (state, reader)
   }
 
-  fileprivate struct Frozen: FrozenState {
+  struct Frozen: FrozenState {
     let state: ServiceState
     let machine: any FrozenState
 

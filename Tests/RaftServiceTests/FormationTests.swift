@@ -1,0 +1,99 @@
+import RaftConcurrency
+import RaftService
+import RaftTCPTransport
+import TestPace
+import Testing
+
+@Suite("Servers with peers form and heal their cluster", .realTime, .timeLimit(.minutes(5)))
+struct FormationTests {
+  private static let limit = PeerGroup.limit
+
+  @Test("One cluster forms when the last peer starts, and a further server joins and leaves it")
+  func formsAndGrows() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      for place in [3, 2, 0] { try await group.start(place) }
+      try await group.expect(0, isNotReady: "waiting for peers: \(group.addresses[1])")
+      #expect(try group[0].liveness.passes)
+      let error = await #expect(throws: ClusterError.self) {
+        try await group[0].write(1, within: .milliseconds(50))
+      }
+      #expect(error?.kind == .unavailable)
+
+      try await group.start(1)
+      for place in 0...3 {
+        try await group[place].waitUntilReady(within: Self.limit)
+        #expect(try await group[place].write(place, within: Self.limit) == place + 1)
+      }
+      #expect(group.count(ofMessage: "cluster bootstrapped") == 1)
+      let further = try group[3].node.id
+      #expect(try group[3].node.voterIDs == [1, 2, 3, further])
+
+      try await group[1].transferLeadership(to: 3, within: Self.limit)
+      try await group[1].removeMember(further, within: Self.limit)
+      try await group.stop(3)
+      try await group.start(3) { $0.peers = group.addresses }
+      #expect(try group[3].node.id == further)
+      try await group.expect(3, isNotReady: "was removed")
+      #expect(try group[1].node.member(further) == nil)
+    }
+  }
+
+  @Test("The bootstrapping server rejoins without its disk; without a majority's the cluster stops")
+  func lostDisks() async throws {
+    try await PeerGroup.with { group in
+      try await group[0].write(7, within: Self.limit)
+      try await group.stop(0, losingDisk: true)
+      try await group.start(0).waitUntilReady(within: Self.limit)
+      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [7])
+      try await group[1].node.wait(for: .voters([1, 2, 3]), within: Self.limit)
+
+      for place in 0...1 { try await group.stop(place, losingDisk: true) }
+      for place in 0...1 { try await group.start(place) }
+      for place in 0...2 { try await group.expect(place, isNotReady: "node 1 and node 2 is gone") }
+      #expect(group.count(ofMessage: "cluster bootstrapped") == 1)
+    }
+  }
+
+  @Test("A removal that would leave no working majority is rejected")
+  func harmfulRemoval() async throws {
+    try await PeerGroup.with { group in
+      try await group[0].transferLeadership(to: 1, within: Self.limit)
+      try await group.stop(2)
+      try await PeerGroup.until {
+        try group[0].node.metrics.replication.contains { $0.id == 3 && $0.trouble != nil }
+          || group[1].node.metrics.replication.contains { $0.id == 3 && $0.trouble != nil }
+      }
+      await #expect(throws: ClusterError.self) { try await group[1].removeMember(2, within: .zero) }
+      try await group[1].removeMember(3, within: Self.limit)
+      #expect(try await group[1].write(1, within: Self.limit) == 1)
+      #expect(try group[1].node.voterIDs == [1, 2])
+    }
+  }
+
+  @Test("Peers that disagree form nothing, and say why")
+  func disagreement() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      for place in 0...1 { try await group.start(place) }
+      try await group.start(2) { $0.peers.reverse() }
+      try await group.expect(1, isNotReady: "both have the node ID 1")
+      try await group.stop(2, losingDisk: true)
+      try await group.start(2) { $0.peers.append(group.addresses[3]) }
+      try await group.expect(0, isNotReady: "give all servers the same peers")
+      #expect(group.count(ofMessage: "cluster bootstrapped") == 0)
+    }
+  }
+
+  @Test("Peers are read in any spelling, and wrong ones are named")
+  func spelling() throws {
+    var options = ServerOptions(address: "Beta.example:7000")
+    options.peers = [" alpha.example:7000, BETA.example:7000", "alpha.example:7000\n", ""]
+    #expect(try options.nodeID() == 2)
+    options.address = "gamma.example:7000"
+    #expect(try options.nodeID() > 1000)
+    for peer in ["alpha.example", "0.0.0.0:7000", "alpha.example:0"] {
+      options.peers = [peer]
+      let error = #expect(throws: TCPTransportError.self) { try options.nodeID() }
+      #expect(error?.description.contains(peer) == true)
+    }
+  }
+}

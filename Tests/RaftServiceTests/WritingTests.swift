@@ -1,0 +1,176 @@
+import RaftConcurrency
+import RaftMemoryStore
+import RaftService
+import TestPace
+import Testing
+
+@Suite("Writes and locks at any server", .realTime, .timeLimit(.minutes(5)))
+struct WritingTests {
+  private static let limit = PeerGroup.limit
+
+  @Test("Each write is applied once and gets its own response, while the leader changes")
+  func exactlyOnce() async throws {
+    try await PeerGroup.with { group in
+      let (responses, isOver) = (Guarded<[Int: Int]>([:]), Promise<Void>())
+      try await withThrowingTaskGroup(of: Void.self) { writers in
+        for writer in 0..<12 {
+          writers.addTask {
+            for number in stride(from: writer, to: .max, by: 12) {
+              let response = try await group[writer % 3].write(number, within: Self.limit)
+              responses.withLock { $0[number] = response }
+              guard isOver.current == nil else { return }
+            }
+          }
+        }
+        defer { isOver.keep(()) }
+        for place in 0..<4 {
+          try await group[place % 3].transferLeadership(within: Self.limit)
+          try await group[place % 3].write(1 << 40 + place, within: Self.limit)
+        }
+        isOver.keep(())
+        try await writers.waitForAll()
+      }
+      let numbers = try await group[2].read(within: Self.limit) { $0.numbers }
+      let expected = responses.withLock { $0 }
+      #expect(numbers.count == expected.count + 4)
+      #expect(expected.allSatisfy { numbers[$0.value - 1] == $0.key })
+    }
+  }
+
+  @Test("A key returns the first response at any server, also after a snapshot and a restart")
+  func keys() async throws {
+    try await PeerGroup.with { group in
+      for place in 0...2 {
+        #expect(try await group[place].write(5, key: "order", within: Self.limit) == 1)
+      }
+      let reused = await #expect(throws: ClusterError.self) {
+        try await group[1].write(6, key: "order", within: Self.limit)
+      }
+      #expect(reused?.kind == .keyReused && reused?.mayHaveTakenEffect == false)
+      for (number, key) in [(-1, "a"), (1, ""), (1, String(repeating: "k", count: 257))] {
+        let error = await #expect(throws: ClusterError.self) {
+          try await group[1].write(number, key: key)
+        }
+        #expect(error?.httpStatus == 400)
+      }
+
+      let node = try group[2].node
+      let applied = try #require(node.metrics.applied)
+      node.triggers.buildSnapshot()
+      try await node.wait(for: .snapshot(atLeast: applied.index), within: Self.limit)
+      try await group.stop(2)
+      try await group.start(2) { $0.keyLifetime = .zero }
+      #expect(try await group[2].write(5, key: "order", within: Self.limit) == 1)
+      for response in 2...3 {
+        #expect(try await group[2].write(8, key: "brief", within: Self.limit) == response)
+      }
+    }
+  }
+
+  @Test("A key also repeats a response that is nil, or none at all")
+  func emptyResponses() async throws {
+    struct Silent: StateMachine, Codable {
+      func apply(_ number: Int, in context: ApplyContext) {}
+    }
+    struct Former: StateMachine, Codable {
+      var number: Int?
+
+      mutating func apply(_ number: Int, in context: ApplyContext) -> Int? {
+        exchange(&self.number, with: number)
+      }
+    }
+    func responses<Machine: StateMachine>(of machine: Machine) async throws -> [String]
+    where Machine.Command == Int {
+      var options = ServerOptions(address: "127.0.0.1:0")
+      options.logger = NodeLogger { _ in }
+      let server = try await RaftServer(
+        id: 1, machine: machine, logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+        options: options)
+      async let _ = server.run()
+      try await server.node.bootstrap(with: [server.member])
+      var texts: [String] = []
+      for number in [1, 2, 1, 2] {
+        texts.append("\(try await server.write(number, key: "\(number)", within: Self.limit))")
+      }
+      return texts
+    }
+    #expect(try await responses(of: Silent()) == ["()", "()", "()", "()"])
+    #expect(try await responses(of: Former()) == ["nil", "Optional(1)", "nil", "Optional(1)"])
+  }
+
+  @Test("Overload reaches the caller at once, and has no effect")
+  func overload() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      let server = try await group.start(0) {
+        ($0.configuration.writeBytesMax, $0.configuration.pendingBytesMax) = (1024, 2048)
+      }
+      let first = await withTaskGroup(of: ClusterError?.self) { writers in
+        for number in 0..<200 {
+          writers.addTask {
+            do throws(ClusterError) { try await server.write(number, within: Self.limit) } catch {
+              return error
+            }
+            return nil
+          }
+        }
+        defer { writers.cancelAll() }
+        return await writers.next()
+      }
+      #expect(first??.kind == .overloaded && first??.mayHaveTakenEffect == false)
+    }
+  }
+
+  @Test("A lock excludes other servers, and a former holder cannot write under it")
+  func fencing() async throws {
+    try await PeerGroup.with { group in
+      let former = try await group[0].withLock("a", lease: Self.limit) { lock in
+        let response = try await lock.write(1, within: Self.limit)
+        #expect(response == 1)
+        await #expect(throws: CoordinationError.notHeld) {
+          try await group[1].withLock("a", lease: Self.limit, within: .zero) { _ in }
+        }
+        return lock
+      }
+      try await group[1].withLock("a", lease: Self.limit) { lock in
+        #expect(lock.token > former.token)
+        let error = await #expect(throws: ClusterError.self) {
+          try await former.write(2, within: Self.limit)
+        }
+        #expect(error?.kind == .lockLost)
+        let response = try await lock.write(3, within: Self.limit)
+        #expect(response == 2)
+      }
+    }
+  }
+
+  @Test("A shutdown fails readiness, drains the work, releases locks, and then leaves the cluster")
+  func shutdownOrder() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      let (steps, holders) = (Guarded<[String]>([]), Guarded<[NodeID]>([]))
+      for place in 1...2 { try await group.start(place) }
+      let first = try await group.start(0, { $0.drainTimeout = Self.limit }) { server in
+        _ = await Promise<Void>().value()
+        let readiness = await server.readiness
+        _ = try await Task { try await server.write(1, within: Self.limit) }.value
+        steps.withLock { $0 += [readiness.description, "drained"] }
+      }
+      // The lease is longer than the test waits, so only a release lets the job move.
+      @Sendable func job(on server: PeerGroup.Server) async throws {
+        try await server.runOnOneServer("job", lease: Self.limit * 4) { _ in
+          holders.withLock { $0.append(server.node.id) }
+          _ = await Promise<Void>().value()
+          steps.withLock { $0.append("job ended") }
+        }
+      }
+      async let held: Void = job(on: first)
+      try await PeerGroup.until { holders.withLock { $0 == [1] } }
+      async let _ = job(on: group[1])
+      try await group.stop(0)
+      try await held
+      #expect(steps.withLock { $0 } == ["the server is shutting down", "drained", "job ended"])
+      try await PeerGroup.until { holders.withLock { $0 == [1, 2] } }
+      #expect(try await group[2].read(within: Self.limit) { $0.numbers } == [1])
+      await #expect(throws: ClusterError.self) { try await first.write(2) }
+    }
+  }
+}
