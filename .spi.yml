@@ -6,6 +6,7 @@ builder:
         - Raft
         - RaftEngine
         - RaftService
+        - RaftCluster
         - RaftSessions
         - RaftCoordination
         - RaftMemoryStore

@@ -1,4 +1,5 @@
-// The application of check-machine-upgrade; `-D SECOND` builds its second version.
+// The application of check-machine-upgrade; `-D SECOND` builds its second version, and
+// `-D RELEASED` its first one for the library of 7dc0d24.
 import RaftHTTP
 import RaftService
 
@@ -40,25 +41,46 @@ struct BoxOffice: SynchronousStateMachine, Codable {
 }
 
 @main struct Server {
-  /// Usage: `PROGRAM ID PORT DIRECTORY`; servers use the three ports after this one, clients the next.
+  /// Usage: `PROGRAM ID PORT DIRECTORY [peers]`; servers use the three ports after this one, clients
+  /// the next.
   static func main() async throws {
     let words = CommandLine.arguments
     guard let id = UInt64(words[1]), let port = UInt64(words[2]) else { return }
     var configuration = Configuration()
     configuration.snapshotAfter = 40
     configuration.entriesKept = 5
-    let server = try await RaftServer(
-      id: NodeID(id), machine: BoxOffice(), at: "127.0.0.1:\(port + id)", in: words[3],
-      configuration: configuration)
     let members = (1...3).map { Member(id: NodeID($0), address: "127.0.0.1:\(port + $0)") }
-    let clients = try await HTTPServer.bind(to: "127.0.0.1:\(port + 3 + id)") { request in
+    let (address, api) = ("127.0.0.1:\(port + id)", "127.0.0.1:\(port + 3 + id)")
+    #if !RELEASED
+    if words.last == "peers" {
+      let server = try await RaftServer(
+        BoxOffice(), at: address, in: words[3], peers: members.map(\.address)
+      ) { $0.configuration = configuration }
+      return try await Self.serve(server, at: api) { request in
+        guard request.path == "/sell", let order = request.queryValue("order").flatMap({ Int($0) })
+        else { return try await Self.respond(to: request, on: server.node) }
+        let sale = BoxOffice.Command.sell(order: order, seats: 1)
+        return "\(try await server.write(sale, key: request.queryValue("key")))"
+      }
+    }
+    #endif
+    let server = try await RaftServer(
+      id: NodeID(id), machine: BoxOffice(), at: address, in: words[3], configuration: configuration)
+    if id == 1 { Task { try await server.node.bootstrapOnce(with: members) } }
+    try await Self.serve(server, at: api) { try await Self.respond(to: $0, on: server.node) }
+  }
+
+  static func serve(
+    _ server: RaftServer<BoxOffice>, at address: String,
+    _ respond: @escaping @Sendable (HTTPRequest) async throws -> String
+  ) async throws {
+    let clients = try await HTTPServer.bind(to: address) { request in
       do {
-        return .text("\(try await Self.respond(to: request, on: server.node))\n")
+        return .text("\(try await respond(request))\n")
       } catch {
         return .text("\(error)\n", .serviceUnavailable)
       }
     }
-    if id == 1 { Task { try await server.node.bootstrapOnce(with: members) } }
     try await server.runUntilTerminated()
     withExtendedLifetime(clients) {}
   }
@@ -73,7 +95,9 @@ struct BoxOffice: SynchronousStateMachine, Codable {
     case "/refund": return "\(try await node.write(.refund(order: order)))"
     #endif
     case "/lead": return "\(try await node.transferLeadership(to: 1))"
+    #if !RELEASED
     case "/version": return "\(node.metrics.machineVersion)"
+    #endif
     default:
       return try await node.read(.linearizable) { office in
         office.orders.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(

@@ -8,9 +8,8 @@ let package = Package(
   platforms: [.macOS(.v15)],
   dependencies: [
     .package(
-      name: "swift-raft", path: "../..", traits: ["ServiceLifecycle", "SwiftLog", "SwiftMetrics"]),
+      name: "swift-raft", path: "../..", traits: ["ServiceLifecycle", "SwiftLog"]),
     .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.0.0"),
-    .package(url: "https://github.com/swift-server/swift-prometheus.git", from: "2.0.0"),
   ],
   targets: [
     .executableTarget(
@@ -18,7 +17,6 @@ let package = Package(
       dependencies: [
         .product(name: "RaftService", package: "swift-raft"),
         .product(name: "Hummingbird", package: "hummingbird"),
-        .product(name: "Prometheus", package: "swift-prometheus"),
       ])
   ]
 )

@@ -1,52 +1,37 @@
 import Hummingbird
 import RaftService
 
-/// The routes that read and write notes.
-func addRoutes(to router: Router<BasicRequestContext>, over node: RaftNode<Notebook>) {
-  router.get("notes/{name}") { request, context in
+/// The routes of each server.
+func makeRouter(for server: RaftServer<Notebook>) -> Router<BasicRequestContext> {
+  let router = Router()
+  router.add(middleware: ClusterErrors())
+  router.get("notes/{name}") { _, context in
     let name = try context.parameters.require("name")
-    let text: String?
-    do throws(ReadError) {
-      // Shows every write that any server has acknowledged before.
-      try await node.linearizableRead()
-      text = try await node.read { $0.texts[name] }
-    } catch .notLeader(let leader?) {
-      throw HTTPError(asking: leader, for: request)
-    } catch {
-      throw HTTPError(.serviceUnavailable, message: "\(error)")
-    }
-    guard let text else { throw HTTPError(.notFound) }
+    guard let text = try await server.read({ $0.texts[name] }) else { throw HTTPError(.notFound) }
     return text
   }
-
   router.put("notes/{name}") { request, context in
     let name = try context.parameters.require("name")
     let body = try await request.body.collect(upTo: 65536)
-    // Without the type behind `throws`, a closure takes the error for any one, and `.notLeader` is
-    // unknown.
-    do throws(WriteError) {
-      try await node.write(Notebook.Note(name: name, text: String(buffer: body)))
-    } catch .notLeader(let leader?) {
-      throw HTTPError(asking: leader, for: request)
-    } catch .transferring(to: let next) {
-      throw HTTPError(asking: next, for: request)
-    } catch {
-      // A note may be written twice, so a client can retry even if the outcome is unknown.
-      throw HTTPError(.serviceUnavailable, message: "\(error)")
-    }
+    try await server.write(Notebook.Note(name: name, text: String(buffer: body)))
     return HTTPResponse.Status.noContent
   }
+  router.get("readyz") { _, _ in
+    let probe = await server.readiness
+    return EditedResponse(status: .init(code: probe.httpStatus), response: probe.description)
+  }
+  router.get("metrics") { _, _ in await server.prometheusText }
+  return router
 }
 
-extension HTTPError {
-  /// Sends a client to the server that leads, whose address is in the membership.
-  fileprivate init(asking leader: LeaderHint, for request: Request) {
-    guard let address = leader.member?.metadata["http"] else {
-      self.init(.serviceUnavailable, message: "\(leader) leads, and its address is unknown")
-      return
+/// Gives the cluster's errors their statuses.
+private struct ClusterErrors: RouterMiddleware {
+  func handle(
+    _ request: Request, context: BasicRequestContext,
+    next: (Request, BasicRequestContext) async throws -> Response
+  ) async throws -> Response {
+    do { return try await next(request, context) } catch let error as ClusterError {
+      throw HTTPError(.init(code: error.httpStatus), message: error.description)
     }
-    self.init(
-      .temporaryRedirect, headers: [.location: "http://\(address)\(request.uri)"],
-      message: "\(leader) leads")
   }
 }

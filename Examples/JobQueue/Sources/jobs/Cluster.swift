@@ -1,5 +1,4 @@
 import RaftHTTP
-import RaftService
 
 /// Where the servers are.
 struct Cluster: Sendable {
@@ -18,10 +17,6 @@ struct Cluster: Sendable {
     }
   }
 
-  /// The servers as the members of a Raft cluster, with node IDs from 1 on.
-  var members: [Member] {
-    self.servers.enumerated().map { place, server in
-      Member(id: NodeID(UInt64(place + 1)), address: "\(server.withPort(server.port + 1))")
-    }
-  }
+  /// The addresses at which the servers reach each other.
+  var peers: [String] { self.servers.map { "\($0.withPort($0.port + 1))" } }
 }

@@ -55,6 +55,20 @@ struct JobQueue: SynchronousStateMachine, Codable {
 
   private(set) var jobs: [Job] = []
 
+  /// Keeps long texts out of the log; and names that are no file names, as which results are stored.
+  static func validate(_ command: Command) throws(ClusterError) {
+    switch command {
+    case .add(_, let work) where work.utf8.count > 1024:
+      throw ClusterError(.invalid, "the work has more than 1024 bytes")
+    case .add(let name, _), .take(let name, _):
+      let letters = "abcdefghijklmnopqrstuvwxyz0123456789-"
+      guard 1...64 ~= name.count, name.allSatisfy(letters.contains) else {
+        throw ClusterError(.invalid, "a name has 1 to 64 small letters, digits and hyphens")
+      }
+    case .renew, .giveBack, .finish: break
+    }
+  }
+
   mutating func apply(_ command: Command, in context: ApplyContext) -> Response {
     let now = context.timestamp
     switch command {

@@ -5,7 +5,7 @@ import RaftHTTP
 actor QueueClient {
   private let servers: [SocketAddress]
   private let http: HTTPClient
-  /// The server that responded last, which probably leads.
+  /// The server that responded last.
   private var place = 0
 
   enum Failure: Error, CustomStringConvertible {
@@ -46,8 +46,8 @@ actor QueueClient {
           request, to: self.servers[place], within: .seconds(3))
         switch response.status {
         case .ok: return try JSONDecoder().decode(Answer.self, from: Data(response.body))
-        case .serviceUnavailable: failure = response.text
-        default: throw Failure.refused(response.text)
+        case .badRequest: throw Failure.refused(response.text)
+        default: failure = response.text
         }
       } catch let error as HTTPClientError {
         failure = "\(error)"

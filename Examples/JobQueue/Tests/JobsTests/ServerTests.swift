@@ -10,11 +10,15 @@ struct ServerTests {
   @Test(
     "Names that are no file names are refused before they get into the log",
     arguments: ["", "..", "a/b", "A", "é", String(repeating: "a", count: 65)])
-  func refuses(_ name: String) {
-    #expect(JobQueue.Command.add(name: name, work: "").fault != nil)
-    #expect(JobQueue.Command.take(worker: name, milliseconds: 1).fault != nil)
-    #expect(JobQueue.Command.add(name: "a-1", work: "").fault == nil)
-    #expect(JobQueue.Command.add(name: "a", work: .init(repeating: " ", count: 1025)).fault != nil)
+  func refuses(_ name: String) throws {
+    let commands: [JobQueue.Command] = [
+      .add(name: name, work: ""), .take(worker: name, milliseconds: 1),
+      .add(name: "a", work: .init(repeating: " ", count: 1025)),
+    ]
+    for command in commands {
+      #expect(throws: ClusterError.self) { try JobQueue.validate(command) }
+    }
+    try JobQueue.validate(.add(name: "a-1", work: ""))
   }
 
   @Test("A server answers in JSON, and a worker that gets no job leaves no trace in the log")
@@ -27,7 +31,7 @@ struct ServerTests {
     try await server.node.wait(for: .servingLeader, within: .seconds(10))
 
     func post(_ body: String) async -> HTTPResponse {
-      await answer(HTTPRequest(.post, "/commands", body: Array(body.utf8)), by: server.node)
+      await answer(HTTPRequest(.post, "/commands", body: Array(body.utf8)), by: server)
     }
     let take = #"{"take":{"worker":"a","milliseconds":60000}}"#
     let last = server.node.metrics.lastLogID
@@ -36,10 +40,11 @@ struct ServerTests {
     #expect(await post(#"{"add":{"name":"j","work":"w"}}"#).text == #"{"done":{}}"#)
     #expect(await post(take).status == .ok)
     #expect(await post(take.replacing("a\"", with: "b\"")).text == #"{"empty":{}}"#)
+    #expect(await post(#"{"add":{"name":"J","work":"w"}}"#).status == .badRequest)
     #expect(await post("{}").status == .badRequest)
-    #expect(await answer(HTTPRequest(.get, "/"), by: server.node).status == .notFound)
+    #expect(await answer(HTTPRequest(.get, "/"), by: server).status == .notFound)
 
-    let list = await answer(HTTPRequest(.get, "/jobs"), by: server.node)
+    let list = await answer(HTTPRequest(.get, "/jobs"), by: server)
     let jobs = try JSONDecoder().decode([JobQueue.Job].self, from: Data(list.body))
     #expect(jobs.map(\.lease?.worker) == ["a"])
     await server.shutdown()
