@@ -34,6 +34,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   let administration: Administration<Machine>
   let measures = MeasureBoard()
   let lifecycle = Lifecycle()
+  let transfers = BackupTransfers()
   let corruption = Promise<StorageError>()
 
   /// Opens the directory and the port of a server that forms a cluster with its peers, or joins theirs.

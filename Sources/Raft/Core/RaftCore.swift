@@ -24,6 +24,8 @@ final class RaftCore: Sendable {
   let clusterOffset = Guarded<Int64?>(nil)
   /// Receives what an operator must know; `nil` for standard error.
   let warnings = Guarded<NodeLogger?>(nil)
+  /// How many snapshots could not be built, and the last error.
+  let snapshotFailures = Guarded((count: 0, reason: ""))
   let machine: any UntypedMachine
   let worker: MachineWorker
   let notices: Notices
@@ -128,6 +130,8 @@ final class RaftCore: Sendable {
 
   /// Logs the reason; a machine may decline snapshots, so only a logger hears of all errors.
   func logSnapshotFailure(_ error: any Error) {
+    let reason = "\(error)"
+    self.snapshotFailures.withLock { $0 = ($0.count + 1, reason) }
     if case EncodingError.invalidValue(_, let context) = error {
       self.log(.error, "snapshot failed", ["reason": context.debugDescription])
     } else if self.warnings.withLock({ $0 != nil }) {

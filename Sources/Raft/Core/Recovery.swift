@@ -50,6 +50,15 @@ package struct Recovery: Sendable {
     }
     try Self.check(stored)
     self.stated = stored.last
+    // A restored backup is stored before its cluster.
+    if stored.cluster == nil, let meta = snapshot?.meta, meta.isRestoredBackup,
+      let cluster = meta.membership.membership?.terms.cluster
+    {
+      // After a failure, the store rejects the next write too.
+      let io = IOID(sequence: 0, vote: stored.vote ?? .initial, logID: nil)
+      _ = logStore.adopt(cluster, completion: IOCompletion(io: io) { _, _ in })
+      stored.cluster = cluster
+    }
     if let last = snapshot?.meta.lastLogID {
       try await Self.align(&stored, with: last, logStore)
     } else if let purged = stored.purged {

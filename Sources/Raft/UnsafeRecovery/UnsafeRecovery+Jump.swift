@@ -28,13 +28,19 @@ extension LoggedMembership {
 }
 
 extension SnapshotMeta {
-  /// Whether this is the snapshot with which a cluster continues after an `UnsafeRecovery`.
+  /// Whether a cluster begins with this snapshot; otherwise term 0 has only the entry at index 0.
+  var isRestoredBackup: Bool {
+    self.lastLogID.leader.term == 0 && self.lastLogID.index.rawValue >= UnsafeRecovery.indexMin
+  }
+
+  /// Whether this is the snapshot with which a cluster continues after an `UnsafeRecovery`, or
+  /// begins when a backup is restored.
   ///
   /// Clients may have seen changes before `lastLogID` that the state lacks. A machine that serves
   /// watches should forget its history when it restores this snapshot. Every replica starts from
   /// this snapshot or from a later one.
   public var isRecoveryPoint: Bool {
-    guard let entry = self.membership.recoveryEntry else { return false }
+    guard let entry = self.membership.recoveryEntry else { return self.isRestoredBackup }
     // No other entry has the leadership of the recovery.
     return self.lastLogID.leader == entry.leader && self.lastLogID.index > entry.index
   }

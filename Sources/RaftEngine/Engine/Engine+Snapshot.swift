@@ -116,6 +116,7 @@ extension Engine {
   mutating func snapshotOffered(
     _ meta: SnapshotMeta, under leader: Vote, from sender: Sender, _ ticket: Ticket
   ) {
+    if sender.node == self.id, self.takeBackup(meta, ticket) { return }
     guard Self.isWellFormed(meta, under: leader), leader.leader.node == sender.node,
       sender.node != self.id
     else {
@@ -183,6 +184,7 @@ extension Engine {
     following.receiving = nil
     following.installing = ticket
     self.role = .following(following)
+    if self.isOwnBackup(meta), let cluster = self.cluster { self.adopt(cluster) }
     let keepsLog = self.log.contains(meta.lastLogID)
     if !keepsLog {
       // The log ends before the snapshot's end, or has another entry there.

@@ -3,5 +3,36 @@ import RaftCluster
 
 extension RaftServer {
   /// The state of ``ServerOptions/restore``, if this server is empty.
-  func seed() async throws(StorageError) -> ClusterSeed? { nil }
+  func seed() async throws(StorageError) -> ClusterSeed? {
+    guard let path = self.options.restore, let metrics = try? await self.node.withState({ $0 })
+    else { return nil }
+    guard metrics.lastLogID == nil, metrics.cluster == nil || metrics.vote.term == 0 else {
+      self.logger.log(
+        .warning, "backup is ignored", ["path": path, "reason": "the server has data"])
+      return nil
+    }
+    let backup = try await BackupFile(verifying: path)
+    let (info, machine) = (backup.info, BackupHeader.name(of: Machine.self))
+    let origin = info.machine == machine ? "" : " of \(info.machine) into \(machine)"
+    @Sendable func failure(_ error: StorageError) -> StorageError {
+      StorageError(error.kind, "cannot restore the backup \(path)\(origin): \(error)")
+    }
+    guard info.machineVersion <= self.node.machineVersionMax else {
+      throw failure(
+        StorageError(
+          .foreign,
+          "it needs version \(info.machineVersion) of the state machine, and this server supports "
+            + "only version \(self.node.machineVersionMax)"))
+    }
+    // Types get renamed, so only decoding decides.
+    if info.machine != machine {
+      self.logger.log(
+        .warning, "backup is of another type", ["backup": info.machine, "server": machine])
+    }
+    return ClusterSeed(checksum: info.checksum ^ info.lastLogID.index.rawValue) {
+      [node, logger] members in
+      try await node.bootstrap(with: members, restoring: backup, describe: failure)
+      logger.log(.notice, "backup restored", ["path": path, "content": info])
+    }
+  }
 }

@@ -1,0 +1,88 @@
+import RaftConcurrency
+
+extension RaftNode {
+  /// The newest version of the state machine whose snapshots this node can take.
+  package var machineVersionMax: Int { self.core.worker.versionMax }
+
+  /// A stored snapshot with all that the machine has applied, which is built if there is none.
+  ///
+  /// - Throws: `StorageError`, of the kind `application` if the machine or the store declines.
+  package func currentSnapshot() async throws(StorageError) -> any StoredSnapshot {
+    let core = self.core
+    let position = try await core.withMachine { core.worker.standing.position }
+    guard let applied = position.applied, position.kept == nil else {
+      throw StorageError(.missing, "this server has not applied its log yet")
+    }
+    let deadline = core.clock.now() + self.configuration.snapshotTimeout
+    let first = core.snapshotFailures.withLock { $0.count }
+    var requestedAfter: Int?
+    while true {
+      let failures = core.snapshotFailures.withLock { $0 }
+      if let snapshot = try await self.latestSnapshot(),
+        snapshot.meta.lastLogID.index >= applied.index
+      {
+        return snapshot
+      }
+      // The first failure may belong to an attempt that began before this call.
+      guard failures.count < first + 2 else { throw StorageError(.application, failures.reason) }
+      if let failure = self.metrics.failure ?? self.metrics.pause?.failure {
+        throw StorageError(.closed, "\(failure)")
+      }
+      guard !Task.isCancelled else { throw StorageError(.closed, "the task was cancelled") }
+      guard core.clock.now() < deadline else {
+        throw StorageError(.io, "timeout: no snapshot within \(self.configuration.snapshotTimeout)")
+      }
+      if exchange(&requestedAfter, with: failures.count) != failures.count {
+        self.triggers.buildSnapshot()
+      }
+      await core.clock.sleep(for: .milliseconds(10))
+    }
+  }
+
+  /// Makes this empty node the first server of a new cluster with the state of another's snapshot.
+  ///
+  /// Indexes continue as after an unsafe recovery. If the snapshot cannot be read, stored or decoded,
+  /// the node stops with the error that `describe` returns, and its stores stay empty.
+  package func bootstrap(
+    with members: [Member], restoring backup: any StoredSnapshot,
+    describe: @escaping @Sendable (StorageError) -> StorageError
+  ) async throws {
+    let core = self.core
+    // The form of the content depends on the versions.
+    var terms = backup.meta.membership.membership?.terms ?? Membership.Terms()
+    terms.largestPromise = self.configuration.engine.promise
+    // An interrupted bootstrap has bound the stores to a cluster that no other node knows.
+    terms.cluster =
+      try await self.withState(\.cluster)
+      ?? ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
+    let membership = try Membership(voters: members, terms: terms)
+    // A machine with a database may have the state of an interrupted restore.
+    let kept = try await core.withMachine { core.worker.standing.position.kept }
+    let index = UnsafeRecovery.index(
+      after: max(backup.meta.lastLogID.index, kept?.index ?? 0), at: core.clock.timestamp())
+    let logID = LogID(leader: LeaderID(term: 0, node: self.id), index: index)
+    let meta = SnapshotMeta(
+      lastLogID: logID, membership: LoggedMembership(logID: logID, membership: membership),
+      timestamp: backup.meta.timestamp, byteCount: backup.meta.byteCount)
+    let snapshot = RestoredSnapshot(meta: meta, source: backup)
+    try await withUnsafeContinuation {
+      core.send(RestoreRequest(snapshot: snapshot, describe: describe, reply: $0))
+    }.get()
+    self.triggers.startElection()
+  }
+}
+
+extension RaftCore {
+  /// Runs the body on the machine's worker, after its waiting jobs.
+  func withMachine<Value: Sendable>(_ body: @escaping @Sendable () async -> Value)
+    async throws(StorageError) -> Value
+  {
+    let value = await withUnsafeContinuation { (reply: UnsafeContinuation<Value?, Never>) in
+      let loan = MachineWorker.Loan(
+        lend: { reply.resume(returning: await body()) }, refuse: { reply.resume(returning: nil) })
+      if !self.worker.add(.lend(loan)) { loan.refuse() }
+    }
+    guard let value else { throw StorageError(.closed, "the state machine has stopped") }
+    return value
+  }
+}

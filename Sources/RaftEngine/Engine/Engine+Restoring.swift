@@ -1,0 +1,32 @@
+/// An empty node bootstraps a cluster from a backup by offering a snapshot to itself.
+///
+/// The snapshot takes the place of the bootstrap entry: it has term 0 and the first membership.
+/// Nothing is stored before the snapshot is, so a crash leaves an empty node or a complete cluster.
+extension Engine {
+  func isOwnBackup(_ meta: SnapshotMeta) -> Bool {
+    let founder = LeaderID(term: 0, node: self.id)
+    return self.log.last == nil && meta.lastLogID.leader == founder && meta.lastLogID.index > 0
+      && (self.vote == .initial || self.vote.leader == founder)
+  }
+
+  /// Waits for the snapshot, which the caller stores; `false` if this node cannot bootstrap.
+  ///
+  /// The node rejects other clusters from now on, so it must be stopped if the snapshot fails.
+  mutating func takeBackup(_ meta: SnapshotMeta, _ ticket: Ticket) -> Bool {
+    guard self.isOwnBackup(meta), self.configuration.role == .replica,
+      let membership = meta.membership.membership, membership.canLead(self.id),
+      let cluster = membership.terms.cluster, self.cluster ?? cluster == cluster,
+      case .following(var following) = self.role, following.receiving == nil
+    else { return false }
+    following.receiving = ticket
+    self.role = .following(following)
+    self.cluster = cluster
+    return true
+  }
+
+  /// Whether the node waits for the snapshot that was offered with this ticket.
+  package func isReceiving(_ ticket: Ticket) -> Bool {
+    guard case .following(let following) = self.role else { return false }
+    return following.receiving == ticket
+  }
+}

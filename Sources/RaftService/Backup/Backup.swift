@@ -1,0 +1,123 @@
+package import Raft
+package import RaftCluster
+import RaftConcurrency
+import RaftFiles
+
+/// Writes backup files, also from a server in another process.
+package enum Backup {
+  /// A request of ``download(to:consistency:progress:call:)``.
+  package enum Request: Hashable, Sendable, Codable {
+    case begin(isLocal: Bool)
+    /// Asks for the piece after the last one, or for that one again.
+    case read(transfer: UInt64, offset: UInt64)
+    case end(transfer: UInt64)
+  }
+
+  /// The response to a ``Request``.
+  package enum Response: Hashable, Sendable, Codable {
+    case begun(transfer: UInt64)
+    /// The snapshot is still being built; ask again.
+    case pending
+    /// Bytes of the file; none at its end.
+    case piece([UInt8], total: UInt64)
+    case ended
+    case failed(ClusterError)
+  }
+
+  /// Pulls a backup from a server, and gives the file its name once it is durable and verified.
+  ///
+  /// `call` passes a body to `RaftServer.respondToBackup` of always the same server, and may retry.
+  /// Bodies have less than 100 bytes, and responses about 256 KiB.
+  @discardableResult
+  package static func download(
+    to path: String, consistency: ReadConsistency = .linearizable,
+    progress: (@Sendable (BackupProgress) -> Void)? = nil,
+    call: ([UInt8]) async throws -> [UInt8]
+  ) async throws -> BackupInfo {
+    func send(_ request: Request) async throws -> Response {
+      let body = try await call([UInt8](encoding: request))
+      let response = try? body.decoded(as: Response.self)
+      if case .failed(let error)? = response { throw error }
+      guard let response else { throw Self.unexpected }
+      return response
+    }
+    var opened: UInt64?
+    let result: Result<BackupInfo, any Error>
+    do {
+      result = .success(
+        try await Self.write(to: path, progress: progress) { offset in
+          if opened == nil,
+            case .begun(let id) = try await send(.begin(isLocal: consistency == .local))
+          {
+            opened = id
+          }
+          while let opened {
+            try Task.checkCancellation()
+            switch try await send(.read(transfer: opened, offset: offset)) {
+            case .piece(let bytes, let total): return (bytes, total)
+            case .pending: continue
+            default: throw Self.unexpected
+            }
+          }
+          throw Self.unexpected
+        })
+    } catch {
+      result = .failure(error)
+    }
+    // Otherwise the transfer expires.
+    if let opened { _ = try? await send(.end(transfer: opened)) }
+    return try result.get()
+  }
+
+  private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")
+
+  /// Writes pieces under a temporary name until one is empty, then verifies and renames the file.
+  static func write(
+    to path: String, progress: (@Sendable (BackupProgress) -> Void)?,
+    next: (_ offset: UInt64) async throws -> (bytes: [UInt8], total: UInt64)
+  ) async throws -> BackupInfo {
+    let (files, thread) = (SystemFileSystem(), try WorkerThread(name: "raft-backup"))
+    func perform<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws
+      -> Value
+    {
+      try await thread.run { () throws(StorageError) in try Self.onDisk(body) }
+    }
+    guard !path.isEmpty, try await perform({ try files.status(of: path) })?.kind ?? .file == .file
+    else {
+      throw StorageError(.io, "cannot write the backup to '\(path)': it is not a regular file")
+    }
+    let draft = "\(path).\(String(UInt32.random(in: 0 ... .max), radix: 16)).partial"
+    let file = try await perform { try files.open(draft, .createNew) }
+    do {
+      var offset: UInt64 = 0
+      while case (let bytes, let total) = try await next(offset), !bytes.isEmpty {
+        try Task.checkCancellation()
+        guard offset + UInt64(bytes.count) <= total else { throw Self.unexpected }
+        try await perform { [offset] in try file.write(bytes, at: Int(offset)) }
+        offset += UInt64(bytes.count)
+        progress?(BackupProgress(byteCount: offset, totalByteCount: total))
+      }
+      try await perform {
+        try file.sync()
+        file.dropCache()
+        file.close()
+      }
+      let info = try await BackupInfo.verify(draft)
+      try await perform {
+        try files.rename(draft, to: path)
+        try files.syncDirectory(FilePath.parent(of: path))
+      }
+      return info
+    } catch {
+      try? await perform { try files.remove(draft) }
+      throw error
+    }
+  }
+
+  /// Runs file operations, and turns their error into a `StorageError`.
+  static func onDisk<Value>(_ body: () throws -> Value) throws(StorageError) -> Value {
+    do { return try body() } catch {
+      throw StorageError((error as? FileError)?.code == .noSpace ? .full : .io, "\(error)")
+    }
+  }
+}

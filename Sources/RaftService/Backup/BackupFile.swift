@@ -1,0 +1,64 @@
+import Raft
+import RaftConcurrency
+import RaftFiles
+
+/// A backup file that was intact when it was verified; each reader checks it again.
+struct BackupFile: StoredSnapshot {
+  let path: String
+  let info: BackupInfo
+  let meta: SnapshotMeta
+
+  init(verifying path: String) async throws(StorageError) {
+    let reader = try await Reader(path, expecting: nil)
+    while try await reader.next() != nil {}
+    guard let result = reader.scan.withLock({ $0.result }) else {
+      preconditionFailure("a scan that has ended has a result")
+    }
+    (self.path, self.info, self.meta) = (path, result.info, result.meta)
+  }
+
+  func read() async throws(StorageError) -> any SnapshotReader {
+    try await Reader(self.path, expecting: self.info)
+  }
+
+  private final class Reader: SnapshotReader {
+    let scan: Monitor<BackupScan>
+    private let thread: WorkerThread
+    private let expected: BackupInfo?
+
+    init(_ path: String, expecting expected: BackupInfo?) async throws(StorageError) {
+      self.expected = expected
+      self.thread = try WorkerThread(name: "raft-backup")
+      self.scan = Monitor(
+        try await self.thread.run { () throws(StorageError) in try Self.open(path) })
+    }
+
+    private static func open(_ path: String) throws(StorageError) -> BackupScan {
+      let files = SystemFileSystem()
+      guard let status = try Backup.onDisk({ try files.status(of: path) }) else {
+        throw StorageError(.missing, "the backup \(path) does not exist")
+      }
+      guard status.kind == .file else {
+        throw StorageError(.foreign, "\(path) is not a backup file")
+      }
+      let file = try Backup.onDisk { try files.open(path, .readOnly) }
+      return try BackupScan(path, size: Backup.onDisk { try file.size() }) {
+        (count, offset) throws(StorageError) in
+        try Backup.onDisk { try file.read(exactly: count, at: offset) }
+      }
+    }
+
+    func next() async throws(StorageError) -> [UInt8]? {
+      guard !Task.isCancelled else { throw StorageError(.closed, "the task was cancelled") }
+      return try await self.thread.run { () throws(StorageError) in
+        try self.scan.withLock { (scan) throws(StorageError) in
+          if let piece = try scan.next() { return piece }
+          guard self.expected == nil || self.expected == scan.result?.info else {
+            throw StorageError(.corrupted, "the file was replaced after it was verified")
+          }
+          return nil
+        }
+      }
+    }
+  }
+}

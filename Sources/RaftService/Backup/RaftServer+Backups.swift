@@ -1,0 +1,78 @@
+public import Raft
+import RaftCluster
+import RaftConcurrency
+
+extension RaftServer {
+  /// Writes the replicated state to one checksummed file, at any replica, while writes continue.
+  ///
+  /// The file has the machine's state, including client sessions, and the locks and idempotency keys.
+  /// It replaces an existing one only when it is complete, durable and verified. To start a new cluster
+  /// from it, set ``ServerOptions/restore``.
+  ///
+  /// - Parameters:
+  ///   - path: The file, in an existing directory.
+  ///   - consistency: By default the backup has every write that was acknowledged before the call,
+  ///     which needs a quorum. With `.local` it has what this server has applied, and needs none.
+  ///   - progress: Called after each written piece.
+  /// - Throws: `ClusterError` if there is no quorum, the server is a witness or the machine declines
+  ///   the snapshot; `StorageError` if a file cannot be read or written; `CancellationError`.
+  @discardableResult
+  public func backUp(
+    to path: String, consistency: ReadConsistency = .linearizable,
+    progress: (@Sendable (BackupProgress) -> Void)? = nil
+  ) async throws -> BackupInfo {
+    var opened: BackupSource?
+    return try await Backup.write(to: path, progress: progress) { _ in
+      var source = if let opened { opened } else { try await self.backupSource(consistency) }
+      defer { opened = source }
+      return (try await source.next(), source.byteCount)
+    }
+  }
+
+  /// Handles a call of `Backup.download`; the caller has checked the client's rights.
+  ///
+  /// - Throws: Only if the body is no request; other errors are in the response.
+  package func respondToBackup(_ body: [UInt8]) async throws -> [UInt8] {
+    let request: Backup.Request = try body.decoded()
+    do throws(ClusterError) {
+      return [UInt8](encoding: try await self.respond(to: request))
+    } catch {
+      return [UInt8](encoding: Backup.Response.failed(error))
+    }
+  }
+
+  private func respond(to request: Backup.Request) async throws(ClusterError) -> Backup.Response {
+    switch request {
+    case .begin(let isLocal):
+      let id = try self.transfers.begin(until: self.lifecycle.stopped) { () throws(ClusterError) in
+        try await self.backupSource(isLocal ? .local : .linearizable)
+      }
+      return .begun(transfer: id)
+    case .read(let id, let offset):
+      return try await self.transfers.read(id, at: offset)
+    case .end(let id):
+      self.transfers.end(id)
+      return .ended
+    }
+  }
+
+  private func backupSource(_ consistency: ReadConsistency) async throws(ClusterError)
+    -> BackupSource
+  {
+    try await self.read(consistency) { _ in }
+    let header = BackupHeader(
+      isLocal: consistency == .local, node: self.node.id, createdAt: self.node.clock.timestamp(),
+      machine: BackupHeader.name(of: Machine.self))
+    do throws(StorageError) {
+      let snapshot = try await self.node.currentSnapshot()
+      guard snapshot.meta.form == .data else {
+        throw StorageError(.application, "the state machine's snapshots only refer to its state")
+      }
+      return try await BackupSource(snapshot, header)
+    } catch {
+      throw ClusterError(
+        error.kind == .application ? .unsupported : .unavailable,
+        "a backup needs a snapshot, which failed: \(error)")
+    }
+  }
+}
