@@ -73,23 +73,57 @@ struct SegmentTests {
     #expect(try spares() == 0)
   }
 
-  @Test("Files that are kept for use again are given back before the disk is full")
-  func givesBack() async throws {
-    let disk = SimulatedFileSystem(journal: .nothing)
-    let open = try await OpenStore.open(disk, segmentSize: 4096, allocation: .prewritten)
+  /// Where a purge is when a large append reaches the log's thread.
+  enum PurgeStage: CaseIterable { case done, inSameBatch, behindEntries }
+
+  @Test(
+    "Files that are kept for use again are given back before the disk is full",
+    arguments: [SegmentAllocation.prewritten, .asWritten], PurgeStage.allCases)
+  func givesBack(_ allocation: SegmentAllocation, _ stage: PurgeStage) async throws {
+    let base = SimulatedFileSystem(journal: .nothing)
+    let disk = GatedFileSystem(base: base)
+    let open = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
     var model = try await Self.fill(open, from: StoreModel(), count: 400, keeping: nil)
-    let purge = Step.purge(through: LogID(term: 1, node: 1, index: 395))
-    try await open.take(purge, next: model.next, after: model)
-    model = model.after(purge)
     // Nothing is left for files that grow, and the batch is longer than a file that was kept.
-    disk.capacity = try disk.names(in: Self.log).reduce(1 << 10) {
-      $0 + (try disk.status(of: "\(Self.log)/\($1)")?.size ?? 0)
+    func fillDisk() throws {
+      base.capacity = try base.names(in: Self.log).reduce(1 << 10) {
+        $0 + (try #require(try base.status(of: "\(Self.log)/\($1)")).size)
+      }
     }
-    let large = Step.append(term: 1, sizes: [20_000])
-    try await open.take(large, next: model.next, after: model)
-    model = model.after(large)
+    let log = open.store.log
+    let unheard = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
+    let purged = LogID(term: 1, node: 1, index: 395)
+    if stage == .done {
+      log.purge(through: purged)
+      // The files are renamed after the first report, and before the second write.
+      try await open.take(.vote(1), next: model.next, after: model)
+      try await open.take(.vote(2), next: model.next, after: model)
+      try fillDisk()
+    } else {
+      try fillDisk()
+      // While the thread syncs, all further writes form one batch.
+      let syncs = disk.syncs.count
+      disk.syncs.shut()
+      async let voted: Void = open.take(.vote(2), next: 0, after: StoreModel())
+      await disk.syncs.arrival(syncs + 1)
+      if stage == .behindEntries {
+        let small = Step.append(term: 1, sizes: [100])
+        _ = log.append(try #require(small.slice(from: model.next)), completion: unheard)
+        model = model.after(small)
+      }
+      log.purge(through: purged)
+      let large = Step.append(term: 1, sizes: [20_000])
+      _ = log.append(try #require(large.slice(from: model.next)), completion: unheard)
+      model = model.after(large)
+      disk.syncs.open()
+      try await voted
+    }
+    model = model.after(.vote(2)).after(.purge(through: purged))
+    let last = Step.append(term: 1, sizes: [stage == .done ? 20_000 : 100])
+    try await open.take(last, next: model.next, after: model)
+    model = model.after(last)
     await open.store.close()
-    let again = try await OpenStore.open(disk, segmentSize: 4096, allocation: .prewritten)
+    let again = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
     #expect(try await again.contents() == model)
     await again.store.close()
   }

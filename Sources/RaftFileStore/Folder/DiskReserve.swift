@@ -73,7 +73,8 @@ struct DiskReserve: Sendable {
     }
   }
 
-  private var available: Int {
+  /// The free bytes of the disk.
+  var available: Int {
     get throws(FileError) { try self.fileSystem.availableBytes(at: self.layout.root) }
   }
 }

@@ -6,6 +6,25 @@ extension LogBatch {
   var estimatedSize: Int {
     self.operations.reduce(256) { $0 + $1.estimatedSize }
   }
+
+  /// The newest purge that has the same effect if it is written before the batch.
+  ///
+  /// It follows no truncation, and covers only entries through `last`, which are written already.
+  func independentPurge(after last: LogID?) -> LogID? {
+    var newest: LogID?
+    for operation in self.operations {
+      if case .truncate = operation { break }
+      if case .purge(let logID) = operation, logID.index < last.nextIndex { newest = logID }
+    }
+    return newest
+  }
+
+  /// Removes the purges that this one includes.
+  mutating func removePurges(through purged: LogID) {
+    self.operations.removeAll {
+      if case .purge(let logID) = $0 { logID.index <= purged.index } else { false }
+    }
+  }
 }
 
 extension LogOperation {

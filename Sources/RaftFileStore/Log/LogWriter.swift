@@ -45,17 +45,17 @@ struct LogWriter: Sendable {
   private static let joinSizeMax = 4 << 20
 
   /// Space for the last record of a log: an index or a seal.
-  private static let margin = 1 << 14
+  static let margin = 1 << 14
 
-  private var folder: SegmentFolder
-  private var reserve: DiskReserve
-  private let room: LogRoom
+  var folder: SegmentFolder
+  var reserve: DiskReserve
+  let room: LogRoom
   private let segmentSize: Int
   private var identity: FolderIdentity
-  private var state: LogState
-  private var encoder: SegmentEncoder
+  private(set) var state: LogState
+  private(set) var encoder: SegmentEncoder
   /// All segments, in order; the last one is being written.
-  private var segments: [Segment]
+  private(set) var segments: [Segment]
   /// The index of the last segment's records.
   private var index: SegmentIndex
   /// The marks that the entry index has.
@@ -63,7 +63,7 @@ struct LogWriter: Sendable {
   /// Where the prelude of the last segment ends.
   private var preludeEnd: Int
   /// All bytes of the last segment before this offset have been written once.
-  private var preparedEnd: Int
+  private(set) var preparedEnd: Int
   /// All bytes before this offset are synced, or the device was asked to write them.
   private var aheadEnd: Int
   /// Encoded records that are not yet in the file; they end at the encoder's position.
@@ -104,6 +104,7 @@ struct LogWriter: Sendable {
     _ batch: inout LogBatch, joinedBy more: (_ sizeMax: Int) -> LogBatch?
   ) throws(StorageError) -> Written {
     if self.room.isShort { try self.lookForRoom() }
+    try self.purgeAhead(of: &batch)
     var seals: [Written.Seal] = []
     let start = self.encoder.position.offset
     let size = batch.estimatedSize
@@ -115,8 +116,9 @@ struct LogWriter: Sendable {
     try self.write(batch)
     let end = min(self.segmentSize, self.encoder.position.offset + Self.joinSizeMax)
     for _ in 0..<Self.joinCountMax {
-      guard let next = more(end - self.encoder.position.offset) else { break }
+      guard var next = more(end - self.encoder.position.offset) else { break }
       batch.completion = next.completion ?? batch.completion
+      try self.purgeAhead(of: &next)
       try self.prepare(for: next.estimatedSize)
       try self.write(next)
     }
@@ -167,11 +169,8 @@ struct LogWriter: Sendable {
 
   /// Removes the oldest segments from the log while all their entries are durably purged.
   mutating func reclaim() throws(StorageError) {
-    guard let purged = self.state.purged else { return }
     var gone: [SegmentFile] = []
-    while self.segments.count > 1, self.segments[0].highest ?? 0 <= purged.index {
-      gone.append(self.segments.removeFirst().file)
-    }
+    while self.freesSegment(self.state.purged) { gone.append(self.segments.removeFirst().file) }
     guard !gone.isEmpty else { return }
     let folder = self.folder
     self.folder = try onDisk { () throws(FileError) in
@@ -188,6 +187,8 @@ struct LogWriter: Sendable {
     try self.sync()
     let seal = Written.Seal(segment: self.current, indexOffset: indexOffset)
     let number = self.current.header.number + 1
+    // A log that is never idle also gets rid of surplus files.
+    try onDisk { () throws(FileError) in try self.folder.removeSurplus(countMax: 1) }
     let (folder, made) = try self.spendingReserve { (writer) throws(FileError) in
       var folder = writer.folder
       let made = try folder.make(
@@ -230,7 +231,7 @@ struct LogWriter: Sendable {
   }
 
   /// Encodes one record.
-  private mutating func write(_ record: LogRecord) throws(StorageError) {
+  mutating func write(_ record: LogRecord) throws(StorageError) {
     let start = self.encoder.position.offset
     self.encoder.encode(record, into: &self.buffer)
     self.state.apply(record)
@@ -266,7 +267,7 @@ struct LogWriter: Sendable {
     if self.buffer.count > 4 << 20 { self.buffer = ByteWriter() } else { self.buffer.removeAll() }
   }
 
-  private mutating func sync() throws(StorageError) {
+  mutating func sync() throws(StorageError) {
     try self.flush()
     try onDisk { () throws(FileError) in try self.current.file().sync() }
     self.encoder.noteSynced(through: self.encoder.position)
@@ -281,7 +282,7 @@ struct LogWriter: Sendable {
   /// is several times cheaper, since the file system has no metadata to write. Large writes only
   /// reserve space; otherwise all their bytes would be written twice. In both cases a full disk is
   /// noticed before any byte of the batch is written.
-  private mutating func prepare(for size: Int) throws(StorageError) {
+  mutating func prepare(for size: Int) throws(StorageError) {
     let start = self.encoder.position.offset
     let end = start + size + min(Self.margin, self.segmentSize / 4)
     guard self.folder.allocation == .prewritten else {
@@ -300,62 +301,6 @@ struct LogWriter: Sendable {
     }
     if !isLarge { self.preparedEnd = goal }
     try self.noteRoom()
-  }
-
-  // MARK: Space on the disk
-
-  /// Runs a body that needs disk space; if there is none, removes the spares and runs it again,
-  /// then removes the reserve and runs it again.
-  private mutating func spendingReserve<Value>(
-    _ body: (LogWriter) throws(FileError) -> Value
-  ) throws(StorageError) -> Value {
-    var reserve = self.reserve
-    var writer = self
-    defer {
-      if self.reserve.isHeld, !reserve.isHeld { self.room.isShort = true }
-      self.reserve = reserve
-      self.folder = writer.folder
-    }
-    return try onDisk { () throws(FileError) in
-      try reserve.spending { () throws(FileError) in
-        do throws(FileError) {
-          return try body(writer)
-        } catch {
-          guard error.isLackOfSpace, try writer.folder.removeSpares() else { throw error }
-          return try body(writer)
-        }
-      }
-    }
-  }
-
-  /// Before a file grows by `byteCount`: notes a nearly full disk, and removes the reserve if it is
-  /// needed.
-  private mutating func expectRoom(for byteCount: Int) throws(StorageError) {
-    guard try onDisk({ () throws(FileError) in try self.reserve.isDiskLow(before: byteCount) })
-    else { return }
-    self.room.isShort = true
-    try onDisk { () throws(FileError) in
-      let available = try self.folder.fileSystem.availableBytes(at: self.folder.layout.root)
-      if available < byteCount { _ = try self.reserve.release() }
-    }
-  }
-
-  /// Notes whether the disk has become nearly full.
-  private func noteRoom() throws(StorageError) {
-    let isLow = try onDisk { () throws(FileError) in try self.reserve.isDiskLow() }
-    if isLow { self.room.isShort = true }
-  }
-
-  /// Checks whether there is space for entries, and allocates the reserve again.
-  mutating func lookForRoom() throws(StorageError) {
-    defer { self.room.endLooking() }
-    self.room.isShort = try onDisk { () throws(FileError) in
-      if try self.reserve.isDiskLow(before: self.reserve.size) {
-        _ = try self.folder.removeSpares()
-      }
-      guard try self.reserve.take() else { return true }
-      return try self.reserve.isDiskLow(before: self.room.isShort ? self.reserve.size / 2 : 0)
-    }
   }
 
   /// Writes the cluster and the newest segment's number to the identity file, if they have changed.

@@ -50,8 +50,6 @@ struct SegmentFolder: Sendable {
   mutating func make(
     _ number: UInt64, state: LogState, previousEnd: SegmentPosition?, previousIndexOffset: Int?
   ) throws(FileError) -> Made {
-    // A log that is never idle also gets rid of surplus files.
-    try self.removeSurplus(countMax: 1)
     let header = SegmentHeader(
       node: self.node, incarnation: self.incarnation, cluster: state.cluster, number: number,
       salt: .random(in: .min ... .max), previousLogID: state.last, previousEnd: previousEnd,

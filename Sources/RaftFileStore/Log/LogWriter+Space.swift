@@ -1,0 +1,89 @@
+internal import Raft
+internal import RaftCodec
+internal import RaftFiles
+
+// Finds space on a disk that is nearly full.
+extension LogWriter {
+  /// Whether a purge through this position covers the oldest segment.
+  func freesSegment(_ purged: LogID?) -> Bool {
+    guard let purged, self.segments.count > 1 else { return false }
+    return self.segments[0].highest ?? 0 <= purged.index
+  }
+
+  /// If the batch may not fit on the disk, first completes a purge that would free space only
+  /// after it: one in the batch, or one that is written but not synced.
+  mutating func purgeAhead(of batch: inout LogBatch) throws(StorageError) {
+    let purge = batch.independentPurge(after: self.state.last)
+    guard self.freesSegment(purge ?? self.state.purged),
+      try self.lacksRoom(for: batch.estimatedSize + SegmentFolder.preparedSize + Self.margin)
+    else { return }
+    if let purge {
+      batch.removePurges(through: purge)
+      let size = LogOperation.purge(through: purge).estimatedSize
+      if self.encoder.position.offset + size > self.preparedEnd { try self.prepare(for: size) }
+      try self.write(LogRecord.purge(through: purge))
+    }
+    try self.sync()
+    try self.reclaim()
+    try onDisk { () throws(FileError) in _ = try self.folder.removeSpares() }
+  }
+
+  private func lacksRoom(for byteCount: Int) throws(StorageError) -> Bool {
+    try onDisk { () throws(FileError) in try self.reserve.available < byteCount }
+  }
+
+  /// Runs a body that needs disk space; if there is none, removes the spares and runs it again,
+  /// then removes the reserve and runs it again.
+  mutating func spendingReserve<Value>(
+    _ body: (LogWriter) throws(FileError) -> Value
+  ) throws(StorageError) -> Value {
+    var reserve = self.reserve
+    var writer = self
+    defer {
+      if self.reserve.isHeld, !reserve.isHeld { self.room.isShort = true }
+      self.reserve = reserve
+      self.folder = writer.folder
+    }
+    return try onDisk { () throws(FileError) in
+      try reserve.spending { () throws(FileError) in
+        do throws(FileError) {
+          return try body(writer)
+        } catch {
+          guard error.isLackOfSpace, try writer.folder.removeSpares() else { throw error }
+          return try body(writer)
+        }
+      }
+    }
+  }
+
+  /// Before a file grows by `byteCount`: notes a nearly full disk, and removes surplus files and
+  /// the reserve if their space is needed.
+  mutating func expectRoom(for byteCount: Int) throws(StorageError) {
+    if !self.folder.surplus.isEmpty, try self.lacksRoom(for: byteCount + self.reserve.size) {
+      try onDisk { () throws(FileError) in try self.folder.removeSurplus() }
+    }
+    guard try onDisk({ () throws(FileError) in try self.reserve.isDiskLow(before: byteCount) })
+    else { return }
+    self.room.isShort = true
+    guard try self.lacksRoom(for: byteCount) else { return }
+    try onDisk { () throws(FileError) in _ = try self.reserve.release() }
+  }
+
+  /// Notes whether the disk has become nearly full.
+  func noteRoom() throws(StorageError) {
+    let isLow = try onDisk { () throws(FileError) in try self.reserve.isDiskLow() }
+    if isLow { self.room.isShort = true }
+  }
+
+  /// Checks whether there is space for entries, and allocates the reserve again.
+  mutating func lookForRoom() throws(StorageError) {
+    defer { self.room.endLooking() }
+    self.room.isShort = try onDisk { () throws(FileError) in
+      if try self.reserve.isDiskLow(before: self.reserve.size) {
+        _ = try self.folder.removeSpares()
+      }
+      guard try self.reserve.take() else { return true }
+      return try self.reserve.isDiskLow(before: self.room.isShort ? self.reserve.size / 2 : 0)
+    }
+  }
+}
