@@ -223,6 +223,7 @@ let package = Package(
       "raftctl",
       on: [
         "Raft", "RaftFileStore", "RaftHTTPTransport", "RaftJSON", "RaftCommandLine", "RaftServing",
+        "RaftConcurrency", "RaftHTTP", "RaftService",
       ]),
     // Examples.
     module("SensorFleetModel", on: ["RaftJSON"], in: "Examples/SensorFleet"),
@@ -252,7 +253,7 @@ let package = Package(
       of: "RaftTLS",
       with: [
         "Raft", "RaftConcurrency", "RaftSockets", "RaftHTTP", "RaftHTTPTransport",
-        "RaftMemoryStore", "RaftFiles", "RaftCommandLine",
+        "RaftMemoryStore", "RaftFiles", "RaftCommandLine", "RaftService", "RaftServing",
       ]),
     tests(
       of: "Raft",
@@ -311,7 +312,7 @@ let package = Package(
       name: "RaftControlTests",
       dependencies: [
         "RaftPlatform", "raftctl", "Raft", "RaftCommandLine", "RaftFileStore", "RaftFiles",
-        "RaftJSON",
+        "RaftJSON", "RaftConcurrency", "RaftHTTP", "RaftService", "RaftServing", "TestPace",
       ],
       swiftSettings: strict),
     .testTarget(

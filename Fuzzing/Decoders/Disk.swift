@@ -155,7 +155,7 @@ extension Decoder {
   }
 
   private static func snapshot(_ bytes: [UInt8]) throws -> Snapshot {
-    var rest = Self.sealed(bytes)[...]
+    var rest = Self.sealed(snapshot: bytes)[...]
     var decoder = SnapshotFileDecoder()
     var content: [UInt8] = []
     while true {
@@ -173,7 +173,7 @@ extension Decoder {
   }
 
   /// The file of a snapshot with right checksums and the hash of its content.
-  private static func sealed(_ bytes: [UInt8]) -> [UInt8] {
+  static func sealed(snapshot bytes: [UInt8]) -> [UInt8] {
     var bytes = bytes
     var hash = ContentHash()
     var file: UInt32 = 0

@@ -5,6 +5,8 @@ internal import RaftSockets
 /// Service calls as `POST /service/NAME` with binary bodies.
 package enum ServiceRoute {
   private static let prefix = "/service/"
+  /// The longest body of an operator's request.
+  static let operatorBytesMax = 1024
 
   /// Whether operators may send the request, and not only members.
   static func isForOperators(_ request: HTTPRequest) -> Bool {

@@ -17,6 +17,11 @@ public struct ConnectionSecurity: Sendable {
 
   /// Which connections are encrypted.
   public var mode: Mode
+  /// Whether the client with this common name may send the requests of `raftctl` to a raft port; by
+  /// default only `admin` may.
+  ///
+  /// Its certificate must name the server's cluster. It is called for each request and must be quick.
+  public var isOperator: @Sendable (String) -> Bool = { $0 == "admin" }
   private let provider: any SecurityProvider
 
   package init(_ provider: any SecurityProvider, mode: Mode) {
@@ -41,11 +46,24 @@ public struct PeerIdentity: Hashable, Sendable {
   public let name: String?
   /// The node ID of the member of this cluster that the certificate names.
   public let member: UInt64?
+  /// Whether the certificate names this cluster, and not another one of the same authority.
+  package var isOfCluster = false
 
   /// Creates an identity.
   public init(name: String?, member: UInt64?) {
     self.name = name
     self.member = member
+  }
+
+  /// Compares the names and the node IDs.
+  public static func == (left: PeerIdentity, right: PeerIdentity) -> Bool {
+    left.name == right.name && left.member == right.member
+  }
+
+  /// Hashes the name and the node ID.
+  public func hash(into hasher: inout Hasher) {
+    hasher.combine(self.name)
+    hasher.combine(self.member)
   }
 }
 

@@ -130,7 +130,9 @@ final class TLSChannel: SecureChannel {
 
   private func identity(_ names: CertificateNames) -> PeerIdentity {
     let isOwnCluster = self.cluster != nil && names.raft?.cluster == self.cluster
-    return PeerIdentity(name: names.common, member: isOwnCluster ? names.raft?.member : nil)
+    var identity = PeerIdentity(name: names.common, member: isOwnCluster ? names.raft?.member : nil)
+    identity.isOfCluster = isOwnCluster
+    return identity
   }
 
   /// Called by OpenSSL within the handshake when the peer has sent a certificate.

@@ -42,6 +42,10 @@ struct InvocationTests {
       (["log", "dump", "n1", "--from", "9", "--through", "3"], "--from 9 is after --through 3"),
       (["log", "dump", "n1", "--frm", "3"], "did you mean --from"),
       (["log", "inspect", "n1", "--format", "text"], "must be table or json"),
+      (["remove", "127.0.0.1:1", "2"], "is not a node ID"),
+      (["backup", "file"], "ADDR is missing"),
+      (["transfer", "127.0.0.1:1,127.0.0.1:2"], "one server"),
+      (["status", ","], "names no server"),
     ])
   func explains(_ words: [String], _ expected: String) {
     #expect {
@@ -59,8 +63,12 @@ struct InvocationTests {
     let words = verb.split(separator: " ").map(String.init)
     #expect(throws: HelpRequest(verb)) { try Invocation(words + ["--help"]) }
     #expect(throws: HelpRequest(verb)) { try Invocation(["help"] + words) }
-    #expect(throws: HelpRequest(nil)) { try Invocation(Array(words.prefix(1))) }
-    #expect(Invocation.help(on: verb).contains("Usage: raftctl \(verb) DIR"))
+    if !Invocation.subcommands.contains(where: { $0.name == words[0] }) {
+      #expect(throws: HelpRequest(nil)) { try Invocation(Array(words.prefix(1))) }
+    }
+    let operand =
+      ["status": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR", "backup": "FILE"][words[0]]
+    #expect(Invocation.help(on: verb).contains("Usage: raftctl \(verb) \(operand ?? "DIR")"))
     #expect(Invocation.help().contains(verb))
   }
 }

@@ -12,20 +12,20 @@ struct VerbTests {
     [Array("set a=1".utf8), [0, 1, 255], [], Array("größe".utf8)]
     + (0..<8).map { _ in [UInt8](repeating: 120, count: 400) }
 
-  private static func report(_ words: String...) throws -> Report {
-    try Invocation(words).perform()
+  private static func report(_ words: String...) async throws -> Report {
+    try await Invocation(words).perform()
   }
 
   @Test("A log is shown with its owner, its vote, its entries and its files")
   func inspects() async throws {
     try await FolderUnderTest.with(Self.payloads) { folder in
-      let table = try Self.report("log", "inspect", folder.path)
+      let table = try await Self.report("log", "inspect", folder.path)
       #expect(table.code == .done)
       for text in ["node 3", "T2-N3", "entries     13 entries: 0 to 12", "sealed", "active"] {
         #expect(table.output.contains(text), "\(text) in \(table.output)")
       }
       let json = try JSON(
-        parsing: try Self.report(
+        parsing: try await Self.report(
           "log", "inspect", folder.path, "--format", "json"
         ).output)
       #expect(json["sound"] == true)
@@ -41,16 +41,16 @@ struct VerbTests {
   @Test("A sound log is verified with status 0, a damaged one told with file and place, status 1")
   func verifies() async throws {
     try await FolderUnderTest.with(Self.payloads) { folder in
-      let sound = try Self.report("log", "verify", folder.path)
+      let sound = try await Self.report("log", "verify", folder.path)
       #expect(sound.code == .done && sound.output.hasPrefix("sound: "))
       let path = try folder.segments[0]
       try folder.flip(at: 128 + 64 + 70, in: path)
-      let damaged = try Self.report("log", "verify", folder.path)
+      let damaged = try await Self.report("log", "verify", folder.path)
       #expect(damaged.code == .failed)
       #expect(damaged.output.contains("CORRUPT \(path), byte 192: "))
       #expect(damaged.output.contains(StoreDamage.advice))
       let json = try JSON(
-        parsing: try Self.report("log", "verify", folder.path, "--format", "json").output)
+        parsing: try await Self.report("log", "verify", folder.path, "--format", "json").output)
       #expect(json["sound"] == false)
       #expect(json["damage"]?[0]?["path"] == JSON.string(path))
       #expect(json["damage"]?[0]?["offset"] == 192)
@@ -116,11 +116,11 @@ struct VerbTests {
   @Test("Snapshots are shown, and damage to their content is told when it is read")
   func inspectsSnapshots() async throws {
     try await FolderUnderTest.with([]) { folder in
-      let sound = try Self.report("snapshot", "inspect", folder.path, "--content")
+      let sound = try await Self.report("snapshot", "inspect", folder.path, "--content")
       #expect(sound.code == .done && sound.output.contains("T2-N3.0  sound"))
       let path = "\(folder.path)/snapshots/00000000000000000001.snapshot"
       let json = try JSON(
-        parsing: try Self.report("snapshot", "inspect", folder.path, "--format=json").output)
+        parsing: try await Self.report("snapshot", "inspect", folder.path, "--format=json").output)
       #expect(json[0]?["path"] == JSON.string(path))
       #expect(json[0]?["content_bytes"] == 3)
       let size = try #require(json[0]?["bytes"])
@@ -130,8 +130,8 @@ struct VerbTests {
       }
       // The last byte of the content, before the 48 of the end.
       try folder.flip(at: end - 49, in: path)
-      #expect(try Self.report("snapshot", "inspect", folder.path).code == .done)
-      let damaged = try Self.report("snapshot", "inspect", folder.path, "--content")
+      #expect(try await Self.report("snapshot", "inspect", folder.path).code == .done)
+      let damaged = try await Self.report("snapshot", "inspect", folder.path, "--content")
       #expect(damaged.code == .failed && damaged.output.contains("CORRUPT \(path), byte "))
     }
   }
@@ -140,12 +140,12 @@ struct VerbTests {
   func refusesFolders() async throws {
     try await FolderUnderTest.with([]) { folder in
       let store = try await FileStore.open(directory: folder.path, node: 3)
-      #expect { try Self.report("log", "inspect", folder.path) } throws: {
+      await #expect { try await Self.report("log", "inspect", folder.path) } throws: {
         guard let failure = $0 as? Failure else { return false }
         return failure.code == .unusable && failure.message.contains("uses the store in")
       }
       await store.close()
-      #expect { try Self.report("log", "inspect", folder.path + "/log") } throws: {
+      await #expect { try await Self.report("log", "inspect", folder.path + "/log") } throws: {
         ($0 as? Failure)?.code == .unusable
       }
     }

@@ -4,8 +4,11 @@ import RaftCommandLine
 enum Main {
   static func main() {
     let invocation = Invocation.parseOrExit()
-    ProgramRun(Invocation.program).perform(.endsAtOnce) { _ throws(Failure) in
-      try invocation.perform()
+    // An interrupted backup removes its unfinished file.
+    let interruption: ProgramRun.Interruption =
+      if case .backUp = invocation { .stopsInOrder } else { .endsAtOnce }
+    ProgramRun(Invocation.program).perform(interruption) { stop throws(Failure) in
+      try await invocation.perform(until: stop)
     }
   }
 }

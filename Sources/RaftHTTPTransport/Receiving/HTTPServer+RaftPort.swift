@@ -27,14 +27,25 @@ extension HTTPServer.Configuration {
     return configuration
   }
 
-  /// Rejects encrypted requests of others than members, and reports them to the present
-  /// `reportInsecurity`.
+  /// Rejects encrypted requests of others than members, except the operator calls of operators.
+  ///
+  /// It uses the present `security` and `reportInsecurity`.
   package mutating func admitOnlyMembers() {
-    self.screen = { [report = self.reportInsecurity] request in
-      guard let identity = request.identity, identity.member == nil else { return .accept }
+    self.screen = { [report = self.reportInsecurity, security = self.security] request in
+      let isForOperators = ServiceRoute.isForOperators(request)
+      let admitted: HTTPServer.Screening =
+        isForOperators ? .limit(bodyBytes: ServiceRoute.operatorBytesMax) : .accept
+      guard let identity = request.identity, identity.member == nil else { return admitted }
+      if isForOperators, identity.isOfCluster, let name = identity.name,
+        security?.isOperator(name) == true
+      {
+        return admitted
+      }
       let objection =
-        (try? Contact(request.headers))?.objection(to: identity)
-        ?? "this port needs the certificate of a member"
+        isForOperators
+        ? "this request needs the certificate of an operator of this cluster"
+        : (try? Contact(request.headers))?.objection(to: identity)
+          ?? "this port needs the certificate of a member"
       if let peer = request.peer { report?(peer, objection) }
       return .reject(.text("\(objection)\n", .forbidden))
     }

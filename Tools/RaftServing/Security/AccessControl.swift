@@ -51,6 +51,12 @@ package struct AccessControl: Sendable {
     return .text("your right is '\(right)', and this needs '\(needed)'\n", .forbidden)
   }
 
+  /// Which certificates may use `raftctl` at the raft port; `nil` without a list.
+  var isOperator: (@Sendable (String) -> Bool)? {
+    guard let list else { return nil }
+    return { list.value.namesOperator($0) }
+  }
+
   /// The fields by which the servers ask each other where their connections are plain.
   package var serversHeaders: HTTPHeaders {
     self.list?.value.serversToken.map { ["Authorization": "Bearer \($0)"] } ?? [:]

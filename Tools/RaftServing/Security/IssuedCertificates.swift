@@ -64,7 +64,7 @@ package struct IssuedCertificates: Equatable, Sendable {
 
 extension ConnectionSecurity {
   /// Reads certificates for this program's connections.
-  static func opened(
+  package static func opened(
     _ folder: String, _ mode: Mode, log: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(Failure) -> ConnectionSecurity {
     #if TLS

@@ -43,15 +43,16 @@ package struct SecurityOptions: Equatable, Sendable {
 
   /// Reads the certificates and the list of rights.
   package func open(log: @escaping @Sendable (String) -> Void) throws(Failure) -> Parts {
-    let connections = try self.certificates.map { folder throws(Failure) in
+    var connections = try self.certificates.map { folder throws(Failure) in
       try ConnectionSecurity.opened(folder, self.mode, log: log)
     }
     guard self.access != nil || connections != nil else {
       return Parts(connections: nil, access: nil)
     }
     do throws(AccessListError) {
-      return Parts(
-        connections: connections, access: try AccessControl(file: self.access, log: log))
+      let access = try AccessControl(file: self.access, log: log)
+      if let isOperator = access.isOperator { connections?.isOperator = isOperator }
+      return Parts(connections: connections, access: access)
     } catch {
       throw Failure(.unusable, "--access: \(error)")
     }

@@ -2,19 +2,20 @@ import RaftCommandLine
 
 extension Guide {
   static let program = Guide(
-    summary: "Inspects the data directory of a stopped server, read-only; makes certificates.",
-    operands: ["DIR"],
+    summary: "Operates running servers, inspects the data of stopped ones, and makes certificates.",
+    operands: ["ARGUMENTS"],
     text: """
       Exit status:
         0    success; no corruption was found
-        1    data is corrupt or cannot be read; the output names the file and the offset
-        2    the directory holds no store, is in use, or was written by a newer version
-        3    log dump: there is no such entry
+        1    the request failed, or data is corrupt or cannot be read; the output has the cause
+        2    an address, directory or file cannot be used, or was written by a newer version
+        3    log dump: there is no such entry; remove: there is no such member
+        4    transfer, remove: the request may or may not have taken effect
         64   the command line is not valid
       """,
-    examples: ["raftctl log verify n1"])
+    examples: ["raftctl status 10.0.0.1:7000", "raftctl log verify n1"])
 
-  private static let format = Option("format", "table|json", "The output format. Default: table.")
+  static let tableFormat = Option("format", "table|json", "The output format. Default: table.")
   private static let use = """
     Stop the server first: its unfinished writes would look like corruption. While raftctl reads, no
     server can start on the directory. raftctl writes nothing, not even the repairs that a start
@@ -23,7 +24,7 @@ extension Guide {
 
   static let inspectLog = Guide(
     summary: "Shows the content of the log in a directory, file by file.",
-    operands: ["DIR"], options: [format],
+    operands: ["DIR"], options: [tableFormat],
     text: """
       Reads the newest file, and only the descriptions of the others, so it is quick for a log of
       any length. 'log verify' reads everything.
@@ -34,7 +35,7 @@ extension Guide {
 
   static let verifyLog = Guide(
     summary: "Reads all files of a log and checks every record.",
-    operands: ["DIR"], options: [format],
+    operands: ["DIR"], options: [tableFormat],
     text: """
       For each corruption, the output names the file, the offset, the last entry before it, and the
       lost entries. The exit status is 0 for an intact log and 1 for a corrupt one. An unfinished
@@ -56,7 +57,7 @@ extension Guide {
       Option(
         "bytes", "N",
         "How many bytes of each payload are shown. Default: 48 in a table, all in JSON."),
-      format,
+      tableFormat,
     ],
     text: """
       Codable commands and commands of sessions are shown with their names and values. Another
@@ -97,7 +98,7 @@ extension Guide {
     operands: ["DIR"],
     options: [
       Option("content", nil, "Read and check the content, too."),
-      format,
+      tableFormat,
     ],
     text: use,
     examples: ["raftctl snapshot inspect n1 --content"])

@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftConcurrency
 
 /// A parsed command line.
 enum Invocation: Command, Equatable {
@@ -8,10 +9,27 @@ enum Invocation: Command, Equatable {
   case dumpLog(DumpOptions)
   case inspectSnapshots(FolderOptions, content: ContentCheck)
   case makeCertificates(CertificatesVerb)
+  case status(OperatorOptions)
+  case transfer(to: NodeID?, OperatorOptions)
+  case remove(NodeID, OperatorOptions)
+  case backUp(BackupVerb, OperatorOptions)
+  case verifyBackup(BackupVerb)
 
   static let program = "raftctl"
   static let guide = Guide.program
   static let subcommands: [Subcommand<Self>] = [
+    .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
+    .init("transfer", .transfer) {
+      try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
+    },
+    .init("remove", .remove) {
+      guard let id = UInt64($0.operands[0]) else {
+        throw $0.error("ID: '\($0.operands[0])' is not a node ID")
+      }
+      return try .remove(NodeID(id), OperatorOptions($0))
+    },
+    .init("backup verify", .verifyBackup) { try .verifyBackup(BackupVerb($0)) },
+    .init("backup", .backUp) { try .backUp(BackupVerb($0), OperatorOptions($0)) },
     .init("log inspect", .inspectLog) { try .inspectLog(FolderOptions($0)) },
     .init("log verify", .verifyLog) { try .verifyLog(FolderOptions($0)) },
     .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, FolderOptions($0))) },
@@ -21,8 +39,8 @@ enum Invocation: Command, Equatable {
     .init("certificates make", .makeCertificates) { try .makeCertificates(CertificatesVerb($0)) },
   ]
 
-  /// Runs the verb.
-  func perform() throws(Failure) -> Report {
+  /// Runs the verb; a backup ends early when `stop` is kept.
+  func perform(until stop: Promise<ExitCode> = Promise()) async throws(Failure) -> Report {
     switch self {
     case .inspectLog(let options): try LogVerb(options: options).inspect()
     case .verifyLog(let options): try LogVerb(options: options).verify()
@@ -30,6 +48,11 @@ enum Invocation: Command, Equatable {
     case .inspectSnapshots(let options, let content):
       try SnapshotVerb(options: options).inspect(content)
     case .makeCertificates(let verb): try verb.make()
+    case .status(let options): try await StatusVerb(options: options).status()
+    case .transfer(let id, let options): try await MemberVerbs(options: options).transfer(to: id)
+    case .remove(let id, let options): try await MemberVerbs(options: options).remove(id)
+    case .backUp(let verb, let options): try await verb.take(options, until: stop)
+    case .verifyBackup(let verb): try await verb.verify()
     }
   }
 }

@@ -1,0 +1,168 @@
+import RaftConcurrency
+
+@testable import Raft
+@testable import RaftCluster
+@testable import RaftCodec
+@testable import RaftCoordination
+@testable import RaftService
+
+extension Decoder {
+  /// What servers with peers send and store, and what operators send them.
+  static var service: [Decoder] {
+    [
+      Decoder("backups", backups, write: Self.bytes(of:), read: Self.backup),
+      Decoder(
+        "envelopes", envelopes, write: Self.bytes(of:),
+        read: { bytes in
+          var reader = PayloadReader(bytes)
+          return try WriteEnvelope(from: &reader)
+        }),
+      Decoder(
+        "forwarded-batches",
+        oneOf: [
+          Decoder("batch", batches, write: { $0.bytes }, read: { try ForwardedBatch($0) }),
+          Decoder(
+            "reply", [.accepted, .notLeading, .rejected(ClusterError(.overloaded, "full"))],
+            write: { $0.bytes }, read: { ForwardedBatch.Reply($0) }),
+        ]),
+      Decoder("service-calls", oneOf: serviceCalls),
+      // Only a node writes the state, so the bytes stay as they are.
+      Decoder("service-states", [serviceState], write: { $0 }, read: Self.checked(serviceState:)),
+    ]
+  }
+
+  private static let serviceLeader = LeaderID(term: 3, node: 2)
+  private static let serviceMember = Member(id: 2, address: "a:1", incarnation: Incarnation(4))
+
+  private static var serviceMeta: SnapshotMeta {
+    let terms = Membership.Terms(cluster: ClusterID(high: 5, low: 6), featureLevel: 0x303)
+    guard let membership = try? Membership(voters: [Self.serviceMember], terms: terms) else {
+      fatalError("one voter is a membership")
+    }
+    let logID = LogID(leader: Self.serviceLeader, index: 9)
+    return SnapshotMeta(
+      lastLogID: logID, membership: LoggedMembership(logID: logID, membership: membership))
+  }
+
+  // MARK: Backups
+
+  private struct WholeBackup: Equatable {
+    var header: BackupHeader
+    var meta: SnapshotMeta
+    var content: [UInt8]
+  }
+
+  private static var backups: [WholeBackup] {
+    [0, 3, 100].map { count in
+      WholeBackup(
+        header: BackupHeader(isLocal: count == 3, node: 2, createdAt: .epoch, machine: "Tape"),
+        meta: Self.serviceMeta, content: (0..<count).map { UInt8($0) })
+    }
+  }
+
+  private static func bytes(of backup: WholeBackup) -> [UInt8] {
+    var (writer, header) = (ByteWriter(), backup.header)
+    var encoder = SnapshotFileEncoder(SnapshotDescription(meta: backup.meta), into: &writer)
+    encoder.encode(content: backup.content, into: &writer)
+    _ = encoder.finish(into: &writer)
+    header.byteCount = UInt64(BackupHeader.size + writer.count)
+    return header.encoded + writer.bytes
+  }
+
+  private static func backup(_ bytes: [UInt8]) throws -> WholeBackup {
+    var head = Array(bytes.prefix(BackupHeader.size))
+    if head.count == BackupHeader.size {
+      head.store(UInt64(bytes.count), at: 8)
+      head.store(CRC32C.checksum(of: head, in: 0..<head.count - 4), at: head.count - 4)
+    }
+    let file = head + Self.sealed(snapshot: Array(bytes.dropFirst(head.count)))
+    var scan = try BackupScan("it", size: file.count) { Array(file[$1..<$1 + $0]) }
+    var content: [UInt8] = []
+    while let piece = try scan.next() { content += piece }
+    guard let (info, meta) = scan.result else { throw Refused() }
+    // A name that is not UTF-8 is not written back as it was.
+    let header = BackupHeader(
+      isLocal: info.isLocal, node: info.node, createdAt: info.createdAt, machine: "")
+    return WholeBackup(header: header, meta: meta, content: content)
+  }
+
+  // MARK: Writes
+
+  private static var envelopes: [WriteEnvelope] {
+    let key = WriteEnvelope.Key(text: "order-1", fingerprint: 3, lifetime: 4)
+    let fence = WriteEnvelope.Fence(name: "job", token: 5)
+    return [
+      WriteEnvelope(origin: 1, serial: 2), WriteEnvelope(key: key), WriteEnvelope(fence: fence),
+      WriteEnvelope(key: key, fence: fence),
+      WriteEnvelope(coordination: .release(name: "job", claim: 6)),
+    ]
+  }
+
+  private static func bytes(of envelope: WriteEnvelope) -> [UInt8] {
+    var writer = PayloadWriter()
+    envelope.write(to: &writer)
+    return writer.bytes
+  }
+
+  private static var batches: [ForwardedBatch] {
+    [0, 1, 5].map { count in
+      ForwardedBatch(
+        leadership: Self.serviceLeader, origin: 1, number: 3, oldest: 2,
+        envelopes: Self.envelopes.prefix(count).map(Self.bytes(of:)))
+    }
+  }
+
+  private static var serviceState: [UInt8] {
+    var (locks, keys, state) = (PayloadWriter(), PayloadWriter(), PayloadWriter())
+    locks.encode(Coordination())
+    for (key, response) in [("a", [UInt8]()), ("b", [UInt8](repeating: 1, count: 200))] {
+      keys.write(key)
+      for number: UInt64 in [7, UInt64(response.count), 9] { keys.write(number) }
+      keys.write(UInt32(response.count))
+      keys.write(response)
+    }
+    state.write(PayloadReader.envelopeMark)
+    state.write(UInt8(1))
+    for piece in [locks.bytes, keys.bytes, []] {
+      state.write(UInt32(piece.count))
+      state.write(piece)
+    }
+    return state.bytes
+  }
+
+  private static func checked(serviceState bytes: [UInt8]) throws -> [UInt8] {
+    let isRead = Monitor<Bool?>(nil)
+    Task {
+      let state = try? await ServiceState.read(from: Self.serviceMeta, PieceReader(bytes)).state
+      isRead.withLock { $0 = state != nil }
+      isRead.wake()
+    }
+    guard isRead.wait(for: { $0 }) == true else { throw Refused() }
+    return bytes
+  }
+
+  // MARK: Calls
+
+  private static var serviceCalls: [Decoder] {
+    func body<Value: Codable & Equatable>(_ values: [Value]) -> Decoder {
+      Decoder("\(Value.self)", values, write: { [UInt8](encoding: $0) }, read: { try $0.decoded() })
+    }
+    let (member, error) = (Self.serviceMember, ClusterError(.unavailable, "no leader"))
+    var metrics = Metrics(unstarted: 2)
+    metrics.effectiveMembership = Self.serviceMeta.membership
+    return [
+      body([
+        Greeting(member: member, peers: []),
+        Greeting(
+          member: member, peers: ["a:1"], cluster: ClusterID(high: 5, low: 6), backup: 7,
+          leader: member, lostMajority: [1, 3]),
+      ]),
+      body([member]),
+      body([Backup.Request.begin(isLocal: true), .read(transfer: 1, offset: 2), .end(transfer: 1)]),
+      body([Backup.Response.begun(transfer: 1), .pending, .piece([1], total: 9), .failed(error)]),
+      body([OperatorCall.Change(node: 1, milliseconds: 2), .init(node: nil, milliseconds: 0)]),
+      body([OperatorCall.Outcome.transferred(to: 1), .removed, .notMember, .failed(error)]),
+      body([ServerStatus(metrics, at: "a:1", readiness: ProbeResult(failure: nil))]),
+    ]
+  }
+}

@@ -1,0 +1,117 @@
+package import Raft
+package import RaftCluster
+
+/// The service calls of operators, after `ServiceRequest.operatorPrefix`.
+enum OperatorCall: String {
+  case status, transfer, remove, backup
+
+  /// The body of `transfer` and of `remove`.
+  struct Change: Hashable, Codable {
+    /// The longest time for which a server retries.
+    static let millisecondsMax: UInt32 = 240_000
+
+    let node: NodeID?
+    let milliseconds: UInt32
+
+    var limit: Duration { .milliseconds(min(self.milliseconds, Self.millisecondsMax)) }
+  }
+
+  /// The response to a ``Change``.
+  enum Outcome: Hashable, Codable {
+    case transferred(to: NodeID)
+    case removed
+    case notMember
+    case failed(ClusterError)
+  }
+}
+
+/// Operates one server through its raft port.
+package struct OperatorClient: Sendable {
+  /// Sends a service call once.
+  package typealias Send =
+    @Sendable (_ name: String, _ body: [UInt8], _ limit: Duration) async throws(TransportError) ->
+    [UInt8]
+
+  /// The time for a server's last attempt, and for its response.
+  private static let margin = Duration.seconds(10)
+
+  private let address: String
+  private let timeout: Duration
+  private let send: Send
+
+  package init(of address: String, timeout: Duration, send: @escaping Send) {
+    (self.address, self.timeout, self.send) = (address, timeout, send)
+  }
+
+  package func status() async throws(ClusterError) -> ServerStatus {
+    try self.decode(await self.call(.status, [], within: self.timeout))
+  }
+
+  /// Makes this voter the leader, or any other than the present one; returns the new leader.
+  package func transferLeadership(to id: NodeID?) async throws(ClusterError) -> NodeID {
+    guard case .transferred(let leader) = try await self.change(.transfer, id) else {
+      throw self.malformed
+    }
+    return leader
+  }
+
+  /// Removes a member; `false` if there is none with this ID.
+  package func removeMember(_ id: NodeID) async throws(ClusterError) -> Bool {
+    try await self.change(.remove, id) == .removed
+  }
+
+  /// Downloads a backup; the timeout applies to each piece.
+  package func backUp(
+    to path: String, consistency: ReadConsistency = .linearizable,
+    progress: (@Sendable (BackupProgress) -> Void)? = nil
+  ) async throws -> BackupInfo {
+    try await Backup.download(to: path, consistency: consistency, progress: progress) {
+      try await self.call(.backup, $0, within: self.timeout)
+    }
+  }
+
+  private func change(_ call: OperatorCall, _ id: NodeID?) async throws(ClusterError)
+    -> OperatorCall.Outcome
+  {
+    let change = OperatorCall.Change(
+      node: id, milliseconds: UInt32(clamping: Int(self.timeout / .milliseconds(1))))
+    let outcome: OperatorCall.Outcome = try self.decode(
+      await self.call(call, [UInt8](encoding: change), within: change.limit + Self.margin))
+    if case .failed(let error) = outcome { throw error }
+    return outcome
+  }
+
+  private func call(_ call: OperatorCall, _ body: [UInt8], within limit: Duration)
+    async throws(ClusterError) -> [UInt8]
+  {
+    let changes = call == .transfer || call == .remove
+    var retries = call == .backup ? 2 : 0
+    while true {
+      do {
+        return try await self.send(ServiceRequest.operatorPrefix + call.rawValue, body, limit)
+      } catch .connectionLost where retries > 0 {
+        retries -= 1
+      } catch .unsupported {
+        throw ClusterError(
+          .unsupported,
+          "\(self.address) does not know operator requests: it runs an older release, or this is "
+            + "not the raft port of a RaftServer")
+      } catch .remote(let reason) {
+        let line = reason.prefix { !$0.isNewline }
+        throw ClusterError(.invalid, "\(self.address) rejects the request: \(line)")
+      } catch .unreachable(let reason) {
+        throw ClusterError(.unavailable, "\(self.address) cannot be reached: \(reason)")
+      } catch {
+        throw ClusterError(changes ? .outcomeUnknown : .unavailable, "\(self.address): \(error)")
+      }
+    }
+  }
+
+  private func decode<Value: Decodable>(_ body: [UInt8]) throws(ClusterError) -> Value {
+    do { return try body.decoded() } catch { throw self.malformed }
+  }
+
+  private var malformed: ClusterError {
+    ClusterError(.unsupported, "the response of \(self.address) cannot be decoded")
+  }
+}

@@ -1,0 +1,85 @@
+public import Raft
+
+/// What a server knows about itself and its cluster, for operators and status pages.
+public struct ServerStatus: Hashable, Sendable, Codable {
+  /// A member of the cluster.
+  public struct MemberState: Hashable, Sendable, Codable {
+    /// Its node ID, address, role and metadata.
+    public let member: Member
+    /// Whether it votes; otherwise it is a learner.
+    public let isVoter: Bool
+    /// How many entries of the leader's log it lacks; `nil` unless this server leads and knows that.
+    public let lag: Int?
+    /// What keeps it from being up to date; only a leader knows.
+    public let trouble: String?
+  }
+
+  /// The server's node ID.
+  public let id: NodeID
+  /// The address of its raft port.
+  public let address: String
+  /// Whether it is a replica or a witness.
+  public let role: Member.Role
+  /// Whether it leads, follows or campaigns.
+  public let state: ServerState
+  /// Its term.
+  public let term: Term
+  /// The leader that it knows.
+  public let leader: NodeID?
+  /// Whether it leads, and a majority responds to it.
+  public let hasQuorumContact: Bool
+  /// Its cluster; `nil` until it has one.
+  public let cluster: ClusterID?
+  /// The last entry of its log.
+  public let lastLogIndex: LogIndex?
+  /// The last entry that it knows to be committed.
+  public let committed: LogIndex?
+  /// The last entry that its machine has applied.
+  public let applied: LogIndex?
+  /// The last entry of its newest snapshot.
+  public let snapshot: LogIndex?
+  /// The version of the state machine in force.
+  public let machineVersion: Int
+  /// Whether clients should be sent to it, and why not.
+  public let readiness: ProbeResult
+  /// The members, sorted by ID.
+  public let members: [MemberState]
+  /// Problems of its disk and, on a leader, replicas whose state or clock differs.
+  public let warnings: [String]
+
+  init(_ metrics: Metrics, at address: String, readiness: ProbeResult) {
+    (self.id, self.address, self.role) = (metrics.id, address, metrics.role)
+    (self.state, self.term, self.leader) = (metrics.state, metrics.term, metrics.leader)
+    self.hasQuorumContact = metrics.state == .leader && metrics.hasQuorumContact
+    self.cluster = metrics.cluster
+    (self.lastLogIndex, self.committed) = (metrics.lastLogID?.index, metrics.committed?.index)
+    (self.applied, self.snapshot) = (metrics.applied?.index, metrics.snapshot?.index)
+    (self.machineVersion, self.readiness) = (metrics.machineVersion, readiness)
+    self.members = (metrics.effectiveMembership.membership?.members ?? []).map {
+      MemberState($0, metrics)
+    }
+    self.warnings =
+      [metrics.storageTrouble].compactMap { $0.map { "\($0)" } }
+      + metrics.divergences.map { "\($0)" } + metrics.clockSkews.map { "\($0)" }
+  }
+}
+
+extension ServerStatus.MemberState {
+  fileprivate init(_ member: Member, _ metrics: Metrics) {
+    let peer = metrics.replication.first { $0.id == member.id }
+    let isSelf = member.id == metrics.id && metrics.state == .leader
+    let matched = isSelf ? metrics.lastLogID : peer?.replacedBy == nil ? peer?.matched : nil
+    let trouble: String? =
+      if peer?.replacedBy != nil {
+        "its data was replaced, so it does not count until it has joined again"
+      } else if let trouble = peer?.trouble {
+        metrics.refusals[member.id].map { "\($0)" } ?? "\(trouble)"
+      } else {
+        peer?.isPaused == true ? "it has paused applying" : nil
+      }
+    self.init(
+      member: member, isVoter: metrics.effectiveMembership.membership?.isVoter(member.id) == true,
+      lag: matched.map { max(0, $0.index.next.distance(to: metrics.lastLogID.nextIndex)) },
+      trouble: trouble)
+  }
+}

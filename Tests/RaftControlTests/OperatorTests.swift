@@ -1,0 +1,156 @@
+import RaftCommandLine
+import RaftConcurrency
+import RaftFiles
+import RaftHTTP
+import RaftJSON
+import RaftService
+import RaftServing
+import TestPace
+import Testing
+
+@testable import raftctl
+
+@Suite("raftctl operates running servers", .realTime, .timeLimit(.minutes(5)))
+struct OperatorTests {
+  private struct Sum: SynchronousStateMachine, Codable {
+    var value = 0
+
+    mutating func apply(_ number: Int, in context: ApplyContext) { self.value += number }
+  }
+
+  private static let limit = Duration.seconds(30).patient
+
+  private static func with(
+    servers count: Int, allowsOperators: Bool = true,
+    _ body: ([RaftServer<Sum>], _ addresses: [String], _ directory: String) async throws -> Void
+  ) async throws {
+    let directory = try TemporaryFolder(prefix: "raftctl-tests-")
+    defer { directory.remove() }
+    let peers = try (0..<count).map { _ in "\(try ServerPlace(data: "").raft)" }
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      var servers: [RaftServer<Sum>] = []
+      for (place, address) in peers.enumerated() {
+        let server = try await RaftServer(
+          Sum(), at: address, in: "\(directory.path)/\(place)", peers: peers
+        ) {
+          $0.allowsOperators = allowsOperators
+          $0.logger = NodeLogger { _ in }
+        }
+        servers.append(server)
+        group.addTask { try await server.run() }
+      }
+      for server in servers { try await server.waitUntilReady(within: Self.limit) }
+      try await body(servers, peers, directory.path)
+      group.cancelAll()
+      try await group.waitForAll()
+    }
+  }
+
+  /// The report of a command line, with a failure as its note.
+  private static func run(_ words: String...) async throws -> Report {
+    let invocation = try Invocation(words)
+    do { return try await invocation.perform() } catch {
+      return Report(note: error.message, code: error.code)
+    }
+  }
+
+  /// Repeats a status request until its report is the expected one.
+  private static func status(
+    of address: String, as format: String, until isExpected: (Report) throws -> Bool
+  ) async throws -> Report {
+    let deadline = ContinuousClock.now + Self.limit
+    while true {
+      let report = try await Self.run("status", address, "--format", format)
+      if try isExpected(report) { return report }
+      try #require(ContinuousClock.now < deadline, "\(report)")
+      _ = await Promise<Void>().value(within: .milliseconds(20))
+    }
+  }
+
+  @Test("One address leads to all members, and the leader explains a missing one")
+  func status() async throws {
+    try await Self.with(servers: 3) { servers, addresses, _ in
+      let report = try await Self.status(of: addresses[1], as: "json") { report in
+        let json = try JSON(parsing: report.output)
+        let nodes = (0..<3).map { json["nodes"]?[$0] }
+        let leader = nodes.first { $0?["id"] == json["leader"] } ?? nil
+        return report.code == .done && (0..<3).allSatisfy { leader?["members"]?[$0]?["lag"] == 0 }
+      }
+      let nodes = try JSON(parsing: report.output)["nodes"]
+      #expect((0..<4).map { nodes?[$0]?["id"] } == [1, 2, 3, nil])
+      #expect(nodes?[2]?["raft_addr"] == .string(addresses[2]))
+      #expect(nodes?[0]?["members"]?[1]?["voter"] == true)
+      let status = await servers[1].status
+      #expect(try [UInt8](encoding: status).decoded() == status)
+      #expect(nodes?[1]?["cluster"] == status.cluster.map { .string("\($0)") })
+
+      await servers[2].shutdown()
+      try await servers[0].write(1, within: Self.limit)
+      let table = try await Self.status(of: addresses[0], as: "table") {
+        $0.output.contains("node 3 is not up to date: it cannot be reached")
+      }
+      #expect(table.code == .failed && table.output.contains("voters 1,2,3"))
+      #expect(table.output.contains("\(addresses[2]) cannot be reached"))
+    }
+  }
+
+  @Test("Any member takes transfers and removals, and a stranger's removal changes nothing")
+  func changes() async throws {
+    try await Self.with(servers: 3) { servers, addresses, _ in
+      let named = try await Self.run("transfer", addresses[2], "--to", "2", "--timeout", "60")
+      #expect(named == Report(output: "server 2 leads\n"))
+      try await servers[0].node.wait(for: .leader(2), within: Self.limit)
+      let any = try await Self.run("transfer", addresses[0], "--format=json", "--timeout", "60")
+      #expect([1, 3].contains(try JSON(parsing: any.output)["leader"]))
+      #expect(try await Self.run("transfer", addresses[0], "--to", "9").code == .failed)
+
+      let removal = try await Self.run("remove", "3", addresses[1], "--timeout", "60")
+      #expect(removal == Report(output: "server 3 is removed\n"))
+      for id in ["3", "9"] {
+        let report = try await Self.run("remove", id, addresses[0], "--timeout", "60")
+        #expect(report.code == .noMatch && report.note?.contains("\(id) is not a member") == true)
+      }
+      #expect(await servers[0].status.members.map(\.member.id) == [1, 2])
+    }
+  }
+
+  @Test("A backup is downloaded and verified")
+  func backup() async throws {
+    try await Self.with(servers: 1) { servers, addresses, directory in
+      try await servers[0].write(1, within: Self.limit)
+      let (file, files) = ("\(directory)/file", SystemFileSystem())
+      let taken = try await Self.run("backup", file, addresses[0], "--format", "json")
+      #expect(try JSON(parsing: taken.output)["machine"] == "Sum")
+      #expect(try await Self.run("backup", "verify", file, "--format", "json") == taken)
+      let local = try await Self.run("backup", file, addresses[0], "--local")
+      #expect(local.output.hasPrefix("\(file): local backup of Sum version 1 through entry"))
+      try files.replaceFile(at: file, with: files.readFile(at: file).dropLast())
+      let truncated = try await Self.run("backup", "verify", file)
+      #expect(truncated.code == .failed && truncated.note?.contains("truncated") == true)
+      #expect(try await Self.run("backup", "verify", "\(file)-2").code == .unusable)
+    }
+  }
+
+  @Test("A server that does not allow operators, or does not know them, is named")
+  func rejections() async throws {
+    func expect(_ cause: String, at address: String, in directory: String) async throws {
+      for report in [
+        try await Self.run("status", address), try await Self.run("transfer", address),
+        try await Self.run("remove", "1", address),
+        try await Self.run("backup", "\(directory)/file", address),
+      ] {
+        #expect(report.code == .failed && (report.note ?? report.output).contains(cause))
+      }
+      #expect(try SystemFileSystem().names(in: directory) == ["0"])
+    }
+    try await Self.with(servers: 1, allowsOperators: false) { _, addresses, directory in
+      try await expect("does not allow operators", at: addresses[0], in: directory)
+      try await EventLoop.with { loop in
+        let older = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, .init()) { _ in
+          .text("not found", .notFound)
+        }
+        try await expect("older release", at: "\(older.address)", in: directory)
+      }
+    }
+  }
+}

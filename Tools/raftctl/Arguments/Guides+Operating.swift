@@ -1,0 +1,68 @@
+import RaftCommandLine
+
+extension Guide {
+  private static let connecting = [
+    Option("timeout", "SECONDS", "How long a server may take, including its retries. Default: 10."),
+    Option(
+      "tls", "DIR",
+      "Encrypt the connections. DIR has the trusted authorities ca.crt, and an operator's "
+        + "certificate tls.crt with its key tls.key."),
+    tableFormat,
+  ]
+  private static let access = """
+    An address is the HOST:PORT of a raft port. The server must allow operators:
+    ServerOptions.allowsOperators, or raft-kv serve --allow-operators. Under TLS the operator is the
+    client 'admin', unless the server names others.
+    """
+
+  static let status = Guide(
+    summary: "Shows the leader and the progress of each running server.",
+    operands: ["ADDRS"], options: connecting,
+    text: """
+      Asks the servers in ADDRS, separated by commas, and the members that they know. The exit status
+      is 0 if all respond and one leads a majority.
+
+      \(access)
+      """,
+    examples: ["raftctl status 10.0.0.1:7000", "raftctl status a:7000,b:7000 --format json"])
+
+  static let transfer = Guide(
+    summary: "Transfers leadership to another voter.",
+    operands: ["ADDR"],
+    options: [Option("to", "ID", "The new leader. Default: the leader chooses.")] + connecting,
+    text: "Any member takes the request.\n\n\(access)",
+    examples: ["raftctl transfer 10.0.0.1:7000 --to 2"])
+
+  static let remove = Guide(
+    summary: "Removes a member from its cluster.",
+    operands: ["ID", "ADDR"], options: connecting,
+    text: """
+      Any member takes the request. It is rejected if the voters that remain and respond would be no
+      majority. A removed server rejoins only with an empty directory.
+
+      \(access)
+      """,
+    examples: ["raftctl remove 3 10.0.0.1:7000"])
+
+  static let backUp = Guide(
+    summary: "Writes the state of a running cluster to a file.",
+    operands: ["FILE", "ADDR"],
+    options: [
+      Option("local", nil, "Take what this server has applied, which needs no majority.")
+    ] + connecting,
+    text: """
+      Any replica takes the request, and the file has every write that was acknowledged before. It
+      replaces FILE only when it is complete and verified. The timeout applies to each piece, and
+      progress goes to standard error. ServerOptions.restore, or raft-kv serve --restore, starts a new
+      cluster from the file.
+
+      \(access)
+      """,
+    examples: ["raftctl backup orders.backup 10.0.0.2:7000"])
+
+  static let verifyBackup = Guide(
+    summary: "Reads a whole backup, checks it, and describes it.",
+    operands: ["FILE"], options: [tableFormat],
+    text: "The exit status is 0 for an intact file, and 1 for a truncated or corrupt one.",
+    examples: ["raftctl backup verify orders.backup"])
+}

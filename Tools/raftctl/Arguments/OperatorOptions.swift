@@ -1,0 +1,54 @@
+import RaftCommandLine
+import RaftHTTP
+import RaftHTTPTransport
+import RaftService
+import RaftServing
+
+/// The running servers that a verb asks, and how.
+struct OperatorOptions: Equatable, Sendable {
+  /// The addresses of raft ports; at least one.
+  let servers: [String]
+  let format: FolderOptions.Format
+  private let timeout: Duration
+  private let certificates: String?
+
+  /// Reads the options, and the addresses in the last operand.
+  init(_ arguments: Arguments, takesList: Bool = false) throws(UsageError) {
+    let name = takesList ? "ADDRS" : "ADDR"
+    var servers: [String] = []
+    for part in (arguments.operands.last ?? "").split(whereSeparator: { $0 == "," || $0 == " " }) {
+      let address = "\(try arguments.address(String(part), of: name))"
+      if !servers.contains(address) { servers.append(address) }
+    }
+    guard !servers.isEmpty else { throw arguments.error("\(name) names no server") }
+    guard takesList || servers.count == 1 else {
+      throw arguments.error("ADDR is the address of one server")
+    }
+    self.servers = servers
+    self.format = try arguments.choice("format") ?? .table
+    self.timeout = .seconds(try arguments.number("timeout", in: 1...240) ?? 10)
+    self.certificates = arguments.value("tls")
+  }
+
+  /// Calls the body with a function that makes the client of a server.
+  func connect(
+    _ body: (@escaping @Sendable (String) -> OperatorClient) async throws -> Report
+  ) async throws(Failure) -> Report {
+    var configuration = HTTPClient.Configuration()
+    if let certificates { configuration.security = try .opened(certificates, .require) }
+    return try await HTTPClient.with(configuration) { http in
+      do {
+        return try await body { address in
+          OperatorClient(of: address, timeout: self.timeout) {
+            (name, body, limit) throws(TransportError) in
+            try await ServiceRoute.call(
+              name, body, at: address, member: nil, within: limit, over: http)
+          }
+        }
+      } catch let error as ClusterError {
+        throw error.mayHaveTakenEffect
+          ? Failure(.outcomeUnknown, error.description) : Failure(.failed, error.message)
+      }
+    }
+  }
+}

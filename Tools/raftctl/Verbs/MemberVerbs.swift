@@ -1,0 +1,27 @@
+import RaftCommandLine
+import RaftService
+
+/// The verbs that change the leader and the members of a running cluster.
+struct MemberVerbs {
+  let options: OperatorOptions
+
+  func transfer(to target: NodeID?) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      let leader = try await client(self.options.servers[0]).transferLeadership(to: target)
+      return self.report("server \(leader) leads", json: "{\"leader\":\(leader)}")
+    }
+  }
+
+  func remove(_ id: NodeID) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      guard try await client(self.options.servers[0]).removeMember(id) else {
+        throw Failure(.noMatch, "server \(id) is not a member; nothing was changed")
+      }
+      return self.report("server \(id) is removed", json: "{\"removed\":\(id)}")
+    }
+  }
+
+  private func report(_ text: String, json: String) -> Report {
+    Report(output: (self.options.format == .json ? json : text) + "\n")
+  }
+}
