@@ -4,6 +4,14 @@
 /// its path. So a state machine can freeze the map for a snapshot while writes continue, whatever
 /// its size, and growth never moves many elements at once. Lookups take logarithmic time.
 ///
+/// Unlike a `Dictionary`, it has the same order on every replica, so commands may iterate over it.
+/// It is encoded as a `Dictionary` is, so either type reads the snapshots of the other.
+///
+/// Keys need a total order that is the same on all servers; a NaN is no valid key. `String` compares
+/// normalized Unicode scalars, whatever the locale. As with a `Dictionary`, Swift versions can
+/// disagree about characters that only the newer one knows; wrap such text in a key that compares
+/// its UTF-8 bytes.
+///
 /// The map is a tree of three levels: up to 32 elements in a leaf, up to 256 leaves in a branch,
 /// and any number of branches.
 public struct SortedMap<Key: Comparable, Value> {
@@ -32,6 +40,29 @@ public struct SortedMap<Key: Comparable, Value> {
       } else {
         self.removeValue(forKey: key)
       }
+    }
+    _modify {
+      let (index, isFound) = self.search(key)
+      // The value is moved out of its leaf, so that changing it copies nothing.
+      var storedKey = key
+      var value: Value?
+      if isFound {
+        let old = self[leafAt: index].remove(at: index.offset)
+        (storedKey, value) = (old.key, .some(old.value))
+      }
+      defer { self.put(value, forKey: storedKey, at: index, wasFound: isFound) }
+      yield &value
+    }
+  }
+
+  /// Ends an access to a key whose element, if it had one, was taken from its leaf.
+  @inlinable
+  mutating func put(_ value: Value?, forKey key: Key, at index: Index, wasFound: Bool) {
+    switch (value, wasFound) {
+    case (let value?, true): self[leafAt: index].insert((key, value), at: index.offset)
+    case (let value?, false): self.updateValue(value, forKey: key)
+    case (nil, true): self.noteRemoval(at: index)
+    case (nil, false): break
     }
   }
 
@@ -65,14 +96,19 @@ public struct SortedMap<Key: Comparable, Value> {
   public mutating func removeValue(forKey key: Key) -> Value? {
     let (index, isFound) = self.search(key)
     guard isFound else { return nil }
-    self.elementCount -= 1
     let removed = self[leafAt: index].remove(at: index.offset)
+    self.noteRemoval(at: index)
+    return removed.value
+  }
+
+  @inlinable @inline(__always)
+  mutating func noteRemoval(at index: Index) {
+    self.elementCount -= 1
     // Leaves are never merged, so a sparse one must free its spare memory.
     if self[leafAt: index].capacity > 4 * self[leafAt: index].count + 4 {
       self[leafAt: index] = self[leafAt: index].map { $0 }
     }
     if index.offset == 0 { self.repairNodes(at: index) }
-    return removed.value
   }
 
   @inlinable
@@ -120,7 +156,7 @@ public struct SortedMap<Key: Comparable, Value> {
   }
 }
 
-extension SortedMap: Collection {
+extension SortedMap: BidirectionalCollection {
   /// The position of an element; adding or removing a key invalidates it.
   public struct Index: Comparable, Sendable {
     @usableFromInline let branch: Int
@@ -160,6 +196,15 @@ extension SortedMap: Collection {
   @inlinable
   public func index(after index: Index) -> Index {
     self.normalized(Index(index.branch, index.leaf, index.offset + 1))
+  }
+
+  /// The position of the next smaller key.
+  @inlinable
+  public func index(before index: Index) -> Index {
+    guard index.offset == 0 else { return Index(index.branch, index.leaf, index.offset - 1) }
+    let branch = index.leaf == 0 ? index.branch - 1 : index.branch
+    let leaf = (index.leaf == 0 ? self.branches[branch].children.count : index.leaf) - 1
+    return Index(branch, leaf, self.branches[branch].children[leaf].children.count - 1)
   }
 
   /// Turns the end of a leaf into the start of the next one.
