@@ -32,7 +32,7 @@ where Machine.Response: Codable {
   /// How many sessions there are, with ended ones that are not removed yet.
   public var sessionCount: Int { self.table.count }
 
-  /// The machine's digest.
+  /// The machine's digest; a `Codable` machine without one is compared as it is without sessions.
   public var digest: UInt64? { self.wrapped.digest }
 
   /// The machine's version.

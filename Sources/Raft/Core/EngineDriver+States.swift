@@ -3,6 +3,7 @@
 extension EngineDriver {
   /// Notes a digest of this node's own state.
   mutating func note(_ digest: StateDigest) {
+    self.states.tag = self.core.worker.comparison?.tag
     self.tell(self.states.note(own: digest))
     if case .leading = self.engine.role { return }
     self.states.forgetPeers()

@@ -1,4 +1,4 @@
-/// The known digests of replicas' states after aligned entries: this node's own and, on a leader,
+/// The known digests of replicas' states after certain entries: this node's own and, on a leader,
 /// those of its peers.
 ///
 /// Committed entries are the same on all nodes, so an index identifies the entry. At most
@@ -18,7 +18,7 @@ struct StateLedger: Sendable {
     func value(of node: NodeID) -> UInt64? { self.digests.first { $0.node == node }?.value }
   }
 
-  /// How many aligned entries are remembered.
+  /// How many entries are remembered.
   static let rowsMax = 64
 
   private let id: NodeID
@@ -26,6 +26,8 @@ struct StateLedger: Sendable {
   /// Sorted by index.
   private var rows: [Row] = []
   private var hasPeers = false
+  /// The tag of this node's digests, if a ``StateComparison`` takes them.
+  var tag: UInt64?
   /// This node's own newest digest, for its answers.
   private(set) var newest: StateDigest?
   /// The nodes whose states differ, sorted by id.
@@ -43,15 +45,20 @@ struct StateLedger: Sendable {
     return self.note(digest, of: self.id)
   }
 
-  /// Notes a peer's digest; it is ignored unless its index is aligned to this node's interval.
+  /// Notes a peer's digest; it is ignored unless it was computed in the same way as this node's.
   mutating func note(_ digest: StateDigest, of peer: NodeID) -> [Change] {
-    guard self.interval > 0, digest.index.rawValue.isMultiple(of: self.interval),
+    guard self.isComparable(digest),
       let place = self.row(at: digest.index), self.rows[place].value(of: peer) != digest.value
     else { return [] }
     self.hasPeers = self.hasPeers || peer != self.id
     self.rows[place].digests.removeAll { $0.node == peer }
     self.rows[place].digests.append((peer, digest.value))
     return self.judge(self.rows[place])
+  }
+
+  private func isComparable(_ digest: StateDigest) -> Bool {
+    if let tag = self.tag { return StateComparison.tag(of: digest.value) == tag }
+    return self.interval > 0 && digest.index.rawValue.isMultiple(of: self.interval)
   }
 
   /// Whether this digest is already noted: a peer repeats its newest one in each answer.

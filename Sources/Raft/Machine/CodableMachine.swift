@@ -30,7 +30,10 @@ extension StateMachine where Self: Codable {
   public mutating func freeze() async throws -> any FrozenState {
     let origin = SnapshotOrigin(
       machineVersion: Self.version, initial: InitialStates.item(of: Self.self))
-    guard Self.self is AnyObject.Type else { return CodableState.copied(self, origin) }
+    guard Self.self is AnyObject.Type else {
+      InitialStates.noteCopied(Self.self)
+      return CodableState.copied(self, origin)
+    }
     var writer = PayloadWriter()
     _ = writer.append(self)
     return CodableState<Self>.encoded(writer, origin)

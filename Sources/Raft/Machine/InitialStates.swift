@@ -9,6 +9,7 @@ final class InitialStates: Sendable {
   static let current = TaskLocal<InitialStates?>(wrappedValue: nil)
 
   private let items = Guarded<[ObjectIdentifier: [UInt8]]>([:])
+  private let copied = Guarded<Set<ObjectIdentifier>>([])
 
   /// Notes a machine that has applied nothing yet.
   static func note<Machine>(_ machine: Machine) {
@@ -21,6 +22,21 @@ final class InitialStates: Sendable {
   /// The item of the machine with this type; `nil` outside a node, and if it implements `recover()`.
   static func item(of machine: Any.Type) -> [UInt8]? {
     Self.current.get()?.items.withLock { $0[ObjectIdentifier(machine)] }
+  }
+
+  /// Whether a machine of this type was noted, and so keeps its state in memory.
+  func knows(_ machine: Any.Type) -> Bool {
+    self.items.withLock { $0[ObjectIdentifier(machine)] != nil }
+  }
+
+  /// Notes that the default of `freeze()` copies machines of this type.
+  static func noteCopied(_ machine: Any.Type) {
+    Self.current.get()?.copied.withLock { _ = $0.insert(ObjectIdentifier(machine)) }
+  }
+
+  /// Whether snapshots are known to rely on copies of such machines not changing.
+  func wasCopied(_ machine: Any.Type) -> Bool {
+    self.copied.withLock { $0.contains(ObjectIdentifier(machine)) }
   }
 
   /// Calls a machine.

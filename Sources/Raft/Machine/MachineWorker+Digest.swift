@@ -1,7 +1,14 @@
+import RaftConcurrency
+
 // Takes digests of the machine's state, for comparison with other replicas.
 extension MachineWorker {
-  /// The first aligned index among these entries; `nil` if there is none.
-  func digestIndex(in slice: EntrySlice) -> LogIndex? {
+  /// The first of these entries after which a digest is due; `nil` if there is none.
+  ///
+  /// - Parameter previous: The timestamp of the entry before them.
+  func digestIndex(in slice: EntrySlice, after previous: Timestamp) -> LogIndex? {
+    if let comparison = self.comparison {
+      return comparison.beginsPeriod(slice.chunk.run.timestamp, after: previous) ? slice.first : nil
+    }
     guard self.digestInterval > 0 else { return nil }
     let past = slice.first.rawValue % self.digestInterval
     // Indices stay below 2^62, the interval below 2^63.
@@ -20,19 +27,46 @@ extension MachineWorker {
     return rest
   }
 
-  /// Reports the state's digest if the last applied entry is an aligned one.
+  /// Reports the machine's own digest if the last applied entry is an aligned one.
   func tellDigest(_ position: Position, _ report: (Event) -> Void) {
-    if let digest = self.digest(position.applied, kept: position.kept) { report(.digested(digest)) }
+    guard self.comparison == nil, let digest = self.digest(position.applied, kept: position.kept)
+    else { return }
+    report(.digested(digest))
   }
 
-  /// The state's digest, if the last applied entry is an aligned one.
+  /// The state's digest after an entry where one is due; `nil` if it has none, or comes later.
   ///
   /// While the machine is ahead of the applied entries, it does not have the state after any of
   /// them.
   func digest(_ applied: LogID?, kept: LogID?) -> StateDigest? {
-    guard self.digestInterval > 0, kept == nil, let index = applied?.index,
-      index.rawValue.isMultiple(of: self.digestInterval), let value = self.machine.digest()
-    else { return nil }
-    return StateDigest(index: index, value: value)
+    guard self.digestInterval > 0, kept == nil, let index = applied?.index else { return nil }
+    if let comparison = self.comparison { return comparison.begin(at: index, of: self.machine) }
+    guard index.rawValue.isMultiple(of: self.digestInterval) else { return nil }
+    return self.machine.digest().map { StateDigest(index: index, value: $0) }
+  }
+
+  /// Takes a digest after the last entry of an idle log, which all replicas reach.
+  func tellDigestIfIdle(_ position: Position, _ report: (Event) -> Void) {
+    guard let index = position.applied?.index, self.comparison?.isIdle(at: index) == true,
+      let digest = self.digest(position.applied, kept: position.kept)
+    else { return }
+    report(.digested(digest))
+  }
+
+  /// Starts the tasks that hash copies of a `Codable` machine, and that look for an idle log.
+  func startComparison(
+    in group: inout DiscardingTaskGroup, _ report: @escaping @Sendable (Event) -> Void
+  ) {
+    guard let comparison = self.comparison else { return }
+    group.addTask(executorPreference: self.backgroundThread(named: "raft-digest")) {
+      await comparison.run { report(.digested($0)) }
+    }
+    group.addTask {
+      repeat {
+        await self.clock.sleep(for: .milliseconds(1100))
+      } while !Task.isCancelled
+        && self.queue.add(
+          .digestIfIdle, mergedBy: { if case .digestIfIdle = $0 { $0 } else { nil } })
+    }
   }
 }

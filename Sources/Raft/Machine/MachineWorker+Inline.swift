@@ -106,7 +106,7 @@ extension MachineWorker {
         }
         applied.stretch = Self.laterStretch
       }
-      let stop = self.digestIndex(in: part)
+      let stop = self.digestIndex(in: part, after: self.standing.position.timestamp)
       let rest = self.cut(&part, after: applied.stretch, or: stop)
       self.standing.position.expect(part)
       if self.standing.position.kept == nil {

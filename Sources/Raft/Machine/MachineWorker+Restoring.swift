@@ -8,6 +8,9 @@ extension MachineWorker {
       let kept = try await VolatileRecovery.objection.withValue(objection) {
         try await self.initialStates.run { try await self.machine.recover() }
       }
+      self.comparison = StateComparison(
+        of: self.machine, initialStates: self.initialStates, clock: self.clock,
+        aligningTo: kept == nil ? self.digestInterval : 0)
       return (kept, objection.withLock { $0 })
     } catch {
       throw .stateMachine("recover threw: \(error)")

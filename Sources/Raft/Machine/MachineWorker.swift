@@ -16,6 +16,8 @@ final class MachineWorker: Sendable {
     case abandon(from: LogIndex)
     /// Give the application access to the machine.
     case lend(Loan)
+    /// Take a digest if no entry has been applied for a while.
+    case digestIfIdle
   }
 
   /// An access to the machine by the application; exactly one of the functions is called, once.
@@ -60,6 +62,8 @@ final class MachineWorker: Sendable {
   let versionMax: Int
   let queue = JobQueue<Job>()
   let initialStates = InitialStates()
+  /// Takes the digests of a `Codable` machine that has none; set before the node runs.
+  @exclusivity(unchecked) nonisolated(unsafe) var comparison: StateComparison?
   /// Used by the worker from taking a job until it asks for the next, and by guests between
   /// ``JobQueue/enter()`` and ``JobQueue/leave()``: never by both.
   @exclusivity(unchecked) nonisolated(unsafe) var standing = Standing(
@@ -127,6 +131,7 @@ final class MachineWorker: Sendable {
     await withDiscardingTaskGroup { group in
       self.standing.position = start
       if self.standing.failure == nil { self.tellDigest(start, report) }
+      self.startComparison(in: &group, report)
       while let job = await self.queue.next() {
         guard self.standing.failure == nil else {
           self.refuse(job)
@@ -144,6 +149,7 @@ final class MachineWorker: Sendable {
         self.standing.position = position
       }
       self.machine.close()
+      self.comparison?.close()
       // The node does not wait for a snapshot that is being written.
       group.cancelAll()
     }
@@ -156,7 +162,7 @@ final class MachineWorker: Sendable {
     case .buildSnapshot: report(.input(.snapshotBuildFailed))
     case .install(let snapshot):
       report(.worked(.snapshotInstalled(through: snapshot.meta.lastLogID)))
-    case .applyStored, .abandon, .lend: break
+    case .applyStored, .abandon, .lend, .digestIfIdle: break
     }
   }
 
@@ -166,7 +172,7 @@ final class MachineWorker: Sendable {
       loan.refuse()
     case .apply(let items):
       for item in items { self.machine.refuse(item.writers, .outcomeUnknown) }
-    case .applyStored, .buildSnapshot, .install, .abandon:
+    case .applyStored, .buildSnapshot, .install, .abandon, .digestIfIdle:
       break
     }
   }
@@ -191,6 +197,8 @@ final class MachineWorker: Sendable {
       self.machine.abandon(from: index)
     case .lend(let loan):
       await loan.lend()
+    case .digestIfIdle:
+      self.tellDigestIfIdle(position, report)
     }
   }
 
@@ -238,9 +246,12 @@ final class MachineWorker: Sendable {
   ) async throws(NodeFailure) {
     var part = slice
     while true {
-      let rest = self.cut(&part, after: .max, or: self.digestIndex(in: part))
+      let stop = self.digestIndex(in: part, after: position.timestamp)
+      let rest = self.cut(&part, after: .max, or: stop)
       try await self.apply(part, &position)
-      self.tellDigest(position, report)
+      if stop != nil, let digest = self.digest(position.applied, kept: position.kept) {
+        report(.digested(digest))
+      }
       guard let rest else { return }
       part = rest
     }
@@ -342,11 +353,7 @@ final class MachineWorker: Sendable {
       report(.snapshotFailed(error))
       return
     }
-    // Simulators control all tasks, so they get no thread. If no thread can be created, the task
-    // runs in the global pool.
-    let thread =
-      self.clock is SystemClock ? try? BackgroundThread(named: "raft-freeze") : nil
-    group.addTask(executorPreference: thread) {
+    group.addTask(executorPreference: self.backgroundThread(named: "raft-freeze")) {
       do {
         report(.input(.snapshotBuilt(try await write().meta)))
       } catch {
@@ -354,5 +361,13 @@ final class MachineWorker: Sendable {
         report(.snapshotFailed(error))
       }
     }
+  }
+
+  /// A thread for a long calculation.
+  ///
+  /// Simulators control all tasks, so they get none. If no thread can be created, the task runs in
+  /// the global pool.
+  func backgroundThread(named name: String) -> BackgroundThread? {
+    self.clock is SystemClock ? try? BackgroundThread(named: name) : nil
   }
 }

@@ -7,7 +7,8 @@
 ///
 /// There are three ways to check this: `StateMachineSuite` of the product `RaftStoreTesting` in a
 /// test; a cluster of `RaftSimulator`, which takes the machine through crashes and snapshots; and
-/// ``digest``, by which replicas compare their states in production. See <doc:StateMachines>.
+/// the comparison of replicas in production, by ``digest`` or by what a `Codable` machine encodes.
+/// See <doc:StateMachines>.
 ///
 /// If commands are `Codable`, ``encode(_:into:)`` and ``decode(_:)`` have defaults; for `[UInt8]` these
 /// keep the bytes as they are. If the machine is `Codable`, so have ``freeze()`` and
@@ -111,6 +112,9 @@ public protocol StateMachine: Sendable {
   /// must be cheap: update it with every change.
   ///
   /// With digests, a leader finds replicas whose states differ; see ``StateDivergence``.
+  ///
+  /// A `Codable` machine needs none: with the default, the node hashes a copy of it from time to
+  /// time. Implement this property to return `nil` to prevent that. A wrapper forwards it.
   var digest: UInt64? { get }
 }
 
@@ -137,8 +141,11 @@ extension StateMachine {
     return nil
   }
 
-  /// No digest: the states of such machines are not compared.
-  public var digest: UInt64? { nil }
+  /// Returns `nil`, and lets the node compare a `Codable` machine by what it encodes.
+  public var digest: UInt64? {
+    StateCapture.offer(self)
+    return nil
+  }
 }
 
 extension StateMachine where Command == [UInt8] {

@@ -184,7 +184,8 @@ public struct Configuration: Hashable, Sendable {
   /// default 256, 0 for never.
   ///
   /// Use the same number on all nodes; with different ones, states are compared at common
-  /// multiples. Machines without a ``StateMachine/digest`` are not compared.
+  /// multiples. A `Codable` machine without a ``StateMachine/digest`` is compared by time instead,
+  /// unless this is 0; see <doc:StateMachines#Compare-replicas-in-production>.
   public var digestInterval = 256
   /// How many entries a ``SynchronousStateMachine`` applies at most in one turn of the core,
   /// without a change of tasks; default 16,384, 0 for none.
