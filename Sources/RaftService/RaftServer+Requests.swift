@@ -21,14 +21,21 @@ extension RaftServer {
     try await self.forwarding.write(command, key: key, within: limit)
   }
 
-  /// Reads this server's machine; by default it shows every write that any server has acknowledged.
+  /// Reads this server's machine, which shows every write that any server has acknowledged.
+  public func read<Value: Sendable>(
+    within limit: Duration = .seconds(10), _ body: @escaping @Sendable (Machine) -> Value
+  ) async throws(ClusterError) -> Value {
+    try await self.read(.linearizable, within: limit, body)
+  }
+
+  /// Reads this server's machine as soon as it is as current as wanted.
   ///
   /// - Parameters:
   ///   - consistency: How current the state must be.
   ///   - limit: How long to retry while there is no leader.
   ///   - body: Reads the machine; it should be quick, since no command is applied meanwhile.
   public func read<Value: Sendable>(
-    _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
+    _ consistency: ReadConsistency, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     try await self.node.read(consistency, retryingFor: limit, body)
