@@ -97,7 +97,7 @@ struct SteeringTests {
       #expect(text.contains("# TYPE raft_server_state gauge\n"))
       #expect(text.contains("raft_log_apply_batch_size_bucket{le=\"+Inf\"} "))
       #expect(text.contains("# TYPE raft_api_refused_total counter\nraft_api_refused_total 0\n"))
-      for line in text.split(separator: "\n") {
+      for line in text.split(separator: "\n") where !line.hasPrefix("# HELP raft_") {
         #expect(line.split(separator: " ").count == (line.hasPrefix("#") ? 4 : 2), "\(line)")
       }
     }

@@ -16,4 +16,25 @@ struct PrometheusTests {
     #expect(board.text.contains("raft_write_batch_size_sum 20012\n"))
     #expect(board.text.contains("raft_write_batch_size_count 5\n"))
   }
+
+  @Test("Each measure has its own place, and a help line")
+  func places() {
+    let board = MeasureBoard()
+    var lines: [String] = []
+    for (place, counter) in Measure.Counter.allCases.enumerated() {
+      board.add(100 + place, to: counter)
+      lines.append("\(counter.rawValue) \(100 + place)")
+    }
+    for (place, gauge) in Measure.Gauge.allCases.enumerated() {
+      board.set(gauge, to: UInt64(200 + place))
+      lines.append("\(gauge.rawValue) \(200 + place)")
+    }
+    for (place, histogram) in Measure.Histogram.allCases.enumerated() {
+      board.record(300 + place, in: histogram)
+      lines.append("\(histogram.rawValue)_sum \(300 + place)")
+    }
+    let text = board.text.split(separator: "\n")
+    for line in lines { #expect(text.contains(Substring(line.map { $0 == "." ? "_" : $0 }))) }
+    #expect(text.count { $0.hasPrefix("# HELP raft_") } == lines.count)
+  }
 }

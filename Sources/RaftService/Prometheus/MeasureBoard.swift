@@ -2,33 +2,37 @@ import Raft
 import RaftConcurrency
 
 /// Collects the counters and measurements of a server, and writes them in the format of Prometheus.
+///
+/// The core calls it several times in each turn, so values are in arrays, by the order of the cases.
 final class MeasureBoard: MetricsRecorder {
-  private struct Sizes {
-    /// For each bound, the number of values up to this bound and above the one before.
-    var counts = [Int](repeating: 0, count: MeasureBoard.bounds.count + 1)
-    var sum = 0
-  }
-
   private struct State {
-    var counters: [Measure.Counter: Int] = [:]
-    var gauges: [Measure.Gauge: UInt64] = [:]
-    var sizes: [Measure.Histogram: Sizes] = [:]
+    var counters = Measure.Counter.allCases.map { _ in 0 }
+    var gauges = Measure.Gauge.allCases.map { _ in UInt64?.none }
+    /// For each histogram: its buckets, each without the values of those before, and its sum.
+    var sizes = [Int](repeating: 0, count: Measure.Histogram.allCases.count * MeasureBoard.width)
     var stateChangedAt = ContinuousClock.now
   }
 
-  /// The upper bounds of the histogram buckets: 1, 4, 16 … 16384.
-  private static let bounds = (0...7).map { 1 << (2 * $0) }
+  /// The number of buckets with an upper bound: 1, 4, 16 … 16384.
+  private static var bounds: Int { 8 }
+  private static var width: Int { self.bounds + 2 }
 
   private let state = Guarded(State())
 
+  /// The position of a case among those of an enumeration without associated values.
+  @inline(__always)
+  private static func place(of measure: some CaseIterable) -> Int {
+    Int(unsafeBitCast(measure, to: UInt8.self))
+  }
+
   func add(_ count: Int, to counter: Measure.Counter) {
-    self.state.withLock { $0.counters[counter, default: 0] += count }
+    self.state.withLock { $0.counters[Self.place(of: counter)] += count }
   }
 
   func set(_ gauge: Measure.Gauge, to value: UInt64) {
     self.state.withLock { state in
-      let old = state.gauges.updateValue(value, forKey: gauge)
-      if gauge == .serverState, old != value { state.stateChangedAt = .now }
+      let old = exchange(&state.gauges[Self.place(of: gauge)], with: value)
+      if case .serverState = gauge, old != value { state.stateChangedAt = .now }
     }
   }
 
@@ -36,10 +40,11 @@ final class MeasureBoard: MetricsRecorder {
   var stateAge: Duration { self.state.withLock { $0.stateChangedAt }.duration(to: .now) }
 
   func record(_ size: Int, in histogram: Measure.Histogram) {
-    let place = Self.bounds.firstIndex { size <= $0 } ?? Self.bounds.count
+    let bits = Int.bitWidth - (max(size, 1) - 1).leadingZeroBitCount
+    let start = Self.place(of: histogram) * Self.width
     self.state.withLock {
-      $0.sizes[histogram, default: Sizes()].counts[place] += 1
-      $0.sizes[histogram, default: Sizes()].sum += size
+      $0.sizes[start + min((bits + 1) / 2, Self.bounds)] += 1
+      $0.sizes[start + Self.bounds + 1] += size
     }
   }
 
@@ -48,30 +53,25 @@ final class MeasureBoard: MetricsRecorder {
   /// Counters begin at 0; a gauge appears once it has a value.
   var text: String {
     let state = self.state.withLock { $0 }
-    var text = ""
-    for counter in Measure.Counter.allCases {
-      let name = Self.name(counter.rawValue)
-      text += "# TYPE \(name) counter\n\(name) \(state.counters[counter] ?? 0)\n"
+    var page = PrometheusText()
+    for (counter, value) in zip(Measure.Counter.allCases, state.counters) {
+      page.counter(Self.name(counter.rawValue), value, counter.help)
     }
-    for gauge in Measure.Gauge.allCases {
-      guard let value = state.gauges[gauge] else { continue }
-      let name = Self.name(gauge.rawValue)
-      text += "# TYPE \(name) gauge\n\(name) \(value)\n"
+    for (gauge, value) in zip(Measure.Gauge.allCases, state.gauges) {
+      page.gauge(Self.name(gauge.rawValue), value, gauge.help)
     }
-    for histogram in Measure.Histogram.allCases {
-      let name = Self.name(histogram.rawValue)
-      let sizes = state.sizes[histogram] ?? Sizes()
+    for (place, histogram) in Measure.Histogram.allCases.enumerated() {
+      let start = place * Self.width
       var count = 0
-      text += "# TYPE \(name) histogram\n"
-      for (bound, size) in zip(Self.bounds, sizes.counts) {
-        count += size
-        text += "\(name)_bucket{le=\"\(bound)\"} \(count)\n"
+      let buckets = (0...Self.bounds).map { bucket in
+        count += state.sizes[start + bucket]
+        return ("_bucket{le=\"\(bucket < Self.bounds ? "\(1 << (2 * bucket))" : "+Inf")\"}", count)
       }
-      count += sizes.counts[Self.bounds.count]
-      text += "\(name)_bucket{le=\"+Inf\"} \(count)\n"
-      text += "\(name)_sum \(sizes.sum)\n\(name)_count \(count)\n"
+      page.family(
+        Self.name(histogram.rawValue), "histogram", histogram.help,
+        buckets + [("_sum", state.sizes[start + Self.bounds + 1]), ("_count", count)])
     }
-    return text
+    return page.text
   }
 
   private static func name(_ dotted: String) -> String {

@@ -7,46 +7,69 @@ struct StandingGauges {
   let standing: NodeStanding
   /// How long the node has had its present state, such as that of the leader.
   let stateAge: Duration
+  let isReady: Bool
 
   private var metrics: Metrics { self.standing.metrics }
   private var now: Timestamp { self.standing.now }
 
   /// All values, one a line; values that this server cannot know are left out.
   var text: String {
-    var text = self.gauge("raft_leader_known", self.standing.hasLeaderContact ? 1 : 0)
+    var page = PrometheusText()
+    page.gauge("raft_ready", self.isReady ? 1 : 0, "Whether the server passes its readiness probe.")
+    page.gauge(
+      "raft_leader_known", self.standing.hasLeaderContact ? 1 : 0,
+      "Whether the node has contact with a leader.")
     if self.standing.hasLeaderContact || self.metrics.lastLogID == nil {
-      text += self.gauge(
+      page.gauge(
         "raft_log_lag",
-        Self.count(self.metrics.clusterCommitted) - Self.count(self.metrics.committed?.index))
+        Self.count(self.metrics.clusterCommitted) - Self.count(self.metrics.committed?.index),
+        "Committed entries that this node lacks.")
     }
-    text += self.gauge("raft_disk_stalled_milliseconds", self.disk.stalled)
-    text += self.gauge("raft_disk_short", self.disk.isShort ? 1 : 0)
-    text += self.gauge("raft_machine_version", self.metrics.machineVersion)
-    text += self.gauge("raft_apply_paused", self.metrics.pause == nil ? 0 : 1)
-    guard self.metrics.state == .leader else { return text }
-    text += self.gauge("raft_quorum_contact", self.metrics.hasQuorumContact ? 1 : 0)
-    if let time = self.metrics.quorumAcknowledgedAt {
-      text += self.gauge("raft_quorum_acknowledged_age_milliseconds", self.age(time))
+    page.gauge(
+      "raft_disk_stalled_milliseconds", self.disk.stalled, "How long the log's disk has stalled.")
+    page.gauge("raft_disk_short", self.disk.isShort ? 1 : 0, "Whether the disk is nearly full.")
+    page.gauge(
+      "raft_machine_version", self.metrics.machineVersion, "The state machine's version in force.")
+    page.gauge(
+      "raft_apply_paused", self.metrics.pause == nil ? 0 : 1, "Whether applying has paused.")
+    if self.metrics.state == .leader { self.addLeadership(to: &page) }
+    return page.text
+  }
+
+  private func addLeadership(to page: inout PrometheusText) {
+    page.gauge(
+      "raft_quorum_contact", self.metrics.hasQuorumContact ? 1 : 0,
+      "Whether the leader has contact with a quorum.")
+    page.gauge(
+      "raft_quorum_acknowledged_age_milliseconds", self.metrics.quorumAcknowledgedAt.map(self.age),
+      "The age of the last message that a quorum acknowledged.")
+    page.gauge(
+      "raft_states_diverging", self.metrics.divergences.count, "Replicas whose state differs.")
+    let peers = MetricsReport(self.metrics, at: self.now).peers ?? []
+    func gauges(_ name: String, _ help: String, _ value: (MetricsReport.Peer) -> Int?) {
+      let samples = peers.compactMap { peer in value(peer).map { ("{peer=\"\(peer.id)\"}", $0) } }
+      page.family(name, "gauge", help, samples)
     }
-    text += self.gauge("raft_states_diverging", self.metrics.divergences.count)
-    text += self.gauges("raft_peer_lag") { peer in
+    gauges("raft_peer_lag", "Entries that the peer lacks.") { peer in
       self.metrics.lastLogID.flatMap { peer.knownLag(behind: $0.index) }
     }
-    text += self.gauges("raft_peer_acknowledged_age_milliseconds") { peer in
+    gauges(
+      "raft_peer_acknowledged_age_milliseconds",
+      "The age of the last message that the peer acknowledged."
+    ) { peer in
       // A peer that was down before the election has been silent at least since then.
       peer.acknowledgedAt.map(self.age) ?? Int(self.stateAge / .milliseconds(1))
     }
-    text += self.gauges("raft_peer_trouble") { $0.trouble == nil ? 0 : 1 }
-    text += self.gauges("raft_peer_replaced") { $0.replacedBy == nil ? 0 : 1 }
-    text += self.gauges("raft_peer_machine_version") { peer in
+    gauges("raft_peer_trouble", "Whether replication fails.") { $0.trouble == nil ? 0 : 1 }
+    gauges("raft_peer_replaced", "Whether the peer lost its data.") { $0.replacedBy == nil ? 0 : 1 }
+    gauges("raft_peer_machine_version", "The newest version that the peer supports.") { peer in
       self.metrics.replication.first { $0.id == peer.id }?.machineVersion
     }
-    text += self.gauge("raft_clocks_skewed", self.metrics.clockSkews.count)
-    if !self.metrics.clockSkews.isEmpty { text += "# TYPE raft_clock_skew_seconds gauge\n" }
-    for skew in self.metrics.clockSkews {
-      text += "raft_clock_skew_seconds{node=\"\(skew.node)\"} \(skew.offset.components.seconds)\n"
-    }
-    return text
+    let skews = self.metrics.clockSkews
+    page.gauge("raft_clocks_skewed", skews.count, "Members whose clock is off.")
+    page.family(
+      "raft_clock_skew_seconds", "gauge", "How far the member's clock is off.",
+      skews.map { ("{node=\"\($0.node)\"}", $0.offset.components.seconds) })
   }
 
   /// How long the disk has stalled, and whether it is nearly full.
@@ -66,28 +89,16 @@ struct StandingGauges {
   private func age(_ time: Timestamp) -> Int {
     Int((max(self.now, time).nanoseconds - time.nanoseconds) / 1_000_000)
   }
-
-  private func gauge(_ name: String, _ value: Int) -> String {
-    "# TYPE \(name) gauge\n\(name) \(value)\n"
-  }
-
-  /// A gauge with one value for each peer that has one.
-  private func gauges(_ name: String, _ value: (MetricsReport.Peer) -> Int?) -> String {
-    let peers = MetricsReport(self.metrics, at: self.now).peers ?? []
-    let lines = peers.compactMap { peer in
-      value(peer).map { "\(name){peer=\"\(peer.id)\"} \($0)\n" }
-    }
-    return lines.isEmpty ? "" : "# TYPE \(name) gauge\n" + lines.joined()
-  }
 }
 
 extension RaftServer {
   /// The server's counters and gauges in the text format of Prometheus, version 0.0.4.
   public var prometheusText: String {
     get async {
-      let standing = await self.node.standing
-      return self.measures.text
-        + StandingGauges(standing: standing, stateAge: self.measures.stateAge).text
+      let gauges = await StandingGauges(
+        standing: self.node.standing, stateAge: self.measures.stateAge,
+        isReady: self.readiness.passes)
+      return self.measures.text + gauges.text
     }
   }
 }
