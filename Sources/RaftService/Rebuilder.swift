@@ -1,4 +1,5 @@
 public import Raft
+import RaftSockets
 
 /// Replaces the corrupt file store of a server with a copy from the cluster, without an operator.
 ///
@@ -65,6 +66,25 @@ public struct Rebuilder: Sendable {
         self.logger.log(.warning, "corrupt data moved aside", ["directory": path])
       }
     }
+  }
+
+  /// Prepares the options of a server with ``ServerOptions/peers``; call it before each start.
+  ///
+  /// The server then stops on corruption, and while it is being rebuilt it only joins a cluster: it
+  /// neither bootstraps one nor restores a backup.
+  public func prepare(_ options: inout ServerOptions) {
+    options.stopsOnCorruption = true
+    guard self.isRebuilding, let own = try? options.announcedAddress(),
+      let peers = try? options.peerAddresses()
+    else { return }
+    // Only the listed servers take part in a bootstrap, and only if their lists are equal.
+    options.peers = peers.filter { $0 != "\(own)".lowercased() }
+    options.restore = nil
+  }
+
+  /// If a server with ``ServerOptions/peers`` is being rebuilt, waits until it has rejoined by itself.
+  public func rejoin<Machine>(_ server: RaftServer<Machine>) async {
+    await self.rejoin { try await server.waitUntilReady() }
   }
 
   /// If the server is being rebuilt, retries `join` every second until it succeeds or the task is

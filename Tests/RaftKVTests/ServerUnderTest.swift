@@ -19,9 +19,11 @@ struct ServerUnderTest: Sendable {
   var api: SocketAddress { self.announcement.apiAddress }
 
   /// Sends a request to the API; a body makes it a POST.
-  func ask(_ path: String, _ body: String? = nil) async throws -> HTTPResponse {
-    let request =
-      body.map { HTTPRequest(.post, path, body: Array($0.utf8)) } ?? HTTPRequest(.get, path)
+  func ask(_ path: String, _ body: String? = nil, headers: HTTPHeaders = [:]) async throws
+    -> HTTPResponse
+  {
+    let request = HTTPRequest(
+      body == nil ? .get : .post, path, headers: headers, body: Array((body ?? "").utf8))
     return try await self.http.send(request, to: self.api, within: .seconds(20).patient)
   }
 
@@ -61,6 +63,7 @@ struct ServerUnderTest: Sendable {
   static func with(
     _ ids: [NodeID], witnesses: [NodeID] = [], electionTimeout: Duration = .seconds(1).patient,
     writesMax: Int? = nil, outdated: [NodeID] = [],
+    configure: @escaping @Sendable (inout ServeOptions) -> Void = { _ in },
     _ body: @Sendable ([ServerUnderTest]) async throws -> Void
   ) async throws {
     let loop = try EventLoop.start(named: "test-client")
@@ -82,6 +85,7 @@ struct ServerUnderTest: Sendable {
           options.configuration.electionTimeoutMax = electionTimeout * 2
           options.configuration.readTimeout = .seconds(2).patient
           options.configuration.appendTimeout = .seconds(10).patient
+          configure(&options)
           do {
             try await KVServer(options: options, logger: NodeLogger { _ in }).run(until: stop) {
               promise.keep($0)

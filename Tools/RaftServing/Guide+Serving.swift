@@ -1,10 +1,10 @@
 package import RaftCommandLine
 
 extension Guide.Option {
-  /// The options that `serve` lists first, with a program's description of `--data`.
-  package static func server(data: String) -> [Self] {
+  /// The options that `serve` lists first, with a program's words on `--data` and `--id`.
+  package static func server(data: String, id: String = "Required.") -> [Self] {
     [
-      Self("id", "N", "The node ID, unique in the cluster. Required."),
+      Self("id", "N", "The node ID, unique in the cluster. \(id)"),
       Self(
         "api-addr", "HOST:PORT", "The address of the HTTP API. Required. Port 0: any free port."),
       Self("raft-addr", "HOST:PORT", "The address for Raft messages from peers. Required."),
@@ -27,6 +27,12 @@ extension Guide.Option {
     "transport", "tcp|http",
     "How messages are sent to peers: as binary frames over TCP, with JSON as a fallback, or always "
       + "as JSON over HTTP. Default: tcp.")
+
+  /// The option that gives load balancers time to notice a shutdown.
+  package static let shutdownDelay = Self(
+    "shutdown-delay", "MS",
+    "How long the server keeps serving after SIGTERM, while GET /readyz fails, so that load "
+      + "balancers notice. Default: 0.")
 
   /// The option with which a ``ServerProcess`` ends together with its parent.
   package static let parent = Self("parent", "PID", "Exit at once when this parent process ends.")

@@ -13,6 +13,15 @@ package protocol HostOptions: Sendable {
   var security: SecurityOptions { get }
   /// Timeouts and policies.
   var configuration: Configuration { get }
+  /// How long the server keeps working after it reports that it is not ready.
+  var shutdownDelay: Duration { get }
+}
+
+extension Arguments {
+  /// Reads the option `--shutdown-delay`.
+  package func shutdownDelay() throws(UsageError) -> Duration {
+    .milliseconds(try self.number("shutdown-delay", in: 0...600_000) ?? 0)
+  }
 }
 
 /// The options `--log-level` and `--log-format`.

@@ -51,9 +51,11 @@ package struct ServerHost: Sendable {
   package var loop: EventLoop?
   /// The certificates and the rights of clients.
   package let security: SecurityOptions.Parts
+  /// The longest time for a write that the service forwards; `nil` if it forwards none.
+  package var forwardTimeout: Duration?
   private let options: any HostOptions
 
-  /// The longest time that requests in flight get when the server stops.
+  /// The least time that requests in flight get when the server stops.
   private static let drainTimeout: Duration = .seconds(2)
 
   /// Reads the certificates, the rights of clients, and new addresses in the data directory.
@@ -68,6 +70,7 @@ package struct ServerHost: Sendable {
     self.settings.transport.usesFrames = options.transport == .tcp
     self.settings.transport.security = self.security.connections
     self.settings.logger = logger
+    self.settings.shutdownDelay = options.shutdownDelay
     guard let file = data.map(RelocationFile.init) else { return }
     self.settings.relocation = try file.read()
     // A file that stays has no effect, since the membership no longer has the old addresses.
@@ -99,42 +102,69 @@ package struct ServerHost: Sendable {
     }
     // The service needs the actual ports, which are known only when both are open.
     let started = Promise<HostedService>()
-    var api = self.api
-    api.security = self.security.connections
-    if self.loop == nil { api.handlerExecutor = loop }
     let port: HTTPServer
     do {
-      port = try await HTTPServer.bind(to: self.options.api.listening, on: loop, api) {
-        await started.current?.respond($0) ?? .text("not ready\n", .serviceUnavailable)
+      port = try await HTTPServer.bind(
+        to: self.options.api.listening, on: loop, self.portSettings(on: loop)
+      ) { request in
+        guard !Self.isProbe(request) else { return await Self.probe(server, request) }
+        return await started.current?.respond(request) ?? .text("not ready\n", .serviceUnavailable)
       }
     } catch {
       await server.shutdown()
       throw Failure(.unusable, "--api-addr: \(error)")
     }
     let ready = self.announcement(of: server, port)
+    server.describe(ready.member.metadata)
     let http = HTTPClient(on: loop, self.security.client(self.client))
     let service = makeService(server, ready.member, http, port)
     started.keep(service)
     let failure = Promise<any Error>()
     try await server.run {
-      await withTaskGroup(of: Void.self) { group in
-        if (try? await server.node.isInitialized) != nil {
-          self.settings.logger.log(
-            .info, "server ready", ["api": ready.apiAddress, "raft": ready.member.address])
-          whenReady(ready)
+      // In tasks of their own, which go on when the server cancels this one in order to drain it.
+      let tasks = Task {
+        guard (try? await server.node.isInitialized) != nil else { return }
+        self.settings.logger.log(
+          .info, "server ready", ["api": ready.apiAddress, "raft": ready.member.address])
+        whenReady(ready)
+        await withTaskGroup(of: Void.self) { group in
           for task in service.tasks {
             group.addTask { do { try await task() } catch { failure.keep(error) } }
           }
           group.addTask { _ = await stop.value() }
           await group.next()
+          await server.shutdown()
         }
-        // In a task of its own, since this one is cancelled when the node stops.
-        await Task { await Self.stop(server.node, service, port) }.value
-        group.cancelAll()
       }
+      _ = await Promise<Void>().value()
+      await Task { await self.drain(server.node, service, port) }.value
+      tasks.cancel()
+      await tasks.value
       await http.close()
     }
     if let failure = failure.current { throw failure }
+  }
+
+  private func portSettings(on loop: EventLoop) -> HTTPServer.Configuration {
+    var api = self.api
+    api.security = self.security.connections
+    if self.loop == nil { api.handlerExecutor = loop }
+    if let screen = api.screen {
+      api.screen = { Self.isProbe($0) ? .limit(bodyBytes: 0) : screen($0) }
+    }
+    return api
+  }
+
+  private static func isProbe(_ request: HTTPRequest) -> Bool {
+    guard request.method == .get || request.method == .head else { return false }
+    return request.path == "/livez" || request.path == "/readyz"
+  }
+
+  private static func probe<Machine>(
+    _ server: RaftServer<Machine>, _ request: HTTPRequest
+  ) async -> HTTPResponse {
+    let result = await request.path == "/livez" ? server.liveness : server.readiness
+    return .text("\(result)\n", result.passes ? .ok : .serviceUnavailable)
   }
 
   private func announcement<Machine>(
@@ -151,15 +181,22 @@ package struct ServerHost: Sendable {
     return Announcement(member: member, apiAddress: address)
   }
 
-  private static func stop<Machine>(
+  /// Closes the API port, and stops the node.
+  ///
+  /// A leader transfers its leadership first, since other servers redirect clients to its port.
+  private func drain<Machine>(
     _ node: RaftNode<Machine>, _ service: HostedService, _ port: HTTPServer
   ) async {
     service.willStop()
-    let metrics = node.metrics
-    let voters = metrics.effectiveMembership.membership?.voters ?? []
-    // During the transfer of leadership the node can still redirect clients.
-    if metrics.state == .leader, voters.contains(where: { $0 != node.id }) { await node.shutdown() }
-    await port.shutdown(within: Self.drainTimeout)
+    if node.isLeader, node.voterIDs.contains(where: { $0 != node.id }) {
+      if self.forwardTimeout == nil {
+        await node.shutdown()
+      } else if node.configuration.isHandoverAtShutdownEnabled {
+        // As a follower it still forwards the writes in flight.
+        _ = try? await node.transferLeadership(to: nil)
+      }
+    }
+    await port.shutdown(within: max(Self.drainTimeout, self.forwardTimeout ?? .zero))
     await node.shutdown()
   }
 }

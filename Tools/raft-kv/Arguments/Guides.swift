@@ -16,7 +16,28 @@ extension Guide {
       """,
     examples: ["raft-kv demo"])
 
+  private static let cluster = [
+    Option(
+      "peers", "RAFT_ADDRS",
+      "The raft addresses of the initial servers, the same list on all. The server then forms or "
+        + "joins the cluster by itself, also after a lost disk or corruption."),
+    Option(
+      "forward-writes", nil,
+      "Take /write at any replica, and apply it exactly once. Default: redirect to the leader."),
+    Option(
+      "restore", "FILE",
+      "Start a new cluster from this backup; a server that already has data ignores it."),
+    Option(
+      "allow-operators", nil,
+      "Let raftctl operate the server through its raft port; without --tls, anybody who reaches "
+        + "that port can."),
+  ]
+
   private static let storage = [
+    Option(
+      "quota-size", "BYTES",
+      "Reject writes that make the map larger than this, counting keys, values and 64 bytes for "
+        + "each key. Default: no limit."),
     Option(
       "store", "file|memory|rocksdb",
       "The store for log and snapshots; rocksdb also keeps the map. Default: file with "
@@ -60,15 +81,19 @@ extension Guide {
   static let serve = Guide(
     summary: "Runs one server of the cluster until SIGTERM or Ctrl-C.",
     options: [
-      Option.server(data: "The data directory; created if missing. Default: memory only."),
-      Option.group("Storage", storage), Option.group("Network", network), Setting.all.map(\.option),
-      Option.group(Setting.Group.stopping.rawValue, [.parent]),
+      Option.server(
+        data: "The data directory; created if missing. Default: memory only.",
+        id: "Required without --peers; default: the position in that list, from 1."),
+      Option.group("Cluster", cluster), Option.group("Storage", storage),
+      Option.group("Network", network), Setting.all.map(\.option),
+      Option.group(Setting.Group.stopping.rawValue, [.shutdownDelay, .parent]),
       Option.group(Setting.Group.looking.rawValue, diagnosis),
     ].flatMap(\.self),
     text: """
-      When both ports are open, the server prints one line of JSON with the real addresses. A new
-      server belongs to no cluster. POST /init to one server bootstraps a cluster; 'raft-kv join'
-      adds the others.
+      When both ports are open, the server prints one line of JSON with the real addresses. With
+      --peers, servers form one cluster as soon as all are running, and further servers join by the
+      same list. Without it, POST /init to one server bootstraps a cluster, and 'raft-kv join' adds
+      the others. GET /livez and /readyz return 200, or 503 with the reason.
 
       GET /flight-recording returns the last inputs of the server and its state after each step,
       without keys and values. The file of the recording survives the process, however it ends:
@@ -76,17 +101,19 @@ extension Guide {
 
       A server in memory loses its data when it ends, and so does a server whose directory is lost.
       Its peers relied on what it had acknowledged: they reject its node ID until 'raft-kv join'
-      adds it again.
+      adds it again, or it rejoins by --peers.
 
       Corrupt data is never treated as missing. The server reports the file, the offset, and the
-      last entry that can be read. With --rebuild-from it then replaces its data: it renames the
-      directory to DIR.damaged-1, which stays as evidence (a mount point keeps it in DIR/damaged-1),
-      and joins as with 'raft-kv join', without a vote until it has caught up. While DIR.rebuilding
-      or DIR/rebuilding exists, it retries, also after a restart.
+      last entry that can be read. With --rebuild-from or several --peers it then replaces its data:
+      it renames the directory to DIR.damaged-1, which stays as evidence (a mount point keeps it in
+      DIR/damaged-1), and joins as with 'raft-kv join', without a vote until it has caught up. While
+      DIR.rebuilding or DIR/rebuilding exists, it retries, also after a restart.
       """,
     examples: [
       "raft-kv serve --id 1 --api-addr 127.0.0.1:21001 --raft-addr 127.0.0.1:22001 --data n1",
       "curl -d '[]' 127.0.0.1:21001/init",
+      "raft-kv serve --api-addr a:21001 --raft-addr a:22001 --data n --forward-writes \\",
+      "              --peers a:22001,b:22001,c:22001",
     ])
 
   private static let clientOptions =

@@ -2,6 +2,7 @@ import Raft
 import RaftCommandLine
 import RaftFileStore
 import RaftHTTP
+import RaftService
 import RaftServing
 
 /// The options of a server.
@@ -28,6 +29,17 @@ struct ServeOptions: Equatable, HostOptions {
   /// The API addresses of servers that are asked to add this one again after its data was damaged;
   /// without any, the server stops at damage.
   var rebuildFrom: [SocketAddress] = []
+  /// The raft addresses of the initial servers.
+  var peers: [SocketAddress] = []
+  /// Whether any replica takes writes.
+  var forwardsWrites = false
+  /// The backup from which a new cluster takes its state.
+  var restore: String?
+  /// Whether `raftctl` may operate the server through its raft port.
+  var allowsOperators = false
+  /// The size of the map beyond which growth is rejected.
+  var quota: Int?
+  var shutdownDelay = Duration.zero
   /// The form of the messages between servers.
   var transport = MessageForm.tcp
   /// The limit for snapshots that are sent, in bytes a second; `nil` for no limit.
@@ -67,17 +79,14 @@ struct ServeOptions: Equatable, HostOptions {
   private static let heartbeatIntervalMax = Duration.milliseconds(500)
 
   init(_ arguments: Arguments) throws(UsageError) {
-    let id = try arguments.required("id")
-    guard let id = UInt64(id) else {
-      throw arguments.error("--id must be a number from 0 to \(UInt64.max), not '\(id)'")
-    }
     self.init(
-      id: NodeID(id),
+      id: try Self.id(arguments),
       api: try arguments.servedAddress("api"), raft: try arguments.servedAddress("raft"))
     if self.api.listening == self.raft.listening, self.api.listening.port != 0 {
       throw arguments.error("--api-addr and --raft-addr must be two addresses")
     }
     try self.takeStore(arguments)
+    try self.takeCluster(arguments)
     try self.takeRecording(arguments)
     self.configuration.role = try arguments.role()
     try self.takeSettings(arguments)
@@ -90,6 +99,40 @@ struct ServeOptions: Equatable, HostOptions {
     self.log = try LogOptions(arguments)
     self.writesMax = try arguments.number("writes-max", in: 1...100_000) ?? self.writesMax
     self.parent = try arguments.number("parent", in: 1...Int32.max)
+  }
+
+  private static func id(_ arguments: Arguments) throws(UsageError) -> NodeID {
+    if !arguments.has("id"), let peers = try arguments.addresses("peers") {
+      let raft = try arguments.servedAddress("raft")
+      let own = raft.announced(from: raft.listening.port)
+      guard own.port != 0 else { throw arguments.error("--id is required if the raft port is 0") }
+      var options = ServerOptions(address: "\(own)")
+      options.peers = peers.map { "\($0)" }
+      do { return try options.nodeID() } catch { throw arguments.error("--peers: \(error)") }
+    }
+    let text = try arguments.required("id")
+    guard let id = UInt64(text) else {
+      throw arguments.error("--id must be a number from 0 to \(UInt64.max), not '\(text)'")
+    }
+    return NodeID(id)
+  }
+
+  private mutating func takeCluster(_ arguments: Arguments) throws(UsageError) {
+    self.peers = try arguments.addresses("peers") ?? []
+    if let peer = self.peers.first(where: { $0.isUnspecified || $0.port == 0 }) {
+      throw arguments.error("--peers: \(peer) is not an address at which a server is reached")
+    }
+    self.restore = arguments.value("restore")
+    if self.restore == "" { throw arguments.error("--restore is empty: give a file") }
+    self.forwardsWrites = arguments.has("forward-writes")
+    self.allowsOperators = arguments.has("allow-operators")
+    self.shutdownDelay = try arguments.shutdownDelay()
+    self.quota = try arguments.magnitude("quota-size", in: 0...(1 << 50)).flatMap {
+      $0 > 0 ? $0 : nil
+    }
+    if self.quota != nil, self.store == .rocksdb {
+      throw arguments.error("--quota-size needs a map in memory: use --store file or memory")
+    }
   }
 
   private mutating func takeStore(_ arguments: Arguments) throws(UsageError) {

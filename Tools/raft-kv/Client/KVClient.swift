@@ -56,8 +56,10 @@ final class KVClient: Sendable {
       }
     let answer: Answer<ClientWriteResponse<KVResponse>> = try await self.ask(
       "/write", command.bytes, isRepeatable: isRepeatable
-    ) { (error: WriteError) in
-      switch error {
+    ) { (failure: WriteFailure) in
+      let error = failure.error
+      return switch error {
+      case .storageFull where failure.quota != nil: .refuse(failure.message ?? error.description)
       case .notLeader(let hint): .askLeader(hint)
       case .outcomeUnknown: .unknown(error.description)
       case .overloaded: .wait(error.description)

@@ -12,6 +12,8 @@ struct KVMachine: SynchronousStateMachine {
   private(set) var history = ChangeHistory()
   /// Whether a command was applied that earlier versions of this program do not know.
   private(set) var isExtended = false
+  /// The size that a quota limits; see ``MapSize``.
+  private(set) var byteCount = 0
   private var fingerprint = MapFingerprint()
 
   var digest: UInt64? { self.fingerprint.value }
@@ -110,6 +112,7 @@ struct KVMachine: SynchronousStateMachine {
     }
     if let expiry = replaced?.expiry { self.expiries.remove(key, at: expiry) }
     if let expiry = value?.expiry { self.expiries.add(key, at: expiry) }
+    self.byteCount += MapSize.of(key, value?.value) - MapSize.of(key, replaced?.value)
     self.fingerprint.replace(replaced, by: value, under: key)
     return replaced
   }

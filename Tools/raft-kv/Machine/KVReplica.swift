@@ -20,6 +20,8 @@ struct KVReplica: SynchronousStateMachine {
     if case .plain(let command) = command { command.version } else { 2 }
   }
 
+  /// The size of the map in memory.
+  let size = MapSize()
   private var memory = SessionMachine(KVMachine())
   #if RocksDB
   /// Replaces the map in memory, which then stays empty.
@@ -90,6 +92,7 @@ struct KVReplica: SynchronousStateMachine {
       return receipt
     }
     #endif
+    defer { self.size.bytes = self.memory.machine.byteCount }
     let addition: KVResponse.Addition?
     switch try self.memory.apply(command, in: context) {
     case .done(let receipt): return receipt
@@ -119,5 +122,6 @@ struct KVReplica: SynchronousStateMachine {
     }
     #endif
     try await self.memory.restore(from: snapshot, reading: content)
+    self.size.bytes = self.memory.machine.byteCount
   }
 }

@@ -9,7 +9,10 @@ extension API {
     _ request: WriteRequest
   ) async throws(WriteError) -> ClientWriteResponse<KVResponse> {
     if KVReplica.version(of: request.command) > 1 { try await self.versions.raise() }
-    let receipt = try await self.node.write(request.command)
+    return self.response(to: try await self.node.write(request.command))
+  }
+
+  func response(to receipt: KVReceipt) -> ClientWriteResponse<KVResponse> {
     // Any other response has one value at most.
     guard case .transaction = receipt.response.addition else {
       return ClientWriteResponse(logID: receipt.logID, data: receipt.response, membership: nil)

@@ -31,23 +31,25 @@ extension API {
         return SwitchesReport(self.node.switches)
       }
     case (.get, "/metrics/text"):
-      let port = await self.portStatistics().map(Self.text) ?? ""
-      return .text(await self.server.prometheusText + port)
+      return await self.prometheusResponse()
     default:
       return nil
     }
     return Self.response(Envelope<JSON, JSON>.success(.null))
   }
 
-  /// What the port for clients counts, in the text format of Prometheus.
-  private static func text(of port: HTTPServer.Statistics) -> String {
-    """
-    # TYPE raft_api_refused_total counter
-    raft_api_refused_total \(port.overloads)
-    # TYPE raft_api_connections gauge
-    raft_api_connections \(port.connectionsOpen)
-
-    """
+  /// The metrics of the server, its map and its port for clients.
+  func prometheusResponse() async -> HTTPResponse {
+    var page = PrometheusText()
+    if let port = await self.portStatistics() {
+      page.counter("raft_api_refused_total", port.overloads, "Requests rejected for overload.")
+      page.gauge("raft_api_connections", port.connectionsOpen, "Open connections of clients.")
+    }
+    page.gauge("raft_kv_size_bytes", self.size.bytes, "The size of the map in memory.")
+    page.gauge("raft_kv_quota_bytes", self.quota, "The size beyond which growth is rejected.")
+    return HTTPResponse(
+      headers: ["Content-Type": PrometheusText.contentType],
+      body: Array(await (self.server.prometheusText + page.text).utf8))
   }
 
   private static func reply<Request: JSONShape>(

@@ -25,6 +25,12 @@ struct API: Sendable {
   let server: RaftServer<KVReplica>
   let node: RaftNode<KVReplica>
   let http: HTTPClient
+  /// How long a forwarded write is retried; `nil` if clients are redirected to the leader instead.
+  let forwardTimeout: Duration?
+  let quota: Int?
+  let size: MapSize
+  /// Whether the server gets into a cluster without `/init`.
+  let formsCluster: Bool
   /// The counters of the port for clients; `nil` if it is closed.
   let portStatistics: @Sendable () async -> HTTPServer.Statistics?
   /// When a watch last confirmed that this server is current; all watches share it.
@@ -46,7 +52,11 @@ struct API: Sendable {
     switch (request.method == .head ? .get : request.method, String(request.path)) {
     // The routes are compared in this order: the frequent ones come first.
     case (.post, "/write"):
-      await Self.reply(to: request, self.write) { $0.data.textBytes }
+      if self.forwardTimeout == nil, self.quota == nil {
+        await Self.reply(to: request, self.write) { $0.data.textBytes }
+      } else {
+        await self.answerWrite(request)
+      }
     case (.post, "/read"):
       await Self.reply(to: request, self.read)
     case (.post, "/linearizable_read"):
@@ -70,7 +80,7 @@ struct API: Sendable {
     case (.post, "/allow-log-reversion"):
       await Self.reply(to: request, self.allowLogReversion)
     case (.post, "/write_many"):
-      await Self.reply(to: request, self.writeMany) { $0.reduce(0) { $0 + $1.data.textBytes } }
+      await self.answerWriteMany(request)
     case (.post, "/list"):
       await Self.reply(to: request, self.list)
     case (.post, "/watch"):
@@ -78,7 +88,7 @@ struct API: Sendable {
     case (.get, "/commands"):
       Self.response(Envelope<_, JSON>.success(self.versions.ownCommands))
     case (.get, "/metrics"):
-      Self.response(Envelope<_, JSON>.success(await self.metrics()))
+      await self.metricsResponse(to: request)
     case (.get, "/list-nodes"):
       Self.response(
         Envelope<_, JSON>.success(
@@ -94,6 +104,14 @@ struct API: Sendable {
 
   // MARK: Operators
 
+  private func metricsResponse(to request: HTTPRequest) async -> HTTPResponse {
+    var response =
+      await PrometheusText.isWanted(by: request.headers["Accept"] ?? "")
+      ? self.prometheusResponse() : Self.response(Envelope<_, JSON>.success(self.metrics()))
+    response.headers["Vary"] = "Accept"
+    return response
+  }
+
   private func metrics() async -> MetricsReport {
     let standing = await self.node.standing
     var report = MetricsReport(standing.metrics, at: standing.now)
@@ -102,7 +120,10 @@ struct API: Sendable {
   }
 
   private func found(_ request: InitRequest) async throws(BootstrapError) -> JSON {
-    try await self.node.bootstrap(with: request.members.isEmpty ? [self.member] : request.members)
+    guard !self.formsCluster else {
+      throw .notAllowed(last: self.node.metrics.lastLogID, vote: self.node.metrics.vote)
+    }
+    try await self.server.bootstrap(with: request.members.isEmpty ? [self.member] : request.members)
     return .null
   }
 

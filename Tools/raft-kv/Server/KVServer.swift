@@ -18,7 +18,9 @@ struct KVServer: Sendable {
 
   /// `nil` if the server stops at corruption instead.
   private var rebuilder: Rebuilder? {
-    guard let data = self.options.data, !self.options.rebuildFrom.isEmpty else { return nil }
+    guard let data = self.options.data, self.options.store == .file,
+      !self.options.rebuildFrom.isEmpty || self.options.peers.count > 1
+    else { return nil }
     return Rebuilder(directory: data, logger: self.logger)
   }
 
@@ -43,11 +45,13 @@ struct KVServer: Sendable {
     } service: { server, member, http, port in
       let node = server.node
       let api = API(
-        member: member, server: server, node: node, http: http,
+        member: member, server: server, node: node, http: http, forwardTimeout: host.forwardTimeout,
+        quota: self.options.quota, size: stores.machine.size,
+        formsCluster: !self.options.peers.isEmpty || self.options.restore != nil,
         portStatistics: { [weak port] in await port?.statistics })
       var service = HostedService { await api.answer($0) }
       service.tasks.append {
-        async let _: Void = self.rejoin(node, as: member, over: http)
+        async let _: Void = self.rejoin(server, as: member, over: http)
         await KeyExpiry.run(on: node, MemberVersions(node: node, http: http), self.logger)
       }
       return service
@@ -57,7 +61,17 @@ struct KVServer: Sendable {
   private func host() throws(Failure) -> ServerHost {
     var host = try ServerHost(self.options, data: self.options.data, logger: self.logger)
     let requestBytesMax = self.options.configuration.writeBytesMax + 1 << 20
-    host.settings.stopsOnCorruption = self.rebuilder != nil
+    host.settings.peers = self.options.peers.map { "\($0)" }
+    host.settings.restore = self.options.restore
+    host.settings.allowsOperators = self.options.allowsOperators
+    host.settings.isStateInMemory = self.options.store != .rocksdb
+    self.rebuilder?.prepare(&host.settings)
+    if self.options.forwardsWrites {
+      // Longer than an election, and by default shorter than an attempt of the client.
+      let limit = max(.seconds(3), self.options.configuration.electionTimeoutMax) + .seconds(1)
+      host.forwardTimeout = limit
+      host.settings.drainTimeout += limit
+    }
     host.settings.transport.snapshotBytesPerSecondMax = self.options.snapshotRate
     host.settings.transport.messageBytesMax = max(
       host.settings.transport.messageBytesMax, requestBytesMax / 3 * 4)
@@ -78,8 +92,11 @@ struct KVServer: Sendable {
   /// The cluster may know the server by another address than the server itself, for example behind
   /// published ports. It is added with the address that the cluster knows, or with its own if the
   /// leader does not reach it at that one.
-  private func rejoin(_ node: RaftNode<KVReplica>, as member: Member, over http: HTTPClient) async {
+  private func rejoin(_ server: RaftServer<KVReplica>, as member: Member, over http: HTTPClient)
+    async
+  {
     guard let rebuilder else { return }
+    guard !self.options.rebuildFrom.isEmpty else { return await rebuilder.rejoin(server) }
     var patience = KVClient.Patience()
     // The next request continues the work of one that timed out.
     patience.total = .seconds(20)
@@ -91,7 +108,7 @@ struct KVServer: Sendable {
           try await client.members().filter { $0.id == member.id && $0.address != member.address }
           .map { Member(id: $0.id, address: $0.address, metadata: $0.metadata, role: member.role) }
           + [member]
-      } else if node.metrics.leader == nil {
+      } else if server.node.metrics.leader == nil {
         candidates.reverse()
       }
       try await client.join(candidates[0])

@@ -26,7 +26,7 @@ extension Guide {
       "recent-size", "MIB",
       "How much of the new readings stays in memory and in the log before it is merged into "
         + "compact blocks. Default: 32."),
-    .transport, .tlsMode, .parent,
+    .transport, .tlsMode, .shutdownDelay, .parent,
     Option(
       "allow-cuts", nil,
       "Accept POST /cut?servers=N,N&milliseconds=N: send nothing to these servers for that "
@@ -45,6 +45,7 @@ extension Guide {
       shows the fleet in a browser. A directory belongs to one server of one fleet. A server that
       has other addresses than before tells the others. One that has lost its data gets it again
       from them: start it with an empty directory and --join, even if it bootstrapped the cluster.
+      GET /livez and /readyz return 200, or 503 with the reason, and need no credentials.
       """,
     examples: [
       "sensor-fleet serve --id 1 --api-addr localhost:2301 --raft-addr localhost:2401 --data f1 --found",

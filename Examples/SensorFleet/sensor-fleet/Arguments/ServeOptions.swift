@@ -28,6 +28,7 @@ struct ServeOptions: Equatable, HostOptions {
   var security = SecurityOptions()
   var log = LogOptions()
   var configuration = Configuration()
+  var shutdownDelay = Duration.zero
   /// How many bytes of new readings wait until they are merged into blocks.
   var recentBytes = 32 << 20
   /// Whether other processes may tell it to cut connections.
@@ -59,6 +60,7 @@ struct ServeOptions: Equatable, HostOptions {
     if let size = try arguments.number("recent-size", in: 0...4096) {
       self.recentBytes = size << 20
     }
+    self.shutdownDelay = try arguments.shutdownDelay()
     self.allowsCuts = arguments.has("allow-cuts")
     self.parent = try arguments.number("parent", in: 1...Int32.max)
     try self.takeTimes(arguments)

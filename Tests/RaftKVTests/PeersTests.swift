@@ -1,0 +1,185 @@
+import Raft
+import RaftCollections
+import RaftCommandLine
+import RaftConcurrency
+import RaftHTTP
+import RaftJSON
+import RaftPlatform
+import RaftServing
+import TestPace
+import Testing
+
+@testable import raft_kv
+
+@Suite("Servers with peers, as processes", .realTime, .timeLimit(.minutes(5)))
+struct PeersTests {
+  /// Three servers with the same options, and without node IDs.
+  private struct Trio: Sendable {
+    let servers: [ServerProcess<Int>]
+    let http: HTTPClient
+    let folder: String
+
+    static func with(_ options: [String] = [], _ body: (Trio) async throws -> Void) async throws {
+      try await Program.withFolder { folder in
+        let places = try (1...3).map { try ServerPlace(data: "\(folder)/n\($0)") }
+        let peers = places.map { "\($0.raft)" }.joined(separator: ",")
+        let servers = places.enumerated().map { number, place in
+          ServerProcess(number + 1, at: place) { place in
+            var words = place.serve(Program.path, id: 0)
+            words.removeSubrange(2...3)
+            return words + ["--peers", peers, "--forward-writes", "--segment-size", "64k"] + options
+          }
+        }
+        let result = await outcome {
+          try await HTTPClient.with(HTTPClient.Configuration()) { http in
+            try await body(Trio(servers: servers, http: http, folder: folder))
+          }
+        }
+        for server in servers { await server.kill() }
+        try result.get()
+      }
+    }
+
+    func start(_ options: [String] = []) async throws {
+      for server in self.servers.reversed() { try await server.start(with: options) }
+      for server in self.servers { try await self.awaitReady(server) }
+    }
+
+    func ask(_ server: ServerProcess<Int>, _ path: String, _ body: String? = nil) async -> String {
+      let request = HTTPRequest(
+        body == nil ? .get : .post, path, body: Array((body ?? "").utf8), repetition: .harmful)
+      do {
+        return try await self.http.send(request, to: server.api, within: .seconds(20).patient).text
+      } catch {
+        return "\(error)"
+      }
+    }
+
+    func awaitReady(_ server: ServerProcess<Int>) async throws {
+      let isReady = try await Program.await(within: .seconds(30).patient) {
+        await self.ask(server, "/readyz") == "ok\n"
+      }
+      try #require(isReady, "\(server.logTail)")
+    }
+
+    func set(_ key: String, at server: ServerProcess<Int>) async -> String {
+      await self.ask(server, "/write", #"{"Set":{"key":"\#(key)","value":"v"}}"#)
+    }
+  }
+
+  @Test("The node ID is the position among the peers, unless it is given")
+  func ids() throws {
+    func id(_ words: String...) throws -> NodeID? {
+      let common = ["serve", "--api-addr", "b:1", "--peers", "a:2,B:2,c:2"]
+      guard case .serve(let options) = try Invocation(common + words) else { return nil }
+      return options.id
+    }
+    #expect(try id("--raft-addr", "b:2") == 2)
+    #expect(try id("--raft-addr", "0.0.0.0:2", "--advertise-raft-addr", "c:0") == 3)
+    #expect(try id("--raft-addr", "b:2", "--id", "7") == 7)
+    #expect(try #require(try id("--raft-addr", "d:2")).rawValue >= 1000)
+    #expect(throws: UsageError.self) { try id("--raft-addr", "b:0") }
+  }
+
+  @Test("A rolling restart under load fails no write at servers that are ready")
+  func rollingRestart() async throws {
+    try await Trio.with { trio in
+      try await trio.start()
+      /// The number of restarts of each server, doubled; it is odd while the server is not ready.
+      let phases = Guarded([0, 0, 0])
+      let (acknowledged, turnedAway) = (Guarded<[String: String]>([:]), Guarded<[String]>([]))
+      let isOver = Promise<Void>()
+      try await withThrowingDiscardingTaskGroup { group in
+        defer { isOver.keep(()) }
+        for client in 0..<6 {
+          group.addTask {
+            for number in 0... {
+              guard isOver.current == nil else { return }
+              let (place, key) = ((client + number) % 3, "\(client)/\(number)")
+              guard case let phase = phases.withLock({ $0[place] }), phase % 2 == 0 else {
+                continue
+              }
+              let response = await trio.set(key, at: trio.servers[place])
+              if response.hasPrefix(#"{"Ok":"#) {
+                acknowledged.withLock { $0[key] = response }
+              } else {
+                // Only a closed port may fail a write, and only before it has any effect.
+                #expect(
+                  phases.withLock { $0[place] } != phase && !response.hasPrefix("{"), "\(response)")
+                turnedAway.withLock { $0.append(key) }
+              }
+            }
+          }
+        }
+        for (place, server) in trio.servers.enumerated() {
+          let count = acknowledged.withLock { $0.count } + 20
+          try #require(try await Program.await { acknowledged.withLock { $0.count } >= count })
+          phases.withLock { $0[place] += 1 }
+          try await server.stop(within: .seconds(30).patient)
+          try await server.start()
+          try await trio.awaitReady(server)
+          phases.withLock { $0[place] += 1 }
+        }
+      }
+      var stored: [String: UInt64] = [:]
+      let client = KVClient(trio.servers.map(\.api), http: trio.http, patience: .ample)
+      try await client.list(under: Key("")) { stored[$0.key.text] = $0.value.version }
+      // A write that was applied twice would have a later version.
+      let versions = try acknowledged.withLock { $0 }.mapValues {
+        try JSONDocument($0).root["Ok"]["log_id"]["index"].uint64()
+      }
+      #expect(stored == versions, "turned away: \(turnedAway.withLock { $0 })")
+    }
+  }
+
+  @Test("A server rejoins by itself after a lost disk and after corruption, and drains when told")
+  func healing() async throws {
+    try await Trio.with(["--transport", "http"]) { trio in
+      try await trio.start()
+      let (first, third) = (trio.servers[0], trio.servers[2])
+      #expect(await trio.ask(first, "/list-nodes").contains(#""data":"\#(third.api)""#))
+      #expect(await trio.set("a", at: third).hasPrefix(#"{"Ok":"#))
+      for server in trio.servers {
+        let isPurged = try await Program.await {
+          _ = await trio.ask(server, "/trigger/snapshot", "")
+          _ = await trio.ask(server, "/trigger/purge", #"{"through":1000}"#)
+          return await trio.ask(server, "/metrics/text").contains("\nraft_log_index_purged ")
+        }
+        #expect(isPurged)
+      }
+      for isCorrupt in [false, true] {
+        try await third.stop(within: .seconds(30).patient)
+        if isCorrupt {
+          #expect(
+            Output.write(String(repeating: "x", count: 200), toFile: "\(third.data)/IDENTITY"))
+        } else {
+          third.data += "-new"
+        }
+        try await third.start(with: isCorrupt ? ["--shutdown-delay", "600000"] : [])
+        #expect(await trio.ask(third, "/init", "[]").contains("NotAllowed"))
+        try await trio.awaitReady(third)
+        #expect(await trio.ask(third, "/follower_read", #""a""#).contains(#""value":"v""#))
+      }
+      #expect(access("\(third.data).damaged-1", F_OK) == 0)
+      #expect(try await Program.await { access("\(third.data).rebuilding", F_OK) != 0 })
+      third.child?.signal(SIGTERM)
+      #expect(
+        try await Program.await { await trio.ask(third, "/readyz").contains("shutting down") })
+      #expect(await trio.ask(third, "/livez") == "ok\n")
+      #expect(await trio.set("b", at: third).hasPrefix(#"{"Ok":"#))
+    }
+  }
+
+  @Test("Probes need no credentials")
+  func credentials() async throws {
+    try await Trio.with { trio in
+      let (server, file) = (trio.servers[0], "\(trio.folder)/access")
+      #expect(Output.write("operate token rule\n", toFile: file))
+      try await server.start(with: ["--access", file])
+      #expect(await trio.ask(server, "/metrics").hasPrefix("say who you are"))
+      #expect(await trio.ask(server, "/livez") == "ok\n")
+      #expect(
+        try await Program.await { await trio.ask(server, "/readyz").contains("waiting for peers") })
+    }
+  }
+}
