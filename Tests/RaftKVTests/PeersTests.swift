@@ -170,13 +170,43 @@ struct PeersTests {
     }
   }
 
-  @Test("Probes need no credentials")
+  @Test("A backup starts a new cluster, whose servers ignore it from then on")
+  func backup() async throws {
+    try await Trio.with { trio in
+      try await trio.start()
+      #expect(await trio.set("a", at: trio.servers[1]).hasPrefix(#"{"Ok":"#))
+      let (file, first) = ("\(trio.folder)/backup", trio.servers[0])
+      await first.kill()
+      let cluster = trio.servers.map { "\($0.api)" }.joined(separator: ",")
+      let taken = try await Program.run(["backup", file, "--cluster", cluster], in: trio.folder)
+      #expect(taken.ending == .exited(0), "\(taken.errors)")
+      let nowhere = try await Program.run(
+        ["backup", "\(file)/x", "--cluster", cluster], in: trio.folder)
+      #expect(nowhere.ending == .exited(2))
+      #expect(await trio.set("b", at: trio.servers[1]).hasPrefix(#"{"Ok":"#))
+      for server in trio.servers {
+        await server.kill()
+        server.data += "-new"
+      }
+      try await trio.start(["--restore", file])
+      #expect(await trio.set("c", at: first).hasPrefix(#"{"Ok":"#))
+      try await first.stop(within: .seconds(30).patient)
+      try await first.start(with: ["--restore", file])
+      var keys: [String] = []
+      try await KVClient(trio.servers.map(\.api), http: trio.http, patience: .ample)
+        .list(under: Key("")) { keys.append($0.key.text) }
+      #expect(keys == ["a", "c"])
+    }
+  }
+
+  @Test("Probes need no credentials, and a backup does")
   func credentials() async throws {
     try await Trio.with { trio in
       let (server, file) = (trio.servers[0], "\(trio.folder)/access")
       #expect(Output.write("operate token rule\n", toFile: file))
       try await server.start(with: ["--access", file])
       #expect(await trio.ask(server, "/metrics").hasPrefix("say who you are"))
+      #expect(await trio.ask(server, "/backup", "").hasPrefix("say who you are"))
       #expect(await trio.ask(server, "/livez") == "ok\n")
       #expect(
         try await Program.await { await trio.ask(server, "/readyz").contains("waiting for peers") })

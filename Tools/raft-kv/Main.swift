@@ -18,7 +18,7 @@ enum Main {
     let (parent, interruption): (Int32?, ProgramRun.Interruption) =
       switch invocation {
       case .serve(let options): (options.parent, .stopsInOrder)
-      case .demo: (nil, .stopsInOrder)
+      case .demo, .backup: (nil, .stopsInOrder)
       default: (nil, .endsAtOnce)
       }
     ProgramRun(Self.program).perform(parent: parent, interruption) { stop throws(Failure) in
@@ -34,6 +34,8 @@ enum Main {
       return try await ServeVerb(options: options).serve(until: stop)
     case .demo(let verb):
       return try await verb.play(until: stop)
+    case .backup(let verb):
+      return try await verb.perform(until: stop)
     case .put(let key, let value, let options):
       return try await options.withClient { client in
         try await KeyVerbs(client: client, format: options.format).put(key, value)

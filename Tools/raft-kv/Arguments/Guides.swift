@@ -116,7 +116,7 @@ extension Guide {
       "              --peers a:22001,b:22001,c:22001",
     ])
 
-  private static let clientOptions =
+  static let clientOptions =
     Option.client(port: 21001, seconds: 15) + [.format] + Option.clientSecurity
 
   static let put = Guide(

@@ -15,6 +15,7 @@ enum Invocation: Command {
   case leave(NodeID, ClientOptions)
   case transfer(to: NodeID?, ClientOptions)
   case refill(NodeID, ClientOptions)
+  case backup(BackupVerb)
   case recover(RecoverOptions)
   case relocate(RelocateVerb)
   case steer(SteeringVerb)
@@ -61,6 +62,7 @@ enum Invocation: Command {
       return try .transfer(to: target, ClientOptions($0))
     },
     .init("refill", .refill) { try .refill($0.nodeID($0.operands[0]), ClientOptions($0)) },
+    .init("backup", .backup) { try .backup(BackupVerb($0)) },
     .init("recover", .recover) { try .recover(RecoverOptions($0)) },
     .init("relocate", .relocate(of: program)) { try .relocate(RelocateVerb($0)) },
     .init("trigger", .trigger) { try .steer(SteeringVerb($0)) },

@@ -108,7 +108,9 @@ struct ServeOptions: Equatable, HostOptions {
       guard own.port != 0 else { throw arguments.error("--id is required if the raft port is 0") }
       var options = ServerOptions(address: "\(own)")
       options.peers = peers.map { "\($0)" }
-      do { return try options.nodeID() } catch { throw arguments.error("--peers: \(error)") }
+      do { return try options.nodeID(in: arguments.value("data")) } catch {
+        throw arguments.error("--peers: \(error)")
+      }
     }
     let text = try arguments.required("id")
     guard let id = UInt64(text) else {

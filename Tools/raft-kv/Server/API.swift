@@ -95,6 +95,8 @@ struct API: Sendable {
           NodeList(self.node.metrics.effectiveMembership.membership?.members ?? [])))
     case (.get, "/get_linearizer"):
       await self.linearizerResponse()
+    case (.post, "/backup"):
+      await self.backup(request)
     case (.get, "/flight-recording"):
       self.flightRecording()
     default:
@@ -183,6 +185,13 @@ struct API: Sendable {
   ) -> ClientWriteResponse<KVResponse> {
     ClientWriteResponse(
       logID: receipt.logID, data: KVResponse(value: nil), membership: receipt.membership)
+  }
+
+  private func backup(_ request: HTTPRequest) async -> HTTPResponse {
+    guard request.body.count <= Self.operatorBytesMax,
+      let body = try? await self.server.respondToBackup(request.body)
+    else { return .text("the body is not a request of 'raft-kv backup'\n", .badRequest) }
+    return HTTPResponse(headers: ["Content-Type": "application/octet-stream"], body: body)
   }
 
   private func flightRecording() -> HTTPResponse {
