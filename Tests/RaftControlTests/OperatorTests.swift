@@ -90,7 +90,7 @@ struct OperatorTests {
         $0.output.contains("node 3 is not up to date: it cannot be reached")
       }
       #expect(table.code == .failed && table.output.contains("voters 1,2,3"))
-      #expect(table.output.contains("\(addresses[2]) cannot be reached"))
+      #expect(table.output.contains("\(addresses[2]) is unreachable"))
     }
   }
 

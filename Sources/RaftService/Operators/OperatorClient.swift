@@ -100,7 +100,7 @@ package struct OperatorClient: Sendable {
         let line = reason.prefix { !$0.isNewline }
         throw ClusterError(.invalid, "\(self.address) rejects the request: \(line)")
       } catch .unreachable(let reason) {
-        throw ClusterError(.unavailable, "\(self.address) cannot be reached: \(reason)")
+        throw ClusterError(.unavailable, reason)
       } catch {
         throw ClusterError(changes ? .outcomeUnknown : .unavailable, "\(self.address): \(error)")
       }

@@ -37,8 +37,12 @@ extension RaftServer {
   private func transfer(_ change: OperatorCall.Change) async throws(ClusterError)
     -> OperatorCall.Outcome
   {
-    let (former, deadline) = (self.node.metrics, self.node.clock.now() + change.limit)
-    try await self.transferLeadership(to: change.node, within: change.limit)
+    let deadline = self.node.clock.now() + change.limit
+    guard let former = try? await self.node.wait(for: .anyLeader, within: change.limit) else {
+      throw ClusterError(.unavailable, "no leader is known")
+    }
+    try await self.transferLeadership(
+      to: change.node, within: max(.zero, deadline - self.node.clock.now()))
     if let leader = change.node { return .transferred(to: leader) }
     // The former leader may respond before this server has heard from the new one.
     while true {
