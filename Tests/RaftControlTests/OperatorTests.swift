@@ -104,6 +104,7 @@ struct OperatorTests {
       #expect([1, 3].contains(try JSON(parsing: any.output)["leader"]))
       #expect(try await Self.run("transfer", addresses[0], "--to", "9").code == .failed)
 
+      await servers[2].shutdown()
       let removal = try await Self.run("remove", "3", addresses[1], "--timeout", "60")
       #expect(removal == Report(output: "server 3 is removed\n"))
       for id in ["3", "9"] {

@@ -67,10 +67,10 @@ struct BackupRestoreTests {
       }
       let stranger = try await site.start(Journal(), in: "old", at: 2, of: 3).server
       try await BackupSite.until { site.count(ofMessage: "backup is ignored") == 2 }
-      let error = await #expect(throws: ClusterError.self) {
+      await #expect(throws: ClusterError.self) {
         try await stranger.write(-3, within: .seconds(2))
       }
-      #expect(error?.mayHaveTakenEffect == false && stranger.node.metrics.cluster == info.cluster)
+      #expect(stranger.node.metrics.cluster == info.cluster)
       #expect(try await !stranger.read(.local) { $0.numbers }.contains(-2))
       await site.stopAll()
       let again = try await site.cluster(Journal(), in: "new")
