@@ -32,6 +32,36 @@ struct HistoryTests {
     #expect(ledger.unknownCount == 1)
   }
 
+  @Test("A state with a lost, doubled, rejected or later write, or with a gap, is reported")
+  func states() {
+    let ledger = Ledger()
+    func write(_ key: String, _ outcome: ServerClient.Outcome<UInt64>) {
+      ledger.begin(Ledger.Line(key: key, value: ""))
+      ledger.note(Ledger.Line(key: key, value: ""), outcome)
+    }
+    write("a", .done(1))
+    let from = ledger.mark
+    write("b", .done(2))
+    write("c", .done(3))
+    write("rejected", .refused("no leader"))
+    write("unknown", .unknown("timeout"))
+    let to = ledger.mark
+    write("later", .unknown("timeout"))
+    func violations(_ versions: [String: UInt64]) -> [String] {
+      ledger.violations(
+        in: versions.mapValues { .init(value: "", version: $0) }, from: from, to: to)
+    }
+    let all: [String: UInt64] = ["a": 1, "b": 2, "c": 3]
+    func with(_ key: String) -> [String] { violations(all.merging([key: 4]) { $1 }) }
+    #expect(violations(["a": 1]) == [] && violations(all) == [] && with("unknown") == [])
+    #expect(violations([:]) == ["a was acknowledged with version 1, and is missing"])
+    #expect(violations(["a": 1, "c": 3]) == ["b was acknowledged with version 2, and is missing"])
+    #expect(with("c") == ["c was acknowledged with version 3, and has '' with version 4"])
+    #expect(with("again-unknown") == ["unknown was applied twice"])
+    #expect(with("rejected") == ["rejected took effect, although the response was: no leader"])
+    #expect(with("later") == ["later is there, although it was written later"])
+  }
+
   @Test("A read of what had been overwritten before it was asked for is reported")
   func staleRead() throws {
     var history = ClientHistory()

@@ -36,9 +36,11 @@ struct InvocationTests {
   func defaults() throws {
     let options = try #require(try self.run("run"))
     #expect(options == RunOptions())
-    #expect(options.kinds.count == FaultKind.allCases.count - 1)
+    #expect(options.kinds.count == FaultKind.allCases.count - 3)
     #expect(!options.kinds.contains(.certificatesReplaced))
-    #expect(try self.run("run --tls")?.kinds == Set(FaultKind.allCases))
+    let all = Set(FaultKind.allCases)
+    #expect(try self.run("run --tls")?.kinds == all.subtracting([.diskEmptied, .serverJoined]))
+    #expect(try self.run("run --tls --self-healing")?.kinds == all.subtracting(FaultKind.operated))
     #expect(!options.shared.syncsLie)
     guard case .flips(let flips) = try Invocation(["flips"]) else {
       Issue.record("no flips")
@@ -53,6 +55,7 @@ struct InvocationTests {
       ("storm", "unknown subcommand 'storm'"),
       ("run --only weather", "--only 'weather': there are certificates, clocks, disks, membership"),
       ("run --only certificates", "--only certificates needs --tls"),
+      ("run --only diskEmptied", "these faults occur only with --self-healing"),
       ("run --rounds 0", "--rounds must be a number from 1 to 100000, not '0'"),
       ("flips --network wires", "--network must be auto or namespaces or relays, not 'wires'"),
     ])

@@ -21,6 +21,8 @@ struct ChaosOptions: Equatable, Sendable {
   var folder: String?
   /// Whether all connections are encrypted, and certificates are replaced during rounds.
   var isEncrypted = false
+  /// Whether servers form and heal the cluster by themselves, and all take writes.
+  var isSelfHealing = false
   /// A planted mistake: servers whose syncs do nothing.
   var syncsLie = false
   /// A planted mistake: clients take what any server has for what is.
@@ -39,6 +41,7 @@ struct ChaosOptions: Equatable, Sendable {
     self.folder = arguments.value("folder")
     if self.folder == "" { throw arguments.error("--folder names no directory") }
     self.isEncrypted = arguments.has("tls")
+    self.isSelfHealing = arguments.has("self-healing")
     self.syncsLie = arguments.has("lying-syncs")
     self.readsAreStale = arguments.has("stale-reads")
     self.sessionsAreForgotten = arguments.has("forgotten-sessions")

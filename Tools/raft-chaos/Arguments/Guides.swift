@@ -26,6 +26,9 @@ extension Guide {
       "network", "auto|namespaces|relays",
       "How servers are connected. Default: auto, namespaces where they are allowed."),
     Option("tls", nil, "Encrypt all connections, and rotate certificates. Needs the trait TLS."),
+    Option(
+      "self-healing", nil,
+      "Start the servers with --peers and --forward-writes, and write at random servers."),
     Option("folder", "DIR", "Where to put each round's directory. Default: a temporary one."),
     Option("keep", nil, "Keep the directories of rounds without violations, too."),
     .format,
@@ -54,10 +57,15 @@ extension Guide {
       and the history must be linearizable. A server that exits by itself, or reports corruption
       that was not injected, is a violation.
 
+      With --self-healing no operator changes the membership. Instead disks are emptied, never those
+      of a majority, and a further server joins by the peer list. Backups are taken under load, and
+      each is restored into a new cluster and compared with what clients were told.
+
       The seed determines the faults and their targets, but not the timing of the processes.
       """,
     examples: [
       "raft-chaos run --rounds 50 --seconds 15",
+      "raft-chaos run --self-healing --rounds 30",
       "raft-chaos run --only disks,processes --seed 7 --format json",
     ])
 

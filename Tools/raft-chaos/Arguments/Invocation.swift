@@ -18,7 +18,7 @@ struct RunOptions: Equatable, Sendable {
   var rounds = 5
   var duration: Duration = .seconds(12)
   /// Certificates exist only with `--tls`.
-  var kinds = Set(FaultKind.allCases).subtracting([.certificatesReplaced])
+  var kinds = Set(FaultKind.allCases).subtracting([.certificatesReplaced] + FaultKind.selfHealing)
   var shared = ChaosOptions()
 
   init() {}
@@ -28,6 +28,9 @@ struct RunOptions: Equatable, Sendable {
     self.rounds = try arguments.number("rounds", in: 1...100_000) ?? 5
     self.duration = .seconds(try arguments.number("seconds", in: 1...3600) ?? 12)
     if self.shared.isEncrypted { self.kinds.insert(.certificatesReplaced) }
+    if self.shared.isSelfHealing {
+      self.kinds = self.kinds.union(FaultKind.selfHealing).subtracting(FaultKind.operated)
+    }
     guard let words = arguments.value("only")?.split(separator: ",") else { return }
     let families = Set(FaultKind.allCases.map(\.family))
     let names = families.union(FaultKind.allCases.map { "\($0)" })
@@ -41,7 +44,12 @@ struct RunOptions: Equatable, Sendable {
     }
     guard !self.kinds.isEmpty else {
       throw arguments.error(
-        words.isEmpty ? "--only names no family of faults" : "--only certificates needs --tls")
+        words.isEmpty
+          ? "--only names no family of faults"
+          : words.contains { $0.hasPrefix("certificates") }
+            ? "--only certificates needs --tls"
+            : "these faults occur only \(self.shared.isSelfHealing ? "without" : "with") --self-healing"
+      )
     }
   }
 }

@@ -62,12 +62,8 @@ final class Repeaters: Sendable {
     while !Task.isCancelled {
       let line = Ledger.Line(
         key: "once\(number)-\(session.count)", value: "\(session.chance.next())")
-      let command = """
-        {"Transaction":{"if":[{"key":"\(line.key)"}],\
-        "then":[{"Set":{"key":"\(line.key)","value":"\(line.value)"}}],\
-        "else":[{"Set":{"key":"again-\(line.key)","value":""}}]}}
-        """
-      if let answer = await session.write(command) {
+      self.ledger.begin(line)
+      if let answer = await session.write(line.transaction) {
         if answer.isMet != true { self.find("\(line.key) was written twice") }
         self.ledger.note(line, .done(answer.version))
       }
@@ -156,7 +152,7 @@ final class Repeaters: Sendable {
     private mutating func `repeat`(_ command: String) async -> ServerClient.Answer? {
       while !Task.isCancelled {
         let client = self.owner.client
-        let address = self.chance.next() % 8 == 0 ? client.anybody : client.likelyLeader
+        let address = self.chance.next() % 8 == 0 ? client.anybody : client.writer
         if case .done(let answer) = await client.perform(command, at: address) { return answer }
         self.owner.state.withLock { $0.repetitions += 1 }
         await self.rest()

@@ -33,6 +33,22 @@ extension ServerClient {
     }
   }
 
+  /// All keys, with the revision from which changes follow.
+  func listAll() async -> (revision: UInt64, keys: [String: Found])? {
+    var keys: [String: Found] = [:]
+    var revision: UInt64?
+    var last: String?
+    while !Task.isCancelled {
+      guard case .done(let page) = await self.list(after: last, at: self.likelyLeader)
+      else { return nil }
+      for entry in page.entries { keys[entry.key] = entry.found }
+      revision = revision ?? page.revision
+      last = page.entries.last?.key
+      if page.isComplete { return (revision ?? 0, keys) }
+    }
+    return nil
+  }
+
   /// The changes after a revision, as a server has them; refused if it has forgotten some.
   func watch(since revision: UInt64, at address: SocketAddress) async -> Outcome<KeyPage> {
     let body = JSON.object([

@@ -32,13 +32,24 @@ final class ServerClient: Sendable {
 
   private let http: HTTPClient
   private let limit: Duration
+  /// Whether all servers take writes.
+  let writesAnywhere: Bool
   private let state = Guarded(State())
 
-  /// A client whose attempts take no longer than the limit.
-  init(http: HTTPClient, limit: Duration = .seconds(2)) {
+  init(http: HTTPClient, writesAnywhere: Bool) {
     self.http = http
-    self.limit = limit
+    self.writesAnywhere = writesAnywhere
+    // Longer than a server retries a forwarded write, so that its verdict is heard.
+    self.limit = .seconds(writesAnywhere ? 5 : 2)
   }
+
+  /// A client for another cluster.
+  var withoutServers: ServerClient {
+    ServerClient(http: self.http, writesAnywhere: self.writesAnywhere)
+  }
+
+  /// The server for the next write.
+  var writer: SocketAddress { self.writesAnywhere ? self.anybody : self.likelyLeader }
 
   /// These are the servers.
   func know(_ addresses: [SocketAddress]) {
@@ -166,6 +177,12 @@ final class ServerClient: Sendable {
       try? await clock.sleep(for: .milliseconds(100))
     }
     return false
+  }
+
+  /// Whether a server passes its readiness probe.
+  func isReady(_ address: SocketAddress) async -> Bool {
+    let request = HTTPRequest(.get, "/readyz")
+    return (try? await self.http.send(request, to: address, within: Self.lookLimit))?.status == .ok
   }
 
   /// What a server tells of itself; `nil` if it does not answer.

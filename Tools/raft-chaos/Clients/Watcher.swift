@@ -38,7 +38,7 @@ final class Watcher: Sendable {
     switch await self.client.watch(since: revision, at: self.client.anybody) {
     case .done(let page): self.state.withLock { Self.take(page, into: &$0) }
     case .refused(let reason) where reason.contains("TooFarBehind"):
-      if let (revision, keys) = await self.list() {
+      if let (revision, keys) = await self.client.listAll() {
         self.state.withLock { state in
           (state.revision, state.keys) = (revision, keys)
           state.gaps += 1
@@ -62,27 +62,11 @@ final class Watcher: Sendable {
     state.revision = page.revision
   }
 
-  /// All keys, with the revision from which changes follow.
-  private func list() async -> (UInt64, [String: ServerClient.Found])? {
-    var keys: [String: ServerClient.Found] = [:]
-    var revision: UInt64?
-    var last: String?
-    while !Task.isCancelled {
-      guard case .done(let page) = await self.client.list(after: last, at: self.client.likelyLeader)
-      else { return nil }
-      for entry in page.entries { keys[entry.key] = entry.found }
-      revision = revision ?? page.revision
-      last = page.entries.last?.key
-      if page.isComplete { return (revision ?? 0, keys) }
-    }
-    return nil
-  }
-
   /// Watches to the end, when nobody writes any more; returns what must not be.
   func finish() async -> [String] {
     let end = ContinuousClock.now.advanced(by: .seconds(30))
     while ContinuousClock.now < end {
-      guard let (revision, listed) = await self.list() else { continue }
+      guard let (revision, listed) = await self.client.listAll() else { continue }
       while self.state.withLock({ $0.revision }) < revision, ContinuousClock.now < end {
         await self.look()
       }

@@ -27,6 +27,8 @@ struct Workload: Sendable {
     self.history = history
     self.ledger = ledger
     self.seed = seed
+    // A write at a server without a leader waits for seconds.
+    if client.writesAnywhere { self.ledgerClients = 8 }
   }
 
   /// Works until it is cancelled.
@@ -50,13 +52,14 @@ struct Workload: Sendable {
       let key = life * self.registers + Int.random(in: 0..<self.registers, using: &chance)
       let isAstray = Int.random(in: 0..<8, using: &chance) == 0
       let address = isAstray ? self.client.anybody : self.client.likelyLeader
+      let writer = self.client.writesAnywhere ? self.client.anybody : address
       switch Int.random(in: 0..<10, using: &chance) {
       case 0..<4:
-        await self.history.set(key, byClient: number, with: self.client, at: address)
+        await self.history.set(key, byClient: number, with: self.client, at: writer)
       case 4:
         guard let version = lastVersions[key] else { continue }
         await self.history.compareAndSet(
-          key, expecting: version, byClient: number, with: self.client, at: address)
+          key, expecting: version, byClient: number, with: self.client, at: writer)
       default:
         let isElsewhere = Int.random(in: 0..<3, using: &chance) == 0
         let reading: ServerClient.Reading =
@@ -79,7 +82,12 @@ struct Workload: Sendable {
       let line = Ledger.Line(
         key: "w\(number)-\(count)", value: "\(UInt64.random(in: .min ... .max, using: &chance))")
       count += 1
-      let outcome = await self.client.set(line.key, line.value, at: self.client.likelyLeader)
+      self.ledger.begin(line)
+      // A plain write that is applied twice shows in its version, but only if it is acknowledged.
+      let outcome =
+        await self.client.writesAnywhere && count % 2 == 0
+        ? self.client.perform(line.transaction, at: self.client.writer).map(\.version)
+        : self.client.set(line.key, line.value, at: self.client.writer)
       self.ledger.note(line, outcome)
       await self.rest(&chance)
     }

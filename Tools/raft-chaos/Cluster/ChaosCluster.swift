@@ -11,7 +11,8 @@ final class ChaosCluster: Sendable {
   private struct State {
     var servers: [ChaosServer] = []
     var claimed: Set<NodeID> = []
-    var nextID: UInt64 = 1
+    var nextID: UInt64
+    var peers: [SocketAddress] = []
   }
 
   /// How long any step of setting up and recovering may take.
@@ -20,16 +21,27 @@ final class ChaosCluster: Sendable {
   let network: any Network
   let client: ServerClient
   private let folder: String
-  private let launch: ChaosServer.Launch
-  private let state = Guarded(State())
+  let launch: ChaosServer.Launch
+  private let state: Guarded<State>
 
   init(
-    in network: any Network, client: ServerClient, folder: String, _ launch: ChaosServer.Launch
+    in network: any Network, client: ServerClient, folder: String, _ launch: ChaosServer.Launch,
+    firstID: Int = 1
   ) {
+    self.state = Guarded(State(nextID: UInt64(firstID)))
     self.network = network
     self.client = client
     self.folder = folder
     self.launch = launch
+  }
+
+  /// Another cluster, without servers yet, that starts from a backup.
+  func successor(firstID: Int, restoring file: String) -> ChaosCluster {
+    var launch = self.launch
+    launch.arguments += ["--restore", file]
+    return ChaosCluster(
+      in: self.network, client: self.client.withoutServers, folder: self.folder, launch,
+      firstID: firstID)
   }
 
   /// All servers that were not retired.
@@ -45,6 +57,13 @@ final class ChaosCluster: Sendable {
 
   /// Makes a server and starts it; it belongs to no cluster yet.
   func add() async throws(Failure) -> ChaosServer {
+    let server = try await self.create()
+    try await self.start(server)
+    self.client.know(self.servers.map(\.place.api))
+    return server
+  }
+
+  private func create() async throws(Failure) -> ChaosServer {
     let id = NodeID(
       self.state.withLock { state in
         defer { state.nextID += 1 }
@@ -57,13 +76,12 @@ final class ChaosCluster: Sendable {
     for other in self.servers where other.isRunning {
       other.control.redirect(self.network.redirections(of: other.number))
     }
-    try await self.start(server)
-    self.client.know(self.servers.map(\.place.api))
     return server
   }
 
   /// Founds a cluster of so many voters.
   func found(_ count: Int) async throws(Failure) {
+    guard !self.launch.isSelfHealing else { return try await self.form(count) }
     for _ in 0..<count { _ = try await self.add() }
     let members = self.servers.map { server in
       Member(
@@ -76,10 +94,22 @@ final class ChaosCluster: Sendable {
     try await self.wait(for: "a leader of the new cluster") { await self.leader() != nil }
   }
 
+  /// Starts so many servers in any order, and waits until they have formed a cluster.
+  private func form(_ count: Int) async throws(Failure) {
+    for _ in 0..<count { _ = try await self.create() }
+    self.state.withLock { $0.peers = $0.servers.map(\.place.raft) }
+    for server in self.servers.shuffled() { try await self.start(server) }
+    self.client.know(self.servers.map(\.place.api))
+    for server in self.servers {
+      try await self.wait(for: "server \(server.id) to vote") { await self.isVoter(server) }
+    }
+  }
+
   /// Starts a server again; the others can let it in if its data is damaged.
   func start(_ server: ChaosServer) async throws(Failure) {
     try await server.start(
-      others: self.servers.filter { $0.id != server.id }.map(\.place.api))
+      others: self.servers.filter { $0.id != server.id }.map(\.place.api),
+      peers: self.state.withLock { $0.peers })
   }
 
   // MARK: Who may be disturbed
@@ -127,6 +157,23 @@ final class ChaosCluster: Sendable {
       best = (report.vote.leader.term, server)
     }
     return best?.server
+  }
+
+  /// Whether the server, with its present data, is a voter by a committed membership.
+  func isVoter(_ server: ChaosServer) async -> Bool {
+    guard await self.client.isReady(server.place.api),
+      let report = await self.client.metrics(of: server.place.api),
+      report.committedMembership == report.effectiveMembership,
+      let membership = report.committedMembership.membership
+    else { return false }
+    return !membership.isJoint && membership.isVoter(server.id)
+  }
+
+  /// All keys, from the leader.
+  func keys() async throws(Failure) -> [String: ServerClient.Found] {
+    try await poll(for: "a list of all keys", within: Self.stepTimeout) {
+      await self.client.listAll()?.keys
+    }
   }
 
   /// Looks again and again, as other processes cannot call back.

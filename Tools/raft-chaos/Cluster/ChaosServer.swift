@@ -14,11 +14,12 @@ final class ChaosServer: Sendable {
     /// The library that is loaded before it.
     let library: String
     /// What it is told beside who it is.
-    let arguments: [String]
+    var arguments: [String]
     /// Where the servers' certificates come from; `nil` for plain connections.
     var certificates: IssuedCertificates?
     /// A planted mistake: syncs that do nothing.
     let syncsLie: Bool
+    let isSelfHealing: Bool
   }
 
   private struct State {
@@ -88,8 +89,10 @@ final class ChaosServer: Sendable {
 
   /// Starts it, or does nothing if it runs or is retired.
   ///
-  /// - Parameter others: API addresses of servers that can let it in again.
-  func start(others: [SocketAddress]) async throws(Failure) {
+  /// - Parameters:
+  ///   - others: API addresses of servers that can let it in again.
+  ///   - peers: The raft addresses of the initial servers, by which it gets in by itself.
+  func start(others: [SocketAddress], peers: [SocketAddress]) async throws(Failure) {
     guard !self.isRunning, !self.isRetired else { return }
     self.control.redirect(self.network.redirections(of: self.number))
     var words = ["--flight-recording", self.folder + "/flight"]
@@ -97,7 +100,9 @@ final class ChaosServer: Sendable {
       try self.renewCertificate()
       words += ["--tls", certificates.folder(ofMember: self.id.rawValue)]
     }
-    if !others.isEmpty {
+    if self.launch.isSelfHealing {
+      words += ["--forward-writes", "--peers", peers.map(\.description).joined(separator: ",")]
+    } else if !others.isEmpty {
       words += ["--rebuild-from", others.map(\.description).joined(separator: ",")]
     }
     try await self.process.start(with: words)
@@ -123,6 +128,12 @@ final class ChaosServer: Sendable {
     precondition(!self.isRunning, "server \(self.id) runs without power")
     return try PowerCut(data: self.data, medium: self.medium, isTotal: self.launch.syncsLie)
       .strike(&chance)
+  }
+
+  /// Kills it, and removes its data.
+  func emptyDisk() async {
+    await self.process.kill()
+    for path in [self.data, self.medium] { TemporaryFolder(existing: path).remove() }
   }
 
   /// The bytes that were flipped.

@@ -13,6 +13,7 @@ enum FaultKind: String, CaseIterable, Sendable {
   case syncFailed = "sync failed (EIO)"
   case diskStalled = "disk hung"
   case bytesFlipped = "byte of sealed data flipped"
+  case diskEmptied = "disk emptied"
   // Network.
   case split = "partition into two sides"
   case leaderIsolated = "leader cut off from all others"
@@ -25,20 +26,29 @@ enum FaultKind: String, CaseIterable, Sendable {
   case learnerPromoted = "learner promoted"
   case memberRemoved = "member removed"
   case memberReplaced = "member replaced by another server"
+  case serverJoined = "further server started with the peer list"
   case leaderTransferred = "leadership handed over"
   // Certificates.
   case certificatesReplaced = "certificates of all servers replaced"
+
+  /// The faults that need servers with peers.
+  static let selfHealing: [FaultKind] = [.diskEmptied, .serverJoined]
+  /// The changes that an operator makes in a cluster without peers.
+  static let operated: [FaultKind] = [
+    .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced,
+  ]
 
   /// The heading under which reports list it.
   var family: String {
     switch self {
     case .killed, .allKilled, .stopped, .terminated: "processes"
     case .powerCut, .allPowerCut, .diskFull, .writeFailed, .syncFailed, .diskStalled,
-      .bytesFlipped:
+      .bytesFlipped, .diskEmptied:
       "disks"
     case .split, .leaderIsolated, .oneWay, .partial: "network"
     case .clockJumped: "clocks"
-    case .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced, .leaderTransferred:
+    case .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced, .serverJoined,
+      .leaderTransferred:
       "membership"
     case .certificatesReplaced: "certificates"
     }

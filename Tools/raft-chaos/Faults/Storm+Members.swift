@@ -18,6 +18,8 @@ extension Storm {
     case .learnerAdded where hasRoom:
       let server = try await self.cluster.add()
       await self.attempt(kind, server, "/add-learner", Self.description(of: server))
+    case .serverJoined where self.cluster.servers.count < Self.membersMax:
+      self.note(kind, "server \(try await self.cluster.add().id)")
     case .learnerPromoted:
       guard let id = learners.randomElement(using: &chance), let server = self.cluster.server(id)
       else { return }

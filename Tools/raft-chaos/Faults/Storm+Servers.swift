@@ -39,10 +39,28 @@ extension Storm {
       await self.rest(0...800, &chance)
     case .bytesFlipped:
       try await self.flip(server, &chance)
+    case .diskEmptied:
+      guard await self.canLoseData(of: server) else { return }
+      await server.emptyDisk()
+      self.emptied.withLock { _ = $0.insert(server.id) }
+      self.note(kind, "server \(server.id)")
+      await self.rest(0...800, &chance)
     default:
       try await self.trouble(server, kind, &chance)
     }
     try await self.cluster.start(server)
+  }
+
+  /// Whether a majority keeps its data if this server loses it too.
+  private func canLoseData(of server: ChaosServer) async -> Bool {
+    for id in self.emptied.withLock({ $0 }) {
+      guard let other = self.cluster.server(id), await self.cluster.isVoter(other) else { continue }
+      self.emptied.withLock { _ = $0.remove(id) }
+      self.tally.withLock { $0.count("emptied servers that voted again during the faults") }
+    }
+    var lost = self.emptied.withLock { $0 }.union([server.id])
+    if let damaged = self.damaged.withLock({ $0 }) { lost.insert(damaged) }
+    return lost.count <= Round.voters / 2
   }
 
   /// Kills all of these at once, or cuts their power, and starts them again.
@@ -115,6 +133,7 @@ extension Storm {
   private func flip(
     _ server: ChaosServer, _ chance: inout SeededGenerator
   ) async throws(Failure) {
+    guard await self.canLoseData(of: server) else { return }
     let isFree = self.damaged.withLock { damaged in
       guard damaged == nil || damaged == server.id else { return false }
       damaged = server.id

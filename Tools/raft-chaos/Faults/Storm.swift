@@ -17,6 +17,8 @@ struct Storm: Sendable {
   let tell: @Sendable (String) -> Void
   /// The server whose data was damaged: one in a storm, since the others rebuild it.
   let damaged = Guarded<NodeID?>(nil)
+  /// The servers whose disks were emptied, and that were not seen as voters since.
+  let emptied = Guarded<Set<NodeID>>([])
 
   /// Between two faults of the same side, at most.
   private static let restMax = 600
@@ -44,6 +46,7 @@ struct Storm: Sendable {
   private func rage(_ side: UInt64, until deadline: ContinuousClock.Instant) async -> Failure? {
     var chance = SeededGenerator(seed: self.seed &* 3 &+ side)
     let kinds = FaultKind.allCases.filter { self.kinds.contains($0) && $0.side == side }
+      .flatMap { repeatElement($0, count: $0 == .diskEmptied ? 4 : 1) }
     do throws(Failure) {
       while !Task.isCancelled, ContinuousClock.now < deadline,
         let kind = kinds.randomElement(using: &chance)
@@ -62,7 +65,7 @@ struct Storm: Sendable {
   ) async throws(Failure) {
     switch kind {
     case .killed, .stopped, .terminated, .powerCut, .diskFull, .writeFailed, .syncFailed,
-      .diskStalled, .bytesFlipped:
+      .diskStalled, .bytesFlipped, .diskEmptied:
       guard let server = await self.cluster.claim(&chance, where: \.isRunning) else { return }
       defer { self.cluster.release([server]) }
       try await self.disturb(server, kind, &chance)
@@ -77,7 +80,8 @@ struct Storm: Sendable {
     case .certificatesReplaced:
       for server in self.cluster.servers { try server.renewCertificate() }
       self.note(kind, "all servers")
-    case .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced, .leaderTransferred:
+    case .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced, .serverJoined,
+      .leaderTransferred:
       try await self.change(kind, &chance)
     }
   }

@@ -48,6 +48,9 @@ struct FinalCheck: Sendable {
       report.committedMembership == report.effectiveMembership, !membership.isJoint,
       membership.members.allSatisfy({ membership.isVoter($0.id) || !$0.isPromotedWhenCaughtUp })
     else { return false }
+    for server in self.cluster.servers where self.cluster.launch.isSelfHealing {
+      guard await self.cluster.isVoter(server) else { return false }
+    }
     for member in membership.members {
       guard let server = self.cluster.server(member.id), !server.isBeingRebuilt,
         let own = await self.cluster.client.metrics(of: server.place.api),
@@ -112,7 +115,13 @@ struct FinalCheck: Sendable {
         "servers \(members[0].id) and \(member.id) differ at \(key): "
           + "\(String(describing: states[0][key])), \(String(describing: state[key]))")
     }
-    return findings
+    do throws(Failure) {
+      let mark = self.ledger.mark
+      return findings
+        + self.ledger.violations(in: try await self.cluster.keys(), from: mark, to: mark)
+    } catch {
+      return findings + ["\(error)"]
+    }
   }
 
   private func hasSettledAgain() async -> Bool {

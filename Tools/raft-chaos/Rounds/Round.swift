@@ -39,6 +39,10 @@ struct Round: Sendable {
       client: self.cluster.client, ledger: ledger, seed: self.seed,
       forgetsSession: self.options.sessionsAreForgotten)
     let watcher = Watcher(client: self.cluster.client)
+    let backups =
+      self.options.isSelfHealing ? BackupCheck(self.cluster, ledger, tally, in: self.folder) : nil
+    let backingUp = Task { await backups?.run(for: self.duration) }
+    defer { backingUp.cancel() }
     let loading = Task { [load] in
       await withTaskGroup { group in
         group.addTask { await load.run() }
@@ -65,11 +69,15 @@ struct Round: Sendable {
     // A cluster of which something is found already need not become whole.
     findings += Self.surprises(self.cluster)
     if findings.isEmpty { findings += await check.recover() }
+    backingUp.cancel()
+    await backingUp.value
+    if findings.isEmpty { findings += await backups?.complete() ?? [] }
     loading.cancel()
     await loading.value
     if findings.isEmpty { findings += await check.compare(tally) }
     findings += repeaters.findings
     if findings.isEmpty { findings += await watcher.finish() }
+    if findings.isEmpty { findings += await backups?.restore() ?? [] }
     for (effect, count) in repeaters.counts + watcher.counts {
       tally.withLock { $0.count(effect, count) }
     }

@@ -62,7 +62,7 @@ struct Stage: Sendable {
     }
     return ChaosServer.Launch(
       program: server, library: library, arguments: Self.serverArguments,
-      syncsLie: options.syncsLie)
+      syncsLie: options.syncsLie, isSelfHealing: options.isSelfHealing)
   }
 
   /// The network that is wanted; starts this program again where that is needed for it.
@@ -144,7 +144,8 @@ struct Stage: Sendable {
     }
     let http = HTTPClient(on: loop, configuration)
     let cluster = ChaosCluster(
-      in: network, client: ServerClient(http: http), folder: place.path, self.launch)
+      in: network, client: ServerClient(http: http, writesAnywhere: self.options.isSelfHealing),
+      folder: place.path, self.launch)
     let result = await stop.race { await outcome { try await play(cluster, seed, place.path) } }
     await cluster.killAll()
     for server in cluster.servers { await server.retire() }
