@@ -56,8 +56,8 @@ extension Guide {
       Option("reads", "PERCENT", "The share of linearizable reads. Default: 0."),
       Option(
         "only", "NAMES",
-        "The systems, separated by commas: raft-kv, raft-kv-tls, etcd (the default is these "
-          + "three), or raft-kv-sessions, where writes take effect once."),
+        "The systems, separated by commas: raft-kv, raft-kv-followers, raft-kv-tls, etcd (the "
+          + "default is these four), or raft-kv-sessions, where writes take effect once."),
       Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
       Option(
         "server-options", "WORDS", "Further options of raft-kv, such as '--snapshot-after 0'."),
@@ -74,9 +74,10 @@ extension Guide {
     text: """
       Each server is a process with its data on disk. Clients on one thread send HTTP requests to
       the leader, each with one in flight. The systems take turns, and results are medians. CPU is
-      that of all servers of a system, per request.
+      that of all servers of a system, per request. With raft-kv-followers the clients are spread
+      over the followers, which forward their writes.
       """,
-    examples: ["raft-bench cluster --only raft-kv --clients 1,64"])
+    examples: ["raft-bench cluster --only raft-kv,raft-kv-followers --clients 1,64"])
 
   static let curves = Guide(
     summary: "Measures how costs grow with the work.",

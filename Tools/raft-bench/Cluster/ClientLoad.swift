@@ -2,7 +2,7 @@ import Raft
 import RaftCommandLine
 import RaftSockets
 
-/// Clients of one server, all on the thread of one loop: each sends a request, waits for its answer,
+/// Clients of a cluster, all on the thread of one loop: each sends a request, waits for its answer,
 /// and sends the next.
 ///
 /// They share the machine with the servers, so a request costs little more than the two system calls
@@ -11,7 +11,8 @@ final class ClientLoad {
   /// What the clients do.
   struct Plan: Sendable {
     let system: ServerSystem
-    let server: SocketAddress
+    /// The clients are spread over these.
+    let servers: [SocketAddress]
     /// How the connections are encrypted; `nil` for plain ones.
     let security: ConnectionSecurity?
     let clients: Int
@@ -61,7 +62,7 @@ final class ClientLoad {
     self.plan = plan
     self.loop = loop
     self.view = ResponseView(success: plan.system.success)
-    self.read = .read(from: plan.server, of: plan.system)
+    self.read = .read(from: plan.servers[0], of: plan.system)
   }
 
   /// Does what is planned; ends before if the task is cancelled.
@@ -82,26 +83,27 @@ final class ClientLoad {
   private func start(_ completion: @escaping Completion) {
     self.completion = completion
     guard !self.isCancelled else { return self.cancel() }
-    for _ in 0..<self.plan.clients {
-      ConnectOperation(to: self.plan.server, on: self.loop, within: .seconds(10)) { result in
+    for number in 0..<self.plan.clients {
+      let server = self.plan.servers[number % self.plan.servers.count]
+      ConnectOperation(to: server, on: self.loop, within: .seconds(10)) { result in
         switch result {
-        case .success(let connection): self.connected(connection)
+        case .success(let connection): self.connected(connection, to: server)
         case .failure(let error):
-          self.finish(.failure(Failure(.failed, "no connection to \(self.plan.server): \(error)")))
+          self.finish(.failure(Failure(.failed, "no connection to \(server): \(error)")))
         }
       }
     }
   }
 
-  private func connected(_ connection: Connection) {
+  private func connected(_ connection: Connection, to server: SocketAddress) {
     guard self.completion != nil else { return connection.close() }
     let place = self.clients.count
     let write = RequestBytes.write(
-      self.plan.valueBytes, to: self.plan.server, of: self.plan.system,
+      self.plan.valueBytes, to: server, of: self.plan.system,
       session: self.plan.sessions.isEmpty ? nil : self.plan.sessions[place])
     let client = LoadClient(connection, writing: write, of: self)
     connection.handler = client
-    if let channel = self.plan.security?.connect(to: self.plan.server, member: nil) {
+    if let channel = self.plan.security?.connect(to: server, member: nil) {
       connection.secure(with: channel)
     }
     self.clients.append(client)

@@ -85,7 +85,7 @@ struct ClusterBench: Sendable {
     _ group: ServerGroup, _ clients: Int, isFilling: Bool, on loop: EventLoop
   ) async throws(Failure) -> ClientLoad.Outcome {
     let plan = ClientLoad.Plan(
-      system: group.system, server: try await group.leader(), security: group.security,
+      system: group.system, servers: try await group.targets(), security: group.security,
       clients: clients, sessions: try await group.openSessions(clients),
       valueBytes: self.options.valueBytes, keys: self.options.keys, reads: self.options.reads,
       isFilling: isFilling, limit: isFilling ? Self.fillLimit : .seconds(self.options.seconds))

@@ -14,7 +14,7 @@ struct ClusterOptions: Sendable {
   var keys = 100_000
   /// How many of a hundred requests are linearizable reads.
   var reads = 0
-  var systems: [ServerSystem] = [.raftKV, .encrypted, .etcd]
+  var systems: [ServerSystem] = [.raftKV, .followers, .encrypted, .etcd]
   /// The server program; `nil` for the one beside this program.
   var program: String?
   /// What each raft-kv is told beside its addresses and its folder.

@@ -128,7 +128,7 @@ extension ClusterBench {
     let leader = try await group.leader()
     func plan(_ clients: Int, reads: Int = 0) -> ClientLoad.Plan {
       ClientLoad.Plan(
-        system: group.system, server: leader, security: group.security, clients: clients,
+        system: group.system, servers: [leader], security: group.security, clients: clients,
         sessions: [],
         valueBytes: self.options.valueBytes, keys: self.options.keys, reads: reads,
         isFilling: false, limit: .seconds(seconds))

@@ -20,7 +20,7 @@ struct RequestBytes {
     _ valueBytes: Int, to address: SocketAddress, of system: ServerSystem, session: UInt64? = nil
   ) -> RequestBytes {
     switch system {
-    case .raftKV, .encrypted, .sessions:
+    case .raftKV, .encrypted, .sessions, .followers:
       let value = String(repeating: "x", count: valueBytes)
       if let session {
         let start = #"{"Once":{"session":\#(session),"serial":"#
@@ -45,6 +45,7 @@ struct RequestBytes {
   static func read(from address: SocketAddress, of system: ServerSystem) -> RequestBytes {
     switch system {
     case .raftKV, .encrypted, .sessions: RequestBytes("/linearizable_read", "\"", "\"", address)
+    case .followers: RequestBytes("/follower_read", "\"", "\"", address)
     case .etcd: RequestBytes("/v3/kv/range", #"{"key":""#, #""}"#, address)
     }
   }

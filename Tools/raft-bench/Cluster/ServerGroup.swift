@@ -62,6 +62,20 @@ struct ServerGroup: Sendable {
     }
   }
 
+  /// The servers that get the load; waits until they take writes.
+  func targets() async throws(Failure) -> [SocketAddress] {
+    let leader = try await self.leader()
+    guard self.system == .followers, self.places.count > 1 else { return [leader] }
+    let followers = self.places.filter { $0.api != leader }
+    let (path, body) = ServerSystem.raftKV.leaderQuestion
+    for place in followers {
+      try await self.find("a forwarded write") {
+        await self.ask(place, path, body)?.starts(with: self.system.success) == true ? () : nil
+      }
+    }
+    return followers.map(\.api)
+  }
+
   /// Opens so many sessions, if that is what the system is about.
   func openSessions(_ count: Int) async throws(Failure) -> [UInt64] {
     var sessions: [UInt64] = []

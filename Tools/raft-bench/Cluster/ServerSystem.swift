@@ -11,6 +11,8 @@ enum ServerSystem: String, CaseIterable, Sendable {
   case encrypted = "raft-kv-tls"
   /// With writes that take effect once, each client in a session of its own.
   case sessions = "raft-kv-sessions"
+  /// With the clients at the followers, which forward their writes.
+  case followers = "raft-kv-followers"
   case etcd
 
   /// A program and its arguments that run a server, which ends when this process does.
@@ -19,11 +21,12 @@ enum ServerSystem: String, CaseIterable, Sendable {
   ) throws(Failure) -> [String] {
     let place = places[id - 1]
     switch self {
-    case .raftKV, .encrypted, .sessions:
+    case .raftKV, .encrypted, .sessions, .followers:
       let security =
         self == .encrypted
         ? ["--tls", Self.certificates(in: folder).folder(ofMember: UInt64(id))] : []
-      return place.serve(try Self.program(options), id: id) + security + options.serverOptions
+      return place.serve(try Self.program(options), id: id) + security
+        + (self == .followers ? ["--forward-writes"] : []) + options.serverOptions
     case .etcd:
       let cluster = zip(1..., places).map { "n\($0)=http://\($1.raft)" }.joined(separator: ",")
       // It has no option that binds it to the process which starts it.
@@ -75,6 +78,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   var leaderQuestion: (path: String, body: String) {
     switch self {
     case .raftKV, .encrypted, .sessions: ("/write", #"{"Set":{"key":"first","value":""}}"#)
+    case .followers: ("/linearizable_read", #""first""#)
     case .etcd: ("/v3/maintenance/status", "{}")
     }
   }
@@ -95,7 +99,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   /// How the body of every answer begins that is no error.
   var success: [UInt8] {
     switch self {
-    case .raftKV, .encrypted, .sessions: Array(#"{"Ok":"#.utf8)
+    case .raftKV, .encrypted, .sessions, .followers: Array(#"{"Ok":"#.utf8)
     case .etcd: Array(#"{"header":"#.utf8)
     }
   }
