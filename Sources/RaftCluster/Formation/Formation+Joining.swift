@@ -53,6 +53,10 @@ extension Formation {
     }
     // It is a member, and has not received that entry yet.
     guard known?.incarnation != member.incarnation else { return nil }
+    // A late request must not undo the removal of its sender.
+    guard (try? responses[0].result.get())?.isJoining == true else {
+      return ClusterError(.unavailable, "node \(member.id) has been a member since it asked")
+    }
     do throws(MembershipChangeError) {
       try await self.node.addVoter(member, within: .seconds(1))
       return nil

@@ -19,11 +19,16 @@ package final class Formation<Machine: StateMachine>: Sendable {
     var member: Member
     /// Whether the server responds to greetings.
     var isRunning = false
+    var wasMember = false
     var backup: UInt64?
     var lostMajority: [NodeID]?
     var obstacle: Obstacle?
     /// The last greeting of a member, which may not be among the peers.
     var heard: (greeting: Greeting, at: Instant)?
+  }
+
+  private enum Standing {
+    case joining, member, removed
   }
 
   /// The pause between two rounds of greetings.
@@ -63,21 +68,47 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
     self.state.withLock { state in
       state.member.incarnation = identity.incarnation
+      state.wasMember = identity.wasMember
       (state.isRunning, state.backup) = (true, seed?.checksum)
     }
-    var (wasMember, rounds, hasSeed) = (identity.wasMember, 0, seed != nil)
-    while !self.peers.isEmpty, !Task.isCancelled, case let metrics = self.node.metrics,
-      metrics.failure == nil
-    {
-      func isNamed(in logged: LoggedMembership) -> Bool {
-        logged.membership?.member(metrics.id)?.incarnation == identity.incarnation
+    guard !self.peers.isEmpty else { return }
+    await withDiscardingTaskGroup { group in
+      // A server may be added and removed while it waits for a single response.
+      group.addTask {
+        for await _ in self.node.watch(\.committedMembership) {
+          _ = self.standing(in: self.node.metrics)
+        }
       }
-      let isCommitted = isNamed(in: metrics.committedMembership)
-      let isVoter = metrics.effectiveMembership.membership?.isVoter(metrics.id) == true
-      wasMember = wasMember || isCommitted
-      if !isNamed(in: metrics.effectiveMembership) || metrics.removedAt != nil, wasMember {
+      await self.maintain(seed)
+      group.cancelAll()
+    }
+  }
+
+  /// What the server is in this state; it also notes whether it has been a member.
+  private func standing(in metrics: Metrics) -> Standing {
+    let incarnation = self.node.identity?.incarnation
+    func isNamed(in logged: LoggedMembership) -> Bool {
+      logged.membership?.member(metrics.id).map { $0.incarnation == incarnation } ?? false
+    }
+    let isCommitted = isNamed(in: metrics.committedMembership)
+    let isEffective = isNamed(in: metrics.effectiveMembership)
+    let wasMember = self.state.withLock { state in
+      state.wasMember = state.wasMember || isCommitted
+      return state.wasMember
+    }
+    if wasMember, !isEffective || metrics.removedAt != nil { return .removed }
+    let isVoter = metrics.effectiveMembership.membership?.isVoter(metrics.id) == true
+    return isEffective && (isCommitted || isVoter) ? .member : .joining
+  }
+
+  private func maintain(_ seed: ClusterSeed?) async {
+    var (rounds, hasSeed) = (0, seed != nil)
+    var former: FormationStep?
+    while !Task.isCancelled, case let metrics = self.node.metrics, metrics.failure == nil {
+      let standing = self.standing(in: metrics)
+      if standing == .removed {
         self.report(.removed)
-      } else if isNamed(in: metrics.effectiveMembership), isCommitted || isVoter {
+      } else if standing == .member {
         await self.watch(metrics)
       } else if let own = await self.greeting() {
         // Until it is committed, a new leader may drop the entry that added this server.
@@ -85,9 +116,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
         if case .join = step, exchange(&hasSeed, with: false) {
           self.logger.log(.notice, "backup is not restored here", ["reason": "a cluster exists"])
         }
-        // Members that are no peers get the time to say that there is a cluster.
-        if case .bootstrap = step { rounds += 1 } else { rounds = 0 }
-        if !(1...2).contains(rounds) { await self.take(step, as: own.member, seed) }
+        rounds = exchange(&former, with: step) == step ? rounds + 1 : 1
+        if rounds >= step.rounds { await self.take(step, as: own.member, seed) }
       }
       await self.node.clock.sleep(for: Self.pause)
     }
@@ -97,6 +127,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     switch step {
     case .wait(let obstacle):
       self.report(obstacle)
+    case .abandoned(let bound):
+      self.report(.abandoned(bound))
     case .bootstrap(let members):
       do {
         if let seed {
@@ -154,8 +186,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let isEmpty = metrics.lastLogID == nil && (isNew || metrics.cluster == nil)
     var greeting = Greeting(member: state.member, peers: self.peers)
     greeting.cluster = isEmpty ? nil : metrics.cluster
+    greeting.hasLog = metrics.lastLogID != nil
     greeting.hasHistory = metrics.lastLogID.nextIndex > 1
     greeting.canBootstrap = isEmpty && isNew && metrics.role == .replica
+    greeting.isJoining = self.standing(in: metrics) == .joining
     (greeting.backup, greeting.lostMajority) = (state.backup, state.lostMajority)
     if await self.node.hasLeaderContact { greeting.leader = self.node.leader?.member }
     return greeting

@@ -13,12 +13,32 @@ enum FormationStep: Hashable, Sendable {
   /// Ask this leader to be added.
   case join(Member)
   case wait(Obstacle)
+  /// These peers belong to a cluster of which no log is left.
+  ///
+  /// They reject every other cluster. A second bootstrap with the same cluster ID would reuse log
+  /// positions that a late message of the first one may still fill.
+  case abandoned([NodeID])
+
+  /// How many rounds in a row must come to this step.
+  ///
+  /// Members that are no peers get the time to say that there is a cluster, and the responses of one
+  /// round may be from before and after a bootstrap.
+  var rounds: Int {
+    switch self {
+    case .bootstrap, .abandoned: 3
+    case .join, .wait: 1
+    }
+  }
 
   /// Decides by the responses of all peers, and the greetings of members that are no peers.
   init(_ own: Greeting, _ responses: [Response], others: [Greeting]) {
     let greetings = responses.compactMap { try? $0.result.get() }
     let members = (greetings + others).filter { $0.cluster != nil }
-    if !members.isEmpty || own.cluster != nil {
+    if !members.isEmpty, greetings.count == responses.count,
+      !(members + [own]).contains(where: { $0.hasLog || $0.leader != nil })
+    {
+      self = .abandoned(Set(members.map(\.member.id)).sorted())
+    } else if !members.isEmpty || own.cluster != nil {
       self = Self.joining(own, members)
     } else if greetings.count < responses.count {
       let reasons = responses.compactMap { address, result -> String? in
@@ -35,6 +55,9 @@ enum FormationStep: Hashable, Sendable {
     let led = members.filter { $0.leader != nil && own.cluster ?? $0.cluster == $0.cluster }
     guard let first = led.first, let leader = first.leader else {
       if let lost = members.lazy.compactMap(\.lostMajority).first { return .wait(.majority(lost)) }
+      if let other = members.first(where: { $0.leader != nil }) {
+        return .conflict("this server and \(other.member) belong to different clusters")
+      }
       return .wait(.init(.notice, "waiting for a leader", "the cluster exists, but has no leader"))
     }
     guard let other = led.first(where: { $0.cluster != first.cluster }) else {

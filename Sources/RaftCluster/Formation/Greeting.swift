@@ -10,10 +10,14 @@ struct Greeting: Hashable, Sendable, Codable {
   var peers: [String]
   /// `nil` if the server is empty.
   var cluster: ClusterID?
+  /// Whether it has a log; a server belongs to a cluster from the first message of a leader on.
+  var hasLog = false
   /// Whether its log has more than the entry of a bootstrap.
   var hasHistory = false
   /// Whether it could bootstrap a cluster.
   var canBootstrap = false
+  /// Whether it wants to be added: it is no member, and was not removed.
+  var isJoining = false
   /// The checksum of the backup that it would restore.
   var backup: UInt64?
   /// The leader, if the server has contact with it.

@@ -13,6 +13,13 @@ struct Obstacle: Hashable, Sendable {
   static let removed = Obstacle(
     .warning, "not a member", "this server was removed: stop it, or empty its directory to rejoin")
 
+  static func abandoned(_ bound: [NodeID]) -> Obstacle {
+    Obstacle(
+      .error, "bootstrap lost",
+      "no peer has an entry of the cluster, since disks were lost: empty the directory of "
+        + "\(bound.map { "node \($0)" }.joined(separator: " and ")) to start a new one")
+  }
+
   static func majority(_ lost: [NodeID]) -> Obstacle {
     Obstacle(
       .error, "majority lost",
