@@ -8,8 +8,8 @@ import RaftSimulator
 /// next one runs.
 ///
 /// Words: the mutant's number, the first seed, how many seeds, the steps of a run, `on` or `off`
-/// for the engine's preconditions, how many seconds of work a run may take, and `engines`, `nodes` or
-/// `coordination`.
+/// for the engine's preconditions, how many seconds of work a run may take, and the kind of run,
+/// such as `engines`.
 @main
 enum Main {
   static func main() {

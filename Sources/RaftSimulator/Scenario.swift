@@ -18,6 +18,9 @@ public struct Scenario: Hashable, Sendable {
     /// Such nodes with the machine of RaftCoordination, and clients that retry their requests, hold
     /// locks and watch keys.
     case coordination
+    /// Servers that form and heal their cluster from a list of peers, and clients that write at any
+    /// of them.
+    case cluster
   }
 
   /// What a run can be made of in part: each has a number, from 1 on in the order in which they
@@ -105,6 +108,7 @@ extension Scenario.Kind {
     case .engines: nil
     case .nodes: "node"
     case .coordination: "coordination"
+    case .cluster: "cluster"
     }
   }
 }

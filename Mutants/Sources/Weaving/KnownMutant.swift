@@ -30,6 +30,7 @@ package struct KnownMutant: Equatable {
   /// The simplest runs that have the changed text, as the simulator names them.
   package var subject: String {
     let modules = Set(self.edits.map { $0.file.split(separator: "/")[1] })
+    if modules.contains("RaftCluster") { return "cluster" }
     if !modules.isDisjoint(with: ["RaftSessions", "RaftCoordination"]) { return "coordination" }
     return modules.contains("Raft") ? "nodes" : "engines"
   }

@@ -28,7 +28,7 @@ struct Workshop {
   private static let modules = [
     "CRaftPlatform", "CRaftChecksum", "RaftPlatform", "RaftConcurrency", "RaftEngine", "Raft",
     "RaftCodec", "RaftMemoryStore", "RaftSessions", "RaftCoordination", "RaftSimulator",
-    "RaftCollections", "RaftJSON",
+    "RaftCollections", "RaftJSON", "RaftCluster",
   ]
 
   init(root: String) throws(MutantError) {

@@ -8,6 +8,7 @@ extension Coverage {
     private let minimum: Int?
     private let ofNodes: Int?
     private let ofCoordination: Int?
+    private let ofCluster: Int?
 
     init(
       _ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, minimum: Int? = 0,
@@ -18,17 +19,20 @@ extension Coverage {
       self.minimum = minimum
       self.ofNodes = ofNodes
       self.ofCoordination = ofNodes.map { _ in 0 }
+      self.ofCluster = ofNodes.map { _ in 0 }
     }
 
-    /// A line that only runs of coordination have.
+    /// A line that only runs of coordination or of clusters have.
     init(
-      _ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, ofCoordination: Int
+      _ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, ofCoordination: Int?,
+      ofCluster: Int? = nil
     ) {
       self.name = name
       self.path = path
       self.minimum = nil
       self.ofNodes = nil
       self.ofCoordination = ofCoordination
+      self.ofCluster = ofCluster
     }
 
     func minimum(of kind: Scenario.Kind) -> Int? {
@@ -36,6 +40,7 @@ extension Coverage {
       case .engines: self.minimum
       case .nodes: self.ofNodes
       case .coordination: self.ofCoordination
+      case .cluster: self.ofCluster
       }
     }
   }
@@ -82,12 +87,14 @@ extension Coverage {
     Row("reads answered", \.readsAnswered, ofNodes: 1000),
     Row("reads by lease", \.readsByLease, minimum: 100, ofNodes: nil),
     Row("reads of followers", \.readsOfFollowers, minimum: nil, ofNodes: 1000),
-    Row("requests doubled", \.requestsDoubled, ofCoordination: 5000),
-    Row("permits held", \.permitsHeld, ofCoordination: 2000),
+    Row("requests doubled", \.requestsDoubled, ofCoordination: 5000, ofCluster: 1000),
+    Row("permits held", \.permitsHeld, ofCoordination: 2000, ofCluster: 200),
     Row("leases lost", \.leasesLost, ofCoordination: 500),
-    Row("fencing tokens refused", \.tokensRefused, ofCoordination: 30),
+    Row("fencing tokens refused", \.tokensRefused, ofCoordination: 30, ofCluster: 200),
     Row("changes watched", \.changesWatched, ofCoordination: 50_000),
     Row("watches too far behind", \.watchGaps, ofCoordination: 20),
+    Row("bootstraps", \.bootstraps, ofCoordination: nil, ofCluster: 50),
+    Row("majorities lost", \.majoritiesLost, ofCoordination: nil, ofCluster: 2),
     Row("histories undecided", \.undecidedHistories),
   ]
 

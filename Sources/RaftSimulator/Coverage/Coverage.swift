@@ -90,6 +90,10 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var changesWatched = 0
   /// Times at which a watch said that its reader was too far behind.
   public internal(set) var watchGaps = 0
+  /// Clusters that servers bootstrapped by themselves.
+  public internal(set) var bootstraps = 0
+  /// Runs that ended with a stopped cluster, because a majority had lost its disks.
+  public internal(set) var majoritiesLost = 0
   /// Runs whose calls were too many for the linearizability checker to decide.
   public internal(set) var undecidedHistories = 0
   /// How often each kind of fault came.

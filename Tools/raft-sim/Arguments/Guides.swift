@@ -32,6 +32,7 @@ extension Guide {
       Option("engine", nil, "Run engines, the protocol alone. This is the default."),
       Option("node", nil, "Run whole nodes."),
       Option("coordination", nil, "Run RaftCoordination with clients that retry, lock and watch."),
+      Option("cluster", nil, "Run servers that form a cluster, lose disks and forward writes."),
       Option("profile", "NAME", "Which faults are injected. Default: chaos.\n\(profiles)"),
       Option("nodes", "N", "How many nodes, 1 to 9. Default: the seed decides."),
       steps,
@@ -79,7 +80,7 @@ extension Guide {
     examples: ["raft-sim shrink 42 --node"])
 
   static let soak = Guide(
-    summary: "Runs new seeds for a long time: engines, nodes and coordination, in all profiles.",
+    summary: "Runs new seeds for a long time: all kinds of runs, in all profiles.",
     options: [
       Option("minutes", "N", "How long to run. Default: 60."),
       Option("first", "SEED", "The first seed. Default: a new one, from the clock."),

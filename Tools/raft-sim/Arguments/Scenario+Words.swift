@@ -13,7 +13,7 @@ extension Scenario {
   }
 
   init(seed: UInt64, _ words: Arguments) throws(UsageError) {
-    let flags = ["engine", "node", "coordination"].filter { words.has($0) }
+    let flags = ["engine", "node", "coordination", "cluster"].filter { words.has($0) }
     guard flags.count <= 1 else {
       throw UsageError("a run is of one kind, not both --\(flags[0]) and --\(flags[1])")
     }
@@ -21,6 +21,7 @@ extension Scenario {
       switch flags.first {
       case "node": .nodes
       case "coordination": .coordination
+      case "cluster": .cluster
       default: .engines
       }
     self.init(seed: seed, kind: kind)

@@ -15,6 +15,8 @@ final class NodeCluster: @unchecked Sendable {
   private var leaders: [Term: NodeID] = [:]
   /// Told of every node that ends, where a transcript is played.
   var onEnd: ((NodeStation, NodeFailure?) -> Void)?
+  /// Told of every new state of a node.
+  var onChange: ((NodeStation, Metrics) -> Void)?
 
   init(world: NodeWorld, interposer: (any NodeInterposer)?) {
     self.world = world
@@ -61,6 +63,9 @@ final class NodeCluster: @unchecked Sendable {
     station.lives += 1
     let life = NodeLife(station: station, number: station.lives, node: node)
     reference.life = life
+    if self.world.scenario.kind == .cluster {
+      life.server = SimulatedServer(node, transport: transport)
+    }
     node.observeInputs { [weak life] input in
       guard let life, !life.isDead, input.isOwnAffair else { return }
       life.station.world.note(.input, life.station.id, PlainWords.of(input))
@@ -179,6 +184,7 @@ final class NodeCluster: @unchecked Sendable {
       let state = TraceRecord.NodeState(metrics)
       self.world.note(.state, station.id, state.line, state: state)
       life.seen = metrics
+      self.onChange?(station, metrics)
     }
   }
 

@@ -3,6 +3,8 @@ import Raft
 /// What goes wrong in a run: one fault after the other, each undone after a while.
 final class NodeFaults: @unchecked Sendable {
   private let play: NodePlay
+  /// Causes a fault in its own way, or returns `false`.
+  private let replacement: (NodeFault, NodeStation) -> Bool
   private var isHealing = false
   private var underWay = 0
   /// How many calls for another membership are not answered.
@@ -13,8 +15,10 @@ final class NodeFaults: @unchecked Sendable {
   private var world: NodeWorld { self.play.world }
   private var cluster: NodeCluster { self.play.cluster }
 
-  init(_ play: NodePlay) {
+  init(_ play: NodePlay, replacing: @escaping (NodeFault, NodeStation) -> Bool = { _, _ in false })
+  {
     self.play = play
+    self.replacement = replacing
   }
 
   /// Makes trouble until the scenario's steps are used up.
@@ -57,6 +61,7 @@ final class NodeFaults: @unchecked Sendable {
 
   private func cause(_ fault: NodeFault, at chosen: NodeStation) {
     let station = fault.isOfLeader ? self.cluster.leader ?? chosen : chosen
+    guard !self.replacement(fault, station) else { return }
     switch fault {
     case .crash, .crashLeader: self.crash(station)
     case .powerCut: for station in self.cluster.stations { self.crash(station) }

@@ -49,13 +49,13 @@ final class NodePlay: @unchecked Sendable {
     for station in self.cluster.stations where station.life == nil { self.cluster.start(station) }
   }
 
-  private func enter(_ phase: String) {
+  func enter(_ phase: String) {
     self.phase = phase
     self.world.note(.fault, "the run comes to its \(phase)")
   }
 
   /// Waits for a condition within the liveness deadline; fails the run otherwise.
-  private func wait(
+  func wait(
     for what: @autoclosure () -> String, _ isMet: () async -> Bool
   ) async -> Bool {
     let deadline = self.world.now + self.world.profile.liveness.nanoseconds
@@ -172,7 +172,7 @@ final class NodePlay: @unchecked Sendable {
     if let broken = wish ?? nil { self.world.fail(broken.property, broken.evidence) }
   }
 
-  private var isConverged: Bool {
+  var isConverged: Bool {
     let leaders = self.cluster.running.compactMap { $0.life?.node.metrics }
       .filter { $0.state == .leader }
     guard leaders.count == 1, leaders[0].hasQuorumContact,
@@ -185,7 +185,7 @@ final class NodePlay: @unchecked Sendable {
     }
   }
 
-  private func shutDown() async {
+  func shutDown() async {
     await withDiscardingTaskGroup { group in
       for station in self.cluster.stations {
         group.addTask { await self.cluster.stop(station) }

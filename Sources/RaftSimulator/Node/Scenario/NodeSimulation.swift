@@ -66,6 +66,11 @@ public struct NodeSimulation {
       profile.witnesses = Plan.witnesses(
         of: scenario, nodeCount: count, voterCount: profile.founderCount)
     }
+    if scenario.kind == .cluster {
+      // The initial members are the peers, and at most one further server joins them.
+      profile.founderCount = max(profile.founderCount, profile.nodeCount - 1)
+      (profile.witnesses, profile.leadershipRule) = ([], .manyPerTerm)
+    }
     self.profile = profile
     self.interposer = interposer
     self.guests = guests
@@ -90,7 +95,13 @@ public struct NodeSimulation {
         play.cluster.look()
         return world.violation == nil
       },
-      body: { await play.run() })
+      body: {
+        if world.scenario.kind == .cluster {
+          await ClusterPlay(play).run()
+        } else {
+          await play.run()
+        }
+      })
     if world.violation == nil { Self.judge(ending, play, executor) }
     world.coverage.simulatedTime = executor.now
     return SimulationReport(

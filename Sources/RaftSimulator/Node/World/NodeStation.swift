@@ -67,6 +67,8 @@ final class NodeLife: @unchecked Sendable {
   let station: NodeStation
   let number: Int
   let node: RaftNode<SimulatedMachine>
+  /// `nil` unless servers form the cluster themselves.
+  var server: SimulatedServer?
   /// Cut from disk and network: nothing that it does is seen any more.
   var isDead = false
   /// Whether its `run()` has returned.
@@ -85,6 +87,7 @@ final class NodeLife: @unchecked Sendable {
 
   func end() {
     self.hasEnded = true
+    self.server.take()?.stop()
     let waiters = self.waiters
     self.waiters = []
     for waiter in waiters { waiter.resume() }

@@ -144,6 +144,9 @@ final class NodeWorld: @unchecked Sendable {
 
   // MARK: State-machine safety
 
+  /// Every command that was applied anywhere, in the order of the log.
+  var appliedCommands: [AppliedCommand] { self.agreed.compactMap { $0 } }
+
   /// A machine applied a command: every machine must apply this one at this index.
   func noteApplied(_ command: AppliedCommand, on id: NodeID) {
     let place = Int(command.logID.index.rawValue)

@@ -121,7 +121,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     }
   }
 
-  private func exchange<Response: Sendable>(
+  func exchange<Response: Sendable>(
     _ message: Message, within limit: Duration, _ delivery: @escaping Delivery<Response>
   ) async throws(TransportError) -> Response {
     let result = await withUnsafeContinuation {

@@ -25,7 +25,7 @@ struct SimulatedMachine: SynchronousStateMachine {
   }
 
   /// What the writer is told: where its command stands, and what the register held before.
-  struct Response: Hashable, Sendable {
+  struct Response: Hashable, Sendable, Codable {
     let index: LogIndex
     let isEffective: Bool
     let found: UInt64

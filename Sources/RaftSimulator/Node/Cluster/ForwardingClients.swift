@@ -1,0 +1,133 @@
+import Raft
+import RaftCluster
+import RaftCoordination
+
+/// Clients that write at any server: plainly, with idempotency keys, and under fences.
+final class ForwardingClients: @unchecked Sendable {
+  private let play: NodePlay
+  var shallEnd = false
+  private(set) var running = 0
+  /// The servers that have acknowledged a write.
+  var served: Set<NodeID> = []
+  /// The fencing tokens that clients got.
+  private var tokens: [UInt64] = []
+  /// The token of each fenced write, and the greatest that was granted when it began.
+  private var fences: [UInt64: (token: UInt64, newest: UInt64)] = [:]
+
+  private static let lock = "job"
+  private var world: NodeWorld { self.play.world }
+
+  init(_ play: NodePlay) {
+    self.play = play
+  }
+
+  func start() {
+    for client in 1...self.world.profile.clientCount {
+      self.spawn { await self.run(client) }
+    }
+  }
+
+  private func spawn(_ body: @escaping @Sendable () async -> Void) {
+    self.running += 1
+    Task {
+      await body()
+      self.running -= 1
+    }
+  }
+
+  private func run(_ client: Int) async {
+    for number in stride(from: client, to: .max, by: self.world.profile.clientCount) {
+      var dice = Dice(seed: self.world.scenario.seed, .request, number)
+      await self.world.sleep(for: dice.draw(0...100_000_000))
+      guard !self.shallEnd else { return }
+      if self.world.isChaotic {
+        self.world.pieces[.request] = max(self.world.pieces[.request], number)
+        guard self.world.scenario.requests.admits(number) else { continue }
+      }
+      guard let life = self.server(&dice) else { continue }
+      switch dice.below(10) {
+      case 0..<4:
+        // Concurrent writes share a batch.
+        for seed in (0..<dice.below(3)).map({ _ in dice.next() }) {
+          self.spawn { await self.write(by: client, at: life, seed: seed) }
+        }
+        await self.write(by: client, at: life, seed: dice.next())
+      case 4..<8: await self.write(by: client, at: life, isKeyed: true, seed: dice.next())
+      case 8: await self.writeUnderLock(by: client, at: life, seed: dice.next())
+      default:
+        // A former holder that has not noticed the end of its lease.
+        guard let token = self.tokens.suffix(dice.number(in: 1...2)).first else { continue }
+        await self.write(
+          by: client, at: life, isKeyed: dice.isHeads(), token: token, seed: dice.next())
+      }
+    }
+  }
+
+  private func server(_ dice: inout Dice) -> NodeLife? {
+    let running = self.play.cluster.running
+    return running.isEmpty ? nil : dice.pick(running).life
+  }
+
+  private func writeUnderLock(by client: Int, at life: NodeLife, seed: UInt64) async {
+    try? await life.server?.forwarding.coordination.withLock(
+      Self.lock, lease: .milliseconds(400), within: .milliseconds(500)
+    ) { token in
+      self.world.coverage.permitsHeld += 1
+      self.tokens.append(token)
+      await self.write(by: client, at: life, token: token, seed: seed)
+    }
+  }
+
+  /// Writes one command; with a key, it is sent to several servers, even after a success.
+  private func write(
+    by client: Int, at first: NodeLife, isKeyed: Bool = false, token: UInt64? = nil, seed: UInt64
+  ) async {
+    var dice = Dice(seed: seed)
+    self.play.lastValue += 1
+    let command = SimulatedCommand(
+      value: self.play.lastValue, key: dice.below(SimulatedMachine.keyCount), expected: nil)
+    if let token { self.fences[command.value] = (token, self.tokens.max() ?? 0) }
+    let call = self.play.book.begin(.write([command]), by: client, at: first.station.id)
+    var (response, isUncertain): (SimulatedMachine.Response?, Bool) = (nil, false)
+    for attempt in 0..<(isKeyed ? dice.number(in: 1...3) : 1) {
+      guard let life = attempt == 0 ? first : self.server(&dice), let server = life.server else {
+        continue
+      }
+      if attempt > 0 { self.world.coverage.requestsDoubled += 1 }
+      do throws(ClusterError) {
+        let new = try await server.forwarding.write(
+          command, key: isKeyed ? "key \(command.value)" : nil,
+          fence: token.map { .init(name: Self.lock, token: $0) },
+          within: .milliseconds(dice.pick([10, 100, 500, 2000])))
+        if let response, response != new {
+          self.world.fail(.clientOracle, "\(command) returns \(response), and its retry \(new)")
+        }
+        response = new
+        self.served.insert(life.station.id)
+      } catch {
+        isUncertain = isUncertain || error.mayHaveTakenEffect
+        switch error.kind {
+        case .unavailable, .overloaded, .tooLarge, .outcomeUnknown: break
+        case .lockLost where token != nil && response == nil: self.world.coverage.tokensRefused += 1
+        default: self.world.fail(.clientOracle, "\(command) at node \(life.station.id): \(error)")
+        }
+      }
+    }
+    self.play.book.end(
+      call, response.map { .written([$0]) } ?? (isUncertain ? .unknown : .refused(.noQuorum)))
+  }
+
+  /// Checks all calls against the commands that were applied.
+  func violation(in lines: [SimulatedMachine.Line]) -> Finding? {
+    var greatest: UInt64 = 0
+    for line in lines {
+      guard let (token, newest) = self.fences[line.command.value] else { continue }
+      greatest = max(greatest, newest, token)
+      guard token < greatest else { continue }
+      return Finding(
+        .invariant, "\(line.command) with token \(token) was applied after the grant of \(greatest)"
+      )
+    }
+    return NodeChecks(lines: lines, calls: self.play.book.calls).violation()
+  }
+}

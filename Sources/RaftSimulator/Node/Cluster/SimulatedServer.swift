@@ -1,0 +1,103 @@
+import Raft
+import RaftCluster
+
+/// What a `RaftServer` runs beside its node, for one life of that node.
+final class SimulatedServer: Sendable {
+  let formation: Formation<SimulatedMachine>
+  let forwarding: Forwarding<SimulatedMachine>
+  let administration: Administration<SimulatedMachine>
+  private let task: Task<Void, Never>
+
+  /// Starts it; the node must not run yet.
+  init(_ node: RaftNode<SimulatedMachine>, transport: SimulatedTransport) {
+    let world = transport.network.world
+    let peers = (1...world.profile.founderCount).map { world.profile.member(NodeID(UInt64($0))) }
+    let logger = NodeLogger { [id = node.id] record in
+      guard !transport.life.isDead else { return }
+      world.note(.command, id, "log (\(record.message): \(record.fields["reason"] ?? "-"))")
+    }
+    let formation = Formation(
+      node, as: world.profile.member(node.id), peers: peers.map(\.address), caller: transport,
+      logger: logger)
+    let forwarding = Forwarding(node, caller: transport, seed: world.next())
+    (self.formation, self.forwarding) = (formation, forwarding)
+    self.administration = Administration(node, caller: transport)
+    self.task = Task {
+      await withDiscardingTaskGroup { group in
+        group.addTask { await forwarding.run() }
+        group.addTask { await formation.run() }
+      }
+    }
+  }
+
+  func stop() {
+    self.task.cancel()
+    self.forwarding.close()
+  }
+
+  fileprivate func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    if let response = try await self.forwarding.respond(to: request) { return response }
+    if let response = try await self.formation.respond(to: request) { return response }
+    return try await self.administration.respond(to: request)
+  }
+}
+
+/// Service calls have the faults of all messages. They use connections of their own, so some are
+/// also late, lost or repeated while the protocol's messages arrive.
+extension SimulatedTransport: ServiceCaller {
+  func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    let world = self.network.world
+    let id = NodeID(UInt64(address.drop { !$0.isNumber }) ?? 0)
+    let station = self.network.station(of: id)
+    let isCut = self.life.life.map { self.network[$0.station.id, id].isCut } ?? true
+    if station.life == nil || isCut, world.happens(500) {
+      await world.sleep(for: world.draw(world.profile.networkDelay))
+      throw .unreachable("injected: no connection")
+    }
+    let request = ServiceRequest(name: name, body: body)
+    let connection = SimulatedConnection(network: self.network, life: self.life, to: id)
+    // Only transcripts look at the kind.
+    let response: Response = try await connection.exchange(
+      .init(.read, "\(name) call", "\(body.count) bytes"), within: limit
+    ) { _, reply in
+      guard let server = station.life?.server else { return }
+      Task { reply(.success(await Self.deliver(request, to: server, world))) }
+    }
+    guard let bytes = response.bytes else { throw .connectionLost("injected: lost") }
+    return bytes
+  }
+
+  private struct Response: CustomStringConvertible {
+    /// `nil` if the connection broke.
+    var bytes: [UInt8]?
+
+    var description: String { self.bytes.map { "\($0.count) bytes" } ?? "connection lost" }
+  }
+
+  private static func deliver(
+    _ request: ServiceRequest, to server: SimulatedServer, _ world: NodeWorld
+  ) async -> Response {
+    func happens() -> Bool {
+      world.isChaotic && world.scenario.profile != .calm && world.happens(20)
+    }
+    if happens() {
+      world.coverage.messagesDuplicated += 1
+      Task {
+        await world.sleep(for: world.draw(0...1_500_000_000))
+        _ = try? await server.respond(to: request)
+      }
+    }
+    if happens() { await world.sleep(for: world.draw(0...500_000_000)) }
+    if happens() { return Response() }
+    do {
+      let bytes = try await server.respond(to: request)
+      if happens() { await world.sleep(for: world.draw(0...500_000_000)) }
+      return Response(bytes: happens() ? nil : bytes)
+    } catch {
+      world.fail(.soundCommands, "the call '\(request.name)' is rejected: \(error)")
+      return Response()
+    }
+  }
+}

@@ -1,0 +1,36 @@
+import TestPace
+import Testing
+
+@testable import RaftSimulator
+
+@Suite("Simulated runs of formation and forwarded writes", .longRun, .serialized)
+struct ClusterRunTests {
+  private static func run(_ seed: UInt64, _ profile: Profile, steps: Int) -> SimulationReport {
+    var scenario = Scenario(seed: seed, kind: .cluster, steps: steps)
+    scenario.profile = profile
+    let report = NodeSimulation(scenario).run()
+    if let violation = report.violation { fatalError("\(violation)") }
+    return report
+  }
+
+  @Test("Some seeds break no rule, and reach lost disks, retries and fences", .exitsProcess)
+  func seeds() async {
+    await #expect(processExitsWith: .success) {
+      SimulatedExecutor.install()
+      var met = Coverage()
+      // In seed 14 the only log of the first bootstrap is lost.
+      for seed: UInt64 in [1, 4, 14] { met.add(Self.run(seed, .wipes, steps: 10_000).coverage) }
+      met.add(Self.run(9, .chaos, steps: 20_000).coverage)
+      #expect(met.bootstraps >= 4 && met.wipes > 3 && met.majoritiesLost > 0)
+      #expect(met.writesAcknowledged > 100 && met.requestsDoubled > 50 && met.tokensRefused > 0)
+    }
+  }
+
+  @Test("The same seed gives the same run", .exitsProcess)
+  func repeatable() async {
+    await #expect(processExitsWith: .success) {
+      SimulatedExecutor.install()
+      #expect(Self.run(5, .chaos, steps: 5000) == Self.run(5, .chaos, steps: 5000))
+    }
+  }
+}
