@@ -52,7 +52,7 @@ help:
 	@echo "make fix       lay out the Swift sources anew"
 	@echo "make demo      a cluster that loses its leader and no data: swift run raft-kv demo"
 	@echo "make rehearse  a sharded store under 20 runs of troubles: swift run sensor-fleet verify"
-	@echo "make chaos     50 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
+	@echo "make chaos     80 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
 	@echo "make clean     remove everything that was built"
 
 verify: lint manifest scripts links build test examples release interface upgrade mutants-check
@@ -171,6 +171,7 @@ chaos:
 	$(SWIFT) build -c release --product raft-faults
 	$(SWIFT) build -c release --product raft-chaos
 	.build/release/raft-chaos run --rounds 50
+	.build/release/raft-chaos run --self-healing --rounds 30
 	.build/release/raft-chaos flips --count 60
 
 upgrade: build
