@@ -203,7 +203,8 @@ let package = Package(
       on: [
         "RaftCollections", "Raft", "RaftMemoryStore", "RaftFileStore", "RaftHTTP",
         "RaftHTTPTransport", "RaftTCPTransport", "RaftJSON", "RaftConcurrency", "RaftCommandLine",
-        "RaftServing", "RaftService", "RaftSessions", "CRaftMemory", .rocksDB("RaftRocksDBStore"),
+        "RaftServing", "RaftService", "RaftSessions", "RaftFiles", "CRaftMemory",
+        .rocksDB("RaftRocksDBStore"),
       ]),
     program(
       "raft-bench",
@@ -223,7 +224,7 @@ let package = Package(
       "raftctl",
       on: [
         "Raft", "RaftFileStore", "RaftHTTPTransport", "RaftJSON", "RaftCommandLine", "RaftServing",
-        "RaftConcurrency", "RaftHTTP", "RaftService",
+        "RaftConcurrency", "RaftHTTP", "RaftService", "RaftCluster",
       ]),
     // Examples.
     module("SensorFleetModel", on: ["RaftJSON"], in: "Examples/SensorFleet"),

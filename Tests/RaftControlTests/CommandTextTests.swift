@@ -49,6 +49,20 @@ struct CommandTextTests {
     #expect(row(2, []).hasSuffix("f553455353494f4e02\n"))
   }
 
+  @Test("Forwarded commands show their key, their lock and the command inside")
+  func envelopes() {
+    let line = self.line { writer in
+      writer.write(PayloadReader.envelopeMark)
+      writer.write([3] + [UInt8](repeating: 0, count: 16))
+      writer.write("k")
+      writer.write([UInt8](repeating: 0, count: 16))
+      writer.write("l")
+      writer.write(UInt64(5))
+      writer.encode([7])
+    }
+    #expect(line.row(showing: 48).hasSuffix(#"  forwarded, key "k", lock "l", token 5: [7]\#n"#))
+  }
+
   @Test("Deep and long commands are cut, and bytes that only begin like one stay hexadecimal")
   func bounds() {
     let deep = self.line {

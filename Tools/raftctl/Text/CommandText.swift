@@ -1,14 +1,33 @@
 import Raft
+import RaftCluster
 
 /// Shows commands in the library's own layouts, which FORMATS.md describes, as text.
 enum CommandText {
   private static let sessionMagic = [0xF5] + Array("SESSION".utf8)
 
-  /// The text of a `Codable` or session command; `nil` for other bytes.
+  /// The text of a `Codable`, session or forwarded command; `nil` for other bytes.
   ///
-  /// `other` shows a command of another layout inside a session command.
+  /// `other` shows a command of another layout inside the latter two.
   static func of(
     _ payload: ArraySlice<UInt8>, byteLimit: Int, other: (ArraySlice<UInt8>) -> String
+  ) -> String? {
+    var wrapper = PayloadReader(payload)
+    if wrapper.isEnvelope, let envelope = try? WriteEnvelope(from: &wrapper) {
+      // Envelopes are not nested, however the command begins.
+      let command = payload.suffix(wrapper.count)
+      let text = Self.unwrapped(command, byteLimit, other) ?? other(command)
+      let parts = [
+        envelope.coordination == nil ? "forwarded" : "coordination",
+        envelope.key.map { "key \(other(Array($0.text.utf8)[...]))" },
+        envelope.fence.map { "lock \(other(Array($0.name.utf8)[...])), token \($0.token)" },
+      ]
+      return "\(parts.compactMap { $0 }.joined(separator: ", ")): \(text)"
+    }
+    return Self.unwrapped(payload, byteLimit, other)
+  }
+
+  private static func unwrapped(
+    _ payload: ArraySlice<UInt8>, _ byteLimit: Int, _ other: (ArraySlice<UInt8>) -> String
   ) -> String? {
     guard payload.starts(with: Self.sessionMagic) else { return Self.value(payload, byteLimit) }
     var reader = PayloadReader(payload.dropFirst(Self.sessionMagic.count))
