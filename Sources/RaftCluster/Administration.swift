@@ -5,6 +5,8 @@ package struct Administration<Machine: StateMachine>: Sendable {
   /// Each can be repeated without harm.
   package enum Request: Hashable, Sendable, Codable {
     case remove(NodeID)
+    /// Makes a voter a learner.
+    case demote(NodeID)
     /// Without a target, it is done when `from` no longer leads.
     case transfer(to: NodeID?, from: NodeID?)
   }
@@ -27,7 +29,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
   package func perform(_ request: Request, within limit: Duration) async throws(ClusterError) {
     let deadline = self.node.clock.now() + limit
     var isUncertain = false
-    while let error = await self.send(request) {
+    while let error = await self.send(request, until: deadline) {
       isUncertain = isUncertain || error.mayHaveTakenEffect
       guard error.isTransient, !Task.isCancelled, self.node.metrics.failure == nil,
         self.node.clock.now() < deadline
@@ -36,18 +38,23 @@ package struct Administration<Machine: StateMachine>: Sendable {
     }
   }
 
-  private func send(_ request: Request) async -> ClusterError? {
+  private func send(_ request: Request, until deadline: Instant) async -> ClusterError? {
+    // The last attempt must not be too short to learn why the request fails.
+    let rest = max(deadline - self.node.clock.now(), .milliseconds(500))
     let metrics = self.node.metrics
     // A member that has removed itself may not hear of the next leader.
     if request == .remove(metrics.id), metrics.removedAt != nil { return nil }
-    guard metrics.state != .leader else { return await self.carryOut(request) }
+    guard metrics.state != .leader else {
+      return await self.carryOut(request, within: min(rest, Self.attempt))
+    }
     guard let leader = self.node.leader?.member else {
       return ClusterError(.unavailable, "no leader is known")
     }
     do throws(TransportError) {
       return try await self.caller.call(
         Self.call, with: Call(cluster: metrics.cluster, request: request), at: leader.address,
-        member: leader.id, within: Self.attempt * 2 + self.node.configuration.electionTimeoutMax)
+        member: leader.id,
+        within: min(rest, Self.attempt * 2 + self.node.configuration.electionTimeoutMax))
     } catch {
       let message = "the leader \(leader): \(error)"
       switch error {
@@ -65,24 +72,30 @@ package struct Administration<Machine: StateMachine>: Sendable {
     guard call.cluster == self.node.metrics.cluster else {
       return [UInt8](encoding: ClusterError(.unavailable, "another cluster has that address"))
     }
-    return [UInt8](encoding: await self.carryOut(call.request))
+    return [UInt8](encoding: await self.carryOut(call.request, within: Self.attempt))
   }
 
-  private func carryOut(_ request: Request) async -> ClusterError? {
+  private func carryOut(_ request: Request, within limit: Duration) async -> ClusterError? {
     guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
     switch request {
-    case .remove(let id):
+    case .remove(let id), .demote(let id):
       guard await self.hasQuorum(without: id) else {
         return ClusterError(
           .unavailable, "without node \(id), too few voters would respond for a majority")
       }
-      do { try await self.node.removeMember(id, within: Self.attempt) } catch {
+      do throws(MembershipChangeError) {
+        if request == .remove(id) {
+          try await self.node.removeMember(id, within: limit)
+        } else {
+          try await self.node.changeMembership(.removeVoters([id]), removedVoters: .becomeLearners)
+        }
+      } catch {
         return ClusterError(error)
       }
     case .transfer(let target, let former):
       let id = self.node.id
       guard target.map({ $0 != id }) ?? (former ?? id == id) else { return nil }
-      do { try await self.node.transferLeadership(to: target, within: Self.attempt) } catch {
+      do { try await self.node.transferLeadership(to: target, within: limit) } catch {
         return ClusterError(error)
       }
     }

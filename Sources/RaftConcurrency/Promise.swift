@@ -47,6 +47,8 @@ package final class Promise<Value: Sendable>: Sendable {
 
   /// Waits for the value; `nil` after the limit, or if the task is cancelled.
   package func value(within limit: Duration) async -> Value? {
+    // The clock traps on durations of centuries.
+    let limit = min(max(limit, .zero), .seconds(1 << 31))
     _ = await self.race { try? await ContinuousClock().sleep(for: limit) }
     return self.current
   }

@@ -18,7 +18,9 @@ extension RaftServer {
   public func write(
     _ command: Machine.Command, key: String? = nil, within limit: Duration = .seconds(10)
   ) async throws(ClusterError) -> Machine.Response {
-    try await self.forwarding.write(command, key: key, within: limit)
+    do { return try await self.forwarding.write(command, key: key, within: limit) } catch {
+      throw self.explained(error)
+    }
   }
 
   /// Reads this server's machine, which shows every write that any server has acknowledged.
@@ -38,7 +40,17 @@ extension RaftServer {
     _ consistency: ReadConsistency, within limit: Duration = .seconds(10),
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
-    try await self.node.read(consistency, retryingFor: limit, body)
+    do { return try await self.node.read(consistency, retryingFor: limit, body) } catch {
+      throw self.explained(error)
+    }
+  }
+
+  /// Names the lasting cause of a timeout, if the server knows one.
+  private func explained(_ error: ClusterError) -> ClusterError {
+    guard error.kind == .unavailable || error.kind == .outcomeUnknown,
+      let cause = self.node.metrics.pause?.description ?? self.formation.obstacle
+    else { return error }
+    return ClusterError(error.kind, cause)
   }
 
   /// Removes a member, from any server; nothing happens if it is none.
@@ -61,10 +73,14 @@ extension RaftServer {
 
   /// Bootstraps a cluster of these voters, for servers without peers; several of them may call it.
   ///
+  /// - Returns: `false` if no majority of them agrees yet; the server then keeps trying while it runs.
   /// - Throws: `BootstrapError.notAllowed` also if another member responds that the cluster exists.
-  package func bootstrap(with members: [Member]) async throws(BootstrapError) {
+  package func bootstrap(with members: [Member]) async throws(BootstrapError) -> Bool {
     try await self.formation.bootstrap(with: members)
   }
+
+  /// Whether this server has applied a write with this idempotency key, which has not expired.
+  package func remembers(key: String) async -> Bool { await self.forwarding.remembers(key: key) }
 
   /// Adds to the metadata with which the server joins; call it before the server runs.
   package func describe(_ metadata: [String: String]) { self.formation.describe(metadata) }

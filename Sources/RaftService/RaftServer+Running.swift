@@ -176,11 +176,28 @@ extension RaftServer {
     return try await self.administration.respond(to: request)
   }
 
-  /// Waits until the other voters are a quorum; without one, the server could never be rebuilt.
+  /// Waits until the other voters are a quorum, and has the leader take this server's vote.
+  ///
+  /// Otherwise several servers with corrupt data could give it up at once, and lose their majority.
   private func becomesDispensable() async -> Bool {
-    await self.node.watch(\.effectiveMembership).contains { [id = self.node.id] logged in
-      logged.membership?.isQuorum { $0 != id } == true
+    let id = self.node.id
+    // A removed server would come back with its empty directory.
+    while await self.node.watch(\.server).contains(where: { server in
+      server.removedAt == nil
+        && server.effectiveMembership.membership.map { $0.isMember(id) && $0.isQuorum { $0 != id } }
+          == true
+    }) {
+      do throws(ClusterError) {
+        try await self.administration.perform(.demote(id), within: .seconds(1))
+        return true
+      } catch {
+        // The leader of an earlier release cannot do that.
+        if error.kind == .unsupported { return true }
+      }
+      await self.node.clock.sleep(for: .milliseconds(200))
+      guard !Task.isCancelled, self.node.metrics.failure == nil else { break }
     }
+    return false
   }
 
   private func settleRelocation() async {

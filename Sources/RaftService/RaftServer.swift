@@ -17,8 +17,8 @@ import RaftTCPTransport
 /// ```
 ///
 /// Messages travel over `RaftTCPTransport`. A server that is created from a directory uses
-/// `RaftFileStore`, and its commands must be 1 KiB shorter than 64 MiB. For other stores and limits,
-/// pass the stores and ``ServerOptions``.
+/// `RaftFileStore`, and `Configuration.writeBytesMax` can be raised to 1 KiB less than 64 MiB. For other
+/// stores and limits, pass the stores and ``ServerOptions``.
 public final class RaftServer<Machine: StateMachine>: Sendable {
   /// The node, for its metrics and events, and for all requests that only the leader takes.
   public let node: RaftNode<Machine>
@@ -193,7 +193,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       let isAlone = peers.isEmpty && options.restore != nil
       self.formation = Formation(
         node, as: self.member, peers: isAlone ? [self.member.address] : peers, caller: transport,
-        logger: logger)
+        logger: logger, hadData: options.isRebuilding)
     } catch {
       await logStore.close()
       await opened?.close()

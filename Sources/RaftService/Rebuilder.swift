@@ -1,5 +1,4 @@
 public import Raft
-import RaftSockets
 
 /// Replaces the corrupt file store of a server with a copy from the cluster, without an operator.
 ///
@@ -74,12 +73,8 @@ public struct Rebuilder: Sendable {
   /// neither bootstraps one nor restores a backup.
   public func prepare(_ options: inout ServerOptions) {
     options.stopsOnCorruption = true
-    guard self.isRebuilding, let own = try? options.announcedAddress(),
-      let peers = try? options.peerAddresses()
-    else { return }
-    // Only the listed servers take part in a bootstrap, and only if their lists are equal.
-    options.peers = peers.filter { $0 != "\(own)".lowercased() }
-    options.restore = nil
+    options.isRebuilding = self.isRebuilding
+    if options.isRebuilding { options.restore = nil }
   }
 
   /// If a server with ``ServerOptions/peers`` is being rebuilt, waits until it has rejoined by itself.

@@ -1,6 +1,6 @@
 public import Raft
+import RaftCluster
 import RaftFileStore
-import RaftSessions
 public import RaftSockets
 public import RaftTCPTransport
 
@@ -49,10 +49,12 @@ public struct ServerOptions: Sendable {
   /// Whether the server stops with `NodeFailure.storage` as soon as the file store's scrubber finds
   /// corruption, so that a ``Rebuilder`` can replace the data; otherwise it only logs an error.
   ///
-  /// A server whose vote every quorum needs does not stop.
+  /// It first gives up its vote, and so keeps running while the other voters are no working majority.
   public var stopsOnCorruption = false
   /// Whether the server raises the process's limit of open files to the hard limit.
   public var raisesDescriptorLimit = true
+  /// Whether the server is empty only because a ``Rebuilder`` has moved its data aside.
+  var isRebuilding = false
 
   /// The default settings for a server that listens at this `host:port`.
   public init(address: String) {
@@ -105,12 +107,12 @@ public struct ServerOptions: Sendable {
 
   /// The node ID of a server that was given none.
   ///
-  /// It is the server's position in ``peers``, from 1. A further server's ID is a number from 1000 to
-  /// 2^32 that depends only on its address, and stays with its directory when it becomes a peer.
+  /// It is the server's position in ``peers``, from 1. A further server's ID depends only on
+  /// its address, and stays with its directory when it becomes a peer.
   @usableFromInline
   package func nodeID(in directory: String? = nil) throws(TCPTransportError) -> NodeID {
     let own = "\(try self.announcedAddress())".lowercased()
-    let derived = NodeID(1000 + Array(own.utf8).withUnsafeBytes(Fingerprint.of) % (1 << 32 - 1000))
+    let derived = NodeID(derivedFrom: own)
     guard let position = try self.peerAddresses().firstIndex(of: own),
       directory.flatMap(FileStore.node(in:)) != derived
     else { return derived }

@@ -32,6 +32,17 @@ where Machine.Response: Codable {
   /// How many sessions there are, with ended ones that are not removed yet.
   public var sessionCount: Int { self.table.count }
 
+  /// Whether the command is a lookup or a retry, which does not reach the machine.
+  package func skips(_ command: SessionCommand<Machine.Command>) -> Bool {
+    guard case .once(_, let place) = command else { return false }
+    let id = place.session.rawValue
+    guard let session = self.table.parts[SessionTable<Machine.Response>.part(of: id)][id] else {
+      return true
+    }
+    return place.isLookup || place.serial < session.settled
+      || session.answers.contains { $0.serial == place.serial }
+  }
+
   /// The machine's digest; a `Codable` machine without one is compared as it is without sessions.
   public var digest: UInt64? { self.wrapped.digest }
 

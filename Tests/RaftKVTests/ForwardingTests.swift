@@ -98,6 +98,23 @@ struct ForwardingTests {
       #expect(try await isTaken(#"{"Delete":{"key":"a"}}"#, at: 2))
       #expect(try await isTaken(#"{"Delete":{"key":"b"}}"#, at: 1))
       #expect(try await isTaken(Self.set("c", 435), at: 2))
+
+      // A retry gets its first response, although the command would no longer fit.
+      #expect(try await isTaken(#"{"Delete":{"key":"c"}}"#, at: 2))
+      let opened = try await servers[1].ask("/write", #"{"OpenSession":{}}"#).body
+      let session = try JSONDocument(opened).root["Ok"]["data"]["session"].uint64()
+      let once =
+        #"{"Once":{"session":\#(session),"serial":1,"settled":0,"command":\#(Self.set("d"))}}"#
+      func write() async throws -> [String] {
+        try await [
+          servers[1].ask("/write", Self.set("d"), headers: ["Idempotency-Key": "k"]).text,
+          servers[1].text("/write", once),
+        ]
+      }
+      #expect(try await write().allSatisfy { $0.hasPrefix(#"{"Ok":"#) })
+      #expect(try await isTaken(#"{"Delete":{"key":"d"}}"#, at: 2))
+      #expect(try await isTaken(Self.set("c", 435), at: 2))
+      #expect(try await write().allSatisfy { $0.hasPrefix(#"{"Ok":"#) })
     }
   }
 

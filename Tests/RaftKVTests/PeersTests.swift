@@ -170,6 +170,30 @@ struct PeersTests {
     }
   }
 
+  @Test("An /init that waits for a majority survives a restart")
+  func pendingInit() async throws {
+    try await Trio.with { trio in
+      let servers = trio.servers.prefix(2).enumerated().map { number, server in
+        let place = ServerPlace(api: server.api, raft: server.raft, data: server.data)
+        return ServerProcess(number + 1, at: place) { $0.serve(Program.path, id: number + 1) }
+      }
+      let members = trio.servers.enumerated().map {
+        #"[\#($0 + 1),{"raft_addr":"\#($1.raft)","data":"\#($1.api)"}]"#
+      }
+      let result = await outcome {
+        try await servers[0].start()
+        let body = "[\(members.joined(separator: ","))]"
+        #expect(await trio.ask(servers[0], "/init", body) == #"{"Ok":null}"#)
+        #expect(await trio.ask(servers[0], "/init", body).contains("NotAllowed"))
+        await servers[0].kill()
+        for server in servers { try await server.start() }
+        try await trio.awaitReady(servers[1])
+      }
+      for server in servers { await server.kill() }
+      try result.get()
+    }
+  }
+
   @Test("A backup starts a new cluster, whose servers ignore it from then on")
   func backup() async throws {
     try await Trio.with { trio in
@@ -188,6 +212,13 @@ struct PeersTests {
         await server.kill()
         server.data += "-new"
       }
+      // A cut file is no corruption of the server's own data.
+      #expect(Output.write("", toFile: "\(file).cut"))
+      let cut = try await Program.run(
+        ServerPlace(data: first.data).serve("", id: 1).dropFirst()
+          + ["--peers", "\(first.raft),\(trio.servers[1].raft)", "--restore", "\(file).cut"],
+        in: trio.folder)
+      #expect(cut.ending == .exited(1) && cut.errors.contains("truncated"), "\(cut.errors)")
       try await trio.start(["--restore", file])
       #expect(await trio.set("c", at: first).hasPrefix(#"{"Ok":"#))
       try await first.stop(within: .seconds(30).patient)

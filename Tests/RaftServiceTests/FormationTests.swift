@@ -1,8 +1,9 @@
 import RaftConcurrency
-import RaftService
 import RaftTCPTransport
 import TestPace
 import Testing
+
+@testable import RaftService
 
 @Suite("Servers with peers form and heal their cluster", .realTime, .timeLimit(.minutes(5)))
 struct FormationTests {
@@ -28,13 +29,20 @@ struct FormationTests {
       let further = try group[3].node.id
       #expect(try group[3].node.voterIDs == [1, 2, 3, further])
 
+      // It keeps its ID when it is listed, until it loses its disk.
+      for isEmptied in [false, true] {
+        try await group.stop(3, losingDisk: isEmptied)
+        let server = try await group.start(3) { $0.peers.append(group.addresses[3]) }
+        try await server.waitUntilReady(within: Self.limit)
+        #expect(server.node.voterIDs == [1, 2, 3, isEmptied ? 4 : further])
+      }
+
       try await group[1].transferLeadership(to: 3, within: Self.limit)
-      try await group[1].removeMember(further, within: Self.limit)
+      try await group[1].removeMember(4, within: Self.limit)
       try await group.stop(3)
-      try await group.start(3) { $0.peers = group.addresses }
-      #expect(try group[3].node.id == further)
+      try await group.start(3) { $0.peers.append(group.addresses[3]) }
       try await group.expect(3, isNotReady: "was removed")
-      #expect(try group[1].node.member(further) == nil)
+      #expect(try group[1].node.member(4) == nil)
     }
   }
 
@@ -50,7 +58,75 @@ struct FormationTests {
       for place in 0...1 { try await group.stop(place, losingDisk: true) }
       for place in 0...1 { try await group.start(place) }
       for place in 0...2 { try await group.expect(place, isNotReady: "node 1 and node 2 is gone") }
+      let error = await #expect(throws: ClusterError.self) {
+        try await group[2].write(8, within: .zero)
+      }
+      #expect(error?.message.hasPrefix("majority lost") == true)
       #expect(group.count(ofMessage: "cluster bootstrapped") == 1)
+    }
+  }
+
+  @Test("Initial peers that all lose their disks rejoin a cluster that has outgrown them")
+  func outgrown() async throws {
+    try await PeerGroup.with { group in
+      try await group[0].write(7, within: Self.limit)
+      for place in 3...6 { try await group.start(place) { $0.peers = group.addresses } }
+      try await group[3].node.wait(for: .voters((1...7).map { NodeID($0) }), within: Self.limit)
+      try await group[3].transferLeadership(to: 4, within: Self.limit)
+      for place in 0...2 { try await group.stop(place, losingDisk: true) }
+      for place in 0...2 { try await group.start(place) }
+      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [7])
+      #expect(group.count(ofMessage: "cluster bootstrapped") == 1)
+    }
+  }
+
+  @Test("Requests to bootstrap on all servers make one cluster, and later another one")
+  func requested() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      let members = (0...2).map { Member(id: NodeID(UInt64($0 + 1)), address: group.addresses[$0]) }
+      func bootstrap(_ places: [Int]) async throws -> ClusterID? {
+        for place in places {
+          let server = try await group.start(place, id: members[place].id)
+          // A server that hears of the cluster first rejects the request.
+          _ = Task { try await server.bootstrap(with: members) }
+        }
+        for place in places { try await group[place].waitUntilReady(within: Self.limit) }
+        return try group[0].node.metrics.cluster
+      }
+      let first = try await bootstrap([2, 1, 0])
+      #expect(try await group[2].write(1, within: Self.limit) == 1)
+      try await group.stop(0, losingDisk: true)
+      await #expect(throws: BootstrapError.self) {
+        try await group.start(0, id: 1).bootstrap(with: members)
+      }
+      // With the same ID, the third server would mix the logs of both clusters.
+      for place in 0...2 { try await group.stop(place, losingDisk: place < 2) }
+      #expect(try await bootstrap([0, 1]) != first)
+    }
+  }
+
+  @Test("Servers that find corruption together give up their votes before their data")
+  func corruption() async throws {
+    try await PeerGroup.with {
+      $0.stopsOnCorruption = true
+    } body: { group in
+      try await group[0].transferLeadership(to: 1, within: Self.limit)
+      for place in 1...2 { try group[place].corruption.keep(StorageError(.corrupted, "a flip")) }
+      func stopped() throws -> [NodeID] {
+        try (1...2).map { try group[$0].node.metrics }.filter { $0.failure != nil }.map(\.id)
+      }
+      try await PeerGroup.until { try !stopped().isEmpty }
+      #expect(try await group[0].write(1, within: Self.limit) == 1)
+      #expect(try stopped().allSatisfy { try !group[0].node.voterIDs.contains($0) })
+      for place in 1...2 { try? await group.stop(place) }
+    }
+  }
+
+  @Test("A server that is being rebuilt starts no cluster with empty peers")
+  func rebuilding() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      for place in 0...2 { try await group.start(place) { $0.isRebuilding = place == 2 } }
+      try await group.expect(0, isNotReady: "no peer has a copy")
     }
   }
 

@@ -33,7 +33,7 @@ final class PeerGroup: Sendable {
 
   private init(in directory: String) throws {
     self.directory = directory
-    self.addresses = try (0..<4).map { _ in "\(try ServerPlace(data: "").raft)" }
+    self.addresses = try (0..<7).map { _ in "\(try ServerPlace(data: "").raft)" }
   }
 
   /// Calls the body with ready peers, or with none running, and stops all servers afterwards.
@@ -61,20 +61,24 @@ final class PeerGroup: Sendable {
     get throws { try #require(self.running.withLock { $0[place]?.server }) }
   }
 
+  /// Starts a server; one with a node ID has no peers.
   @discardableResult
   func start(
-    _ place: Int, _ configure: (inout ServerOptions) -> Void = { _ in },
+    _ place: Int, id: NodeID? = nil, _ configure: (inout ServerOptions) -> Void = { _ in },
     work: @escaping @Sendable (Server) async throws -> Void = { _ in
       _ = await Promise<Void>().value()
     }
   ) async throws -> Server {
-    let server = try await Server(
-      Entries(), at: self.addresses[place], in: "\(self.directory)/\(place)",
-      peers: Array(self.addresses.prefix(3))
-    ) {
-      $0.logger = NodeLogger { record in self.records.withLock { $0.append(record) } }
-      configure(&$0)
-    }
+    let (address, directory) = (self.addresses[place], "\(self.directory)/\(place)")
+    let server =
+      if let id {
+        try await Server(id: id, machine: Entries(), at: address, in: directory) { _ in }
+      } else {
+        try await Server(Entries(), at: address, in: directory, peers: self.addresses.dropLast(4)) {
+          $0.logger = NodeLogger { record in self.records.withLock { $0.append(record) } }
+          configure(&$0)
+        }
+      }
     let end = Task { try await server.run { try await work(server) } }
     self.running.withLock { $0[place] = (server, end) }
     return server

@@ -43,7 +43,7 @@ struct RebuilderTests {
     #expect(!rebuilder.isRebuilding)
   }
 
-  @Test("A server that is being rebuilt is none of its peers, and restores no backup")
+  @Test("A server that is being rebuilt says so, and restores no backup")
   func prepare() throws {
     let folder = try TemporaryFolder(prefix: "raft-service-tests-")
     defer { folder.remove() }
@@ -51,10 +51,10 @@ struct RebuilderTests {
     (options.peers, options.restore) = (["a:1,b:1", "c:1"], "backup")
     let rebuilder = Rebuilder(directory: folder.path)
     rebuilder.prepare(&options)
-    #expect(options.stopsOnCorruption && options.peers.count == 2 && options.restore != nil)
+    #expect(options.stopsOnCorruption && !options.isRebuilding && options.restore != nil)
     #expect(Output.write("", toFile: folder.path + "/rebuilding"))
     rebuilder.prepare(&options)
-    #expect(options.peers == ["a:1", "c:1"] && options.restore == nil)
+    #expect(options.isRebuilding && options.restore == nil)
   }
 
   @Test("A link goes on leading to a folder on the same disk")

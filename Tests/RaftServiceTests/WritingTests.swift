@@ -59,7 +59,7 @@ struct WritingTests {
       node.triggers.buildSnapshot()
       try await node.wait(for: .snapshot(atLeast: applied.index), within: Self.limit)
       try await group.stop(2)
-      try await group.start(2) { $0.keyLifetime = .zero }
+      try await group.start(2) { $0.keyLifetime = .nanoseconds(1) }
       #expect(try await group[2].write(5, key: "order", within: Self.limit) == 1)
       for response in 2...3 {
         #expect(try await group[2].write(8, key: "brief", within: Self.limit) == response)
@@ -148,7 +148,7 @@ struct WritingTests {
     try await PeerGroup.with(starting: 0) { group in
       let (steps, holders) = (Guarded<[String]>([]), Guarded<[NodeID]>([]))
       for place in 1...2 { try await group.start(place) }
-      let first = try await group.start(0, { $0.drainTimeout = Self.limit }) { server in
+      let first = try await group.start(0, { $0.drainTimeout = .seconds(Int.max) }) { server in
         _ = await Promise<Void>().value()
         let readiness = await server.readiness
         _ = try await Task { try await server.write(1, within: Self.limit) }.value

@@ -204,6 +204,7 @@ enum Joining: Equatable {
     } else if !isVoter, known.role == .replica, let progress,
       progress.acknowledgedAt ?? .epoch >= asked,
       progress.isPaused || progress.machineVersion ?? .max < membership.terms.machineVersion
+        || membership.terms.hasEnvelopes && progress.machineVersion == nil
     {
       self = .impossible(.outdatedMember(member.id))
     } else if isVoter, Self.isSettled(metrics),

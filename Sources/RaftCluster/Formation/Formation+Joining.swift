@@ -1,6 +1,14 @@
 package import Raft
 import RaftSessions
 
+extension NodeID {
+  /// The ID of a server that is not among its peers: a number from 1000 to 2^32.
+  package init(derivedFrom address: String) {
+    let hash = Array(address.lowercased().utf8).withUnsafeBytes(Fingerprint.of)
+    self.init(1000 + hash % (1 << 32 - 1000))
+  }
+}
+
 extension Formation {
   private static var joinCall: String { "join" }
 
@@ -45,9 +53,9 @@ extension Formation {
     }) {
       return ClusterError(.invalid, "the server at \(rival.address) has the node ID \(member.id)")
     }
-    if let rival = membership.members.first(where: {
-      $0.address == member.address && $0.id != member.id
-    }) {
+    let former = membership.members.first { $0.address == member.address && $0.id != member.id }
+    // An ID that was derived from this address cannot belong to a server that has moved.
+    if let rival = former, rival.id != NodeID(derivedFrom: member.address) {
       return ClusterError(
         .invalid, "node \(rival.id) has this address: use that node ID, or remove that member")
     }
@@ -58,6 +66,7 @@ extension Formation {
       return ClusterError(.unavailable, "node \(member.id) has been a member since it asked")
     }
     do throws(MembershipChangeError) {
+      if let former { try await self.node.removeMember(former.id, within: .seconds(1)) }
       try await self.node.addVoter(member, within: .seconds(1))
       return nil
     } catch {
@@ -65,26 +74,5 @@ extension Formation {
       if case .notCaughtUp = error { return nil }
       return ClusterError(error)
     }
-  }
-
-  /// Bootstraps a cluster in such a way that all its members may do the same, at any time.
-  ///
-  /// Their logs are compatible, because the cluster's ID is derived from the members.
-  package func bootstrap(with members: [Member]) async throws(BootstrapError) {
-    let others = members.filter { $0.id != self.node.id }.map(\.address)
-    guard !others.isEmpty, let own = await self.greeting(), own.canBootstrap else {
-      return try await self.node.bootstrap(with: members)
-    }
-    let names = members.sorted { $0.id < $1.id }.map { "\($0)".lowercased() }.joined(separator: ",")
-    let halves = ["high", "low"].map {
-      Array("\($0) \(names)".utf8).withUnsafeBytes(Fingerprint.of)
-    }
-    // A server that lost its disk must not start the cluster again.
-    let responses = await self.greet(others, own, within: .milliseconds(500))
-    if responses.contains(where: { (try? $0.result.get())?.hasHistory == true }) {
-      throw .notAllowed(last: nil, vote: self.node.metrics.vote)
-    }
-    try await self.node.bootstrap(
-      with: members, cluster: ClusterID(high: halves[0], low: halves[1]))
   }
 }

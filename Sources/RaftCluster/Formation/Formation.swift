@@ -38,6 +38,12 @@ package final class Formation<Machine: StateMachine>: Sendable {
 
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
+  /// Kept when the server responds to greetings, or has failed to start.
+  let started = Promise<Void>()
+  let choice = Guarded(BootstrapChoice())
+  let deferred: AsyncStream<[Member]>.Continuation
+  private let deferrals: AsyncStream<[Member]>
+  private let hadData: Bool
   private let peers: [String]
   private let logger: NodeLogger
   private let state: Guarded<State>
@@ -45,8 +51,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
   /// Creates it; without peers it only responds to other servers.
   package init(
     _ node: RaftNode<Machine>, as member: Member, peers: [String], caller: any ServiceCaller,
-    logger: NodeLogger
+    logger: NodeLogger, hadData: Bool = false
   ) {
+    (self.deferrals, self.deferred) = AsyncStream.makeStream()
+    self.hadData = hadData
     (self.node, self.peers, self.caller, self.logger) = (node, peers.sorted(), caller, logger)
     self.state = Guarded(State(member: member))
   }
@@ -63,6 +71,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
 
   /// Keeps the server in its cluster until the node stops or the task is cancelled.
   package func run(seed: ClusterSeed? = nil) async {
+    defer { self.started.keep(()) }
     guard (try? await self.node.isInitialized) != nil, let identity = self.node.identity else {
       return
     }
@@ -71,7 +80,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
       state.wasMember = identity.wasMember
       (state.isRunning, state.backup) = (true, seed?.checksum)
     }
-    guard !self.peers.isEmpty else { return }
+    self.started.keep(())
+    guard !self.peers.isEmpty else {
+      return await self.completeBootstraps(self.deferrals, pausing: Self.pause)
+    }
     await withDiscardingTaskGroup { group in
       // A server may be added and removed while it waits for a single response.
       group.addTask {
@@ -79,6 +91,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
           _ = self.standing(in: self.node.metrics)
         }
       }
+      group.addTask { await self.announce() }
       await self.maintain(seed)
       group.cancelAll()
     }
@@ -148,7 +161,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// As a member: finds out whether the majority is lost, and tells the peers about the cluster.
+  /// As a member: finds out whether the majority is lost.
   private func watch(_ metrics: Metrics) async {
     guard let own = await self.greeting(), let membership = metrics.effectiveMembership.membership
     else { return }
@@ -162,13 +175,32 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
     self.state.withLock { $0.lostMajority = lost }
     self.report(lost.map(Obstacle.majority))
-    // If all peers lose their disks, only a further member can keep them from a second bootstrap.
-    if !self.peers.contains(own.member.address.lowercased()) {
-      _ = await self.greet(self.peers, own, within: Self.pause)
+  }
+
+  /// As a member: tells the servers that may have lost their disks that the cluster exists.
+  ///
+  /// If all of their own peers are empty too, nothing else keeps them from a second bootstrap.
+  private func announce() async {
+    await withDiscardingTaskGroup { group in
+      while !Task.isCancelled {
+        await self.node.clock.sleep(for: Self.pause)
+        let metrics = self.node.metrics
+        guard self.standing(in: metrics) == .member, let own = await self.greeting() else {
+          continue
+        }
+        let faulty = metrics.replication.filter { $0.trouble != nil || $0.replacedBy != nil }
+        for member in metrics.effectiveMembership.membership?.members ?? []
+        where member.id != metrics.id
+          && (own.leader == nil || faulty.contains { $0.id == member.id })
+        {
+          // A server that does not respond must not delay the others.
+          group.addTask { _ = await self.greet([member.address], own) }
+        }
+      }
     }
   }
 
-  private func report(_ obstacle: Obstacle?) {
+  func report(_ obstacle: Obstacle?) {
     let former = self.state.withLock { exchange(&$0.obstacle, with: obstacle) }
     guard let obstacle, obstacle != former, !Task.isCancelled else { return }
     self.logger.log(obstacle.level, obstacle.message, ["reason": obstacle.reason])
@@ -186,6 +218,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let isEmpty = metrics.lastLogID == nil && (isNew || metrics.cluster == nil)
     var greeting = Greeting(member: state.member, peers: self.peers)
     greeting.cluster = isEmpty ? nil : metrics.cluster
+    let now = self.node.clock.now()
+    greeting.candidate = self.choice.withLock { $0.candidate(at: now) }
+    greeting.voters = metrics.effectiveMembership.membership?.voters ?? []
+    greeting.hadData = self.hadData
     greeting.hasLog = metrics.lastLogID != nil
     greeting.hasHistory = metrics.lastLogID.nextIndex > 1
     greeting.canBootstrap = isEmpty && isNew && metrics.role == .replica
@@ -225,9 +261,11 @@ package final class Formation<Machine: StateMachine>: Sendable {
   package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     guard request.name == Greeting.call else { return try await self.respondToJoin(request) }
     let greeting: Greeting = try request.body.decoded()
+    let now = self.node.clock.now()
     if greeting.cluster != nil {
-      let now = self.node.clock.now()
       self.state.withLock { $0.heard = (greeting, now) }
+    } else if greeting.candidate == greeting.member.id {
+      self.choice.withLock { $0.consider(greeting.member.id, as: self.node.id, at: now) }
     }
     return [UInt8](encoding: await self.greeting())
   }

@@ -25,7 +25,7 @@ enum FormationStep: Hashable, Sendable {
   /// round may be from before and after a bootstrap.
   var rounds: Int {
     switch self {
-    case .bootstrap, .abandoned: 3
+    case .bootstrap, .abandoned: 4
     case .join, .wait: 1
     }
   }
@@ -71,6 +71,10 @@ enum FormationStep: Hashable, Sendable {
       return .conflict(
         "\(other.member) has the peers \(other.peers), and this server \(own.peers): "
           + "give all servers the same peers")
+    }
+    if let rebuilt = greetings.first(where: \.hadData) {
+      let reason = "the data of \(rebuilt.member) was corrupt, and no peer has a copy"
+      return .wait(.init(.error, "no cluster to rebuild from", reason))
     }
     // Two addresses may lead to one server.
     var servers: [Greeting] = []

@@ -18,6 +18,12 @@ struct Greeting: Hashable, Sendable, Codable {
   var canBootstrap = false
   /// Whether it wants to be added: it is no member, and was not removed.
   var isJoining = false
+  /// Whether it is empty only because its corrupt data was moved aside.
+  var hadData = false
+  /// The voters of its cluster.
+  var voters: [NodeID] = []
+  /// The server that may bootstrap on request; a server that names itself asks for that.
+  var candidate: NodeID?
   /// The checksum of the backup that it would restore.
   var backup: UInt64?
   /// The leader, if the server has contact with it.

@@ -104,9 +104,21 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Whether this server has applied a write with this key, which has not expired by its clock.
+  package func remembers(key: String) async -> Bool {
+    let now = self.node.clock.timestamp()
+    let record = try? await self.node.read { _ in self.applier.state.keys.record(of: key, at: now) }
+    return record != nil
+  }
+
   /// Waits until the node has started, and throws if it can never hold a lock.
   package func requireLocks() async throws(ClusterError) {
-    try await self.node.read(.local, retryingFor: .zero) { _ in }
+    do { _ = try await self.node.isInitialized } catch {
+      throw ClusterError(.unavailable, "\(error)")
+    }
+    guard self.node.configuration.role == .replica else {
+      throw ClusterError(.unsupported, "a witness holds no locks")
+    }
     guard self.outbox.allowsState else { throw .durableMachine }
   }
 
@@ -115,6 +127,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   {
     guard WriteEnvelope.Key.lengths.contains(text.utf8.count) else {
       throw ClusterError(.invalid, "an idempotency key has 1 to 256 bytes")
+    }
+    guard self.keyLifetime > 0 else {
+      throw ClusterError(.unsupported, "idempotency keys need a positive ServerOptions.keyLifetime")
     }
     var writer = PayloadWriter()
     writer.isCanonical = true

@@ -60,8 +60,8 @@ extension MembershipError: CustomStringConvertible {
       """
     case .outdatedMember(let id):
       """
-      node \(id) is not known to support the cluster's version of the state machine: upgrade it, and \
-      let it catch up as a learner before it becomes a voter
+      node \(id) is not known to support the cluster's version of the state machine, or its \
+      forwarded writes: upgrade it, and let it catch up as a learner before it becomes a voter
       """
     case .exchangedRole(let id):
       """

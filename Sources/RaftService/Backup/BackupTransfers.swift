@@ -22,7 +22,8 @@ final class BackupTransfers: Sendable {
     let ended = Promise<Void>()
   }
 
-  /// After how long without a request a transfer ends.
+  /// After how long without a request a transfer ends; after a twentieth of that, it makes room for
+  /// another.
   private let idleTimeout: Duration
   private let open = Guarded<[UInt64: Transfer]>([:])
 
@@ -39,6 +40,12 @@ final class BackupTransfers: Sendable {
   ) throws(ClusterError) -> UInt64 {
     let (id, transfer) = (UInt64.random(in: 0 ... .max), Transfer())
     try self.open.withLock { (open) throws(ClusterError) in
+      // A client that was interrupted must not keep others out.
+      if open.count >= Self.countMax, case let limit = ContinuousClock.now - self.idleTimeout / 20,
+        let idle = open.first(where: { $0.value.state.withLock { $0.usedAt < limit } })
+      {
+        open.removeValue(forKey: idle.key)?.ended.keep(())
+      }
       guard open.count < Self.countMax else {
         throw ClusterError(.overloaded, "the server is already sending \(Self.countMax) backups")
       }

@@ -11,11 +11,18 @@ extension RaftServer {
         .warning, "backup is ignored", ["path": path, "reason": "the server has data"])
       return nil
     }
-    let backup = try await BackupFile(verifying: path)
+    // The kind `corrupted` would make a rebuilder replace the server's own data.
+    @Sendable func kind(of error: StorageError) -> StorageError.Kind {
+      error.kind == .corrupted ? .foreign : error.kind
+    }
+    let backup: BackupFile
+    do { backup = try await BackupFile(verifying: path) } catch {
+      throw StorageError(kind(of: error), error.message)
+    }
     let (info, machine) = (backup.info, BackupHeader.name(of: Machine.self))
     let origin = info.machine == machine ? "" : " of \(info.machine) into \(machine)"
     @Sendable func failure(_ error: StorageError) -> StorageError {
-      StorageError(error.kind, "cannot restore the backup \(path)\(origin): \(error)")
+      StorageError(kind(of: error), "cannot restore the backup \(path)\(origin): \(error)")
     }
     guard info.machineVersion <= self.node.machineVersionMax else {
       throw failure(

@@ -26,7 +26,8 @@ extension Guide {
       "Take /write at any replica, and apply it exactly once. Default: redirect to the leader."),
     Option(
       "restore", "FILE",
-      "Start a new cluster from this backup; a server that already has data ignores it."),
+      "Start a new cluster from this backup; a server that already has data ignores it. "
+        + "Without --peers, the cluster has only this server. A bad file ends it with status 1."),
     Option(
       "allow-operators", nil,
       "Let raftctl operate the server through its raft port; without --tls, anybody who reaches "

@@ -39,6 +39,9 @@ struct KVReplica: SynchronousStateMachine {
   /// Whether a command of version 2 was applied.
   var isExtended: Bool { self.memory.hasSessions || self.memory.machine.isExtended }
 
+  /// Whether the command is a retry in a session, which does not reach the map.
+  func skips(_ command: SessionCommand<KVCommand>) -> Bool { self.memory.skips(command) }
+
   /// A map in memory.
   init() {}
 

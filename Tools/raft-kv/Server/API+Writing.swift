@@ -15,7 +15,8 @@ extension API {
       return .text("\(Self.keyField) must have 1 to 256 bytes\n", .badRequest)
     }
     return await Self.reply(to: request) { (write: WriteRequest) throws(WriteFailure) in
-      try await self.checkQuota(CollectionOfOne(write), isForwarded: self.forwardTimeout != nil)
+      try await self.checkQuota(
+        CollectionOfOne(write), key: key, isForwarded: self.forwardTimeout != nil)
       guard let limit = self.forwardTimeout else { return try await self.writeHere(write) }
       return try await self.forward(write, key: key, within: limit)
     } size: {
@@ -101,17 +102,18 @@ extension API {
   ///
   /// It is checked before the log, so replicas need not agree on the quota. Writes that are admitted
   /// but not applied here yet do not count.
-  private func checkQuota(_ writes: some Collection<WriteRequest> & Sendable, isForwarded: Bool)
+  private func checkQuota(
+    _ writes: some Collection<WriteRequest> & Sendable, key: String? = nil, isForwarded: Bool
+  )
     async throws(WriteFailure)
   {
     guard let quota, case let most = writes.reduce(0, { $0 + ($1.command.forMap?.growthMax ?? 0) }),
       most > 0, self.size.bytes + most > quota, isForwarded || self.node.isLeader
     else { return }
     let sizes: @Sendable (KVReplica) -> (now: Int, growth: Int) = { replica in
-      (
-        replica.map?.byteCount ?? 0,
-        replica.map?.growth(by: writes.compactMap(\.command.forMap)) ?? 0
-      )
+      // A retry must get its first response, and changes nothing.
+      let new = writes.filter { !replica.skips($0.command) }.compactMap(\.command.forMap)
+      return (replica.map?.byteCount ?? 0, replica.map?.growth(by: new) ?? 0)
     }
     // A stale state suffices to admit a write, but not to reject one.
     for consistency in [ReadConsistency.local, .linearizable] {
@@ -123,6 +125,7 @@ extension API {
         throw self.failure(ClusterError(.unavailable, error.message), hasKey: false)
       }
     }
+    if let key, await self.server.remembers(key: key) { return }
     throw WriteFailure(
       .storageFull,
       "the write would exceed the quota of \(quota) bytes, and did not take effect: delete keys, or "

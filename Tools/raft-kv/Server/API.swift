@@ -31,6 +31,7 @@ struct API: Sendable {
   let size: MapSize
   /// Whether the server gets into a cluster without `/init`.
   let formsCluster: Bool
+  let bootstrap: PendingBootstrap
   /// The counters of the port for clients; `nil` if it is closed.
   let portStatistics: @Sendable () async -> HTTPServer.Statistics?
   /// When a watch last confirmed that this server is current; all watches share it.
@@ -125,7 +126,8 @@ struct API: Sendable {
     guard !self.formsCluster else {
       throw .notAllowed(last: self.node.metrics.lastLogID, vote: self.node.metrics.vote)
     }
-    try await self.server.bootstrap(with: request.members.isEmpty ? [self.member] : request.members)
+    try await self.bootstrap.begin(
+      with: request.members.isEmpty ? [self.member] : request.members, on: self.server)
     return .null
   }
 

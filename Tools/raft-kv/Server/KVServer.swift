@@ -48,9 +48,11 @@ struct KVServer: Sendable {
         member: member, server: server, node: node, http: http, forwardTimeout: host.forwardTimeout,
         quota: self.options.quota, size: stores.machine.size,
         formsCluster: !self.options.peers.isEmpty || self.options.restore != nil,
+        bootstrap: PendingBootstrap(in: self.options.data),
         portStatistics: { [weak port] in await port?.statistics })
       var service = HostedService { await api.answer($0) }
       service.tasks.append {
+        if !api.formsCluster { await api.bootstrap.resume(on: server) }
         async let _: Void = self.rejoin(server, as: member, over: http)
         await KeyExpiry.run(on: node, MemberVersions(node: node, http: http), self.logger)
       }
