@@ -1,6 +1,11 @@
 import Raft
 import RaftConcurrency
 
+/// Responds to the service calls at a port.
+protocol ServiceResponder: AnyObject, Sendable {
+  func respond(to request: ServiceRequest) async throws -> [UInt8]?
+}
+
 /// Where a server is between its creation and its end.
 final class Lifecycle: Sendable {
   enum Phase {
@@ -19,13 +24,15 @@ final class Lifecycle: Sendable {
   let holders = Guarded(0)
   /// Kept when the node takes no more requests.
   let stopped = Promise<Void>()
-  /// Responds to service calls while the server runs.
-  let handler = Guarded<ServiceRequest.Handler?>(nil)
+  /// The server, while it runs.
+  ///
+  /// It is no closure, since each access to one under a generic lock would wrap it once more.
+  let responder = Guarded<(any ServiceResponder)?>(nil)
 
   func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    guard let handler = self.handler.withLock({ $0 }) else {
+    guard let responder = self.responder.withLock({ $0 }) else {
       throw ClusterError(.unavailable, "the server is not running")
     }
-    return try await handler(request)
+    return try await responder.respond(to: request)
   }
 }

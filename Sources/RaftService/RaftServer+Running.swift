@@ -3,7 +3,7 @@ import RaftCluster
 import RaftConcurrency
 import RaftTCPTransport
 
-extension RaftServer {
+extension RaftServer: ServiceResponder {
   /// Takes part in the cluster until the task is cancelled or ``shutdown()`` is called.
   ///
   /// A leader transfers its leadership first. When the method returns, the port and the stores are
@@ -87,7 +87,7 @@ extension RaftServer {
     }
     guard isNew else { return }
     self.node.logEvents(to: self.options.logger)
-    lifecycle.handler.withLock { $0 = { try await self.respond(to: $0) } }
+    lifecycle.responder.withLock { $0 = self }
     // In tasks of their own, which the caller's cancellation does not reach before their turn.
     let (failure, drained) = (Promise<NodeFailure>(), Promise<Void>())
     let node = Task {
@@ -167,7 +167,7 @@ extension RaftServer {
     }
   }
 
-  private func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     if request.name.hasPrefix(ServiceRequest.operatorPrefix) {
       return try await self.respond(toOperator: request)
     }
@@ -212,7 +212,7 @@ extension RaftServer {
   private func close() async {
     self.forwarding.close()
     await self.port.close()
-    self.lifecycle.handler.withLock { $0 = nil }
+    self.lifecycle.responder.withLock { $0 = nil }
     await self.transport.close()
     await self.node.finishLogs()
   }
