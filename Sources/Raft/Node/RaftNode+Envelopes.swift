@@ -24,6 +24,9 @@ extension RaftNode {
     }.get()
   }
 
+  /// Lets followers know of the next commits at once, since their writers wait for them.
+  package func expectForwardedWrites() { self.core.post(.input(.envelopesWanted)) }
+
   /// Appends all envelopes or none, and waits until they are applied here.
   ///
   /// They must be readable, and ``allowEnvelopes(as:)`` must have succeeded for this leadership.

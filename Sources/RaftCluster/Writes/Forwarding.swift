@@ -227,7 +227,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       var rejection =
         request.body.count > 1 << 16
         ? await Task { Self.check(batch, metrics) }.value : Self.check(batch, metrics)
-      if rejection == nil { rejection = await self.append(batch, metrics) }
+      if rejection == nil {
+        self.node.expectForwardedWrites()
+        rejection = await self.append(batch, metrics)
+      }
       reply.keep(rejection.map { .rejected($0) } ?? .accepted)
     }
     return await reply.wait().bytes

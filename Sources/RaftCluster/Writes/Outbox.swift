@@ -79,7 +79,8 @@ final class Outbox: Sendable {
   /// How long a write still waits when its task is cancelled, or a snapshot may have hidden it.
   private static let grace: Duration = .seconds(1)
   private static let writesMax = 1 << 16
-  private static let inFlightMax = 8
+  /// With more, batches get smaller, and a write costs more CPU.
+  private static let inFlightMax = 2
   private static let batchBytesMax = 1 << 18
 
   let origin: UInt64

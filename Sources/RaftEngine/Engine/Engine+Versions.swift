@@ -49,8 +49,9 @@ extension Engine {
     }
   }
 
-  /// Appends the membership that allows envelopes, if that is possible now.
+  /// Hurries the next commit notices, and appends the membership that allows envelopes if it can.
   mutating func envelopesWanted() {
+    self.promptNoticesEnd = self.now.advanced(byNanoseconds: self.configuration.heartbeatInterval)
     guard let current = self.effective, !current.terms.hasEnvelopes,
       self.membersWithoutEnvelopes.isEmpty, self.lead.map(self.canMaintain) == true
     else { return }

@@ -95,7 +95,7 @@ package enum Input: Hashable, Sendable {
   case reversionAllowed(NodeID, Ticket)
   /// The application, or a command, needs this version of the state machine.
   case versionWanted(Int)
-  /// A write needs an envelope.
+  /// Writers wait for envelopes, perhaps at other servers.
   case envelopesWanted
 
   // From peers.

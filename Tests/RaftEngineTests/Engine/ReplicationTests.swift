@@ -52,6 +52,18 @@ struct ReplicationTests {
     return Fixture.leader(configuration: configuration)
   }
 
+  @Test("News of a commit leaves at once while followers forward writes")
+  func promptCommitNotices() {
+    var leader = Self.patientLeader()
+    _ = leader.step(.envelopesWanted)
+    _ = leader.propose()
+    _ = leader.flush()
+    let notices = leader.acknowledge(2).count {
+      if case .sendHeartbeat = $0 { true } else { false }
+    }
+    #expect(notices == 1)
+  }
+
   @Test("News of a commit waits for the next append, and leaves alone when none comes (S35)")
   func commitNotices() {
     var leader = Self.patientLeader()
