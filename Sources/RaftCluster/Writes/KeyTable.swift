@@ -43,7 +43,7 @@ struct KeyTable: Sendable {
 
   /// Removes a few expired keys: more than a write adds, but never a long list at once.
   mutating func expire(at now: Timestamp) {
-    for _ in 0..<8 {
+    for _ in 0..<min(8, self.expiries.count) {
       guard let first = self.expiries.first, first.key.time <= now.nanoseconds else { return }
       self.remove(first.value)
     }

@@ -49,6 +49,12 @@ final class Outbox: Sendable {
     var allowsState = false
     var closed: String?
 
+    /// Whether to send now: the more batches are in flight, the larger the next must be.
+    var hasBatch: Bool {
+      self.inFlight.count < Outbox.inFlightMax
+        && self.queue.count > 4 * self.inFlight.count
+    }
+
     mutating func end(_ serial: UInt64, with outcome: Outcome) {
       guard let write = self.writes.removeValue(forKey: serial) else { return }
       if write.batch == nil { self.queue[serial] = nil }
@@ -79,8 +85,7 @@ final class Outbox: Sendable {
   /// How long a write still waits when its task is cancelled, or a snapshot may have hidden it.
   private static let grace: Duration = .seconds(1)
   private static let writesMax = 1 << 16
-  /// With more, batches get smaller, and a write costs more CPU.
-  private static let inFlightMax = 2
+  private static let inFlightMax = 8
   private static let batchBytesMax = 1 << 18
 
   let origin: UInt64
@@ -138,10 +143,11 @@ final class Outbox: Sendable {
       guard state.writes.count < Self.writesMax, write.bytes.count <= self.bytesMax - state.bytes
       else { throw ClusterError(WriteError.overloaded) }
       state.writes[serial] = write
+      let hadBatch = state.hasBatch
       state.queue[serial] = ()
       state.bytes += write.bytes.count
       state.earliest = min(state.earliest, write.deadline)
-      return (state.queue.count == 1, exchange(&state.isTicking, with: true))
+      return (state.hasBatch && !hadBatch, exchange(&state.isTicking, with: true))
     }
     if isFirst { self.waker.yield() }
     guard !wasTicking else { return }
@@ -181,7 +187,7 @@ final class Outbox: Sendable {
   }
 
   private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
-    let (value, hasQueued) = self.state.withLock { (body(&$0), !$0.queue.isEmpty) }
+    let (value, hasQueued) = self.state.withLock { (body(&$0), $0.hasBatch) }
     if hasQueued { self.waker.yield() }
     return value
   }
@@ -200,7 +206,7 @@ final class Outbox: Sendable {
   func nextBatch() -> (batch: ForwardedBatch, serials: [UInt64])? {
     self.state.withLock { state in
       guard let leadership = state.leadership, leadership >= state.reached, !state.isBackingOff,
-        state.inFlight.count < Self.inFlightMax
+        state.hasBatch
       else { return nil }
       let number = state.lastBatch + 1
       var batch = ForwardedBatch(

@@ -59,6 +59,8 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private let outbox: Outbox
   /// The envelope whose command the machine is applying.
   private var current: (envelope: WriteEnvelope, context: ApplyContext)?
+  /// Its serial instead, if it is this server's and has no other parts.
+  private var plain: UInt64?
 
   init(_ outbox: Outbox) {
     self.outbox = outbox
@@ -69,9 +71,14 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
+    self.state.keys.expire(at: context.timestamp)
+    if let (origin, serial) = WriteEnvelope.readPlain(from: &payload) {
+      guard origin == self.outbox.origin else { return .apply }
+      self.plain = serial
+      return .applyAndFinish
+    }
     let envelope = try WriteEnvelope(from: &payload)
     let isOwn = envelope.origin == self.outbox.origin
-    self.state.keys.expire(at: context.timestamp)
     if let outcome = self.outcomeWithoutMachine(of: envelope, in: context) {
       if isOwn { self.outbox.complete(envelope.serial, with: outcome) }
       return .skip
@@ -104,6 +111,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func finish(with response: any Sendable) {
+    if let serial = self.plain.take() {
+      return self.outbox.complete(serial, with: .applied(response))
+    }
     guard let (envelope, context) = self.current.take() else { return }
     if let key = envelope.key {
       var writer = PayloadWriter()

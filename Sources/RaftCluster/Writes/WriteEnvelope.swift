@@ -55,6 +55,13 @@ extension WriteEnvelope {
     if flags & 4 != 0 { self.coordination = try Coordination.decode(reader) }
   }
 
+  /// Reads the most frequent envelope quickly: one without flags; `nil`, reading nothing, for others.
+  static func readPlain(from reader: inout PayloadReader) -> (origin: UInt64, serial: UInt64)? {
+    guard reader.withUnsafeBytes({ $0.count >= 25 && $0[8] == 0 }) else { return nil }
+    _ = try? (reader.read(UInt64.self), reader.read(UInt8.self))
+    return try? (reader.read(), reader.read())
+  }
+
   func write(to writer: inout PayloadWriter) {
     writer.write(PayloadReader.envelopeMark)
     writer.write(self.flags)
