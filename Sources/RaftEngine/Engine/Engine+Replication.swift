@@ -146,7 +146,7 @@ extension Engine {
   ///
   /// During the delay an append may come that carries the commit index anyway.
   mutating func announceCommit(_ lead: inout Leadership) {
-    guard self.configuration.commitNoticeDelay > 0, self.now >= self.promptNoticesEnd else {
+    guard self.configuration.commitNoticeDelay > 0, self.now >= lead.promptNoticesEnd else {
       self.tellCommit(&lead)
       return
     }

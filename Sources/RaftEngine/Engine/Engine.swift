@@ -88,8 +88,6 @@ package struct Engine: Hashable, Sendable {
   /// When idle peers are told of a commit that no append has announced; `nil` if there is nothing
   /// to announce, or if this node does not lead.
   package internal(set) var noticeDue: Instant?
-  /// Until when commits are announced without a delay, since writers wait at other servers.
-  var promptNoticesEnd = Instant(nanoseconds: .min)
   var isBuildingSnapshot = false
   /// Whether another snapshot was requested while one is being built.
   var isSnapshotWanted = false
