@@ -104,15 +104,19 @@ package struct Administration<Machine: StateMachine>: Sendable {
 
   /// Whether the other voters could commit a removal, which would otherwise stop the cluster.
   private func hasQuorum(without id: NodeID) async -> Bool {
-    let standing = await self.node.standing
-    let window = UInt64(self.node.configuration.electionTimeoutMax.nanoseconds)
-    let heard = standing.metrics.replication.filter { peer in
-      peer.replacedBy == nil && peer.trouble == nil
-        && peer.acknowledgedAt.map { $0.nanoseconds + window > standing.now.nanoseconds } == true
-    }
+    let (own, asked) = (self.node.id, await self.node.standing.now)
     let rest = self.node.voterIDs.filter { $0 != id }
     // The node itself rejects the removal of the last voter.
-    return rest.isEmpty
-      || rest.count { $0 == self.node.id || heard.map(\.id).contains($0) } > rest.count / 2
+    guard !rest.isEmpty else { return true }
+    // An earlier response may be the last one of a server that has just failed.
+    let responded = WaitCondition("a majority responds") { metrics in
+      let heard = metrics.replication.filter {
+        $0.replacedBy == nil && $0.trouble == nil && $0.acknowledgedAt ?? .epoch >= asked
+      }
+      return rest.count { $0 == own || heard.map(\.id).contains($0) } > rest.count / 2
+    }
+    self.node.triggers.heartbeat()
+    let limit = max(.milliseconds(300), self.node.configuration.heartbeatInterval * 3)
+    return (try? await self.node.wait(for: responded, within: limit)) != nil
   }
 }

@@ -187,12 +187,8 @@ extension RaftServer: ServiceResponder {
         && server.effectiveMembership.membership.map { $0.isMember(id) && $0.isQuorum { $0 != id } }
           == true
     }) {
-      do throws(ClusterError) {
-        try await self.administration.perform(.demote(id), within: .seconds(1))
+      if (try? await self.administration.perform(.demote(id), within: .seconds(1))) != nil {
         return true
-      } catch {
-        // The leader of an earlier release cannot do that.
-        if error.kind == .unsupported { return true }
       }
       await self.node.clock.sleep(for: .milliseconds(200))
       guard !Task.isCancelled, self.node.metrics.failure == nil else { break }

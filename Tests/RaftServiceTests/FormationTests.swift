@@ -105,6 +105,18 @@ struct FormationTests {
     }
   }
 
+  @Test("A request to bootstrap that has no majority blocks no other, and can be corrected")
+  func wrongRequest() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      let all = (0...6).map { Member(id: NodeID(UInt64($0 + 1)), address: group.addresses[$0]) }
+      for place in 0...2 { try await group.start(place, id: all[place].id) }
+      for place in [0, 1] { #expect(try await !group[place].bootstrap(with: all)) }
+      _ = try await group[1].bootstrap(with: Array(all.prefix(3)))
+      try await group[0].waitUntilReady(within: Self.limit)
+      #expect(try group[0].node.voterIDs == [1, 2, 3])
+    }
+  }
+
   @Test("Servers that find corruption together give up their votes before their data")
   func corruption() async throws {
     try await PeerGroup.with {

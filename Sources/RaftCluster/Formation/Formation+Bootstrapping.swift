@@ -43,11 +43,10 @@ extension Formation {
       try await self.node.bootstrap(with: members)
       return true
     }
-    let isFirst = self.choice.withLock { choice in
-      defer { choice.members = choice.members ?? members }
-      return choice.members == nil
+    // Other members correct a request that still waits.
+    guard self.choice.withLock({ exchange(&$0.members, with: members) }) != members else {
+      throw .notAllowed(last: nil, vote: self.node.metrics.vote)
     }
-    guard isFirst else { throw .notAllowed(last: nil, vote: self.node.metrics.vote) }
     guard try await !self.attemptBootstrap(with: members) else { return true }
     self.deferred.yield(members)
     return false
@@ -65,31 +64,43 @@ extension Formation {
     }
   }
 
-  /// Returns whether this or another server has bootstrapped.
+  /// Returns whether this or another server has bootstrapped, or the request was replaced.
   private func attemptBootstrap(with members: [Member]) async throws(BootstrapError) -> Bool {
     let (id, clock) = (self.node.id, self.node.clock)
-    self.choice.withLock { $0.consider(id, as: id, at: clock.now()) }
     var isOver = true
-    defer { if isOver { self.choice.withLock { $0 = BootstrapChoice() } } }
-    guard let own = await self.greeting(), own.cluster == nil else { return true }
-    let others = members.filter { $0.id != id }
-    let responses = await self.greet(others.map(\.address), own, within: .milliseconds(500))
-    let greetings = responses.compactMap { try? $0.result.get() }
-    if let existing = greetings.first(where: { $0.voters.contains(id) }) {
-      // A server that lost its disk must not start the cluster again.
-      guard existing.hasHistory else { return true }
-      throw .notAllowed(last: nil, vote: self.node.metrics.vote)
+    defer {
+      self.choice.withLock { if isOver, $0.members == members { $0 = BootstrapChoice() } }
     }
-    let agreeing = responses.count { response in
-      switch response.result {
-      case .success(let greeting): greeting.cluster == nil && greeting.candidate == id
-      // An earlier release chooses nobody.
-      case .failure(.unsupported): true
-      case .failure: false
+    // A candidate that cannot win must not keep the others from choosing another, so it looks first.
+    for isCandidate in [false, true] {
+      if isCandidate { self.choice.withLock { $0.consider(id, as: id, at: clock.now()) } }
+      guard self.choice.withLock({ $0.members == members }), let own = await self.greeting(),
+        own.cluster == nil
+      else { return true }
+      let others = members.filter { $0.id != id }.map(\.address)
+      let responses = await self.greet(others, own, within: .milliseconds(500))
+      let greetings = responses.compactMap { try? $0.result.get() }
+      if let existing = greetings.first(where: { $0.voters.contains(id) }) {
+        // A server that lost its disk must not start the cluster again.
+        guard existing.hasHistory || existing.voters != members.map(\.id).sorted() else {
+          return true
+        }
+        throw .notAllowed(last: nil, vote: self.node.metrics.vote)
       }
+      let agreeing = responses.count { response in
+        switch response.result {
+        case .success(let other): other.cluster == nil && (!isCandidate || other.candidate == id)
+        // An earlier release chooses nobody.
+        case .failure(.unsupported): true
+        case .failure: false
+        }
+      }
+      isOver = agreeing + 1 > members.count / 2
+      guard isOver else { return false }
     }
     isOver = self.choice.withLock { choice in
-      choice.hasBegun = agreeing + 1 > members.count / 2 && choice.candidate(at: clock.now()) == id
+      guard !choice.hasBegun, choice.members == members else { return false }
+      choice.hasBegun = choice.candidate(at: clock.now()) == id
       return choice.hasBegun
     }
     if isOver { try await self.node.bootstrap(with: members) }
