@@ -37,6 +37,31 @@ struct WritingTests {
     }
   }
 
+  @Test("Writes of the node itself keep their responses between forwarded ones")
+  func mixed() async throws {
+    try await PeerGroup.with { group in
+      let responses = Guarded<[Int: Int]>([:])
+      try await withThrowingTaskGroup(of: Void.self) { writers in
+        for number in stride(from: 0, to: 600, by: 3) {
+          writers.addTask {
+            let response = try await group[0].write(number, within: Self.limit)
+            responses.withLock { $0[number] = response }
+            // Only the leader takes these.
+            for place in 0...2 {
+              let pair = try? await group[place].node.write(contentsOf: [number + 1, number + 2])
+              guard let pair else { continue }
+              return responses.withLock { ($0[number + 1], $0[number + 2]) = (pair[0], pair[1]) }
+            }
+          }
+        }
+        try await writers.waitForAll()
+      }
+      let numbers = try await group[1].read(within: Self.limit) { $0.numbers }
+      let expected = responses.withLock { $0 }
+      #expect(expected.count > 200 && expected.allSatisfy { numbers[$0.value - 1] == $0.key })
+    }
+  }
+
   @Test("A key returns the first response at any server, also after a snapshot and a restart")
   func keys() async throws {
     try await PeerGroup.with { group in

@@ -76,12 +76,33 @@ extension MachineBox {
     self.answerEnvelope(at: context.logID, offset: 0, [], &next)
   }
 
+  /// Applies the envelopes of a slice, and the commands between them in runs.
   @inlinable @inline(never)
-  func applyEnvelopeInline(_ payload: PayloadReader, in context: ApplyContext) throws
+  func applyEnvelopesInline(_ slice: EntrySlice, _ writers: [Writer], _ next: inout Int) throws
   where Machine: SynchronousStateMachine {
-    guard let (command, needsResponse) = try self.open(payload, in: context) else { return }
-    let response = try self.machine.apply(command, in: context)
-    if needsResponse { self.envelopes?.finish(with: response) }
+    let (chunk, run) = (slice.chunk, slice.chunk.run)
+    var start = slice.offsets.lowerBound
+    func applyCommands(upTo end: Int) throws {
+      guard start < end else { return }
+      try self.applyCommandsInline(EntrySlice(chunk, offsets: start..<end), writers, &next)
+    }
+    defer { self.marker?.clear() }
+    for offset in slice.offsets {
+      let payload = PayloadReader(chunk.bytes, chunk.payloadRange(at: offset))
+      guard payload.isEnvelope else { continue }
+      try applyCommands(upTo: offset)
+      start = offset + 1
+      let context = ApplyContext(
+        logID: LogID(leader: run.leader, index: run.first + offset), timestamp: run.timestamp,
+        version: self.levels.version, featureLevel: self.levels.feature)
+      self.marker?.mark(context.logID.index)
+      if let (command, needsResponse) = try self.open(payload, in: context) {
+        let response = try self.machine.apply(command, in: context)
+        if needsResponse { self.envelopes?.finish(with: response) }
+      }
+      self.answerEnvelope(at: context.logID, offset: offset, writers, &next)
+    }
+    try applyCommands(upTo: slice.offsets.upperBound)
   }
 
   /// Resumes the writer whose last envelope this is: the next one in `writers`, or an expected one.

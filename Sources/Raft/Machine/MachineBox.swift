@@ -14,6 +14,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @exclusivity(unchecked) @usableFromInline var marker: ApplyMarker?
   /// Set before the node runs.
   @exclusivity(unchecked) @usableFromInline var envelopes: (any EnvelopeHandler)?
+  /// Whether there is such a handler; cheaper to read for each write.
+  @exclusivity(unchecked) @usableFromInline var acceptsEnvelopes = false
   /// Whether the next entry may be an envelope.
   @exclusivity(unchecked) @usableFromInline var hasEnvelopes = false
 
@@ -29,8 +31,6 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   }
 
   @usableFromInline var version: Int { Machine.version }
-
-  @inlinable var acceptsEnvelopes: Bool { self.envelopes != nil }
 
   @usableFromInline var hasCostlyCoding: Bool {
     Machine.Command.self is any Encodable.Type && Machine.Command.self != [UInt8].self
@@ -103,6 +103,15 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       self.answerBarrier(slice, writers, &next)
       return
     }
+    guard !self.hasEnvelopes else { return try self.applyEnvelopesInline(slice, writers, &next) }
+    try self.applyCommandsInline(slice, writers, &next)
+  }
+
+  /// Applies commands among which there is no envelope.
+  @inlinable
+  func applyCommandsInline(
+    _ slice: EntrySlice, _ writers: [Writer], _ next: inout Int
+  ) throws where Machine: SynchronousStateMachine {
     let isAwaited = self.writers.isAwaited(through: slice.last)
     let (leader, first) = (slice.chunk.run.leader, slice.chunk.run.first)
     let timestamp = slice.chunk.run.timestamp
@@ -115,17 +124,11 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     for offset in slice.offsets {
       let (index, end) = (first + offset, Int(ends[offset]))
       marker?.mark(index)
-      let range = start..<end
+      let command = try self.decode(PayloadReader(bytes, start..<end), at: index)
       start = end
       let context = ApplyContext(
         logID: LogID(leader: leader, index: index), timestamp: timestamp, version: levels.version,
         featureLevel: levels.feature)
-      if self.hasEnvelopes, PayloadReader(bytes, range).isEnvelope {
-        try self.applyEnvelopeInline(PayloadReader(bytes, range), in: context)
-        self.answerEnvelope(at: context.logID, offset: offset, writers, &next)
-        continue
-      }
-      let command = try self.decode(PayloadReader(bytes, range), at: index)
       let response = try self.machine.apply(command, in: context)
       guard next < writers.count else {
         if isAwaited, let writer = self.writers.writer(at: first + offset) {

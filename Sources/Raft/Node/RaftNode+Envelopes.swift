@@ -4,7 +4,7 @@ extension RaftNode {
 
   /// Sets the handler of envelopes; call it before the node runs.
   package func handleEnvelopes(with handler: any EnvelopeHandler) {
-    self.box.envelopes = handler
+    (self.box.envelopes, self.box.acceptsEnvelopes) = (handler, true)
   }
 
   /// Encodes an entry in the form and within the limits of this node's own writes.

@@ -92,12 +92,17 @@ extension RaftNode {
       do { try Machine.validate(command(number)) } catch { return .invalid("\(error)") }
       version = max(version, Machine.version(of: command(number)))
     }
+    guard self.box.acceptsEnvelopes else {
+      return self.core.propose(
+        count: count, form: form, token: token, boundTo: leadership, version: version
+      ) { $0.encode(command($1), of: Machine.self) }
+    }
     return self.core.propose(
       count: count, form: form, token: token, boundTo: leadership, version: version
     ) { writer, number in
       let start = writer.buffer.count
       writer.encode(command(number), of: Machine.self)
-      if self.box.acceptsEnvelopes { writer.rejectEnvelope(from: start) }
+      writer.rejectEnvelope(from: start)
     }
   }
 
