@@ -122,7 +122,9 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     let (levels, marker) = (self.levels, self.marker)
     defer { marker?.clear() }
     for offset in slice.offsets {
-      let (index, end) = (first + offset, Int(ends[offset]))
+      // The indexes of a chunk cannot overflow.
+      let index = LogIndex(first.rawValue &+ UInt64(truncatingIfNeeded: offset))
+      let end = Int(ends[offset])
       marker?.mark(index)
       let command = try self.decode(PayloadReader(bytes, start..<end), at: index)
       start = end
@@ -131,8 +133,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
         featureLevel: levels.feature)
       let response = try self.machine.apply(command, in: context)
       guard next < writers.count else {
-        if isAwaited, let writer = self.writers.writer(at: first + offset) {
-          self.answer(writer, response, at: first + offset)
+        if isAwaited, let writer = self.writers.writer(at: index) {
+          self.answer(writer, response, at: index)
         }
         continue
       }
@@ -149,7 +151,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
           responses = []
         }
       } else {
-        self.answer(PlacedWriter(writer, from: first), response, at: first + offset)
+        self.answer(PlacedWriter(writer, from: first), response, at: index)
       }
       if offset == writer.last { next += 1 }
     }
