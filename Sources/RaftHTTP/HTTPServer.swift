@@ -79,6 +79,8 @@ public final class HTTPServer: Sendable {
     case onPool
     /// On the loop's thread: saves a change of threads for handlers that only read memory, or
     /// suspend at once. Their computations delay all other connections.
+    ///
+    /// Before macOS 26 it is the same as ``onPool``.
     case onLoop
   }
 

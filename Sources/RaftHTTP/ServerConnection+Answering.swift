@@ -34,15 +34,18 @@ extension ServerConnection {
     let answer = Answer(LoopConfined(self, to: self.core.loop), number, use, self.core.handler)
     let task: Task<Void, Never>
     if let executor = self.core.configuration.handlerExecutor {
-      // Starts synchronously if this is the executor's thread.
-      task = Task.immediate(executorPreference: executor) { [request] in
-        await answer.make(to: request)
+      if #available(macOS 26, *) {
+        // Starts synchronously if this is the executor's thread.
+        task = Task.immediate(executorPreference: executor) { [request] in
+          await answer.make(to: request)
+        }
+      } else {
+        task = Task(executorPreference: executor) { [request] in await answer.make(to: request) }
       }
+    } else if #available(macOS 26, *), case .onLoop = self.core.configuration.handlerStart {
+      task = Task.immediate { [request] in await answer.make(to: request) }
     } else {
-      switch self.core.configuration.handlerStart {
-      case .onPool: task = Task { [request] in await answer.make(to: request) }
-      case .onLoop: task = Task.immediate { [request] in await answer.make(to: request) }
-      }
+      task = Task { [request] in await answer.make(to: request) }
     }
     if self.phase.isResponding, self.requestNumber == number { self.task = task }
   }

@@ -13,8 +13,12 @@ final class MetricsBoard: Sendable {
   private struct State {
     var metrics: Metrics
     var version: UInt64 = 0
-    /// The version in which each part last changed.
+    // The version in which each part last changed. `InlineArray` needs macOS 26.
+    #if os(macOS)
+    var changed = [UInt64](repeating: 0, count: 9)
+    #else
     var changed = InlineArray<9, UInt64>(repeating: 0)
+    #endif
     var waiters: [UInt64: Waiter] = [:]
     var nextWaiter: UInt64 = 0
 
