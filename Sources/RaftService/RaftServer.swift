@@ -143,7 +143,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     try await self.init(id, logStore, options) {
       try RaftNode(
         id: id, machine: machine, logStore: logStore, snapshotStore: snapshotStore, transport: $0,
-        configuration: options.configuration)
+        configuration: options.configuration, clock: options.clock)
     }
   }
 
@@ -156,7 +156,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     try await self.init(id, logStore, options) {
       try RaftNode(
         id: id, machine: machine, logStore: logStore, snapshotStore: snapshotStore, transport: $0,
-        configuration: options.configuration)
+        configuration: options.configuration, clock: options.clock)
     }
   }
 

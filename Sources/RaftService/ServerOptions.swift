@@ -40,6 +40,8 @@ public struct ServerOptions: Sendable {
   public var transport = TCPTransport.Configuration()
   /// Wraps the transport, for example to count messages or to inject faults.
   public var wrapTransport: @Sendable (any Transport) -> any Transport = { $0 }
+  /// The node's source of time, for example a wrong one in tests of faults.
+  public var clock: any NodeClock = SystemClock()
   /// New addresses of the members, which the server uses until the membership has them.
   public var relocation: Relocation?
   /// Called when the membership has the addresses of ``relocation``, which is then obsolete.

@@ -1,5 +1,5 @@
 /// Base64 with padding and without line breaks (RFC 4648 §4).
-enum Base64 {
+package enum Base64 {
   private static let letters = Array(
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
   private static let padding = UInt8(ascii: "=")
@@ -34,7 +34,7 @@ enum Base64 {
   }
 
   /// The bytes of this text; `nil` if it is no valid Base64.
-  static func bytes(_ text: String) -> [UInt8]? {
+  package static func bytes(_ text: String) -> [UInt8]? {
     var letters = Array(text.utf8)[...]
     guard letters.count % 4 == 0 else { return nil }
     let padded = letters.suffix(2).count { $0 == Self.padding }
