@@ -192,7 +192,7 @@ let package = Package(
       on: [
         "RaftPlatform", "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
         "RaftSockets", "RaftTLS", "RaftCommandLine", "RaftConcurrency", "RaftService",
-        "RaftTCPTransport",
+        "RaftTCPTransport", "RaftCollections",
       ],
       in: "Tools"),
     program(
@@ -324,7 +324,7 @@ let package = Package(
       name: "RaftChaosTests",
       dependencies: [
         "RaftPlatform", "raft-chaos", "RaftCommandLine", "RaftConcurrency", "RaftFiles",
-        "RaftSimulator",
+        "RaftSimulator", "RaftServing",
       ],
       swiftSettings: strict),
     .testTarget(

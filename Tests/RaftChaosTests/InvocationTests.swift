@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftServing
 import Testing
 
 @testable import raft_chaos
@@ -32,6 +33,21 @@ struct InvocationTests {
     #expect(options.shared.sessionsAreForgotten)
   }
 
+  @Test("A round trip selects relays, and the report names it")
+  func roundTrip() async throws {
+    let options = try #require(try self.run("run --round-trip 60 --jitter 10")).shared
+    #expect(options.network == .relays)
+    let network = try ProxyNetwork(delay: options.delay)
+    await network.close()
+    #expect(network.explanation.hasSuffix("; round trips of 60 to 70 ms"))
+  }
+
+  @Test("Ways are told by direction")
+  func ways() {
+    #expect(Set<Way>.out(of: [1], to: [1, 2, 3]) == [Way(from: 1, to: 2), Way(from: 1, to: 3)])
+    #expect(Set<Way>.between([1], [2]) == [Way(from: 1, to: 2), Way(from: 2, to: 1)])
+  }
+
   @Test("Without options there are a few rounds with all faults, and syncs do what they say")
   func defaults() throws {
     let options = try #require(try self.run("run"))
@@ -56,6 +72,8 @@ struct InvocationTests {
       ("run --only weather", "--only 'weather': there are certificates, clocks, disks, membership"),
       ("run --only certificates", "--only certificates needs --tls"),
       ("run --only diskEmptied", "these faults occur only with --self-healing"),
+      ("run --jitter 5", "--jitter needs --round-trip"),
+      ("run --round-trip 5 --network namespaces", "--round-trip needs --network relays"),
       ("run --rounds 0", "--rounds must be a number from 1 to 100000, not '0'"),
       ("flips --network wires", "--network must be auto or namespaces or relays, not 'wires'"),
     ])

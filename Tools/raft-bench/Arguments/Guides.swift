@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftServing
 
 extension Guide {
   static let program = Guide(
@@ -52,8 +53,20 @@ extension Guide {
       Option("rounds", "N", "How often each number is measured. Default: 3."),
       Option("seconds", "N", "The length of each measurement. Default: 3."),
       Option("value-bytes", "N", "The size of a value. Default: 256."),
-      Option("keys", "N", "Keys to choose from; all are written beforehand. Default: 100k."),
+      Option(
+        "keys", "N",
+        "Keys to choose from; all are written beforehand. Default: 100k, or 1k with --round-trip."),
       Option("reads", "PERCENT", "The share of linearizable reads. Default: 0."),
+      Option(
+        "round-trip", "LIST",
+        "Milliseconds between the servers, such as 2,20,60; each gets new clusters. Clients are "
+          + "not delayed. The default systems are then raft-kv and etcd."),
+      LinkDelay.jitterOption,
+      Option("pause", "MS", "Clients wait for a random time up to this after each response."),
+      Option(
+        "etcd-api", "grpc|gateway",
+        "grpc needs h2load, uses one key, and can neither pause nor mix reads and writes; gateway "
+          + "is etcd's slower JSON gateway. Default: grpc where possible."),
       Option(
         "only", "NAMES",
         "The systems, separated by commas: raft-kv, raft-kv-followers, raft-kv-tls, etcd (the "
@@ -69,15 +82,21 @@ extension Guide {
           + "two seconds later, if a request gets neither a result nor a proper rejection, or if "
           + "the leader changes."),
       .format,
-      Option("plot", "FILE", "Where latency is drawn against throughput (SVG)."),
+      Option(
+        "plot", "FILE",
+        "Where latency is drawn against throughput (SVG). With several round trips, the latency "
+          + "of the fewest clients and the throughput of the most are drawn against them."),
     ],
     text: """
       Each server is a process with its data on disk. Clients on one thread send HTTP requests to
-      the leader, each with one in flight. The systems take turns, and results are medians. CPU is
-      that of all servers of a system, per request. With raft-kv-followers the clients are spread
-      over the followers, which forward their writes.
+      the leader, each with one in flight. The systems take turns. Results are medians, but errors
+      are summed. CPU is that of all servers of a system, per request. With raft-kv-followers the
+      clients are spread over the followers, which forward their writes.
       """,
-    examples: ["raft-bench cluster --only raft-kv,raft-kv-followers --clients 1,64"])
+    examples: [
+      "raft-bench cluster --only raft-kv,raft-kv-followers --clients 1,64",
+      "raft-bench cluster --round-trip 2,20,60 --clients 16,256 --plot distance.svg",
+    ])
 
   static let curves = Guide(
     summary: "Measures how costs grow with the work.",

@@ -26,6 +26,8 @@ final class ClientLoad {
     /// time is over.
     let isFilling: Bool
     let limit: Duration
+    /// The longest pause of a client after a response, in milliseconds.
+    var pause = 0
   }
 
   /// What became of it.
@@ -189,7 +191,12 @@ final class ClientLoad {
     case .refused: self.outcome.refusals += 1
     case .bad, .unfinished: self.outcome.errors += 1
     }
-    self.proceed(client, at: now)
+    guard self.plan.pause > 0 else { return self.proceed(client, at: now) }
+    let pause = Int.random(in: 0...self.plan.pause * 1000, using: &self.generator)
+    _ = self.loop.schedule(after: .microseconds(pause)) {
+      guard self.clients.contains(where: { $0 === client }) else { return }
+      self.proceed(client, at: ProcessFigures.monotonic())
+    }
   }
 
   /// The client's connection is gone, and it with it.

@@ -23,7 +23,7 @@ struct ClusterBench: Sendable {
     }
     defer { folder.remove() }
     let result = try await EventLoop.with { loop in
-      await stop.race { await self.measure(in: folder.path, on: loop) }
+      await stop.race { await outcome { try await self.measure(in: folder.path, on: loop) } }
     }
     guard let result else {
       throw Failure(stop.current ?? .interrupted, "interrupted: all servers were stopped")
@@ -31,64 +31,122 @@ struct ClusterBench: Sendable {
     return try result.get()
   }
 
-  private func measure(in folder: String, on loop: EventLoop) async -> Result<Report, Failure> {
-    var groups: [ServerGroup] = []
-    let result = await outcome {
-      for system in self.options.systems where system.isInstalled {
-        let group = try ServerGroup(system, self.options, in: folder, on: loop)
-        groups.append(group)
-        try await group.start()
-      }
-      return try await self.measure(groups, on: loop)
-    }
-    for group in groups { await group.end() }
-    return result
-  }
-
-  private func measure(
-    _ groups: [ServerGroup], on loop: EventLoop
-  ) async throws(Failure) -> Report {
-    // How much a server holds decides what a write costs: it is the same from the first round on.
-    for group in groups {
-      self.progress.show("\(group.system.rawValue) gets its keys")
-      let filled = try await self.load(group, Self.fillingClients, isFilling: true, on: loop)
-      guard filled.operations == self.options.keys else {
-        throw Failure(
-          .failed,
-          "\(group.system.rawValue) took \(filled.operations) of \(self.options.keys) keys")
-      }
-    }
+  private func measure(in folder: String, on loop: EventLoop) async throws(Failure) -> Report {
+    let systems = self.options.systems.filter(\.isInstalled)
     if let seconds = self.options.overload {
-      return try await self.overload(groups[0], for: seconds, on: loop)
+      return try await self.withClusters(systems, self.options.roundTrips.first, folder, loop) {
+        groups throws(Failure) in try await self.overload(groups[0], for: seconds, on: loop)
+      }
     }
-    var report = ClusterReport(options: self.options, systems: groups.map(\.system))
-    for clients in self.options.clients {
-      for round in 1...self.options.rounds {
-        for group in groups {
-          self.progress.show("\(clients) clients, round \(round) of \(self.options.rounds)")
-          let before = try group.processorTime()
-          let outcome = try await self.load(group, clients, isFilling: false, on: loop)
-          report.add(
-            outcome, processorTime: try group.processorTime() - before, of: group.system,
-            clients: clients)
-        }
+    let grpc = systems.contains(.etcd) ? try self.grpcLoad(in: folder) : nil
+    var report = ClusterReport(options: self.options, systems: systems, usesGRPC: grpc != nil)
+    report.versions["h2load"] = try await grpc?.version()
+    let roundTrips: [Int?] = self.options.roundTrips.isEmpty ? [nil] : self.options.roundTrips
+    for roundTrip in roundTrips {
+      try await self.withClusters(systems, roundTrip, folder, loop) { groups throws(Failure) in
+        report.versions["etcd"] = try await groups.first { $0.system == .etcd }?.etcdStatus()
+          .version
+        try await self.measure(groups, at: roundTrip, grpc: grpc, into: &report, on: loop)
       }
     }
     self.progress.clear()
-    if let plot = self.options.plot, !Output.write(Chart.svg([report.chart]), toFile: plot) {
+    if let plot = self.options.plot, !Output.write(Chart.svg(report.charts), toFile: plot) {
       throw Failure(.unusable, "'\(plot)' could not be written: \(systemMessage(errno))")
     }
     return Report(output: self.options.format == .json ? report.json + "\n" : report.text)
   }
 
+  /// The clients of etcd; `nil` if they use its JSON gateway.
+  private func grpcLoad(in folder: String) throws(Failure) -> GRPCLoad? {
+    guard self.options.etcdAPI != .gateway else { return nil }
+    if let program = ServerSystem.path(of: "h2load") {
+      return GRPCLoad(program: program, folder: folder)
+    }
+    guard self.options.etcdAPI == nil else {
+      throw Failure(.unusable, "--etcd-api grpc needs h2load, which is part of nghttp2")
+    }
+    return nil
+  }
+
+  /// Runs the body with a new cluster of each system, which has all keys.
+  private func withClusters<Value>(
+    _ systems: [ServerSystem], _ roundTrip: Int?, _ parent: String, _ loop: EventLoop,
+    _ body: ([ServerGroup]) async throws(Failure) -> Value
+  ) async throws(Failure) -> Value {
+    let folder = TemporaryFolder(existing: "\(parent)/clusters")
+    guard mkdir(folder.path, 0o700) == 0 else {
+      throw Failure(.unusable, "\(folder.path) cannot be made: \(systemMessage(errno))")
+    }
+    defer { folder.remove() }
+    let relay = try roundTrip.map { roundTrip throws(Failure) in
+      try Relay(delay: LinkDelay(roundTrip: roundTrip, jitter: self.options.jitter))
+    }
+    defer { relay?.stop() }
+    var groups: [ServerGroup] = []
+    let result: Result<Value, Failure>
+    do throws(Failure) {
+      for system in systems {
+        let group = try ServerGroup(system, self.options, through: relay, in: folder.path, on: loop)
+        groups.append(group)
+        try await group.start()
+      }
+      for group in groups { try await self.fill(group, on: loop) }
+      result = .success(try await body(groups))
+    } catch {
+      result = .failure(error)
+    }
+    for group in groups { await group.end() }
+    return try result.get()
+  }
+
+  /// How much a server holds decides what a write costs: it is the same from the first round on.
+  private func fill(_ group: ServerGroup, on loop: EventLoop) async throws(Failure) {
+    self.progress.show("\(group.system.rawValue) gets its keys")
+    let filled = try await self.load(group, Self.fillingClients, isFilling: true, on: loop)
+    guard filled.operations == self.options.keys else {
+      throw Failure(
+        .failed, "\(group.system.rawValue) took \(filled.operations) of \(self.options.keys) keys")
+    }
+  }
+
+  private func measure(
+    _ groups: [ServerGroup], at roundTrip: Int?, grpc: GRPCLoad?, into report: inout ClusterReport,
+    on loop: EventLoop
+  ) async throws(Failure) {
+    let distance = roundTrip.map { "\($0) ms, " } ?? ""
+    for clients in self.options.clients {
+      for round in 1...self.options.rounds {
+        for group in groups {
+          self.progress.show(
+            "\(distance)\(clients) clients, round \(round) of \(self.options.rounds)")
+          let before = try group.processorTime()
+          let outcome = try await self.load(group, clients, isFilling: false, grpc: grpc, on: loop)
+          report.add(
+            outcome, processorTime: try group.processorTime() - before, of: group.system,
+            clients: clients, roundTrip: roundTrip)
+        }
+      }
+    }
+  }
+
   func load(
-    _ group: ServerGroup, _ clients: Int, isFilling: Bool, on loop: EventLoop
+    _ group: ServerGroup, _ clients: Int, isFilling: Bool, grpc: GRPCLoad? = nil, on loop: EventLoop
   ) async throws(Failure) -> ClientLoad.Outcome {
     let plan = ClientLoad.Plan(
       system: group.system, servers: try await group.targets(), security: group.security,
       clients: clients, sessions: try await group.openSessions(clients),
       valueBytes: self.options.valueBytes, keys: self.options.keys, reads: self.options.reads,
-      isFilling: isFilling, limit: isFilling ? Self.fillLimit : .seconds(self.options.seconds))
-    return try await ClientLoad.run(plan, on: loop)
+      isFilling: isFilling, limit: isFilling ? Self.fillLimit : .seconds(self.options.seconds),
+      pause: isFilling ? 0 : self.options.pause)
+    guard group.system == .etcd, let grpc else { return try await ClientLoad.run(plan, on: loop) }
+    let before = try await group.etcdStatus().revision
+    var outcome = try await grpc.run(plan)
+    if plan.reads == 0 {
+      // The tool does not show trailers, so etcd has to confirm the number of writes.
+      let missing = max(0, outcome.operations - (try await group.etcdStatus().revision - before))
+      outcome.operations -= missing
+      outcome.errors += missing
+    }
+    return outcome
   }
 }

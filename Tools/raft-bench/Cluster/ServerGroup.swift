@@ -9,14 +9,17 @@ import RaftSockets
 struct ServerGroup: Sendable {
   let system: ServerSystem
   private let places: [ServerPlace]
+  /// The addresses at which the servers reach each other: their own, or those of the relay.
+  private let peers: [SocketAddress]
   /// How connections to the servers are encrypted; `nil` for plain ones.
   let security: ConnectionSecurity?
   private let http: HTTPClient
   private let servers = ServerList<Int>()
 
-  /// A group whose servers are not started yet.
+  /// A group whose servers are not started yet; with a relay, all their traffic goes through it.
   init(
-    _ system: ServerSystem, _ options: ClusterOptions, in folder: String, on loop: EventLoop
+    _ system: ServerSystem, _ options: ClusterOptions, through relay: Relay?, in folder: String,
+    on loop: EventLoop
   ) throws(Failure) {
     self.system = system
     if system == .encrypted {
@@ -32,8 +35,14 @@ struct ServerGroup: Sendable {
     self.places = try (1...options.servers).map { id throws(Failure) in
       try ServerPlace(data: "\(folder)/\(system.rawValue)-\(id)")
     }
+    self.peers = try self.places.enumerated().map { number, place throws(Failure) in
+      // All senders share one port for each receiver.
+      let port = try relay?.listen(for: Way(from: 0, to: number + 1), to: place.raft.port)
+      return port.map { .loopback(port: $0) } ?? place.raft
+    }
     for (id, place) in zip(1..., self.places) {
-      let command = try system.command(of: id, among: self.places, folder: folder, options)
+      let command = try system.command(
+        of: id, at: place, peers: self.peers, folder: folder, options)
       self.servers.add(ServerProcess(id, at: place) { _ in command })
     }
   }
@@ -41,7 +50,7 @@ struct ServerGroup: Sendable {
   /// Starts all servers and waits until one leads the others.
   func start() async throws(Failure) {
     for server in self.servers.all { try await server.launch() }
-    if let (path, body) = self.system.founding(self.places) {
+    if let (path, body) = self.system.founding(self.places, peers: self.peers) {
       try await self.find("the bootstrap") {
         await self.ask(self.places[0], path, body)?.starts(with: self.system.success) == true
           ? () : nil
@@ -57,6 +66,22 @@ struct ServerGroup: Sendable {
       for place in self.places {
         guard let response = await self.ask(place, path, body) else { continue }
         if self.system.isLeader(response) { return place.api }
+      }
+      return nil
+    }
+  }
+
+  /// The version of etcd, and how many writes its leader has applied.
+  func etcdStatus() async throws(Failure) -> (version: String, revision: Int) {
+    let (path, body) = self.system.leaderQuestion
+    return try await self.find("the leader's status") {
+      for place in self.places {
+        guard let response = await self.ask(place, path, body), self.system.isLeader(response),
+          let status = try? JSONDocument(response),
+          let version = try? status.root["version"].string(),
+          let revision = try? Int(status.root["header"]["revision"].string())
+        else { continue }
+        return (version, revision)
       }
       return nil
     }

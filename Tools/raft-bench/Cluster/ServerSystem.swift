@@ -16,25 +16,29 @@ enum ServerSystem: String, CaseIterable, Sendable {
   case etcd
 
   /// A program and its arguments that run a server, which ends when this process does.
+  ///
+  /// - Parameter peers: The addresses at which the servers reach each other.
   func command(
-    of id: Int, among places: [ServerPlace], folder: String, _ options: ClusterOptions
+    of id: Int, at place: ServerPlace, peers: [SocketAddress], folder: String,
+    _ options: ClusterOptions
   ) throws(Failure) -> [String] {
-    let place = places[id - 1]
+    let advertised = peers[id - 1]
     switch self {
     case .raftKV, .encrypted, .sessions, .followers:
       let security =
         self == .encrypted
         ? ["--tls", Self.certificates(in: folder).folder(ofMember: UInt64(id))] : []
-      return place.serve(try Self.program(options), id: id) + security
+      let relayed = advertised == place.raft ? [] : ["--advertise-raft-addr", "\(advertised)"]
+      return place.serve(try Self.program(options), id: id) + security + relayed
         + (self == .followers ? ["--forward-writes"] : []) + options.serverOptions
     case .etcd:
-      let cluster = zip(1..., places).map { "n\($0)=http://\($1.raft)" }.joined(separator: ",")
+      let cluster = zip(1..., peers).map { "n\($0)=http://\($1)" }.joined(separator: ",")
       // It has no option that binds it to the process which starts it.
       return [
         "/usr/bin/setpriv", "--pdeathsig", "KILL", "etcd", "--name", "n\(id)",
         "--data-dir", place.data, "--listen-client-urls", "http://\(place.api)",
         "--advertise-client-urls", "http://\(place.api)", "--listen-peer-urls",
-        "http://\(place.raft)", "--initial-advertise-peer-urls", "http://\(place.raft)",
+        "http://\(place.raft)", "--initial-advertise-peer-urls", "http://\(advertised)",
         "--initial-cluster", cluster, "--log-level", "error",
       ]
     }
@@ -60,16 +64,21 @@ enum ServerSystem: String, CaseIterable, Sendable {
   /// Whether this machine has it.
   var isInstalled: Bool {
     guard self == .etcd else { return self != .encrypted || IssuedCertificates.areSupported }
+    return Self.path(of: "etcd") != nil
+  }
+
+  /// Where a program is on the search path.
+  static func path(of program: String) -> String? {
     let folders = getenv("PATH").map { String(cString: $0) } ?? ""
-    return folders.split(separator: ":").contains { access("\($0)/etcd", X_OK) == 0 }
+    return folders.split(separator: ":").map { "\($0)/\(program)" }.first { access($0, X_OK) == 0 }
   }
 
   /// What makes a cluster of servers that belong to none: a path and a body; `nil` if they form it
   /// by themselves.
-  func founding(_ places: [ServerPlace]) -> (path: String, body: String)? {
+  func founding(_ places: [ServerPlace], peers: [SocketAddress]) -> (path: String, body: String)? {
     guard self != .etcd else { return nil }
-    let members = zip(1..., places).map {
-      "[\($0),{\"data\":\"\($1.api)\",\"raft_addr\":\"\($1.raft)\"}]"
+    let members = zip(1..., zip(places, peers)).map {
+      "[\($0),{\"data\":\"\($1.0.api)\",\"raft_addr\":\"\($1.1)\"}]"
     }
     return ("/init", "[\(members.joined(separator: ","))]")
   }

@@ -1,18 +1,21 @@
-/// Curves of times in microseconds, on a logarithmic scale.
+/// Curves; by default of times in microseconds, on a logarithmic scale.
 struct Chart {
   struct Curve {
-    let name: String
+    var name = ""
     let values: [Double]
     /// Where each value stands, counted in labels from the first one; `nil`: one at each label.
     var places: [Double]?
     /// What stands at each value.
     var notes: [String] = []
+    /// The number of its color; `nil` for its place among the curves.
+    var color: Int?
+    var isDashed = false
   }
 
   /// Wide enough for the names behind the curves.
   static let width = 640
   static let height = 400
-  private static let colors = ["#1f77b4", "#d62728", "#888", "#2ca02c"]
+  private static let colors = ["#1f77b4", "#d62728", "#888", "#2ca02c", "#9467bd"]
 
   let title: String
   /// What the places from left to right are.
@@ -21,6 +24,26 @@ struct Chart {
   let curves: [Curve]
   /// Where the scale begins: a power of ten.
   var bottom = 0.1
+  /// What follows the numbers of the scale.
+  var unit = " us"
+  /// Whether the scale is linear instead, and begins at zero.
+  var isLinear = false
+
+  /// From zero to at least this value, in up to six steps of 1, 2 or 5 times a power of ten.
+  static func marks(through most: Double) -> [Double] {
+    var (step, factors) = (0.1, [2.0, 2.5, 2.0])
+    while step * 6 < most {
+      step *= factors[0]
+      factors.append(factors.removeFirst())
+    }
+    return (0...Int(max(1, (most / step).rounded(.up)))).map { Double($0) * step }
+  }
+
+  /// A mark as text, with a decimal only if it has one.
+  static func label(_ mark: Double) -> String {
+    let tenths = Int((mark * 10).rounded())
+    return tenths.isMultiple(of: 10) ? "\(tenths / 10)" : "\(tenths / 10).\(tenths % 10)"
+  }
 
   /// Charts, one below the other.
   static func svg(_ charts: [Chart]) -> String {
@@ -47,18 +70,23 @@ struct Chart {
     return count
   }
 
+  /// The values that get a horizontal line.
+  private var marks: [Double] {
+    guard !self.isLinear else {
+      return Self.marks(through: self.curves.flatMap(\.values).max() ?? 0)
+    }
+    return Array(sequence(first: self.bottom) { $0 * 10 }.prefix(self.decades + 1))
+  }
+
   private var content: String {
     var text = "<text x=\"60\" y=\"24\" font-size=\"15\">\(self.title)</text>\n"
-    var microseconds = self.bottom
-    for decade in 0...self.decades {
-      let y = self.y(decade: Double(decade))
+    for (number, mark) in self.marks.enumerated() {
+      let y = self.isLinear ? self.y(mark) : self.y(decade: Double(number))
       text += """
         <line x1="60" x2="500" y1="\(y)" y2="\(y)" stroke="#ddd"/>
-        <text x="52" y="\(y + 4)" text-anchor="end">\
-        \(microseconds < 1 ? "0.1" : "\(Int(microseconds.rounded()))") us</text>
+        <text x="52" y="\(y + 4)" text-anchor="end">\(Self.label(mark))\(self.unit)</text>
 
         """
-      microseconds *= 10
     }
     for (place, label) in self.labels.enumerated() {
       text += """
@@ -67,7 +95,16 @@ struct Chart {
         """
     }
     text += "<text x=\"280\" y=\"392\" text-anchor=\"middle\">\(self.axis)</text>\n"
-    for (curve, color) in zip(self.curves, Self.colors) { text += self.line(curve, color) }
+    // From the lowest end upwards, so that a name can move above the one before it.
+    var floor = Int.max
+    for (place, curve) in self.curves.enumerated()
+      .sorted(by: { $0.element.values.last ?? 0 < $1.element.values.last ?? 0 })
+    {
+      guard let last = curve.values.last else { continue }
+      floor = min(self.y(last) + 4, floor - 13)
+      let color = Self.colors[(curve.color ?? place) % Self.colors.count]
+      text += self.line(curve, color, nameAt: floor)
+    }
     return text
   }
 
@@ -77,8 +114,9 @@ struct Chart {
 
   private func y(decade: Double) -> Int { 350 - Int(decade * 300 / Double(self.decades)) }
 
-  private func y(_ microseconds: Double) -> Int {
-    var value = max(microseconds, self.bottom)
+  private func y(_ figure: Double) -> Int {
+    if self.isLinear { return 350 - Int(figure * 300 / (self.marks.last ?? 1)) }
+    var value = max(figure, self.bottom)
     var decade = 0.0
     while value >= 10 * self.bottom {
       value /= 10
@@ -94,7 +132,7 @@ struct Chart {
     return self.y(decade: decade)
   }
 
-  private func line(_ curve: Curve, _ color: String) -> String {
+  private func line(_ curve: Curve, _ color: String, nameAt nameY: Int) -> String {
     let places = curve.places ?? curve.values.indices.map(Double.init)
     let points = zip(places, curve.values).map { (x: self.x($0), y: self.y($1)) }
     guard let last = points.last else { return "" }
@@ -108,8 +146,8 @@ struct Chart {
     return notes.joined() + """
       <polyline points="\(points.map { "\($0.x),\($0.y)" }.joined(separator: " "))" fill="none" \
       stroke="\(color)" \
-      stroke-width="2"/>
-      <text x="\(last.x + 8)" y="\(last.y + 4)" fill="\(color)">\
+      stroke-width="2"\(curve.isDashed ? " stroke-dasharray=\"4 3\"" : "")/>
+      <text x="\(last.x + 8)" y="\(nameY)" fill="\(color)">\
       \(curve.name)</text>
 
       """

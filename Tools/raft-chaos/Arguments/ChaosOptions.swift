@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftServing
 
 /// What all verbs are told.
 struct ChaosOptions: Equatable, Sendable {
@@ -13,6 +14,8 @@ struct ChaosOptions: Equatable, Sendable {
   /// The server program; `nil` for the one beside this program.
   var server: String?
   var network = NetworkChoice.auto
+  /// The distance between all servers; only relays have one.
+  var delay = LinkDelay.zero
   var seed: UInt64 = 1
   var format = OutputFormat.text
   /// Whether the folders of rounds without findings are kept, too.
@@ -35,6 +38,13 @@ struct ChaosOptions: Equatable, Sendable {
   init(_ arguments: Arguments) throws(UsageError) {
     self.server = arguments.value("server")
     self.network = try arguments.choice("network") ?? .auto
+    let jitter = try LinkDelay.jitter(in: arguments)
+    if let roundTrip = try arguments.number("round-trip", in: LinkDelay.roundTrips) {
+      guard self.network != .namespaces else {
+        throw arguments.error("--round-trip needs --network relays")
+      }
+      (self.network, self.delay) = (.relays, LinkDelay(roundTrip: roundTrip, jitter: jitter))
+    }
     self.seed = try arguments.number("seed", in: 0...(UInt64.max / 1024)) ?? 1
     self.format = try arguments.choice("format") ?? .text
     self.isKept = arguments.has("keep")

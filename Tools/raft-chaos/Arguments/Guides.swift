@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftServing
 
 extension Guide {
   static let program = Guide(
@@ -25,6 +26,10 @@ extension Guide {
     Option(
       "network", "auto|namespaces|relays",
       "How servers are connected. Default: auto, namespaces where they are allowed."),
+    Option(
+      "round-trip", "MS",
+      "Delay all traffic between servers, by relays. Their election timeout is 500 to 900 ms."),
+    LinkDelay.jitterOption,
     Option("tls", nil, "Encrypt all connections, and rotate certificates. Needs the trait TLS."),
     Option(
       "self-healing", nil,

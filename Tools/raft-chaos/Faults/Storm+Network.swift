@@ -1,5 +1,6 @@
 import Raft
 import RaftCommandLine
+import RaftServing
 
 /// Faults of the network and of wall clocks.
 extension Storm {

@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 
 /// A network namespace for each server, joined by a bridge, all within a namespace of this process.
 ///

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftHTTP
+import RaftServing
 
 /// The ways between servers, each of which can be cut; clients reach all servers at any time.
 protocol Network: Sendable {
@@ -23,12 +24,6 @@ protocol Network: Sendable {
 
   /// Ends everything that it is made of.
   func close() async
-}
-
-/// From one server to another: what is sent in this direction.
-struct Way: Hashable, Sendable {
-  let from: Int
-  let to: Int
 }
 
 /// Where a server listens.

@@ -10,7 +10,7 @@ import RaftServing
 /// A way is cut by leaving what is sent on it where it is. So nothing gets through, and nothing is
 /// said about it; when the way is healed, what was sent arrives late.
 final class ProxyNetwork: Network {
-  let explanation = "relays between ports of this machine, which hold back what is sent"
+  let explanation: String
   private let relay: Relay
   private struct State {
     var places: [Int: NetworkPlace] = [:]
@@ -18,8 +18,12 @@ final class ProxyNetwork: Network {
   }
   private let state = Guarded(State())
 
-  init() throws(Failure) {
-    self.relay = try Relay()
+  /// Creates a network in which all ways have this delay.
+  init(delay: LinkDelay) throws(Failure) {
+    self.relay = try Relay(delay: delay)
+    self.explanation =
+      "relays between ports of this machine, which hold back what is sent"
+      + (delay == .zero ? "" : "; \(delay)")
   }
 
   func add(_ server: Int) async throws(Failure) -> NetworkPlace {
@@ -45,7 +49,7 @@ final class ProxyNetwork: Network {
       state.places[server] = nil
       state.relays = state.relays.filter { $0.key.from != server && $0.key.to != server }
     }
-    self.relay.close { $0.from == server || $0.to == server }
+    self.relay.stopListening { $0.from == server || $0.to == server }
   }
 
   func command(_ program: String, _ arguments: [String], at server: Int) -> [String] {

@@ -68,13 +68,15 @@ struct Stage: Sendable {
   /// The network that is wanted; starts this program again where that is needed for it.
   func network() async throws(Failure) -> any Network {
     if OwnNamespace.isInside { return try await NamespaceNetwork() }
-    guard self.options.network != .relays else { return try ProxyNetwork() }
+    guard self.options.network != .relays else {
+      return try ProxyNetwork(delay: self.options.delay)
+    }
     guard let entrance = await OwnNamespace.entrance() else {
       guard self.options.network == .auto else {
         throw Failure(
           .unusable, "the system gives no network namespaces, or ip, unshare or nsenter is missing")
       }
-      return try ProxyNetwork()
+      return try ProxyNetwork(delay: .zero)
     }
     if self.options.folder == nil { self.folder.remove() }
     try OwnNamespace.enter(entrance, Array(CommandLine.arguments.dropFirst()))

@@ -1,0 +1,12 @@
+/// From one server to another: what is sent in this direction.
+package struct Way: Hashable, Sendable {
+  /// The sender.
+  package let from: Int
+  /// The receiver.
+  package let to: Int
+
+  /// Creates the way between two servers.
+  package init(from: Int, to: Int) {
+    (self.from, self.to) = (from, to)
+  }
+}
