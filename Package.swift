@@ -132,7 +132,9 @@ let package = Package(
     module("Raft", on: ["RaftCollections", "RaftPlatform", "RaftEngine", "RaftConcurrency"]),
     module("RaftHTTP", on: ["RaftCollections", "RaftPlatform", "RaftSockets"]),
     // Empty unless the trait is on.
-    module("RaftTLS", on: ["RaftPlatform", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
+    module(
+      "RaftTLS",
+      on: ["RaftPlatform", "RaftConcurrency", "RaftFiles", "RaftSockets", .tls("COpenSSL")]),
     module("RaftSessions", on: ["RaftCollections", "Raft", "RaftConcurrency"]),
     module("RaftCoordination", on: ["RaftCollections", "Raft", "RaftSessions", "RaftConcurrency"]),
     module(

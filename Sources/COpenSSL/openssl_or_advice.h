@@ -20,18 +20,53 @@ static inline int raft_tls_count_names(void *names) {
   return sk_GENERAL_NAME_num((GENERAL_NAMES *)names);
 }
 
-// The URI among the alternative names at this place, or NULL if it is of another kind.
-static inline const unsigned char *raft_tls_uri(void *names, int place, int *length) {
+// The alternative name at this place if it is of this kind, GEN_URI or GEN_DNS; otherwise NULL.
+static inline const unsigned char *raft_tls_name(void *names, int place, int kind, int *length) {
   const GENERAL_NAME *name = sk_GENERAL_NAME_value((GENERAL_NAMES *)names, place);
-  if (name->type != GEN_URI) {
+  if (name->type != kind) {
     return NULL;
   }
-  *length = ASN1_STRING_length(name->d.uniformResourceIdentifier);
-  return ASN1_STRING_get0_data(name->d.uniformResourceIdentifier);
+  *length = ASN1_STRING_length(name->d.ia5);
+  return ASN1_STRING_get0_data(name->d.ia5);
 }
 
 static inline void raft_tls_free_names(void *names) {
   GENERAL_NAMES_free((GENERAL_NAMES *)names);
+}
+
+static inline int raft_tls_add_issuer(SSL_CTX *context, X509 *issuer) {
+  return (int)SSL_CTX_add1_chain_cert(context, issuer);
+}
+
+// The certificates that follow the own one in its file.
+static inline STACK_OF(X509) *raft_tls_own_chain(SSL_CTX *context) {
+  STACK_OF(X509) *chain = NULL;
+  SSL_CTX_get0_chain_certs(context, &chain);
+  return chain;
+}
+
+// Whether a certificate may be the issuer of another one. Without a key identifier, only the
+// signature tells authorities of the same name apart. The key usage is checked with the chain.
+static inline int raft_tls_is_issuer(X509_STORE_CTX *store, X509 *subject, X509 *issuer) {
+  (void)store;
+  int verdict = X509_check_issued(issuer, subject);
+  if (verdict != X509_V_OK && verdict != X509_V_ERR_KEYUSAGE_NO_CERTSIGN) {
+    return 0;
+  }
+  if (X509_get0_authority_key_id(subject) != NULL) {
+    return 1;
+  }
+  ERR_set_mark();
+  int isSigned = X509_verify(subject, X509_get0_pubkey(issuer)) == 1;
+  ERR_pop_to_mark();
+  return isSigned;
+}
+
+// Trusts each certificate in the context's store, and not only those that sign themselves.
+static inline void raft_tls_trust_all_listed(SSL_CTX *context) {
+  X509_STORE *store = SSL_CTX_get_cert_store(context);
+  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  X509_STORE_set_check_issued(store, raft_tls_is_issuer);
 }
 
 // A new key on the curve P-256.

@@ -4,12 +4,14 @@ import RaftPlatform
 /// A value that is read from files, and read again when they were replaced.
 ///
 /// Looks at the files when the value is asked for, at most once a second. If what is there cannot be
-/// used, the earlier value stays.
+/// used, the earlier value stays, and the files are read again each time: the problem may pass.
 package final class ReplacedFiles<Value: Sendable, Problem: Error>: Sendable {
   private struct State {
     var value: Value
     var stamps: [Stamp]
     var nextLook: ContinuousClock.Instant
+    /// Why the present files are not in use.
+    var problem: String?
   }
 
   /// What changes when a file is replaced, or a link on the way to it.
@@ -22,8 +24,8 @@ package final class ReplacedFiles<Value: Sendable, Problem: Error>: Sendable {
   }
 
   private let paths: [String]
-  private let read: @Sendable () throws(Problem) -> Value
-  private let log: @Sendable (String) -> Void
+  private let read: @Sendable (Value?) throws(Problem) -> Value
+  private let report: @Sendable (_ isInUse: Bool, String) -> Void
   private let state: Guarded<State>
 
   private static var pause: Duration { .seconds(1) }
@@ -32,40 +34,46 @@ package final class ReplacedFiles<Value: Sendable, Problem: Error>: Sendable {
   ///
   /// - Parameters:
   ///   - paths: The files that the value depends on; they may be missing.
-  ///   - log: Called when a new value is used, or cannot be.
-  ///   - read: Reads the value.
+  ///   - report: Called once when a new value is used, or cannot be.
+  ///   - read: Reads the value, given the one that it would replace.
   package init(
-    _ paths: [String], log: @escaping @Sendable (String) -> Void,
-    read: @escaping @Sendable () throws(Problem) -> Value
+    _ paths: [String], report: @escaping @Sendable (_ isInUse: Bool, String) -> Void,
+    read: @escaping @Sendable (Value?) throws(Problem) -> Value
   ) throws(Problem) {
     self.paths = paths
     self.read = read
-    self.log = log
+    self.report = report
     // Before the value: what is replaced meanwhile is read again.
     let stamps = Self.stamps(of: paths)
     self.state = Guarded(
-      State(value: try read(), stamps: stamps, nextLook: ContinuousClock.now + Self.pause))
+      State(value: try read(nil), stamps: stamps, nextLook: ContinuousClock.now + Self.pause))
   }
 
   /// The newest value that can be used.
   package var value: Value {
-    let (value, news) = self.state.withLock { state -> (Value, String?) in
+    let (value, news) = self.state.withLock { state -> (Value, (Bool, String)?) in
       let now = ContinuousClock.now
       guard now >= state.nextLook else { return (state.value, nil) }
       state.nextLook = now + Self.pause
       let stamps = Self.stamps(of: self.paths)
-      guard stamps != state.stamps else { return (state.value, nil) }
+      let isChanged = stamps != state.stamps
+      guard isChanged || state.problem != nil else { return (state.value, nil) }
       state.stamps = stamps
       do throws(Problem) {
-        state.value = try self.read()
-        return (state.value, "new files are in use: \(self.paths.joined(separator: ", "))")
+        state.value = try self.read(state.value)
+        state.problem = nil
+        return (state.value, (true, "new files are in use: \(self.paths.joined(separator: ", "))"))
       } catch {
-        return (state.value, "the earlier files stay in use: \(error)")
+        let isNews = exchange(&state.problem, with: "\(error)") != "\(error)" || isChanged
+        return (state.value, isNews ? (false, "the earlier files stay in use: \(error)") : nil)
       }
     }
-    if let news { self.log(news) }
+    if let (isInUse, text) = news { self.report(isInUse, text) }
     return value
   }
+
+  /// Whether the files were rejected when they were last read.
+  package var isRejected: Bool { self.state.withLock { $0.problem != nil } }
 
   private static func stamps(of paths: [String]) -> [Stamp] {
     paths.map { path in

@@ -26,8 +26,9 @@ final class ClientConnection: ConnectionHandler {
   /// Whether the server may get the exchange: if it names a member, that member's certificate is
   /// needed.
   func mayCarry(_ exchange: Exchange) -> Bool {
-    guard let member = exchange.request.member, self.connection.isSecured else { return true }
-    return self.connection.identity?.member == member
+    guard self.connection.isSecured else { return !exchange.request.needsEncryption }
+    guard let member = exchange.request.member else { return true }
+    return self.connection.identity?.mayBe(member) == true
   }
 
   // MARK: Sending

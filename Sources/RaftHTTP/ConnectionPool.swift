@@ -92,8 +92,10 @@ final class ConnectionPool {
         return exchange.fail(.closed(exchange.delivery))
       }
       let carrier = ClientConnection(connection, pool: self)
-      let member = exchange.request.member
-      if let channel = self.configuration.security?.connect(to: self.address, member: member) {
+      if let channel = self.configuration.security?.connect(
+        to: self.address, member: exchange.request.member,
+        isNeeded: exchange.request.needsEncryption)
+      {
         connection.secure(with: channel)
       }
       if exchange.isDone {

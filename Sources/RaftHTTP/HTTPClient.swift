@@ -24,6 +24,8 @@ public final class HTTPClient: Sendable {
     /// a server seldom closes a connection during a request.
     public var idleTimeout: Duration
     /// How connections are encrypted; `nil`, the default, for plain text.
+    ///
+    /// In the mode `allow`, a request that gets a Bearer challenge is sent again with the certificate.
     public var security: ConnectionSecurity?
     /// Returns header fields that each request gets, such as `Authorization`; called on the loop.
     public var headers: (@Sendable () -> HTTPHeaders)?
@@ -44,11 +46,14 @@ public final class HTTPClient: Sendable {
   }
 
   private let core: LoopConfined<ClientCore>
+  /// Whether it has a certificate that it shows only on demand.
+  private let encryptsOnDemand: Bool
 
   /// Creates a client on a loop; it connects when the first request is sent.
   public init(on loop: EventLoop, _ configuration: Configuration = .init()) {
     precondition(configuration.connectionsPerServer > 0, "a client needs at least one connection")
     self.core = LoopConfined(ClientCore(loop, configuration), to: loop)
+    self.encryptsOnDemand = configuration.security?.mode == .allow
   }
 
   deinit {
@@ -68,6 +73,27 @@ public final class HTTPClient: Sendable {
   ///   request.
   public func send(
     _ request: HTTPRequest, to address: SocketAddress, within limit: Duration
+  ) async throws(HTTPClientError) -> HTTPResponse {
+    guard self.encryptsOnDemand else { return try await self.sendOnce(request, address, limit) }
+    let start = ContinuousClock.now
+    let response = try await self.sendOnce(request, address, limit)
+    guard response.status == .unauthorized || response.status == .forbidden,
+      response.headers["www-authenticate"]?.hasPrefix("Bearer") == true
+    else { return response }
+    // The connection is kept, and later requests use it at once.
+    var request = request
+    request.needsEncryption = true
+    do {
+      return try await self.sendOnce(request, address, limit - start.duration(to: .now))
+    } catch {
+      // The server does not use TLS yet.
+      guard case .unreachable = error else { throw error }
+      return response
+    }
+  }
+
+  private func sendOnce(
+    _ request: HTTPRequest, _ address: SocketAddress, _ limit: Duration
   ) async throws(HTTPClientError) -> HTTPResponse {
     let core = self.core
     let exchange = LoopConfined(Exchange(request, to: address), to: core.loop)

@@ -24,6 +24,8 @@ public struct HTTPRequest: Sendable {
   public package(set) var identity: PeerIdentity?
   /// The member whose certificate the server of an encrypted connection must have.
   package var member: UInt64?
+  /// Whether the request is encrypted in the mode `allow`, too.
+  var needsEncryption = false
 
   /// Whether a request may be sent twice.
   public enum Repetition: Sendable {

@@ -9,7 +9,8 @@ public import RaftSockets
 public final class HTTPServer: Sendable {
   /// Responds to a request.
   ///
-  /// Its task is cancelled if the client disconnects, or the response takes too long.
+  /// Its task is cancelled if the client disconnects, or the response takes too long. If it responds
+  /// to HEAD with 404, 405 or 501, it is called again with GET; the server leaves the body out.
   public typealias Handler = @Sendable (HTTPRequest) async -> HTTPResponse
 
   /// The limits and options of a server.

@@ -31,6 +31,10 @@ enum MessageWriter {
       MessageWriter.append(response.body.count, to: &bytes)
       bytes.append(contentsOf: "\r\n".utf8)
     }
+    // RFC 9110 §7.8; it is one list with the following line.
+    if response.status == .upgradeRequired {
+      bytes.append(contentsOf: "Connection: Upgrade\r\n".utf8)
+    }
     switch ending {
     case .keepAlive: break
     case .keepAliveSaid: bytes.append(contentsOf: "Connection: keep-alive\r\n".utf8)

@@ -31,7 +31,8 @@ extension ServerConnection {
     self.core.statistics.requests += 1
     self.deadline?.move(to: self.core.configuration.handlerTimeout)
     let number = self.requestNumber
-    let answer = Answer(LoopConfined(self, to: self.core.loop), number, use, self.core.handler)
+    let handler = request.method == .head ? self.headHandler : self.core.handler
+    let answer = Answer(LoopConfined(self, to: self.core.loop), number, use, handler)
     let task: Task<Void, Never>
     if let executor = self.core.configuration.handlerExecutor {
       if #available(macOS 26, *) {

@@ -7,6 +7,7 @@ extension ServerConnection {
     var heldBytes = 0
     /// The decision about the head of the present request.
     var screening = HTTPServer.Screening.accept
+    var headHandling = HeadHandling.asHead
     /// Whether the body of the present request is discarded: it was rejected, or found no room.
     var isBodyRefused = false
     /// Until when the client should stay away; `nil` if its last request was taken on.
@@ -48,6 +49,7 @@ extension ServerConnection {
     if let screen = self.core.configuration.screen {
       self.load.screening = screen(self.request(head))
     }
+    if head.method == .head { self.screenAsGet(head) }
     let length = head.contentLength ?? 0
     self.load.isBodyRefused = !self.holdBody(length)
     if length > 0, !self.load.isBodyRefused {

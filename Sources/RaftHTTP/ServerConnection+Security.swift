@@ -20,7 +20,12 @@ extension ServerConnection {
     guard security.mode == .require else { return false }
     self.core.configuration.reportInsecurity?(
       self.connection.peer, "it sent plain text, and this port accepts only TLS")
-    self.refuse(.upgradeRequired, "this port accepts only encrypted connections: use TLS")
+    var response = HTTPResponse.text(
+      "this port accepts only encrypted connections: use TLS\n", .upgradeRequired)
+    response.headers["Upgrade"] = "TLS/1.3, HTTP/1.1"
+    self.core.statistics.refusals += 1
+    _ = self.write(response, without: input.starts(with: "HEAD ".utf8), ending: .close)
+    self.closeAfterResponse()
     return true
   }
 }

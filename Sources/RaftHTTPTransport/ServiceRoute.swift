@@ -32,6 +32,27 @@ package enum ServiceRoute {
     }
   }
 
+  /// Why a member's port and this client do not accept each other; `nil` if they do, or if the port
+  /// is not reached.
+  package static func securityProblem(
+    with member: Member, within limit: Duration, over client: HTTPClient
+  ) async -> String? {
+    guard let address = try? SocketAddress(parsing: member.address) else { return nil }
+    // No server knows this call; it is screened like all others.
+    var request = HTTPRequest(.post, Self.prefix + "probe", headers: ["Connection": "close"])
+    request.member = member.id.rawValue
+    do throws(HTTPClientError) {
+      let response = try await client.send(request, to: address, within: limit)
+      guard response.status == .forbidden || response.status == .upgradeRequired else { return nil }
+      return "\(address) responds: \(response.text.prefix(1024).prefix { !$0.isNewline })"
+    } catch .unreachable(_, let reason), .connectionLost(_, let reason) {
+      let start = reason.firstRange(of: ConnectionSecurity.failurePrefix)?.lowerBound
+      return start.map { "\(address): \(reason[$0...])" }
+    } catch {
+      return nil
+    }
+  }
+
   /// Sends a call once.
   package static func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration,

@@ -182,7 +182,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       // A wrapper may not pass the limit on, and a longer command would block the log.
       let node = try makeNode(
         WrappingTransport(wrapped, commandBytesMax: transport.commandBytesMax) { peer, _ in peer })
-      let port = try await transport.open(options.address, for: node) { [lifecycle] request in
+      let port = try await transport.open(options.address, for: node) {
+        $0.complete(at: address, peers: peers, options.relocation, logger)
+      } services: { [lifecycle] request in
         try await lifecycle.respond(to: request)
       }
       (self.node, self.port, self.transport, self.options) = (node, port, transport, options)

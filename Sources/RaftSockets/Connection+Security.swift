@@ -109,7 +109,7 @@ extension Connection {
 
   /// Ends a connection whose peer is not who it must be, or sent bytes that are not sealed.
   func fail(because reason: String) {
-    self.securityFailure = reason
+    self.securityFailure = ConnectionSecurity.failurePrefix + reason
     self.unsealed = []
     // A client is told why, unless the connection is reset before it has read that.
     if self.channel?.isServer == true {

@@ -42,7 +42,7 @@ public final class TCPTransport: Transport {
     public var snapshotTimeout = Duration.seconds(300)
     /// How connections are encrypted; `nil`, the default, for plain text.
     ///
-    /// Servers then accept only members whose certificates name this cluster and their own node ID.
+    /// Servers then accept only the certificates of members; see `ConnectionSecurity.Names`.
     public var security: ConnectionSecurity?
     /// Called with the reason when a connection is rejected or ends early; a few times a second at
     /// most.
@@ -134,13 +134,15 @@ public final class TCPTransport: Transport {
   public func open<Machine>(
     _ address: String, for node: RaftNode<Machine>, group: UInt64 = 0
   ) async throws(TCPTransportError) -> RaftPort {
-    try await self.open(address, for: node, group: group) { _ in nil }
+    try await self.open(address, for: node, group: group, services: { _ in nil })
   }
 
   /// Opens the port, which also takes service calls.
+  ///
+  /// - Parameter securing: Adds to what the check of certificates knows about the node.
   package func open<Machine>(
     _ address: String, for node: RaftNode<Machine>, group: UInt64 = 0,
-    services: @escaping ServiceRequest.Handler
+    securing: (inout SecuredServer) -> Void = { _ in }, services: @escaping ServiceRequest.Handler
   ) async throws(TCPTransportError) -> RaftPort {
     let handler = RaftHTTPHandler(node, group: group)
     var configuration = HTTPServer.Configuration.raftPort(
@@ -158,6 +160,11 @@ public final class TCPTransport: Transport {
         idleTimeout: self.configuration.idleTimeout, self.log)
       configuration.upgrade = FrameUpgrade.offer(at: port)
     }
+    let watch = self.configuration.security.map { security in
+      var server = SecuredServer(node) { [log = self.configuration.log] in log?($0.text) }
+      securing(&server)
+      return CertificateWatch(security, for: server, on: self.loop)
+    }
     do {
       let server = try await HTTPServer.bind(
         to: try SocketAddress(parsing: address), on: self.loop, configuration
@@ -165,10 +172,17 @@ public final class TCPTransport: Transport {
         if let response = await ServiceRoute.respond(to: $0, by: services) { return response }
         return await handler.respond(to: $0)
       }
-      return RaftPort(server)
+      return RaftPort(server, watch)
     } catch {
+      watch?.end()
       throw TCPTransportError(error)
     }
+  }
+
+  /// Why this server and another one do not accept each other's encryption; `nil` if they do, or if
+  /// that one is not reached.
+  package func securityProblem(with member: Member) async -> String? {
+    await ServiceRoute.securityProblem(with: member, within: .seconds(5), over: self.http)
   }
 
   /// Runs the node until it stops, like `RaftNode.run()`, on the thread that serves the sockets.
@@ -198,9 +212,11 @@ extension TCPTransport: ServiceCaller {
 /// A port at which other servers reach a node.
 public final class RaftPort: Sendable {
   private let server: HTTPServer
+  private let watch: CertificateWatch?
 
-  init(_ server: HTTPServer) {
+  init(_ server: HTTPServer, _ watch: CertificateWatch?) {
     self.server = server
+    self.watch = watch
   }
 
   /// The address as `host:port`, with the actual port if port 0 was requested.
@@ -212,6 +228,7 @@ public final class RaftPort: Sendable {
   /// Stops accepting connections, and waits up to `limit` for running requests.
   public func close(within limit: Duration = .seconds(2)) async {
     await self.server.shutdown(within: limit)
+    self.watch?.end()
   }
 }
 

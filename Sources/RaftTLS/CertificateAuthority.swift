@@ -10,15 +10,20 @@ public final class CertificateAuthority {
   public enum Subject: Hashable, Sendable {
     /// A server of the cluster; `hosts` are the names and addresses that clients of others use.
     case member(UInt64, hosts: [String] = ["localhost", "127.0.0.1", "::1"])
-    /// A client with this name.
+    /// A client with this name, of at most 64 characters; it cannot be used by a server.
     case client(String)
   }
 
   /// The cluster that all certificates name.
   public let cluster: String
   private let folder: String
+  /// All of `ca.crt`, which lists further authorities while one replaces another.
+  private let trusted: [OpaquePointer]
   private let certificate: OpaquePointer
   private let key: OpaquePointer
+
+  /// The most characters of a common name (RFC 5280).
+  private static let nameLengthMax = 64
 
   /// Opens the authority in a directory, or makes a new one that is valid for ten years.
   ///
@@ -41,7 +46,7 @@ public final class CertificateAuthority {
         "'\(cluster)' is no name of a cluster: use letters, digits, '-', '.' and '_'")
     }
     guard mkdir(folder, 0o755) == 0 || errno == EEXIST else {
-      throw TLSError("\(folder): \(String(cString: strerror(errno)))")
+      throw TLSError(errnoAt: folder)
     }
     let paths = (certificate: "\(folder)/\(TLSContext.authorities)", key: "\(folder)/ca.key")
     if access(paths.key, F_OK) != 0 {
@@ -50,20 +55,38 @@ public final class CertificateAuthority {
       }
       try Self.found(cluster, at: paths)
     }
-    self.cluster = cluster
-    self.folder = folder
-    self.certificate = try PEM.read(paths.certificate) { PEM_read_bio_X509($0, nil, nil, nil) }
+    let key = try PEM.key(in: paths.key)
+    var trusted: [OpaquePointer] = []
     do throws(TLSError) {
-      self.key = try PEM.read(paths.key) { PEM_read_bio_PrivateKey($0, nil, nil, nil) }
+      trusted = try PEM.certificates(in: paths.certificate)
+      self.certificate = try Self.certificate(of: key, among: trusted, at: paths)
     } catch {
-      X509_free(self.certificate)
+      for certificate in trusted { X509_free(certificate) }
+      EVP_PKEY_free(key)
       throw error
     }
+    (self.cluster, self.folder, self.trusted, self.key) = (cluster, folder, trusted, key)
   }
 
   deinit {
-    X509_free(self.certificate)
+    for certificate in self.trusted { X509_free(certificate) }
     EVP_PKEY_free(self.key)
+  }
+
+  /// The certificate of this key that is valid for longest.
+  private static func certificate(
+    of key: OpaquePointer, among trusted: [OpaquePointer],
+    at paths: (certificate: String, key: String)
+  ) throws(TLSError) -> OpaquePointer {
+    let own = trusted.filter { X509_check_private_key($0, key) == 1 }
+    ERR_clear_error()
+    guard let newest = own.max(by: { Validity([$0]).end < Validity([$1]).end }) else {
+      throw TLSError("no certificate in \(paths.certificate) belongs to the key \(paths.key)")
+    }
+    if let fault = Validity([newest]).fault {
+      throw TLSError("the authority in \(paths.certificate) \(fault)")
+    }
+    return newest
   }
 
   private static func found(
@@ -72,7 +95,7 @@ public final class CertificateAuthority {
     let key = try Self.makeKey()
     defer { EVP_PKEY_free(key) }
     let certificate = try Self.sign(
-      "\(cluster) authority", key, by: (nil, key), days: 3650,
+      "\(cluster.prefix(Self.nameLengthMax - 10)) authority", key, by: (nil, key), days: 3650,
       [
         (NID_basic_constraints, "critical,CA:TRUE,pathlen:0"),
         (NID_key_usage, "critical,keyCertSign,cRLSign"),
@@ -85,35 +108,35 @@ public final class CertificateAuthority {
     try PEM.write(paths.certificate, mode: 0o644) { PEM_write_bio_X509($0, certificate) }
   }
 
-  /// Makes a certificate with a new key, and puts both with the authority's certificate into a
+  /// Makes a certificate with a new key, and puts both with the authority's `ca.crt` into a
   /// directory for `ConnectionSecurity`; replaces what is there.
   ///
   /// - Parameters:
   ///   - subject: For whom it is.
   ///   - days: How long it is valid.
   ///   - folder: The directory; made if it is missing.
-  /// - Throws: ``TLSError`` if a file cannot be written.
+  /// - Throws: ``TLSError`` if a name is not valid, or a file cannot be written.
   public func issue(
     for subject: Subject, validFor days: Int = 365, into folder: String
   ) throws(TLSError) {
     let name: String
     var alternatives: [String]
+    var uses = "clientAuth"
     switch subject {
     case .member(let id, let hosts):
       name = "member \(id)"
       alternatives = ["URI:raft://\(self.cluster)/\(id)"]
+      uses = "serverAuth,clientAuth"
       for host in hosts {
-        var address = in6_addr()
-        let isAddress =
-          inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1
-        alternatives.append((isAddress ? "IP:" : "DNS:") + host)
+        let pattern = try HostPattern(host)
+        alternatives.append((pattern.isAddress ? "IP:" : "DNS:") + pattern.text)
       }
     case .client(let client):
       name = client
       alternatives = ["URI:raft://\(self.cluster)"]
     }
-    guard !alternatives.contains(where: { $0.contains(",") }), !name.isEmpty else {
-      throw TLSError("a name in a certificate is not empty and has no comma")
+    guard (1...Self.nameLengthMax).contains(name.unicodeScalars.count) else {
+      throw TLSError("a client's name has 1 to \(Self.nameLengthMax) characters, unlike '\(name)'")
     }
     let key = try Self.makeKey()
     defer { EVP_PKEY_free(key) }
@@ -122,17 +145,16 @@ public final class CertificateAuthority {
       [
         (NID_basic_constraints, "critical,CA:FALSE"),
         (NID_key_usage, "critical,digitalSignature"),
-        (NID_ext_key_usage, "serverAuth,clientAuth"),
+        (NID_ext_key_usage, uses),
         (NID_subject_alt_name, alternatives.joined(separator: ",")),
         (NID_authority_key_identifier, "keyid"),
       ])
     defer { X509_free(certificate) }
     guard mkdir(folder, 0o755) == 0 || errno == EEXIST else {
-      throw TLSError("\(folder): \(String(cString: strerror(errno)))")
+      throw TLSError(errnoAt: folder)
     }
-    let authority = self.certificate
-    try PEM.write("\(folder)/\(TLSContext.authorities)", mode: 0o644) {
-      PEM_write_bio_X509($0, authority)
+    try PEM.write("\(folder)/\(TLSContext.authorities)", mode: 0o644) { file in
+      self.trusted.allSatisfy { PEM_write_bio_X509(file, $0) == 1 } ? 1 : 0
     }
     try PEM.write("\(folder)/\(TLSContext.key)", mode: 0o600) {
       PEM_write_bio_PrivateKey($0, key, nil, nil, 0, nil, nil)
@@ -163,13 +185,14 @@ public final class CertificateAuthority {
     X509_gmtime_adj(X509_getm_notBefore(certificate), min(-3600, days * 86400 - 3600))
     X509_gmtime_adj(X509_getm_notAfter(certificate), days * 86400)
     let subject = X509_get_subject_name(certificate)
-    X509_NAME_add_entry_by_NID(
-      subject, NID_commonName, MBSTRING_UTF8, Array(name.utf8), Int32(name.utf8.count), -1, 0)
+    var isDone =
+      X509_NAME_add_entry_by_NID(
+        subject, NID_commonName, MBSTRING_UTF8, Array(name.utf8), Int32(name.utf8.count), -1, 0)
+      == 1
     X509_set_issuer_name(certificate, X509_get_subject_name(authority))
     X509_set_pubkey(certificate, key)
     var context = X509V3_CTX()
     X509V3_set_ctx(&context, authority, certificate, nil, nil, 0)
-    var isDone = true
     for (kind, text) in extensions {
       guard let item = X509V3_EXT_conf_nid(nil, &context, kind, text) else {
         isDone = false
@@ -183,40 +206,6 @@ public final class CertificateAuthority {
       throw TLSError("OpenSSL makes no certificate for \(name): \(OpenSSLFailure.take())")
     }
     return certificate
-  }
-}
-
-/// Files of certificates and keys.
-private enum PEM {
-  static func read(
-    _ path: String, _ read: (OpaquePointer) -> OpaquePointer?
-  ) throws(TLSError) -> OpaquePointer {
-    guard let file = BIO_new_file(path, "r") else {
-      throw TLSError("\(path): \(OpenSSLFailure.take())")
-    }
-    defer { BIO_free(file) }
-    guard let value = read(file) else { throw TLSError("\(path): \(OpenSSLFailure.take())") }
-    return value
-  }
-
-  /// Replaces a file at once, so that nobody reads half of it.
-  static func write(
-    _ path: String, mode: mode_t, _ write: (OpaquePointer) -> Int32
-  ) throws(TLSError) {
-    let part = "\(path).new"
-    unlink(part)
-    let descriptor = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
-    guard descriptor >= 0 else {
-      throw TLSError("\(path): \(String(cString: strerror(errno)))")
-    }
-    guard let file = BIO_new_fd(descriptor, BIO_CLOSE) else {
-      preconditionFailure("OpenSSL has no memory")
-    }
-    let isWritten = write(file) == 1
-    BIO_free(file)
-    guard isWritten, rename(part, path) == 0 else {
-      throw TLSError("\(path) cannot be written")
-    }
   }
 }
 #endif

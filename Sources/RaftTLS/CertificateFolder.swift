@@ -1,23 +1,91 @@
 #if TLS
+import RaftConcurrency
 import RaftFiles
 import RaftSockets
 
 /// The certificates in a folder, which may be replaced at any time.
 struct CertificateFolder: SecurityProvider {
-  private let files: ReplacedFiles<TLSContext, TLSError>
+  /// The users of the certificates.
+  private final class Users: Sendable {
+    struct State {
+      var servers: [Int: SecuredServer] = [:]
+      var nextKey = 0
+      /// The faults of the certificate in use that were reported.
+      var faults: [String] = []
+    }
 
-  init(_ folder: String, log: @escaping @Sendable (String) -> Void) throws(TLSError) {
-    self.files = try ReplacedFiles(TLSContext.files.map { "\(folder)/\($0)" }, log: log) {
-      () throws(TLSError) in try TLSContext(folder)
+    let state = Guarded(State())
+    private let hosts: [HostPattern]?
+    private let log: @Sendable (String) -> Void
+
+    init(hosts: [HostPattern]?, log: @escaping @Sendable (String) -> Void) {
+      (self.hosts, self.log) = (hosts, log)
+    }
+
+    var rules: CertificateRules {
+      let servers = self.state.withLock { $0.servers }.sorted { $0.key < $1.key }
+      return CertificateRules(hosts: self.hosts, servers: servers.map(\.value))
+    }
+
+    func report(_ event: SecuredServer.Event) {
+      self.log(event.text)
+      for server in self.rules.servers { server.report(event) }
     }
   }
 
+  private let users: Users
+  private let files: ReplacedFiles<TLSContext, TLSError>
+
+  init(
+    _ folder: String, hosts: [HostPattern]?, log: @escaping @Sendable (String) -> Void
+  ) throws(TLSError) {
+    let users = Users(hosts: hosts, log: log)
+    self.users = users
+    self.files = try ReplacedFiles(TLSContext.files.map { "\(folder)/\($0)" }) { isInUse, text in
+      users.report(isInUse ? .replaced(text) : .rejected(text))
+    } read: { (old: TLSContext?) throws(TLSError) in
+      let new = try TLSContext(folder)
+      guard let old, let objection = users.rules.objection(toReplacing: old, by: new) else {
+        return new
+      }
+      throw TLSError(objection)
+    }
+    self.refresh()
+  }
+
   func accept() -> any SecureChannel {
-    TLSChannel(self.files.value, as: .server)
+    TLSChannel(self.files.value, self.users.rules, as: .server)
   }
 
   func connect(to address: SocketAddress, member: UInt64?) -> any SecureChannel {
-    TLSChannel(self.files.value, as: .client(of: address, member: member))
+    TLSChannel(self.files.value, self.users.rules, as: .client(of: address, member: member))
+  }
+
+  var timeUntilExpiry: Duration? { self.files.value.own?.validity.rest }
+
+  var hasTrouble: Bool {
+    !self.users.rules.faults(of: self.files.value).isEmpty || self.files.isRejected
+  }
+
+  func enroll(_ server: SecuredServer) -> Int {
+    let (key, faults) = self.users.state.withLock { state in
+      state.nextKey += 1
+      state.servers[state.nextKey] = server
+      return (state.nextKey, state.faults)
+    }
+    for fault in faults { server.report(.unusable(fault)) }
+    self.refresh()
+    return key
+  }
+
+  func withdraw(_ key: Int) {
+    _ = self.users.state.withLock { $0.servers.removeValue(forKey: key) }
+  }
+
+  func refresh() {
+    let faults = self.users.rules.faults(of: self.files.value).map(\.text)
+    let reported = self.users.state.withLock { exchange(&$0.faults, with: faults) }
+    for fault in faults where !reported.contains(fault) { self.users.report(.unusable(fault)) }
   }
 }
 #endif

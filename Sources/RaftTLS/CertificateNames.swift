@@ -4,37 +4,48 @@ import COpenSSL
 /// The names in a certificate.
 struct CertificateNames {
   /// A name of the form `raft://CLUSTER/MEMBER`; without a member it is a client's.
-  struct Raft: Equatable {
-    var cluster: String
-    var member: UInt64?
+  struct Raft: Equatable, CustomStringConvertible {
+    let cluster: String
+    let member: UInt64?
 
+    /// Reads a URI of the scheme `raft`; a malformed one names a cluster that no server has.
     init?(_ uri: String) {
       let scheme = "raft://"
-      guard uri.hasPrefix(scheme) else { return nil }
-      let parts = uri.dropFirst(scheme.count).split(
-        separator: "/", omittingEmptySubsequences: false)
-      guard let cluster = parts.first, !cluster.isEmpty, parts.count <= 2 else { return nil }
-      self.cluster = String(cluster)
-      guard parts.count == 2 else { return }
-      guard let member = UInt64(parts[1]) else { return nil }
-      self.member = member
+      guard uri.prefix(scheme.count).lowercased() == scheme else { return nil }
+      let rest = uri.dropFirst(scheme.count)
+      let parts = rest.split(separator: "/", omittingEmptySubsequences: false)
+      self.member = parts.count == 2 && !parts[0].isEmpty ? UInt64(parts[1]) : nil
+      self.cluster = String(self.member == nil ? rest : parts[0])
+    }
+
+    var description: String {
+      self.member.map { "member \($0) of \(self.cluster)" } ?? "a client of \(self.cluster)"
     }
   }
 
-  /// The common name, empty if it has none; `nil` without a certificate.
-  let common: String?
-  /// The first name with the scheme `raft`.
-  let raft: Raft?
+  /// The common name; empty if it has none.
+  let common: String
+  /// The names with the scheme `raft`; an operator may have one for each of several clusters.
+  let raft: [Raft]
+  let hosts: [String]
 
   /// Reads a certificate of OpenSSL, which stays with its owner.
-  init(_ certificate: OpaquePointer?) {
-    guard let certificate else {
-      self.common = nil
-      self.raft = nil
-      return
-    }
+  init(_ certificate: OpaquePointer) {
     self.common = Self.common(of: certificate) ?? ""
-    self.raft = Self.uris(of: certificate).lazy.compactMap { Raft($0) }.first
+    self.raft = Self.names(GEN_URI, of: certificate).compactMap { Raft($0) }
+    self.hosts = Self.names(GEN_DNS, of: certificate)
+  }
+
+  /// The clusters that the owner belongs to; a member has only one.
+  var clusters: [String] {
+    (self.raft.first?.member == nil ? self.raft[...] : self.raft.prefix(1)).map(\.cluster)
+  }
+
+  /// Whose certificate it is, for messages.
+  var owner: String {
+    self.raft.first?.description
+      ?? (self.hosts.isEmpty
+        ? "no member or DNS name" : self.hosts.prefix(3).joined(separator: ", "))
   }
 
   private static func common(of certificate: OpaquePointer) -> String? {
@@ -49,15 +60,15 @@ struct CertificateNames {
     return String(decoding: UnsafeBufferPointer(start: utf8, count: Int(count)), as: UTF8.self)
   }
 
-  private static func uris(of certificate: OpaquePointer) -> [String] {
+  private static func names(_ kind: Int32, of certificate: OpaquePointer) -> [String] {
     guard let names = X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil) else {
       return []
     }
     defer { raft_tls_free_names(names) }
     return (0..<raft_tls_count_names(names)).compactMap { place in
       var count: Int32 = 0
-      guard let uri = raft_tls_uri(names, place, &count) else { return nil }
-      return String(decoding: UnsafeBufferPointer(start: uri, count: Int(count)), as: UTF8.self)
+      guard let name = raft_tls_name(names, place, kind, &count) else { return nil }
+      return String(decoding: UnsafeBufferPointer(start: name, count: Int(count)), as: UTF8.self)
     }
   }
 }

@@ -16,19 +16,37 @@ extension ConnectionSecurity {
   /// tokens are used; one with the URI `raft://orders` accepts the members of that cluster under
   /// any address, and one without it the host that its address names.
   ///
-  /// Replaced files are read at the next connection. If they do not fit together, the earlier ones
-  /// stay in use until they do.
+  /// A raft port looks for replaced files every second, other users at their next connection. The
+  /// earlier files stay in use if the new certificate is missing, not valid now, from an authority
+  /// that is not trusted, or somebody else's.
   ///
   /// - Parameters:
   ///   - folder: The directory of the certificates.
   ///   - mode: Which connections are encrypted.
-  ///   - log: Called when replaced certificates are in use, or cannot be used.
-  /// - Throws: ``TLSError`` if the files are missing or do not fit together.
+  ///   - log: Called when certificates are replaced or rejected, and with the faults of those in use.
+  ///     A `RaftServer` writes the same to its own log.
+  /// - Throws: ``TLSError`` if the files are missing, do not fit together or need a passphrase.
   public static func tls(
     certificates folder: String, mode: Mode = .require,
     log: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(TLSError) -> ConnectionSecurity {
-    ConnectionSecurity(try CertificateFolder(folder, log: log), mode: mode)
+    try .tls(certificates: folder, names: .raft, mode: mode, log: log)
+  }
+
+  /// TLS 1.3 with the certificates in a directory, which identify members by these names.
+  ///
+  /// With `.dns()`, ordinary certificates for the members' hosts are accepted, too.
+  ///
+  /// - Throws: ``TLSError`` if a host in `names` is not valid, or the files cannot be used.
+  public static func tls(
+    certificates folder: String, names: Names, mode: Mode = .require,
+    log: @escaping @Sendable (String) -> Void = { _ in }
+  ) throws(TLSError) -> ConnectionSecurity {
+    var hosts: [HostPattern]?
+    if case .dns(let members) = names {
+      hosts = try members.map { host throws(TLSError) in try HostPattern(host) }
+    }
+    return ConnectionSecurity(try CertificateFolder(folder, hosts: hosts, log: log), mode: mode)
   }
 }
 

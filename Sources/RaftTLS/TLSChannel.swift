@@ -14,7 +14,8 @@ final class TLSChannel: SecureChannel {
   private let arriving: OpaquePointer
   private let leaving: OpaquePointer
   private let side: Side
-  private let cluster: String?
+  private let context: TLSContext
+  private let rules: CertificateRules
   private(set) var peer: PeerIdentity?
   private(set) var isReady = false
   private var hasHeard = false
@@ -22,7 +23,7 @@ final class TLSChannel: SecureChannel {
   /// Why the peer's certificate was refused.
   private var objection: String?
 
-  init(_ context: TLSContext, as side: Side) {
+  init(_ context: TLSContext, _ rules: CertificateRules, as side: Side) {
     guard let session = SSL_new(context.pointer), let arriving = BIO_new(BIO_s_mem()),
       let leaving = BIO_new(BIO_s_mem())
     else { preconditionFailure("OpenSSL has no memory") }
@@ -30,7 +31,8 @@ final class TLSChannel: SecureChannel {
     self.arriving = arriving
     self.leaving = leaving
     self.side = side
-    self.cluster = context.cluster
+    self.context = context
+    self.rules = rules
     // The session owns both buffers from now on.
     SSL_set_bio(session, arriving, leaving)
     SSL_set_ex_data(session, 0, Unmanaged.passUnretained(self).toOpaque())
@@ -39,7 +41,7 @@ final class TLSChannel: SecureChannel {
       SSL_set_accept_state(session)
     case .client(let address, _):
       SSL_set_connect_state(session)
-      if !address.isResolved { _ = raft_tls_name_server(session, address.host) }
+      if !address.isResolved { _ = raft_tls_name_server(session, HostPattern(address).text) }
     }
   }
 
@@ -47,7 +49,11 @@ final class TLSChannel: SecureChannel {
     SSL_free(self.session)
   }
 
-  var isServer: Bool { if case .server = self.side { true } else { false } }
+  var isServer: Bool { self.dialed == nil }
+
+  private var dialed: SocketAddress? {
+    if case .client(let address, _) = self.side { address } else { nil }
+  }
 
   // MARK: Bytes
 
@@ -73,9 +79,8 @@ final class TLSChannel: SecureChannel {
       let result = SSL_do_handshake(self.session)
       guard result == 1 else { return self.opening(after: result) }
       self.isReady = true
-      let certificate = SSL_get1_peer_certificate(self.session)
-      defer { X509_free(certificate) }
-      self.peer = self.identity(CertificateNames(certificate))
+      self.peer = self.rules.identity(
+        of: SSL_get0_peer_certificate(self.session), in: self.context, dialed: self.dialed)
     }
     var count = 0
     let result = SSL_read_ex(self.session, buffer.baseAddress, buffer.count, &count)
@@ -100,7 +105,7 @@ final class TLSChannel: SecureChannel {
       return "its certificate is not valid: "
         + String(cString: X509_verify_cert_error_string(verdict))
     }
-    return "TLS failed: \(reason)"
+    return reason.contains("alert") ? "it rejects the connection: \(reason)" : reason
   }
 
   func seal(_ bytes: UnsafeRawBufferPointer) {
@@ -128,13 +133,6 @@ final class TLSChannel: SecureChannel {
 
   // MARK: The peer
 
-  private func identity(_ names: CertificateNames) -> PeerIdentity {
-    let isOwnCluster = self.cluster != nil && names.raft?.cluster == self.cluster
-    var identity = PeerIdentity(name: names.common, member: isOwnCluster ? names.raft?.member : nil)
-    identity.isOfCluster = isOwnCluster
-    return identity
-  }
-
   /// Called by OpenSSL within the handshake when the peer has sent a certificate.
   static func verify(_ store: OpaquePointer?) -> Int32 {
     guard X509_verify_cert(store) == 1 else { return 0 }
@@ -151,24 +149,8 @@ final class TLSChannel: SecureChannel {
   /// Why a valid certificate is not that of the server that shall be reached.
   private func objection(to certificate: OpaquePointer?) -> String? {
     guard case .client(let address, let member) = self.side else { return nil }
-    let names = CertificateNames(certificate)
-    let identity = self.identity(names)
-    let theirs = names.raft.map { name in
-      name.member.map { "member \($0) of \(name.cluster)" } ?? "a client of \(name.cluster)"
-    }
-    if let member {
-      guard identity.member != member else { return nil }
-      return "its certificate names \(theirs ?? "no member"), not member \(member) of "
-        + (self.cluster ?? "a cluster, as the own certificate does not either")
-    }
-    // A member of the own cluster may have any address.
-    guard identity.member == nil else { return nil }
-    let host = address.withoutZone.host
-    let isHost =
-      address.isResolved
-      ? X509_check_ip_asc(certificate, host, 0) == 1
-      : X509_check_host(certificate, host, host.utf8.count, 0, nil) == 1
-    return isHost ? nil : "its certificate names \(theirs ?? "another host"), not \(host)"
+    guard let certificate else { return "it has no certificate" }
+    return self.rules.objection(to: certificate, in: self.context, at: address, member: member)
   }
 }
 #endif

@@ -9,54 +9,108 @@ final class TLSContext: @unchecked Sendable {
   static let key = "tls.key"
   static let files = [authorities, certificate, key]
 
+  /// The own certificate.
+  struct Own {
+    /// It belongs to the context.
+    let certificate: OpaquePointer
+    let names: CertificateNames
+    let validity: Validity
+    /// Why `ca.crt` does not trust it, whatever the date.
+    let distrust: String?
+  }
+
   /// Not changed after the initializer; OpenSSL counts its users by atomic operations.
   let pointer: OpaquePointer
-  /// The cluster that the own certificate names.
-  let cluster: String?
+  let folder: String
+  /// `nil` for a client without a certificate.
+  let own: Own?
 
   init(_ folder: String) throws(TLSError) {
     guard let pointer = SSL_CTX_new(TLS_method()) else {
       throw TLSError("OpenSSL makes no context: \(OpenSSLFailure.take())")
     }
-    self.pointer = pointer
-    var cluster: String?
     do throws(TLSError) {
-      cluster = try Self.load(folder, into: pointer)
+      try Self.configure(pointer, trusting: "\(folder)/\(Self.authorities)")
+      self.own = try Self.load(folder, into: pointer)
     } catch {
       SSL_CTX_free(pointer)
       throw error
     }
-    self.cluster = cluster
+    (self.pointer, self.folder) = (pointer, folder)
   }
 
   deinit {
     SSL_CTX_free(self.pointer)
   }
 
-  private static func load(_ folder: String, into pointer: OpaquePointer) throws(TLSError)
-    -> String?
-  {
+  /// Whether `ca.crt` trusts the certificate of another context, whatever the date.
+  func trusts(_ other: TLSContext) -> Bool {
+    Self.verify(other.pointer, by: self.pointer, flags: X509_V_FLAG_NO_CHECK_TIME).reason == nil
+  }
+
+  private static func configure(_ pointer: OpaquePointer, trusting path: String) throws(TLSError) {
     guard raft_tls_set_version(pointer) == 1 else {
       throw TLSError("OpenSSL does not know TLS 1.3: \(OpenSSLFailure.take())")
     }
     // Connections are few and last long; a ticket would look like an unexpected answer.
     SSL_CTX_set_num_tickets(pointer, 0)
-    let authorities = "\(folder)/\(Self.authorities)"
-    guard SSL_CTX_load_verify_file(pointer, authorities) == 1 else {
-      throw TLSError("\(authorities): \(OpenSSLFailure.take())")
-    }
+    let trusted = try PEM.certificates(in: path)
+    defer { for certificate in trusted { X509_free(certificate) } }
+    guard trusted.allSatisfy({ X509_STORE_add_cert(SSL_CTX_get_cert_store(pointer), $0) == 1 })
+    else { throw TLSError("\(path): \(OpenSSLFailure.take())") }
+    raft_tls_trust_all_listed(pointer)
     SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER, nil)
     SSL_CTX_set_cert_verify_callback(pointer, { store, _ in TLSChannel.verify(store) }, nil)
-    let certificate = "\(folder)/\(Self.certificate)"
-    let key = "\(folder)/\(Self.key)"
-    guard access(certificate, F_OK) == 0 || access(key, F_OK) == 0 else { return nil }
-    guard SSL_CTX_use_certificate_chain_file(pointer, certificate) == 1 else {
-      throw TLSError("\(certificate): \(OpenSSLFailure.take())")
+  }
+
+  private static func load(_ folder: String, into pointer: OpaquePointer) throws(TLSError) -> Own? {
+    let paths = (certificate: "\(folder)/\(Self.certificate)", key: "\(folder)/\(Self.key)")
+    guard access(paths.certificate, F_OK) == 0 || access(paths.key, F_OK) == 0 else { return nil }
+    let chain = try PEM.certificates(in: paths.certificate)
+    defer { for certificate in chain { X509_free(certificate) } }
+    let key = try PEM.key(in: paths.key)
+    defer { EVP_PKEY_free(key) }
+    guard X509_check_private_key(chain[0], key) == 1 else {
+      ERR_clear_error()
+      throw TLSError("\(paths.key) is not the key of \(paths.certificate)")
     }
-    guard SSL_CTX_use_PrivateKey_file(pointer, key, SSL_FILETYPE_PEM) == 1,
-      SSL_CTX_check_private_key(pointer) == 1
-    else { throw TLSError("\(key): \(OpenSSLFailure.take())") }
-    return CertificateNames(SSL_CTX_get0_certificate(pointer)).raft?.cluster
+    guard SSL_CTX_use_certificate(pointer, chain[0]) == 1,
+      SSL_CTX_use_PrivateKey(pointer, key) == 1,
+      chain.dropFirst().allSatisfy({ raft_tls_add_issuer(pointer, $0) == 1 })
+    else { throw TLSError("\(paths.certificate): \(OpenSSLFailure.take())") }
+    // First with the date, by which OpenSSL chooses between an authority and its renewal.
+    var result = Self.verify(pointer, by: pointer, flags: 0)
+    if result.reason != nil {
+      result = Self.verify(pointer, by: pointer, flags: X509_V_FLAG_NO_CHECK_TIME)
+    }
+    return Own(
+      certificate: chain[0], names: CertificateNames(chain[0]), validity: result.validity,
+      distrust: result.reason)
+  }
+
+  /// Verifies a context's certificate as a peer with the authorities of `trusting` would.
+  private static func verify(
+    _ context: OpaquePointer, by trusting: OpaquePointer, flags: Int32
+  ) -> (reason: String?, validity: Validity) {
+    guard let certificate = SSL_CTX_get0_certificate(context) else {
+      return ("there is none", Validity([]))
+    }
+    guard let store = X509_STORE_CTX_new(),
+      X509_STORE_CTX_init(
+        store, SSL_CTX_get_cert_store(trusting), certificate, raft_tls_own_chain(context)) == 1
+    else { preconditionFailure("OpenSSL has no memory") }
+    defer { X509_STORE_CTX_free(store) }
+    X509_STORE_CTX_set_flags(store, UInt(flags))
+    guard X509_verify_cert(store) == 1 else {
+      ERR_clear_error()
+      let verdict = Int(X509_STORE_CTX_get_error(store))
+      return (String(cString: X509_verify_cert_error_string(verdict)), Validity([certificate]))
+    }
+    let chain = X509_STORE_CTX_get0_chain(store)
+    let links = (0..<OPENSSL_sk_num(chain)).compactMap {
+      OpaquePointer(OPENSSL_sk_value(chain, $0))
+    }
+    return (nil, Validity(links))
   }
 }
 

@@ -88,6 +88,36 @@ struct HTTPServerTests {
     }
   }
 
+  @Test("HEAD works where only GET is routed, unless the screen rejects GET")
+  func head() async throws {
+    try await withLoop { loop in
+      var configuration = HTTPServer.Configuration()
+      configuration.screen = { request in
+        switch (request.method, request.path) {
+        case (.get, "/private"), (.head, "/denied"): .reject(HTTPResponse(.forbidden))
+        case (.head, "/screened"): .reject(HTTPResponse(.methodNotAllowed))
+        default: .accept
+        }
+      }
+      let server = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
+        switch ($0.method, $0.path) {
+        case (.head, "/own"), (.head, "/screened"): HTTPResponse(HTTPStatus(202))
+        case (.get, _): .text("abc")
+        default: HTTPResponse(.notFound)
+        }
+      }
+      let cases = [
+        ("/", 200), ("/own", 202), ("/screened", 200), ("/private", 404), ("/denied", 403),
+      ]
+      for (path, code) in cases {
+        let response = try await HTTPClient(on: loop).send(
+          HTTPRequest(.head, path), to: server.address, within: .seconds(20).patient)
+        #expect(response.status.code == code, "\(path)")
+        #expect(response.headers["Content-Length"] == (code == 200 ? "3" : "0"), "\(path)")
+      }
+    }
+  }
+
   @Test("A client that waits for the word to go on gets it, or a refusal in its place")
   func goAhead() async throws {
     try await withLoop { loop in

@@ -42,6 +42,29 @@ struct SecurityTests {
   }
 
   #if TLS
+  @Test("A join that fails names the certificate's fault")
+  func join() async throws {
+    try await Program.withFolder { folder in
+      let certificates = IssuedCertificates(in: "\(folder)/tls", cluster: "test")
+      try certificates.issue(member: 1)
+      var configuration = HTTPClient.Configuration()
+      configuration.security = try certificates.issue(client: "admin")
+      let options = ["--tls", certificates.folder(ofMember: 1)]
+      try await Program.withServers([1, 2], in: folder, options) { servers in
+        let (leader, new) = (servers.all[0], servers.all[1])
+        try await HTTPClient.with(configuration) {
+          try await KVClient([leader.api], http: $0, patience: .ample).found(at: leader.api)
+        }
+        let outcome = try await Program.run(
+          [
+            "join", "2", "\(new.api)", "\(new.raft)", "--cluster", "\(leader.api)", "--tls",
+            certificates.folder(ofClient: "admin"),
+          ], in: folder)
+        #expect(outcome.errors.contains("its certificate names member 1 of test, not member 2"))
+      }
+    }
+  }
+
   /// Writes keys one after the other, and keeps those that were acknowledged.
   private final class Writer: Sendable {
     private struct State {

@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftHTTP
 import RaftSockets
 import Testing
@@ -43,6 +44,7 @@ struct AccessListTests {
     arguments: [
       "read token a\nwrite certificate b", "\u{FEFF}READ Token a\r\n\r\nWrite  CERTIFICATE\tb \r\n",
       "  read\ttoken   a  \n\n# note\n\nwrite certificate b\n",
+      "read token a # for the dashboard\nwrite certificate b\t#billing # team",
     ])
   func forms(text: String) throws {
     let list = try AccessList(Array(text.utf8))
@@ -51,11 +53,33 @@ struct AccessListTests {
     #expect(list.right(of: Self.request(from: "b")) == .write)
   }
 
+  @Test("Rejections have the challenges of RFC 6750")
+  func challenges() throws {
+    let directory = try TemporaryFolder(prefix: "raft-access-")
+    defer { directory.remove() }
+    let file = "\(directory.path)/access"
+    #expect(Output.write("read everyone # all\nread token a#b\nwrite token #c # d", toFile: file))
+    let access = try AccessControl(file: file) { _ in }
+    let cases: [(HTTPRequest, Int?, String?)] = [
+      (Self.request(), 401, ""), (Self.request(token: "a"), 401, #", error="invalid_token""#),
+      (Self.request(token: ""), 400, #", error="invalid_request""#),
+      (Self.request(token: "a#b"), 403, #", error="insufficient_scope", scope="write""#),
+      (Self.request(from: "carol"), 403, #", scope="write""#),
+      (Self.request(token: " #c"), nil, nil),
+    ]
+    for (request, code, rest) in cases {
+      let response = access.refusal(of: request, needing: .write)
+      #expect(response?.status.code == code)
+      #expect(response?.headers["WWW-Authenticate"] == rest.map { #"Bearer realm="raft""# + $0 })
+    }
+  }
+
   @Test(
     "What cannot be used is named with its line",
     arguments: [
       ("read everyone\nadmin token x", "line 2: the right is read, write or operate, not 'admin'"),
       ("read", "line 1: after the right comes"), ("read token", "line 1: after the right comes"),
+      ("read token # later", "line 1: after"), ("read token #fill in", "line 1: after"),
       ("read everyone else", "line 1: after the right comes"),
     ])
   func mistakes(text: String, reason: String) {

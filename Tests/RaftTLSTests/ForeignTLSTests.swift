@@ -11,7 +11,7 @@ import TestPace
 import Testing
 
 /// Sends requests with the program curl, which has a TLS of its own.
-private final class Curl: HTTPRequestSender {
+final class Curl: HTTPRequestSender {
   private let certificates: String
   private let folder: String
   private let count = Atomic(0)
@@ -104,15 +104,6 @@ struct ForeignTLSTests {
       group.cancelAll()
     }
     await loop.shutdown()
-  }
-}
-
-private struct Sum: SynchronousStateMachine, Codable {
-  var value = 0
-
-  mutating func apply(_ step: Int, in context: ApplyContext) -> Int {
-    self.value += step
-    return self.value
   }
 }
 #endif

@@ -12,15 +12,6 @@ import Testing
 
 @Suite("Servers with peers under TLS", .realTime, .timeLimit(.minutes(5)))
 struct OperatorRightsTests {
-  private struct Sum: SynchronousStateMachine, Codable {
-    var value = 0
-
-    mutating func apply(_ number: Int, in context: ApplyContext) -> Int {
-      self.value += number
-      return self.value
-    }
-  }
-
   private static let limit = Duration.seconds(30).patient
 
   /// Runs three servers; the third has an access list that makes only `carol` an operator.
@@ -107,7 +98,16 @@ struct OperatorRightsTests {
       let foreign = "\(certificates.path)/foreign"
       try CertificateAuthority(in: certificates.path, for: "billing")
         .issue(for: .client("admin"), into: foreign)
-      #expect(try await status(.tls(certificates: foreign)) == .forbidden)
+      let refusal = await #expect(throws: HTTPClientError.self) {
+        try await status(.tls(certificates: foreign))
+      }
+      #expect("\(refusal as Any)".contains("not a member of billing"))
+      // It is the server's check that counts.
+      let curl = Curl(certificates: foreign, folder: foreign)
+      let response = try await curl.send(
+        HTTPRequest(.post, "/service/admin/status"),
+        to: SocketAddress(parsing: servers[0].member.address), within: Self.limit)
+      #expect(response.status == .forbidden)
     }
   }
 }

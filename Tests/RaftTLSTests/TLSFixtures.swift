@@ -1,9 +1,19 @@
 #if TLS
+import Raft
 import RaftCommandLine
 import RaftPlatform
 import RaftHTTP
 import RaftTLS
 import TestPace
+
+struct Sum: SynchronousStateMachine, Codable {
+  var value = 0
+
+  mutating func apply(_ number: Int, in context: ApplyContext) -> Int {
+    self.value += number
+    return self.value
+  }
+}
 
 /// A cluster's authority, and the certificates that tests ask it for.
 struct Certificates {
@@ -95,6 +105,11 @@ extension HTTPClient {
     var request = HTTPRequest(.get, "/")
     request.member = member
     return try await self.send(request, to: address, within: .seconds(20).patient).text
+  }
+
+  /// The response, or why there is none.
+  func outcome(at address: SocketAddress, member: UInt64? = nil) async -> String {
+    do { return try await self.get(address, member: member) } catch { return "\(error)" }
   }
 }
 #endif

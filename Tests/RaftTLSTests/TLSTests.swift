@@ -141,6 +141,8 @@ struct TLSTests {
         HTTPRequest(.get, "/"), to: address, within: .seconds(20).patient)
       #expect(response.status == .upgradeRequired)
       #expect(response.text.contains("use TLS"))
+      #expect(response.headers["Upgrade"] == "TLS/1.3, HTTP/1.1")
+      #expect(response.headers.values(named: "Connection") == ["Upgrade", "close"])
     }
   }
 

@@ -6,7 +6,10 @@ extension Contact {
   ///
   /// - Parameter identity: The peer as its certificate names it; `nil` if the connection is plain.
   package func objection(to identity: PeerIdentity?) -> String? {
-    guard let identity, identity.member != self.sender.rawValue else { return nil }
+    guard let identity, !identity.mayBe(self.sender.rawValue) else { return nil }
+    if let remark = identity.remark {
+      return "the message is from node \(self.sender), but \(remark)"
+    }
     let named =
       identity.member.map { "member \($0)" }
       ?? identity.name.map { "'\($0)', which is no member of this cluster" } ?? "nobody"

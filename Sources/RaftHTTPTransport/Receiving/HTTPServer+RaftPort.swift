@@ -35,7 +35,7 @@ extension HTTPServer.Configuration {
       let isForOperators = ServiceRoute.isForOperators(request)
       let admitted: HTTPServer.Screening =
         isForOperators ? .limit(bodyBytes: ServiceRoute.operatorBytesMax) : .accept
-      guard let identity = request.identity, identity.member == nil else { return admitted }
+      guard let identity = request.identity, !identity.isMember else { return admitted }
       if isForOperators, identity.isOfCluster, let name = identity.name,
         security?.isOperator(name) == true
       {
@@ -45,7 +45,7 @@ extension HTTPServer.Configuration {
         isForOperators
         ? "this request needs the certificate of an operator of this cluster"
         : (try? Contact(request.headers))?.objection(to: identity)
-          ?? "this port needs the certificate of a member"
+          ?? identity.remark ?? "this port needs the certificate of a member"
       if let peer = request.peer { report?(peer, objection) }
       return .reject(.text("\(objection)\n", .forbidden))
     }

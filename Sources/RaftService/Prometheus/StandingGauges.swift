@@ -1,5 +1,7 @@
 import Raft
 import RaftHTTPTransport
+import RaftSockets
+import RaftTCPTransport
 
 /// The state of a node in its cluster, as gauges in the text format of Prometheus; an alert is a
 /// comparison of one of them with a number.
@@ -99,6 +101,7 @@ extension RaftServer {
         standing: self.node.standing, stateAge: self.measures.stateAge,
         isReady: self.readiness.passes)
       return self.measures.text + gauges.text
+        + (self.options.transport.security?.prometheusText ?? "")
     }
   }
 }

@@ -10,7 +10,9 @@ package struct AccessControl: Sendable {
   /// Reads the list in a file, and again when it is replaced.
   package init(file: String?, log: @escaping @Sendable (String) -> Void) throws(AccessListError) {
     self.list = try file.map { file throws(AccessListError) in
-      try ReplacedFiles([file], log: log) { () throws(AccessListError) in
+      try ReplacedFiles([file]) {
+        log($1)
+      } read: { (_: AccessList?) throws(AccessListError) in
         guard let content = FileContent.bytes(of: file) else {
           throw AccessListError("\(file) cannot be read")
         }
@@ -34,21 +36,41 @@ package struct AccessControl: Sendable {
 
   /// The answer to a request that is not permitted; `nil` if it is.
   package func refusal(of request: HTTPRequest, needing needed: Right) -> HTTPResponse? {
+    let list = self.list?.value
     let right =
-      if let list = self.list {
-        list.value.right(of: request)
+      if let list {
+        list.right(of: request)
       } else {
         // Plain connections exist only where the port accepts both for a while.
         request.identity == nil || request.identity?.name != nil ? Right.operate : nil
       }
-    guard let right else {
-      var response = HTTPResponse.text(
-        "say who you are: with a certificate, or with a token\n", .unauthorized)
-      response.headers.append("WWW-Authenticate", "Bearer")
-      return response
+    if let right, right >= needed { return nil }
+    let token = request.bearerToken
+    if token?.isEmpty == true {
+      return Self.challenge(.badRequest, "the token is missing after 'Bearer'", "invalid_request")
     }
-    guard right < needed else { return nil }
-    return .text("your right is '\(right)', and this needs '\(needed)'\n", .forbidden)
+    if let token, list?.right(ofToken: token) == nil {
+      return Self.challenge(.unauthorized, "say who you are: the token is unknown", "invalid_token")
+    }
+    guard let right, token != nil || request.identity?.name != nil else {
+      let advice = request.identity?.remark.flatMap { request.identity?.name == nil ? $0 : nil }
+      return Self.challenge(
+        .unauthorized, "say who you are: \(advice ?? "with a certificate, or with a token")")
+    }
+    return Self.challenge(
+      .forbidden, "your right is '\(right)', and this needs '\(needed)'",
+      token == nil ? nil : "insufficient_scope", scope: needed)
+  }
+
+  /// A rejection with the challenge of RFC 6750 §3, which has an error only if a token was sent.
+  private static func challenge(
+    _ status: HTTPStatus, _ text: String, _ error: String? = nil, scope: Right? = nil
+  ) -> HTTPResponse {
+    var response = HTTPResponse.text("\(text)\n", status)
+    let parameters = [("realm", "raft"), ("error", error), ("scope", scope?.rawValue)]
+      .compactMap { name, value in value.map { "\(name)=\"\($0)\"" } }
+    response.headers.append("WWW-Authenticate", "Bearer \(parameters.joined(separator: ", "))")
+    return response
   }
 
   /// Which certificates may use `raftctl` at the raft port; `nil` without a list.

@@ -22,7 +22,7 @@ package enum Right: String, CaseIterable, Comparable, Sendable {
 /// Who may do what at a server's port for clients; members of the cluster may do everything.
 ///
 /// A text with a line for each grant: `read token s3cret`, `write certificate billing` or
-/// `read everyone`. Lines that begin with `#` are notes.
+/// `read everyone`. A word that begins with `#` starts a comment.
 package struct AccessList: Sendable {
   private var tokens: [(token: [UInt8], right: Right)] = []
   private var certificates: [String: Right] = [:]
@@ -42,9 +42,9 @@ package struct AccessList: Sendable {
         throw AccessListError(
           "line \(number + 1): the right is read, write or operate, not '\(first)'")
       }
-      let name = words.count == 3 ? Self.trimmed(words[2]) : ""
+      let name = words.count == 3 ? Self.name(in: words[2]) : ""
       switch words.count > 1 ? words[1].lowercased() : "" {
-      case "everyone" where name.isEmpty:
+      case "everyone" where name.isEmpty || name.hasPrefix("#"):
         self.everyone = Self.higher(self.everyone, right)
       case "token" where !name.isEmpty:
         self.tokens.append((Array(name.utf8), right))
@@ -58,9 +58,14 @@ package struct AccessList: Sendable {
     }
   }
 
-  private static func trimmed(_ text: Substring) -> String {
-    let start = text.drop(while: \.isWhitespace)
-    return start.lastIndex { !$0.isWhitespace }.map { String(start[...$0]) } ?? ""
+  /// The rest of a line without its comment and outer spaces.
+  private static func name(in text: Substring) -> String {
+    let words = text.split(whereSeparator: \.isWhitespace)
+    guard let first = words.first, first != "#" else { return "" }
+    let name = [first] + words.dropFirst().prefix { !$0.hasPrefix("#") }
+    // A random token may begin with the mark, but then it is one word.
+    guard name.count == 1 || !first.hasPrefix("#") else { return "" }
+    return String(text[first.startIndex..<name[name.count - 1].endIndex])
   }
 
   private static func higher(_ one: Right?, _ other: Right?) -> Right? {
@@ -69,13 +74,17 @@ package struct AccessList: Sendable {
 
   /// The highest right of the sender; `nil` if it has none.
   package func right(of request: HTTPRequest) -> Right? {
-    guard request.identity?.member == nil else { return .operate }
+    guard request.identity?.isMember != true else { return .operate }
     var right = self.everyone
     if let name = request.identity?.name { right = Self.higher(right, self.certificates[name]) }
-    if let token = request.bearerToken {
-      for known in self.tokens where Self.areSame(known.token, token) {
-        right = Self.higher(right, known.right)
-      }
+    return Self.higher(right, request.bearerToken.flatMap(self.right(ofToken:)))
+  }
+
+  /// The highest right of a token; `nil` if it is unknown.
+  func right(ofToken token: [UInt8]) -> Right? {
+    var right: Right?
+    for known in self.tokens where Self.areSame(known.token, token) {
+      right = Self.higher(right, known.right)
     }
     return right
   }
@@ -104,11 +113,11 @@ package struct AccessListError: Error, Equatable, CustomStringConvertible {
 }
 
 extension HTTPRequest {
-  /// The token in the field `Authorization: Bearer TOKEN`.
-  fileprivate var bearerToken: [UInt8]? {
+  /// The token in the field `Authorization: Bearer TOKEN`; empty if only that is missing.
+  var bearerToken: [UInt8]? {
     guard let field = self.headers["authorization"] else { return nil }
     let words = field.split(separator: " ", maxSplits: 1)
-    guard words.count == 2, words[0].lowercased() == "bearer" else { return nil }
-    return Array(words[1].utf8)
+    guard words.first?.lowercased() == "bearer" else { return nil }
+    return words.count == 2 ? Array(words[1].utf8.drop { $0 == UInt8(ascii: " ") }) : []
   }
 }

@@ -65,11 +65,11 @@ package struct IssuedCertificates: Equatable, Sendable {
 extension ConnectionSecurity {
   /// Reads certificates for this program's connections.
   package static func opened(
-    _ folder: String, _ mode: Mode, log: @escaping @Sendable (String) -> Void = { _ in }
+    _ folder: String, _ mode: Mode, names: Names = .raft
   ) throws(Failure) -> ConnectionSecurity {
     #if TLS
     do throws(TLSError) {
-      return try .tls(certificates: folder, mode: mode, log: log)
+      return try .tls(certificates: folder, names: names, mode: mode)
     } catch {
       throw Failure(.unusable, "--tls: \(error)")
     }

@@ -1,12 +1,14 @@
 package import RaftCommandLine
 package import RaftHTTP
 
-/// How a server protects its ports: the options `--tls`, `--tls-mode` and `--access`.
+/// How a server protects its ports: the options `--tls…` and `--access`.
 package struct SecurityOptions: Equatable, Sendable {
   /// The folder of the certificates; `nil` for plain connections.
   package var certificates: String?
   /// Which connections are encrypted.
   package var mode = ConnectionSecurity.Mode.require
+  /// The names by which certificates identify members.
+  package var names = ConnectionSecurity.Names.raft
   /// The file that says who may do what.
   package var access: String?
 
@@ -17,12 +19,21 @@ package struct SecurityOptions: Equatable, Sendable {
   package init(_ arguments: Arguments) throws(UsageError) {
     self.certificates = arguments.value("tls")
     self.access = arguments.value("access")
-    if let mode = try arguments.choice("tls-mode", of: ConnectionSecurity.Mode.self) {
-      guard self.certificates != nil else {
-        throw arguments.error("--tls-mode needs certificates: --tls DIR")
-      }
-      self.mode = mode
+    self.mode = try arguments.choice("tls-mode") ?? .require
+    for option in ["tls-mode", "tls-names"] where arguments.has(option) && self.certificates == nil
+    {
+      throw arguments.error("--\(option) needs certificates: --tls DIR")
     }
+    let hosts = arguments.value("tls-members")?.split { $0 == "," || $0.isWhitespace }
+    if try arguments.choice("tls-names", of: NameKind.self) == .dns {
+      self.names = .dns(members: hosts?.map(String.init) ?? [])
+    } else if hosts != nil {
+      throw arguments.error("--tls-members needs --tls-names dns")
+    }
+  }
+
+  private enum NameKind: String, CaseIterable {
+    case raft, dns
   }
 
   /// What both ports and all clients of a server use.
@@ -41,10 +52,10 @@ package struct SecurityOptions: Equatable, Sendable {
     }
   }
 
-  /// Reads the certificates and the list of rights.
+  /// Reads the certificates and the list of rights, whose changes go to `log`.
   package func open(log: @escaping @Sendable (String) -> Void) throws(Failure) -> Parts {
     var connections = try self.certificates.map { folder throws(Failure) in
-      try ConnectionSecurity.opened(folder, self.mode, log: log)
+      try ConnectionSecurity.opened(folder, self.mode, names: self.names)
     }
     guard self.access != nil || connections != nil else {
       return Parts(connections: nil, access: nil)
@@ -60,12 +71,20 @@ package struct SecurityOptions: Equatable, Sendable {
 }
 
 extension Guide.Option {
-  /// The options `--tls` and `--access` of a server.
+  /// The options of a server for certificates and rights.
   package static let serverSecurity = [
     Self(
       "tls", "DIR",
       "Encrypt the connections at both ports. DIR has the server's certificate tls.crt, its key "
         + "tls.key, and the trusted authorities ca.crt."),
+    Self(
+      "tls-names", "raft|dns",
+      "raft: a member's certificate has the URI raft://CLUSTER/ID; dns: a certificate for its host "
+        + "is enough, and may be shared by all members. Default: raft."),
+    Self(
+      "tls-members", "HOST,…",
+      "With --tls-names dns: hosts of members beside those of peers and of the membership, such as "
+        + "*.raft.example."),
     Self(
       "access", "FILE",
       "Who may read, write and operate at the API port. Default: with --tls every client with a "

@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftService
 import RaftServing
 
 /// A client of the cluster: finds the leader, follows it, and retries until the time limit.
@@ -220,8 +221,9 @@ final class KVClient: Sendable {
     // These requests name the desired membership, so a repetition does no harm.
     let _: Answer<ClientWriteResponse<JSON>> = try await self.ask(
       path, body, isRepeatable: true, attempt: self.patience.total
-    ) { (error: MembershipChangeError) in
-      switch error {
+    ) { (error: AdmissionError) in
+      switch error.error {
+      case .notCaughtUp where error.reason != nil: .refuse(error.description)
       case .notLeader(let hint): .askLeader(hint)
       case .outcomeUnknown: .unknown(error.description)
       case .noQuorum, .transferring, .inProgress, .stopped, .notCaughtUp:

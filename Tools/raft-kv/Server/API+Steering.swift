@@ -8,7 +8,7 @@ import RaftService
 extension API {
   /// Answers a request about this server alone; `nil` for any other request.
   func answerSteering(_ request: HTTPRequest) async -> HTTPResponse? {
-    switch (request.method == .head ? .get : request.method, String(request.path)) {
+    switch (request.method, String(request.path)) {
     case (.post, "/trigger/elect"):
       return await Self.reply(to: request) { (wish: ElectionRequest) in
         self.node.triggers.startElection(wish.start)

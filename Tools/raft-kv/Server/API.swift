@@ -49,8 +49,7 @@ struct API: Sendable {
   }
 
   private func route(_ request: HTTPRequest) async -> HTTPResponse {
-    // HEAD gets the answer to GET; the HTTP server leaves out the body.
-    switch (request.method == .head ? .get : request.method, String(request.path)) {
+    switch (request.method, String(request.path)) {
     // The routes are compared in this order: the frequent ones come first.
     case (.post, "/write"):
       if self.forwardTimeout == nil, self.quota == nil {
@@ -133,20 +132,26 @@ struct API: Sendable {
 
   private func addLearner(
     _ request: AddLearnerRequest
-  ) async throws(MembershipChangeError) -> ClientWriteResponse<KVResponse> {
-    try await self.versions.admit(voters: [])
-    let receipt = try await self.node.addLearner(
-      request.member,
-      admission: .whenCaughtUp(lag: Self.catchUpLag, within: Self.catchUpTimeout))
+  ) async throws(AdmissionError) -> ClientWriteResponse<KVResponse> {
+    let receipt = try await self.server.admit(request.member) {
+      () async throws(MembershipChangeError) in
+      try await self.versions.admit(voters: [])
+      return try await self.node.addLearner(
+        request.member,
+        admission: .whenCaughtUp(lag: Self.catchUpLag, within: Self.catchUpTimeout))
+    }
     return Self.response(to: receipt)
   }
 
   private func join(
     _ request: AddLearnerRequest
-  ) async throws(MembershipChangeError) -> ClientWriteResponse<KVResponse> {
-    try await self.versions.admit(voters: [request.member])
-    return Self.response(
-      to: try await self.node.addVoter(request.member, within: Self.catchUpTimeout))
+  ) async throws(AdmissionError) -> ClientWriteResponse<KVResponse> {
+    let receipt = try await self.server.admit(request.member) {
+      () async throws(MembershipChangeError) in
+      try await self.versions.admit(voters: [request.member])
+      return try await self.node.addVoter(request.member, within: Self.catchUpTimeout)
+    }
+    return Self.response(to: receipt)
   }
 
   private func leave(

@@ -31,6 +31,9 @@ struct CertificatesVerb: Equatable, Sendable {
     for client in self.clients where client.contains("/") || client.hasPrefix(".") {
       throw arguments.error("--clients: '\(client)' cannot be the name of a directory")
     }
+    for client in self.clients where client.unicodeScalars.count > 64 {
+      throw arguments.error("--clients: '\(client)' has more than 64 characters")
+    }
     self.hosts = arguments.has("hosts") ? list("hosts") : ["localhost", "127.0.0.1", "::1"]
     self.days = try arguments.number("days", in: 1...36500) ?? 365
   }

@@ -3,7 +3,7 @@ import RaftService
 
 /// The routes of each server.
 func makeRouter(for server: RaftServer<Notebook>) -> Router<BasicRequestContext> {
-  let router = Router()
+  let router = Router(options: .autoGenerateHeadEndpoints)
   router.add(middleware: ClusterErrors())
   router.get("notes/{name}") { _, context in
     let name = try context.parameters.require("name")

@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftService
 import SensorFleetModel
 
 /// Requests by which servers join, move and leave.
@@ -28,7 +29,9 @@ extension FleetAPI {
         try await self.fleet.readdress(member)
       } else {
         await self.fleet.status(of: member)
-        _ = try await self.fleet.node.addVoter(member, within: Self.joinTimeout)
+        _ = try await self.server.admit(member) { () async throws(MembershipChangeError) in
+          try await self.fleet.node.addVoter(member, within: Self.joinTimeout)
+        }
       }
       return Self.response { $0.object { $0.member("joined", member.id.rawValue) } }
     } catch let error as JSONError {

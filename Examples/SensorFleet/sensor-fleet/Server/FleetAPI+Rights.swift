@@ -20,7 +20,7 @@ extension FleetAPI {
   static func right(for request: HTTPRequest) -> Right {
     switch String(request.path) {
     case "/ingest": .write
-    case "/", "/query", "/devices", "/status", "/fleet", "/configuration": .read
+    case "/", "/query", "/devices", "/status", "/fleet", "/configuration", "/metrics": .read
     default: .operate
     }
   }

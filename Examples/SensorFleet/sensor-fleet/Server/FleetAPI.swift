@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftService
 import SensorFleetModel
 
 /// Answers the requests of clients, operators and other servers.
@@ -10,6 +11,7 @@ struct FleetAPI: Sendable {
   static let joinTimeout: Duration = .seconds(40)
 
   let fleet: FleetNode
+  let server: RaftServer<FleetMachine>
   /// Whether requests may cut connections to other servers.
   let allowsCuts: Bool
   let workload: Workload
@@ -23,8 +25,7 @@ struct FleetAPI: Sendable {
 
   /// Answers one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
-    // HEAD is handled as GET; the HTTP server leaves the body out.
-    switch (request.method == .head ? .get : request.method, String(request.path)) {
+    switch (request.method, String(request.path)) {
     case (.get, "/"):
       FleetPage.response
     case (.post, "/ingest"):
@@ -39,6 +40,10 @@ struct FleetAPI: Sendable {
       await self.picture()
     case (.get, "/configuration"):
       Self.response { $0.write(self.fleet.host.configuration) }
+    case (.get, "/metrics"):
+      await HTTPResponse(
+        headers: ["Content-Type": PrometheusText.contentType],
+        body: Array(self.server.prometheusText.utf8))
     case (.post, "/found"):
       await self.found(request)
     case (.post, "/leave"):

@@ -45,7 +45,7 @@ struct FleetServing: Sendable {
       let fleet = FleetNode(
         member: member, identity: identity, zone: options.zone, data: options.data, node: node,
         host: host, http: http, cuts: self.cuts)
-      return self.service(of: fleet, workload)
+      return self.service(of: fleet, on: server, workload)
     }
     // Last, since the other tasks may have waited for the disk.
     await shards.end()
@@ -68,8 +68,11 @@ struct FleetServing: Sendable {
     return host
   }
 
-  private func service(of fleet: FleetNode, _ workload: Workload) -> HostedService {
-    let api = FleetAPI(fleet: fleet, allowsCuts: self.options.allowsCuts, workload: workload)
+  private func service(
+    of fleet: FleetNode, on server: RaftServer<FleetMachine>, _ workload: Workload
+  ) -> HostedService {
+    let api = FleetAPI(
+      fleet: fleet, server: server, allowsCuts: self.options.allowsCuts, workload: workload)
     var service = HostedService { await api.answer($0) }
     service.willStop = { fleet.host.close() }
     service.tasks.append {

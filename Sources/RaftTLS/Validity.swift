@@ -1,0 +1,37 @@
+#if TLS
+import COpenSSL
+import RaftPlatform
+
+/// The period in which all certificates of a chain are valid, in seconds since 1970.
+struct Validity {
+  let start: Int
+  let end: Int
+
+  init(_ chain: [OpaquePointer]) {
+    self.start = chain.map { Self.seconds(X509_get0_notBefore($0)) }.max() ?? 0
+    self.end = chain.map { Self.seconds(X509_get0_notAfter($0)) }.min() ?? 0
+  }
+
+  var rest: Duration { .seconds(self.end - time(nil)) }
+
+  /// Why the present is outside the period, as the end of a sentence.
+  var fault: String? {
+    let now = time(nil)
+    if now >= self.end { return "expired at \(Self.text(self.end))" }
+    return now < self.start ? "is not valid before \(Self.text(self.start))" : nil
+  }
+
+  private static func seconds(_ moment: UnsafePointer<ASN1_TIME>?) -> Int {
+    var parts = tm()
+    return ASN1_TIME_to_tm(moment, &parts) == 1 ? timegm(&parts) : 0
+  }
+
+  private static func text(_ seconds: Int) -> String {
+    var (seconds, parts) = (seconds, tm())
+    gmtime_r(&seconds, &parts)
+    var text = [CChar](repeating: 0, count: 32)
+    let count = strftime(&text, text.count, "%Y-%m-%dT%H:%M:%SZ", &parts)
+    return String(validating: text.prefix(count), as: UTF8.self) ?? "\(seconds)"
+  }
+}
+#endif

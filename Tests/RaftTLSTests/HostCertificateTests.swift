@@ -1,0 +1,135 @@
+#if TLS
+import RaftCommandLine
+import RaftHTTP
+import RaftHTTPTransport
+import RaftService
+import RaftServing
+import RaftTCPTransport
+import RaftTLS
+import TestPace
+import Testing
+
+@Suite("Members with ordinary certificates", .realTime, .timeLimit(.minutes(5)))
+struct HostCertificateTests {
+  private static let limit = Duration.seconds(30).patient
+
+  private static func server(
+    _ id: NodeID, at address: String, _ certificates: String, _ names: ConnectionSecurity.Names,
+    peers: [String] = [], usesFrames: Bool = true
+  ) async throws -> RaftServer<Sum> {
+    let (security, data) = (
+      try ConnectionSecurity.tls(certificates: certificates, names: names), "\(certificates)/\(id)"
+    )
+    guard !peers.isEmpty else {
+      return try await RaftServer(
+        id: id, machine: Sum(), at: address, in: data, security: security,
+        log: { _ in })
+    }
+    return try await RaftServer(Sum(), id: id, at: address, in: data, peers: peers) {
+      $0.transport.security = security
+      $0.transport.usesFrames = usesFrames
+      $0.allowsOperators = true
+      $0.logger = NodeLogger { _ in }
+    }
+  }
+
+  private static func running(_ servers: [RaftServer<Sum>], _ body: () async throws -> Void)
+    async throws
+  {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      for server in servers { group.addTask { try await server.run() } }
+      try await body()
+      group.cancelAll()
+      try await group.waitForAll()
+    }
+  }
+
+  private static func address(_ host: String) throws -> String {
+    "\(host):\(try ServerPlace(data: "").raft.port)"
+  }
+
+  @Test(
+    "Peers form a cluster, forward writes, and admit only members and operators",
+    arguments: [true, false])
+  func peers(isShared: Bool) async throws {
+    try await OpenSSLProgram.with { openssl in
+      let peers = try ["localhost", "127.0.0.1", "127.0.0.1"].map(Self.address)
+      let first = try await openssl.make(
+        "first", for: isShared ? "DNS:localhost,IP:127.0.0.1" : "DNS:localhost")
+      let rest = isShared ? first : try await openssl.make("rest", for: "IP:127.0.0.1")
+      var servers: [RaftServer<Sum>] = []
+      for (place, address) in peers.enumerated() {
+        servers.append(
+          try await Self.server(
+            NodeID(UInt64(place + 1)), at: address, place == 0 ? first : rest,
+            .dns(members: ["*.raft.example"]), peers: peers, usesFrames: isShared))
+      }
+      try await Self.running(servers) {
+        for (place, server) in servers.enumerated() {
+          try await server.waitUntilReady(within: Self.limit)
+          #expect(try await server.write(1, within: Self.limit) == place + 1)
+        }
+        try await Self.checkRights(at: SocketAddress(parsing: peers[1]), openssl)
+      }
+    }
+  }
+
+  private static func checkRights(at address: SocketAddress, _ openssl: OpenSSLProgram) async throws
+  {
+    let cases: [(name: String, names: String?, uses: String, isMember: Bool)] = [
+      ("new", "DNS:new.raft.example", "serverAuth,clientAuth", true),
+      ("web", "DNS:web.example", "serverAuth,clientAuth", false),
+      ("deep", "DNS:a.b.raft.example", "serverAuth,clientAuth", false),
+      ("client", "DNS:localhost", "clientAuth", false),
+      ("localhost", nil, "serverAuth,clientAuth", false),
+      ("released", "URI:raft://orders,DNS:localhost", "serverAuth,clientAuth", false),
+      ("admin", nil, "clientAuth", false),
+    ]
+    try await EventLoop.with { loop in
+      for (name, names, uses, isMember) in cases {
+        let own = try await openssl.make(name, for: names, ["extendedKeyUsage=\(uses)"])
+        let client = HTTPClient(on: loop, try .tls(certificates: own))
+        for (call, isAllowed) in [
+          ("write", isMember), ("admin/status", isMember || name == "admin"),
+        ] {
+          let response = try await client.send(
+            HTTPRequest(.post, "/service/\(call)"), to: address, within: Self.limit)
+          #expect((response.status != .forbidden) == isAllowed, "\(name) \(call)")
+        }
+      }
+    }
+  }
+
+  @Test(
+    "A server joins, or the leader tells why it cannot",
+    arguments: [
+      ("IP:127.0.0.1", ConnectionSecurity.Names.dns(members: ["localhost"]), nil),
+      ("IP:127.0.0.1", .dns(), "--tls-members"),
+      ("IP:127.0.0.1", .raft, "needs the certificate of a member"),
+      ("DNS:other.example", .dns(members: ["localhost"]), "names other.example, not 127.0.0.1"),
+    ])
+  func join(hosts: String, names: ConnectionSecurity.Names, reason: String?) async throws {
+    try await OpenSSLProgram.with { openssl in
+      let leader = try await Self.server(
+        1, at: Self.address("localhost"), openssl.make("1", for: "DNS:localhost"), .dns())
+      let new = try await Self.server(2, at: "127.0.0.1:0", openssl.make("2", for: hosts), names)
+      try await Self.running([leader, new]) {
+        try await leader.node.bootstrap(with: [leader.member])
+        try await leader.waitUntilReady(within: Self.limit)
+        do throws(AdmissionError) {
+          _ = try await leader.admit(new.member) { () async throws(MembershipChangeError) in
+            try await leader.node.addVoter(new.member, within: Self.limit)
+          }
+        } catch {
+          #expect(reason.map { error.description.contains($0) } == true, "\(error)")
+          return
+        }
+        #expect(reason == nil)
+        // The leader knows the new host only from its membership.
+        #expect(try await new.write(5, within: Self.limit) == 5)
+        #expect(await new.securityProblem(with: leader.member) == nil)
+      }
+    }
+  }
+}
+#endif
