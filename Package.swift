@@ -15,6 +15,11 @@ let strict: [SwiftSetting] =
   language
   + (Context.environment["SWIFT_RAFT_STRICT"] == "1" ? [.treatAllWarnings(as: .error)] : [])
 
+/// The tag or commit that `--version` prints; `make dist` sets this variable.
+let version: [CSetting]? = Context.environment["SWIFT_RAFT_VERSION"].map {
+  [.define("RAFT_BUILD_VERSION", to: "\"\($0)\"")]
+}
+
 /// A target of the library; of the programs, if it lies in another folder than Sources.
 func module(_ name: String, on lower: [Target.Dependency] = [], in folder: String? = nil) -> Target
 {
@@ -187,8 +192,10 @@ let package = Package(
     .target(name: "CRaftBench", path: "Tools/CRaftBench"),
     .target(name: "CRaftSanitizer", path: "Tools/CRaftSanitizer"),
     .target(name: "CRaftFaults", path: "Tools/CRaftFaults"),
+    .target(name: "CRaftVersion", path: "Tools/CRaftVersion", cSettings: version),
     module(
-      "RaftCommandLine", on: ["RaftPlatform", "RaftConcurrency", "CRaftSanitizer"], in: "Tools"),
+      "RaftCommandLine",
+      on: ["RaftPlatform", "RaftConcurrency", "CRaftSanitizer", "CRaftVersion"], in: "Tools"),
     module(
       "RaftServing",
       on: [

@@ -9,6 +9,8 @@
 # Exit status: 0 if every answer was right, else 1 with what differed.
 
 set -eu
+# The servers take no options from the environment.
+for name in $(env | sed -n 's/^\(RAFT_KV_[A-Z_]*\)=.*/\1/p'); do unset "$name"; done
 
 api_base=${API_BASE:-21000}
 raft_base=${RAFT_BASE:-22000}

@@ -29,4 +29,37 @@ struct HelpTests {
       #expect(help.contains("\nExamples:\n  \(program) \(row[0])"))
     }
   }
+
+  @Test("--version names the program, its traits and formats", arguments: OptionVariables.programs)
+  func version(program: String) throws {
+    let process = try PipedProcess(OwnProgram.sibling(program), ["--version"], .shared)
+    let lines = String(decoding: process.readAll(), as: UTF8.self).split(separator: "\n")
+    #expect(process.reap() == .exited(0))
+    try #require(lines.count > 3)
+    #expect(lines[0].hasPrefix("\(program) ") && lines[1].hasPrefix("traits: "))
+    #if TLS
+    #expect(lines[1].contains("TLS"))
+    #else
+    #expect(!lines[1].contains("TLS"))
+    #endif
+    #expect(lines.contains("  protocol: 1") && lines.contains("  flight recording: 2"))
+    #expect(lines.contains("  log segment: 2") == (program != "raft-sim"))
+  }
+
+  @Test(
+    "Programs read options from the environment, except those that are decided in each call",
+    arguments: [
+      ("RAFT_KV_ID=x raft-kv serve", "not 'x' (RAFT_KV_ID sets --id)"),
+      ("RAFTCTL_FORMAT=x raftctl log dump a", "not 'x' (RAFTCTL_FORMAT sets --format)"),
+      ("RAFT_KV_UNSAFE=1 raft-kv recover", "RAFT_KV_UNSAFE is ignored"),
+      ("SENSOR_FLEET_YES=1 sensor-fleet keep", "SENSOR_FLEET_YES is ignored"),
+      ("RAFT_KV_ROLE=x raft-kv join 1 127.0.0.1:1 127.0.0.1:2 --timeout x", "--timeout must be"),
+    ])
+  func environment(line: String, expected: String) throws {
+    let script = "PATH=\"$0:$PATH\"; \(line) 2>&1"
+    let process = try PipedProcess("/bin/sh", ["-c", script, OwnProgram.sibling("")], .shared)
+    let output = String(decoding: process.readAll(), as: UTF8.self)
+    #expect(process.reap() == .exited(ExitCode.usage.rawValue))
+    #expect(output.contains(expected), "\(output)")
+  }
 }

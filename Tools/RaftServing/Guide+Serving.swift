@@ -36,4 +36,5 @@ extension Guide.Option {
 
   /// The option with which a ``ServerProcess`` ends together with its parent.
   package static let parent = Self("parent", "PID", "Exit at once when this parent process ends.")
+    .commandLineOnly
 }

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftPlatform
+import RaftServing
 
 @main
 enum Main {
@@ -94,4 +95,8 @@ enum Main {
     Output.complain("raft-bench: \(error)\n")
     exit(1)
   }
+}
+
+extension Invocation {
+  static var formats: [FormatVersion] { self.serverFormats }
 }

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftServing
 
 @main
 enum Main {
@@ -11,4 +12,8 @@ enum Main {
       }
     }
   }
+}
+
+extension Invocation {
+  static var formats: [FormatVersion] { self.serverFormats }
 }

@@ -92,3 +92,9 @@ enum Main {
     }
   }
 }
+
+extension Invocation {
+  static var formats: [FormatVersion] {
+    self.serverFormats + [("state machine", KVReplica.version)]
+  }
+}

@@ -1,3 +1,4 @@
+import Raft
 import RaftCommandLine
 import RaftPlatform
 import RaftSimulator
@@ -17,5 +18,14 @@ enum Main {
     case .failover(let verb): exit(verb.run())
     case .transcripts(let verb): exit(verb.run())
     }
+  }
+}
+
+extension Invocation {
+  static var formats: [FormatVersion] {
+    [
+      ("protocol", Int(Contact.currentProtocolVersion)),
+      ("flight recording", Int(FlightLayout.version)),
+    ]
   }
 }

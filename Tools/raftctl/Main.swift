@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftServing
 
 @main
 enum Main {
@@ -11,4 +12,8 @@ enum Main {
       try await invocation.perform(until: stop)
     }
   }
+}
+
+extension Invocation {
+  static var formats: [FormatVersion] { self.serverFormats }
 }

@@ -50,3 +50,11 @@ enum Main {
     }
   }
 }
+
+extension Invocation {
+  static var formats: [FormatVersion] {
+    self.serverFormats + [
+      ("state machine", FleetMachine.version), ("fleet messages", FleetNode.messageVersion),
+    ]
+  }
+}

@@ -6,7 +6,8 @@ package struct ServiceState: Sendable {
   var coordination = Coordination()
   var keys = KeyTable()
 
-  private static let version: UInt8 = 1
+  /// The version of the state in snapshots.
+  package static let version: UInt8 = 1
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws

@@ -6,7 +6,7 @@ struct BackupHeader: Hashable, Sendable {
   /// The byte 0xF5, then `BAK`.
   static let magic: [UInt8] = [0xF5, 0x42, 0x41, 0x4B]
   static let size = 100
-  private static let version: UInt8 = 1
+  static let version: UInt8 = 1
   private static let nameSize = 64
 
   var isLocal: Bool

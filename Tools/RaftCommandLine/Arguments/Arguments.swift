@@ -7,6 +7,8 @@ package struct Arguments {
   private let known: [Guide.Option]
   private let allowsRepeats: Bool
   private var values: [String: String] = [:]
+  /// The options that environment variables have set, with the names of those.
+  private var origins: [(option: String, variable: String)] = []
 
   /// An error lists the known options if there are at most this many.
   private static let namedMax = 12
@@ -29,6 +31,23 @@ package struct Arguments {
     guard self.operands.count <= names.count || names.last?.hasSuffix("…]") == true else {
       throw self.error("'\(self.operands[names.count])' is one word too many")
     }
+  }
+
+  /// Sets the options that the words did not set from their environment variables.
+  mutating func complete(from variables: OptionVariables) throws(UsageError) {
+    for option in self.known where !self.has(option.name) {
+      guard let value = try variables.value(of: option) else { continue }
+      self.values[option.name] = value
+      self.origins.append((option.name, variables.name(for: option.name)))
+    }
+  }
+
+  /// The problem, followed by the variables that have set the options that it names.
+  func namingVariables(in problem: String) -> String {
+    let words = problem.split { !$0.isLetter && !$0.isNumber && $0 != "-" }
+    let notes = self.origins.filter { words.contains("--\($0.option)") }
+      .map { "\($0.variable) sets --\($0.option)" }
+    return notes.isEmpty ? problem : "\(problem) (\(notes.joined(separator: ", ")))"
   }
 
   /// Parses all words; `false` if one asks for help.

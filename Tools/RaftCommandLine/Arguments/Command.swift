@@ -8,6 +8,8 @@ package protocol Command: SendableMetatype {
   static var guide: Guide { get }
   /// The subcommands, in the order of the help.
   static var subcommands: [Subcommand<Self>] { get }
+  /// The formats that the program reads and writes, for `--version`.
+  static var formats: [FormatVersion] { get }
   /// Whether an option may be repeated, so that its last value applies; `false` by default.
   static var allowsRepeatedOptions: Bool { get }
 }
@@ -44,21 +46,24 @@ package struct HelpRequest: Error, Equatable {
 extension Command {
   package static var allowsRepeatedOptions: Bool { false }
 
-  /// Parses the words after the program's name.
+  /// Parses the words after the program's name; the variables supply the options that they lack.
   ///
-  /// - Throws: ``HelpRequest`` if they ask for help, or ``UsageError`` if they are not valid.
-  package init(_ words: [String]) throws {
+  /// - Throws: ``HelpRequest`` or ``VersionRequest`` if the words ask for that, or ``UsageError``
+  ///   if they or the variables are not valid.
+  package init(_ words: [String], _ variables: OptionVariables? = nil) throws {
+    guard words.first != "--version" else { throw VersionRequest() }
     guard let subcommand = Self.subcommands.first(where: { words.starts(with: $0.words) }) else {
       throw Self.error(withoutSubcommand: words)
     }
     let arguments = try Arguments(
       words.dropFirst(subcommand.words.count), for: subcommand.name, subcommand.guide,
       allowsRepeats: Self.allowsRepeatedOptions)
-    guard let arguments else { throw HelpRequest(subcommand.name) }
+    guard var arguments else { throw HelpRequest(subcommand.name) }
     do {
+      if let variables { try arguments.complete(from: variables) }
       self = try subcommand.parse(arguments)
     } catch let error as UsageError {
-      throw arguments.error(error.problem, code: error.code)
+      throw arguments.error(arguments.namingVariables(in: error.problem), code: error.code)
     }
   }
 
@@ -84,18 +89,27 @@ extension Command {
     return subcommand.guide.help(for: subcommand.name, of: self.program)
   }
 
-  /// Parses the arguments of this process; prints help or a usage error, and exits, if they name
-  /// nothing to run.
+  /// Parses the arguments and the environment of this process; prints help, the version or a usage
+  /// error, and exits, if they name nothing to run.
   package static func parseOrExit() -> Self {
+    assert(OptionVariables.programs.contains(self.program), "children would inherit its options")
     let run = ProgramRun(self.program)
+    let variables = OptionVariables(of: self.program, in: OptionVariables.environment)
+    for warning in variables.warnings(for: self.subcommands.flatMap(\.guide.options)) {
+      run.complain(warning)
+    }
+    let text: String
     do {
-      return try Self(Array(CommandLine.arguments.dropFirst()))
+      return try Self(Array(CommandLine.arguments.dropFirst()), variables)
     } catch let request as HelpRequest {
-      signal(SIGPIPE, SIG_IGN)
-      Output.write(self.help(on: request.topic))
-      exit(ExitCode.done.rawValue)
+      text = self.help(on: request.topic)
+    } catch is VersionRequest {
+      text = self.versionText
     } catch {
       run.refuse(error as? UsageError ?? UsageError("\(error)"))
     }
+    signal(SIGPIPE, SIG_IGN)
+    Output.write(text)
+    exit(ExitCode.done.rawValue)
   }
 }

@@ -9,7 +9,9 @@ package struct Guide: Sendable {
     /// What it does and its default.
     package let text: String
     /// The heading under which the help lists it; `nil` for the first ones, which have none.
-    package let group: String?
+    package private(set) var group: String?
+    /// Whether an environment variable can set it.
+    private(set) var hasVariable = true
 
     /// Creates an option.
     package init(_ name: String, _ value: String?, _ text: String, group: String? = nil) {
@@ -21,7 +23,18 @@ package struct Guide: Sendable {
 
     /// The options under a heading.
     package static func group(_ heading: String, _ options: [Option]) -> [Option] {
-      options.map { Option($0.name, $0.value, $0.text, group: heading) }
+      options.map { option in
+        var option = option
+        option.group = heading
+        return option
+      }
+    }
+
+    /// The option without an environment variable, for what must be decided anew in each call.
+    package var commandLineOnly: Option {
+      var option = self
+      option.hasVariable = false
+      return option
     }
   }
 
@@ -62,7 +75,7 @@ extension Guide {
     let rows = options.map { option in
       Row(
         option.group ?? "Options", "--\(option.name)" + (option.value.map { " \($0)" } ?? ""),
-        option.text)
+        option.text + (option.hasVariable ? "" : " Command line only."))
     }
     return self.page(usage: [program, subcommand] + self.operands, rows, text: self.text)
   }
@@ -72,7 +85,16 @@ extension Guide {
     self.page(
       usage: [program, "SUBCOMMAND"] + self.operands,
       subcommands.map { Row("Subcommands", $0.name, $0.guide.summary) },
-      text: "'\(program) SUBCOMMAND --help' shows options and examples.\n\n\(self.text)")
+      text: """
+        '\(program) SUBCOMMAND --help' shows options and examples, and '\(program) --version' the
+        version, traits and formats.
+
+        An option --some-name that is not on the command line is read from the environment variable
+        \(OptionVariables.prefix(of: program))SOME_NAME; for an option without a value, set it to
+        true or false.
+
+        \(self.text)
+        """)
   }
 
   private typealias Row = (heading: String, term: String, text: String)

@@ -88,7 +88,8 @@ package struct PipedProcess: Sendable {
     words.append(nil)
     defer { for word in words { free(word) } }
     var pid: pid_t = 0
-    let code = posix_spawn(&pid, program, &actions, &attributes, words, environ)
+    let code = posix_spawn(
+      &pid, program, &actions, &attributes, words, OptionVariables.childEnvironment)
     guard code == 0 else {
       throw Failure(.failed, "\(program) cannot be started: \(systemMessage(code))")
     }

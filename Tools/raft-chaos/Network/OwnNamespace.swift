@@ -4,7 +4,7 @@ import RaftPlatform
 /// The namespaces in which this program does what needs root, without a trace outside: it starts
 /// itself again in them, and they end with its last process.
 enum OwnNamespace {
-  private static let mark = "RAFT_CHAOS_NAMESPACE"
+  private static let mark = "RAFT_IN_CHAOS_NAMESPACE"
   /// What must be possible in them.
   private static let trial =
     "mount -t tmpfs none /run && mkdir /run/netns && ip netns add trial && "

@@ -203,7 +203,8 @@ extension Guide {
       Option(
         "role", "replica|witness",
         "The role that the server was started with: a witness votes and holds no data. "
-          + "Default: replica.")
+          + "Default: replica."
+      ).commandLineOnly
     ],
     text: """
       The server first gets the log, and its vote when it has caught up. The leader completes this

@@ -46,9 +46,11 @@ extension Guide {
       Option("id", "N", "The node ID. Required."),
       Option("data", "DIR", "The data directory; the server must not run. Required."),
       Option("backup", nil, "The data is a backup: recover it even if it has the only voter."),
-      Option("unsafe", nil, "Perform the recovery. Without this option nothing is changed."),
-      Option("last", "LOG_ID", "The end of the log, as printed by a call without --unsafe."),
-      Option("reason", "TEXT", "Who decided, and why; recorded permanently."),
+      Option("unsafe", nil, "Perform the recovery. Without this option nothing is changed.")
+        .commandLineOnly,
+      Option("last", "LOG_ID", "The end of the log, as printed by a call without --unsafe.")
+        .commandLineOnly,
+      Option("reason", "TEXT", "Who decided, and why; recorded permanently.").commandLineOnly,
       .format,
     ],
     text: """

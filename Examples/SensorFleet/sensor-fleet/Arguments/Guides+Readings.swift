@@ -53,7 +53,7 @@ extension Guide {
     summary: "Sets for how many days the fleet keeps readings.",
     operands: ["DAYS"],
     options: Self.clientOptions + [
-      Option("yes", nil, "Confirm that older readings are removed permanently.")
+      Option("yes", nil, "Confirm that older readings are removed permanently.").commandLineOnly
     ],
     text: """
       Without this command nothing is ever removed, and 'forever' returns to that. The age of a
