@@ -94,6 +94,10 @@ extension Command {
   package static func parseOrExit() -> Self {
     assert(OptionVariables.programs.contains(self.program), "children would inherit its options")
     let run = ProgramRun(self.program)
+    // The runtime on Linux then reports no arguments, which would mean help and success.
+    if CommandLine.arguments.isEmpty {
+      run.refuse(UsageError("the arguments cannot be read: is /proc mounted?", code: .unusable))
+    }
     let variables = OptionVariables(of: self.program, in: OptionVariables.environment)
     for warning in variables.warnings(for: self.subcommands.flatMap(\.guide.options)) {
       run.complain(warning)
