@@ -9,13 +9,16 @@ SOAK_MINUTES ?= 60
 # How long `make fuzz` tries each decoder, and which; all if none is named.
 FUZZ_SECONDS ?= 60
 DECODERS ?=
+# The package traits of `make dist`, separated by commas, and the version if git does not know it.
+TRAITS ?=
+VERSION ?=
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
 # The releases before the newest one, which .ci/build-released names.
 OLDER_RELEASES := 971217d
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
 
-.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside docs interface kqueue traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
+.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
@@ -34,6 +37,8 @@ help:
 	@echo "make verify-all  the above, and the long checks:"
 	@echo "  make older-releases  interface and upgrade for the other releases"
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
+	@echo "  make dependency  the last commit as a dependency: by version and from an archive, both build systems"
+	@echo "  make dist-check  a cluster of the programs of make dist, without the toolchain"
 	@echo "  make docs      the documentation, warnings being errors: .build/docs/static/index.html"
 	@echo "  make simulate  fixed seeds of simulated clusters, in a release build"
 	@echo "  make demos     the demos of the programs, and the example cluster"
@@ -42,6 +47,7 @@ help:
 	@echo "  make kqueue    the event loop with kqueue instead of epoll, as on macOS"
 	@echo "  make traits    RocksDB and TLS, with their package traits; installs librocksdb and libssl"
 	@echo "  make memory    the servers under 512 MiB, with the largest requests"
+	@echo "make dist      stripped programs with a static Swift runtime, and TRAITS such as TLS: .build/dist"
 	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"
 	@echo "make bench     what a write costs: the whole table, with both executors"
 	@echo "make bench-curves  what it costs as members, commands, logs and delays grow"
@@ -58,7 +64,7 @@ help:
 verify: lint manifest scripts links build test examples release interface upgrade mutants-check
 	@echo "verified"
 
-verify-all: verify older-releases outside docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue traits memory
+verify-all: verify older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue traits memory
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -111,6 +117,15 @@ examples:
 outside:
 	@.ci/timed outside .ci/check-outside-package
 	@.ci/timed tutorial .ci/check-tutorial
+
+dependency:
+	@.ci/timed dependency .ci/check-dependency
+
+dist:
+	@SWIFT="$(SWIFT)" TRAITS="$(TRAITS)" VERSION="$(VERSION)" .ci/timed dist .ci/build-dist
+
+dist-check: dist
+	@.ci/timed dist-check .ci/check-dist
 
 docs:
 	@.ci/timed docs .ci/build-docs

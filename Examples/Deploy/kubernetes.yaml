@@ -1,0 +1,79 @@
+# For clients: the ready servers.
+apiVersion: v1
+kind: Service
+metadata: { name: raft-kv }
+spec:
+  selector: { app: raft-kv }
+  ports: [{ name: api, port: 21001 }]
+---
+# The names of the pods. They must resolve before a pod is ready, since readiness needs a leader.
+apiVersion: v1
+kind: Service
+metadata: { name: raft-kv-peers }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: raft-kv }
+  ports: [{ name: api, port: 21001 }, { name: raft, port: 22001 }]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: raft-kv }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: raft-kv } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: raft-kv }
+spec:
+  serviceName: raft-kv-peers
+  replicas: 3
+  # No pod is ready until all three run. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  selector: { matchLabels: { app: raft-kv } }
+  template:
+    metadata: { labels: { app: raft-kv } }
+    spec:
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector: { matchLabels: { app: raft-kv } }
+      containers:
+        - name: raft-kv
+          image: registry.example/raft-kv:1
+          args:
+            - serve
+            - --advertise-api-addr=$(POD).$(DOMAIN):21001
+            - --advertise-raft-addr=$(POD).$(DOMAIN):22001
+            - --peers=raft-kv-0.$(DOMAIN):22001,raft-kv-1.$(DOMAIN):22001,raft-kv-2.$(DOMAIN):22001
+            - --forward-writes
+            - --shutdown-delay=5000
+            - --log-format=json
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: DOMAIN, value: "raft-kv-peers.$(NAMESPACE).svc" }
+          ports: [{ name: api, containerPort: 21001 }, { name: raft, containerPort: 22001 }]
+          startupProbe: { httpGet: { path: /livez, port: api }, periodSeconds: 2, failureThreshold: 300 }
+          livenessProbe: { httpGet: { path: /livez, port: api }, timeoutSeconds: 5 }
+          readinessProbe: { httpGet: { path: /readyz, port: api }, periodSeconds: 2 }
+          resources: { requests: { cpu: 250m, memory: 512Mi } }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: data, mountPath: /var/lib/raft-kv }]
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: 1Gi } }
