@@ -18,7 +18,7 @@ SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzin
 OLDER_RELEASES := 971217d
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
 
-.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
+.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
@@ -45,6 +45,7 @@ help:
 	@echo "  make chaos-smoke fuzz-smoke bench-smoke  short runs of faults, fuzzers and benchmarks"
 	@echo "  make bench-check  instructions, allocations and memory of fixed workloads; installs valgrind"
 	@echo "  make kqueue    the event loop with kqueue instead of epoll, as on macOS"
+	@echo "  make cross     what has changed, or TARGETS, type-checks for macOS and musl; installs their headers"
 	@echo "  make traits    RocksDB and TLS, with their package traits; installs librocksdb and libssl"
 	@echo "  make memory    the servers under 512 MiB, with the largest requests"
 	@echo "make dist      stripped programs with a static Swift runtime, and TRAITS such as TLS: .build/dist"
@@ -64,7 +65,7 @@ help:
 verify: lint manifest scripts links build test examples release interface upgrade mutants-check
 	@echo "verified"
 
-verify-all: verify older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue traits memory
+verify-all: verify older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross traits memory
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -135,6 +136,9 @@ interface:
 
 kqueue:
 	@.ci/timed kqueue .ci/check-kqueue
+
+cross:
+	@.ci/timed cross .ci/check-cross $(TARGETS)
 
 traits:
 	@.ci/timed traits .ci/check-traits
