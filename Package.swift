@@ -28,10 +28,13 @@ func module(_ name: String, on lower: [Target.Dependency] = [], in folder: Strin
 }
 
 /// A program.
-func program(_ name: String, on lower: [Target.Dependency], in folder: String = "Tools") -> Target {
+func program(
+  _ name: String, on lower: [Target.Dependency], in folder: String = "Tools",
+  linking libraries: [LinkerSetting] = []
+) -> Target {
   .executableTarget(
     name: name, dependencies: ["RaftPlatform"] + lower, path: "\(folder)/\(name)",
-    swiftSettings: strict)
+    swiftSettings: strict, linkerSettings: libraries)
 }
 
 func tests(
@@ -123,9 +126,13 @@ let package = Package(
     // Sources: the library, its lowest layer first.
     .target(name: "CRaftPlatform"),
     .target(name: "CRaftChecksum"),
-    .systemLibrary(name: "CRocksDB"),
-    .target(name: "CRocksDBLog"),
-    .systemLibrary(name: "COpenSSL"),
+    .systemLibrary(
+      name: "CRocksDB", pkgConfig: "rocksdb",
+      providers: [.apt(["librocksdb-dev"]), .brew(["rocksdb"])]),
+    .target(name: "CRocksDBLog", dependencies: [.rocksDB("CRocksDB")]),
+    .systemLibrary(
+      name: "COpenSSL", pkgConfig: "openssl",
+      providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
     module("RaftPlatform", on: ["CRaftPlatform"]),
     module("RaftConcurrency", on: ["RaftPlatform"]),
     module("RaftEngine"),
@@ -244,17 +251,18 @@ let package = Package(
         "RaftJSON", "RaftConcurrency", "RaftCodec", "RaftFiles", "RaftCommandLine", "RaftServing",
         "RaftService", "SensorFleetModel",
       ],
-      in: "Examples/SensorFleet"),
+      in: "Examples/SensorFleet", linking: [.linkedLibrary("iconv", .when(platforms: [.macOS]))]),
     // Tests.
     module(
       "TestNetwork", on: ["Raft", "RaftCodec", "RaftSockets", "RaftStoreTesting", "TestPace"],
       in: "Tests"),
     module("TestNodes", on: ["Raft", "RaftMemoryStore", "RaftStoreTesting"], in: "Tests"),
-    module("TestPace", on: ["RaftPlatform", "RaftConcurrency"], in: "Tests"),
+    .target(name: "CTestLimits", dependencies: ["CRaftPlatform"], path: "Tests/CTestLimits"),
+    module("TestPace", on: ["RaftPlatform", "RaftConcurrency", "CTestLimits"], in: "Tests"),
     tests(of: "RaftPlatform", with: ["RaftConcurrency"]),
     tests(of: "RaftEngine"),
     tests(of: "RaftCollections"),
-    tests(of: "RaftFiles", with: ["RaftStoreTesting"]),
+    tests(of: "RaftFiles", with: ["RaftConcurrency", "RaftStoreTesting"]),
     tests(of: "RaftJSON"),
     tests(of: "RaftSockets"),
     tests(of: "RaftHTTP"),

@@ -72,5 +72,5 @@ static inline void raft_tls_trust_all_listed(SSL_CTX *context) {
 // A new key on the curve P-256.
 static inline EVP_PKEY *raft_tls_make_key(void) { return EVP_EC_gen("P-256"); }
 #else
-#error "The trait TLS needs OpenSSL 3, which is not installed: on Debian and Ubuntu 'apt-get install libssl-dev'; or build without --traits TLS."
+#error "The trait TLS needs OpenSSL 3, which is not installed: on Debian and Ubuntu 'apt-get install libssl-dev', with Homebrew 'brew install openssl@3'; or build without --traits TLS."
 #endif

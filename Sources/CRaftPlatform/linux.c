@@ -4,12 +4,16 @@
 #ifdef __linux__
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 // MARK: Files
@@ -30,6 +34,15 @@ int raft_reserve(int file, int64_t size) {
     result = posix_fallocate(file, 0, size);
   } while (result == EINTR);
   return result;
+}
+
+int raft_available_bytes(const char *path, uint64_t *bytes) {
+  struct statvfs record;
+  if (statvfs(path, &record) != 0) return -1;
+  if (record.f_blocks == 0 || __builtin_mul_overflow(record.f_bavail, record.f_frsize, bytes)) {
+    *bytes = UINT64_MAX;
+  }
+  return 0;
 }
 
 void raft_drop_cache(int file) { posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED); }
@@ -117,5 +130,35 @@ int raft_prepare_condition(pthread_cond_t *condition) {
 int raft_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline) {
   struct timespec moment = {.tv_sec = deadline / 1000000000, .tv_nsec = deadline % 1000000000};
   return pthread_cond_timedwait(condition, mutex, &moment);
+}
+
+// MARK: Processes
+
+int raft_own_path(char *path) {
+  ssize_t count = readlink("/proc/self/exe", path, PATH_MAX - 1);
+  if (count < 0) return -1;
+  path[count] = 0;
+  return 0;
+}
+
+int raft_end_with_parent(void) { return prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL); }
+
+int64_t raft_processor_time(pid_t process) {
+  clockid_t clock;
+  struct timespec time;
+  if (clock_getcpuclockid(process, &clock) != 0 || clock_gettime(clock, &time) != 0) return -1;
+  return (int64_t)time.tv_sec * 1000000000 + time.tv_nsec;
+}
+
+int64_t raft_peak_memory(pid_t process) {
+  char line[256];
+  snprintf(line, sizeof line, "/proc/%d/status", (int)process);
+  FILE *status = fopen(line, "re");
+  if (status == NULL) return 0;
+  long long kibibytes = 0;
+  while (fgets(line, sizeof line, status) != NULL && sscanf(line, "VmHWM: %lld", &kibibytes) != 1) {
+  }
+  fclose(status);
+  return kibibytes * 1024;
 }
 #endif

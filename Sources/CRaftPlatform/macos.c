@@ -1,12 +1,17 @@
 #include "CRaftPlatform.h"
 
 #ifdef __APPLE__
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libproc.h>
+#include <mach/mach_time.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread/qos.h>
 #include <signal.h>
+#include <stdlib.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,7 +19,9 @@
 
 int raft_sync_file(int file) {
   int result = fcntl(file, F_FULLFSYNC);
-  return result != 0 && (errno == ENOTSUP || errno == ENOTTY) ? fsync(file) : result;
+  // Only if the file system lacks the call: after a real failure, an fsync could hide the loss.
+  bool isUnknown = result != 0 && (errno == ENOTSUP || errno == ENOTTY || errno == EINVAL);
+  return isUnknown ? fsync(file) : result;
 }
 
 int raft_sync_directory(int directory) { return raft_sync_file(directory); }
@@ -29,8 +36,18 @@ int raft_reserve(int file, int64_t size) {
       .fst_posmode = F_PEOFPOSMODE,
       .fst_length = size - status.st_size};
   // A file system that cannot reserve finds out at the write.
-  if (fcntl(file, F_PREALLOCATE, &wish) != 0 && errno != ENOTSUP) return errno;
+  if (fcntl(file, F_PREALLOCATE, &wish) != 0 && errno != ENOTSUP && errno != EINVAL) return errno;
   return ftruncate(file, size) == 0 ? 0 : errno;
+}
+
+int raft_available_bytes(const char *path, uint64_t *bytes) {
+  // The counts of statvfs have only 32 bits.
+  struct statfs record;
+  if (statfs(path, &record) != 0) return -1;
+  if (record.f_blocks == 0 || __builtin_mul_overflow(record.f_bavail, record.f_bsize, bytes)) {
+    *bytes = UINT64_MAX;
+  }
+  return 0;
 }
 
 void raft_drop_cache(int file) {}
@@ -89,5 +106,56 @@ int raft_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t 
   uint64_t rest = deadline > now ? deadline - now : 0;
   struct timespec limit = {.tv_sec = rest / 1000000000, .tv_nsec = rest % 1000000000};
   return pthread_cond_timedwait_relative_np(condition, mutex, &limit);
+}
+
+// MARK: Processes
+
+int raft_own_path(char *path) {
+  Dl_info image;
+  if (dladdr((const void *)raft_own_path, &image) == 0) {
+    errno = ENOENT;
+    return -1;
+  }
+  return realpath(image.dli_fname, path) == NULL ? -1 : 0;
+}
+
+static void *wait_for_parent(void *queue) {
+  struct kevent event;
+  while (kevent((int)(intptr_t)queue, NULL, 0, &event, 1, NULL) < 0 && errno == EINTR) {
+  }
+  kill(getpid(), SIGKILL);
+  return NULL;
+}
+
+int raft_end_with_parent(void) {
+  int queue = kqueue();
+  if (queue < 0) return -1;
+  struct kevent watch;
+  EV_SET(&watch, getppid(), EVFILT_PROC, EV_ADD, NOTE_EXIT, 0, NULL);
+  struct raft_thread thread;
+  int failure = kevent(queue, &watch, 1, NULL, 0, NULL) != 0
+                    ? errno
+                    : raft_start_thread(&thread, wait_for_parent, (void *)(intptr_t)queue);
+  if (failure != 0) {
+    close(queue);
+    errno = failure;
+    return -1;
+  }
+  raft_detach_thread(thread);
+  return 0;
+}
+
+int64_t raft_processor_time(pid_t process) {
+  struct rusage_info_v4 usage;
+  mach_timebase_info_data_t tick;
+  if (proc_pid_rusage(process, RUSAGE_INFO_V4, (rusage_info_t *)&usage) != 0) return -1;
+  mach_timebase_info(&tick);
+  return (int64_t)((usage.ri_user_time + usage.ri_system_time) * tick.numer / tick.denom);
+}
+
+int64_t raft_peak_memory(pid_t process) {
+  struct rusage_info_v4 usage;
+  if (proc_pid_rusage(process, RUSAGE_INFO_V4, (rusage_info_t *)&usage) != 0) return 0;
+  return (int64_t)usage.ri_lifetime_max_phys_footprint;
 }
 #endif

@@ -2,8 +2,13 @@
 #define _GNU_SOURCE
 #include "CRaftPlatform.h"
 
+#include <fcntl.h>
 #include <signal.h>
+#include <spawn.h>
 #include <sys/resource.h>
+#ifdef __APPLE__
+#include <sys/sysctl.h>
+#endif
 
 static _Thread_local void *thread_mark;
 
@@ -13,7 +18,16 @@ void raft_set_thread_mark(void *mark) { thread_mark = mark; }
 
 int raft_start_thread(struct raft_thread *thread, void *(*body)(void *), void *context) {
   pthread_t handle;
+#ifdef __GLIBC__
   int failure = pthread_create(&handle, NULL, body, context);
+#else
+  // Application code runs on these threads, and the default is 128 KiB in musl and 512 KiB on macOS.
+  pthread_attr_t attributes;
+  pthread_attr_init(&attributes);
+  pthread_attr_setstacksize(&attributes, 8 << 20);
+  int failure = pthread_create(&handle, &attributes, body, context);
+  pthread_attr_destroy(&attributes);
+#endif
   if (failure == 0) thread->handle = (uintptr_t)handle;
   return failure;
 }
@@ -56,10 +70,51 @@ void raft_raise_descriptor_limit(void) {
   struct rlimit limit;
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   const rlim_t current = limit.rlim_cur;
+  limit.rlim_cur = limit.rlim_max;
+#ifdef __APPLE__
   // macOS reports a hard limit that it does not grant.
-  for (limit.rlim_cur = limit.rlim_max; limit.rlim_cur > current; limit.rlim_cur /= 2) {
-    if (setrlimit(RLIMIT_NOFILE, &limit) == 0) return;
+  int granted;
+  size_t size = sizeof granted;
+  if (sysctlbyname("kern.maxfilesperproc", &granted, &size, NULL, 0) == 0 &&
+      (rlim_t)granted < limit.rlim_cur) {
+    limit.rlim_cur = (rlim_t)granted;
   }
+#endif
+  while (limit.rlim_cur > current && setrlimit(RLIMIT_NOFILE, &limit) != 0) limit.rlim_cur /= 2;
+}
+
+int raft_spawn(
+    pid_t *process, char *const *words, char *const *environment, int output, const char *errors) {
+  posix_spawn_file_actions_t actions;
+  posix_spawnattr_t attributes;
+  short flags = 0;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawnattr_init(&attributes);
+  posix_spawn_file_actions_adddup2(&actions, output, 1);
+  if (errors != NULL) {
+    posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_addopen(&actions, 2, errors, O_WRONLY | O_CREAT | O_APPEND, 0600);
+    sigset_t signals;
+    sigemptyset(&signals);
+    posix_spawnattr_setsigmask(&attributes, &signals);
+    sigfillset(&signals);
+    posix_spawnattr_setsigdefault(&attributes, &signals);
+    // In a group of its own, the child does not get Ctrl-C; its parent ends it in order.
+    posix_spawnattr_setpgroup(&attributes, 0);
+    flags = POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF;
+  }
+#ifdef __APPLE__
+  flags |= POSIX_SPAWN_CLOEXEC_DEFAULT;
+  if (errors == NULL) {
+    posix_spawn_file_actions_addinherit_np(&actions, 0);
+    posix_spawn_file_actions_addinherit_np(&actions, 2);
+  }
+#endif
+  posix_spawnattr_setflags(&attributes, flags);
+  int failure = posix_spawn(process, words[0], &actions, &attributes, words, environment);
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&actions);
+  return failure;
 }
 
 bool raft_ignores_signal(int signal) {

@@ -81,8 +81,8 @@ package final class ReplacedFiles<Value: Sendable, Problem: Error>: Sendable {
       guard stat(path, &status) == 0 else { return Stamp() }
       let time = raft_modification_time(&status)
       return Stamp(
-        device: UInt64(status.st_dev), number: UInt64(status.st_ino), size: Int64(status.st_size),
-        seconds: Int(time.tv_sec), nanoseconds: Int(time.tv_nsec))
+        device: UInt64(truncatingIfNeeded: status.st_dev), number: UInt64(status.st_ino),
+        size: Int64(status.st_size), seconds: Int(time.tv_sec), nanoseconds: Int(time.tv_nsec))
     }
   }
 }

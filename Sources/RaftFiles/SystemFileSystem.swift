@@ -116,13 +116,9 @@ public struct SystemFileSystem: FileSystem {
 
   /// How many bytes this process may still write to the device of this path.
   public func availableBytes(at path: String) throws(FileError) -> Int {
-    var record = statvfs()
-    _ = try retrying(.availableBytes, path) { Int(statvfs(path, &record)) }
-    // A file system that reports no blocks has no known limit.
-    guard record.f_blocks > 0 else { return .max }
-    let (bytes, overflow) = UInt64(record.f_bavail).multipliedReportingOverflow(
-      by: UInt64(record.f_frsize))
-    return overflow ? .max : Int(clamping: bytes)
+    var bytes: UInt64 = 0
+    _ = try retrying(.availableBytes, path) { Int(raft_available_bytes(path, &bytes)) }
+    return Int(clamping: bytes)
   }
 
   private func descriptor(

@@ -8,3 +8,20 @@
 #elseif canImport(Darwin)
 @_exported public import Darwin
 #endif
+
+#if canImport(Musl)
+/// What `fopen` returns.
+package typealias FileStream = OpaquePointer
+#else
+/// What `fopen` returns.
+package typealias FileStream = UnsafeMutablePointer<FILE>
+#endif
+
+/// Whether this is a build for Linux, which some programs and tests need.
+package var isLinux: Bool {
+  #if os(Linux)
+  true
+  #else
+  false
+  #endif
+}

@@ -70,6 +70,31 @@ struct ProcessTests {
     #expect(await blocked.value() == [SIGTERM, SIGHUP])
   }
 
+  @Test(
+    "Programs are found beside a program, and beside a bundle of tests",
+    arguments: ["/b/raftctl", "/b/all.xctest", "/b/all.xctest/Contents/MacOS/all"])
+  func siblings(program: String) {
+    #expect(OwnProgram.sibling("raft-kv", of: program) == "/b/raft-kv")
+  }
+
+  @Test("A temporary folder has its real path, however TMPDIR is written", .exitsProcess)
+  func temporaryFolder() async {
+    await #expect(processExitsWith: .success) {
+      let outer = try TemporaryFolder(prefix: "raft-command-line-tests-")
+      defer { outer.remove() }
+      symlink(".", "\(outer.path)/link")
+      setenv("TMPDIR", "\(outer.path)/link/", 1)
+      #expect(try TemporaryFolder(prefix: "a").path.dropLast(6) == "\(outer.path)/a")
+    }
+  }
+
+  @Test("The processor time and the peak memory of a running process are known")
+  func figures() {
+    #expect(raft_processor_time(getpid()) > 0 && raft_peak_memory(getpid()) > 1 << 20)
+    // No process has this number.
+    #expect(raft_processor_time(1 << 24) == -1 && raft_peak_memory(1 << 24) == 0)
+  }
+
   @Test("A promise is kept once; who waits no longer gets nothing")
   func promise() async {
     let promise = Promise<Int>()

@@ -25,7 +25,7 @@ struct OutputTests {
     return (status, told)
   }
 
-  @Test("On a full disk they fail, and say why", arguments: Self.lines)
+  @Test("On a full disk they fail, and say why", .linuxOnly("/dev/full"), arguments: Self.lines)
   func full(_ line: String) async throws {
     let (status, errors) = try await Self.run("\(line) > /dev/full")
     #expect(status == 1)

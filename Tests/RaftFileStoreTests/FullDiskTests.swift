@@ -158,6 +158,7 @@ struct FullDiskTests {
   private static func withSmallDisk(
     _ body: (String) async throws -> Void
   ) async throws -> Bool {
+    #if os(Linux)
     let directory = makeTemporaryDirectory()
     defer { rmdir(directory) }
     guard mount("none", directory, "tmpfs", 0, "size=6m") == 0 else {
@@ -167,9 +168,12 @@ struct FullDiskTests {
     defer { umount2(directory, Int32(MNT_DETACH)) }
     try await body(directory)
     return true
+    #else
+    return false
+    #endif
   }
 
-  @Test("On a real disk that is full, the same")
+  @Test("On a real disk that is full, the same", .linuxOnly("tmpfs"))
   func goesOnForReal() async throws {
     _ = try await Self.withSmallDisk { root in
       let disk = SystemFileSystem()

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The machine's file system")
 struct SystemFileSystemTests {
-  @Test("A full device is told apart from a failing one")
+  @Test("A full device is told apart from a failing one", .linuxOnly("/dev/full"))
   func noSpace() throws {
     let full = try SystemFileSystem().open("/dev/full", .readWrite)
     #expect(throws: FileError(.write, "/dev/full", .noSpace)) { try full.write([1], at: 0) }
@@ -44,7 +44,8 @@ struct SystemFileSystemTests {
     }
   }
 
-  @Test("A process that wrote another number than its own here is not named")
+  @Test(
+    "A process that wrote another number than its own here is not named", .linuxOnly("/proc/locks"))
   func locksOfContainers() throws {
     try inTemporaryDirectory { root in
       let path = "\(root)/lock"
@@ -63,7 +64,7 @@ struct SystemFileSystemTests {
       let bytes = [UInt8](repeating: 7, count: 4096)
       let path = "\(root)/a"
       let file = try SystemFileSystem().make(path, bytes)
-      let reader = ReaderThread(file, expecting: bytes)
+      let reader = try ReaderThread(file, expecting: bytes)
       reader.waitForFirstRead()
       file.close()
       // A new file that takes the number over must not be read through the old handle.
@@ -73,7 +74,7 @@ struct SystemFileSystemTests {
     }
   }
 
-  @Test("Descriptors are closed on exec")
+  @Test("Descriptors are closed on exec", .linuxOnly("/proc/self/fd"))
   func closesOnExec() throws {
     try inTemporaryDirectory { root in
       let before = try openDescriptors()

@@ -75,8 +75,8 @@ struct HTTPServerLoadTests {
     }
   }
 
-  #if os(Linux)
-  @Test("A client with many connections leaves others their share")
+  @Test(
+    "A client with many connections leaves others their share", .linuxOnly("the address 127.0.0.2"))
   func fairness() async throws {
     try await Self.withServer(writes: 4) { server, gate, loop in
       for _ in 0..<4 {
@@ -95,7 +95,9 @@ struct HTTPServerLoadTests {
     }
   }
 
-  @Test("When nearly all connections are in use, idle ones of the greatest client give way")
+  @Test(
+    "When nearly all connections are in use, idle ones of the greatest client give way",
+    .linuxOnly("the address 127.0.0.2"))
   func crowd() async throws {
     try await withLoop { loop in
       let server = try await HTTPServer.bind(
@@ -116,7 +118,6 @@ struct HTTPServerLoadTests {
       #expect(await server.statistics.connectionsOpen <= 32)
     }
   }
-  #endif
 
   @Test("Long bodies that find no room are refused, short ones are not")
   func bodies() async throws {

@@ -21,7 +21,7 @@ struct RelocateTests {
     #expect(throws: UsageError.self) { try Invocation(words + ["--members", members]) }
   }
 
-  @Test("They form their cluster again, and lose nothing")
+  @Test("They form their cluster again, and lose nothing", .linuxOnly("the address 127.0.0.2"))
   func allMove() async throws {
     try await Program.withFolder { folder in
       try await Program.withServers(in: folder) { servers in

@@ -1,5 +1,6 @@
 import RaftConcurrency
 import RaftPlatform
+import TestPace
 import Testing
 
 private struct StrayError: Error {}
@@ -36,7 +37,7 @@ struct ThreadTests {
     #expect(numbers.count == 4)
   }
 
-  @Test("The system shows the first 15 bytes of a name", .enabled(if: access("/proc", F_OK) == 0))
+  @Test("The system shows the first 15 bytes of a name", .linuxOnly("/proc"))
   func names() async throws {
     let worker = try WorkerThread(named: "raft-with-a-long-name")
     let name = try await worker.run(orThrow: StrayError()) { () throws(StrayError) in

@@ -239,8 +239,7 @@ struct OpeningTests {
       let directory = makeTemporaryDirectory()
       let store = try await RocksDBStore.open(directory: directory, node: 1)
       _ = try await store.log.load()
-      var limit = rlimit(rlim_cur: 64 << 10, rlim_max: 64 << 10)
-      setrlimit(__rlimit_resource_t(RLIMIT_FSIZE.rawValue), &limit)
+      ProcessLimit.fileBytes.set(to: 64 << 10)
       let first = await failure(of: store.log, appending: 256 << 10, at: 0)
       let second = await failure(of: store.log, appending: 1, at: 1)
       let kept = (try? store.machine.apply([], at: LogID(term: 1, node: 1, index: 0))) != nil

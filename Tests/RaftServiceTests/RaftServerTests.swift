@@ -241,8 +241,9 @@ private struct Wrapper: Transport {
 /// Sends this process SIGTERM as soon as it handles the signal; before, the signal would end it at once.
 private func terminate() async {
   var action = sigaction()
+  // The handler is the first field, under another name on each system.
   while sigaction(SIGTERM, nil, &action) == 0,
-    unsafeBitCast(action.__sigaction_handler.sa_handler, to: Int.self) == 0
+    withUnsafeBytes(of: action, { $0.load(as: Int.self) }) == 0
   {
     await Task.yield()
   }

@@ -68,7 +68,9 @@ struct ConnectionTests {
     }
   }
 
-  @Test("Connecting to a port whose queue is full ends with the time given")
+  @Test(
+    "Connecting to a port whose queue is full ends with the time given",
+    .linuxOnly("a backlog of 0"))
   func connectTimeout() async throws {
     try await withLoop { loop in
       let listener = try await Listener.bind(

@@ -5,7 +5,7 @@ import Testing
 
 /// How many descriptors this process holds, those of the runtime's own timers left out.
 private func openDescriptors() -> Int {
-  guard let folder = opendir("/proc/self/fd") else { return -1 }
+  guard let folder = opendir("/dev/fd") else { return -1 }
   defer { closedir(folder) }
   var count = 0
   while let entry = readdir(folder) {
@@ -14,7 +14,7 @@ private func openDescriptors() -> Int {
     }
     var target = [UInt8](repeating: 0, count: 100)
     let size = target.withUnsafeMutableBytes { buffer in
-      buffer.baseAddress.map { readlink("/proc/self/fd/\(name)", $0, buffer.count) } ?? 0
+      buffer.baseAddress.map { readlink("/dev/fd/\(name)", $0, buffer.count) } ?? 0
     }
     let text = String(decoding: target.prefix(max(size, 0)), as: UTF8.self)
     count += text == "anon_inode:[timerfd]" ? 0 : 1
@@ -58,10 +58,7 @@ struct DescriptorTests {
     await #expect(processExitsWith: .success) {
       let loop = try EventLoop.start()
       let listener = try await echoServer(on: loop)
-      var limit = rlimit()
-      getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
-      limit.rlim_cur = 128
-      setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+      ProcessLimit.descriptors.set(to: 128)
       // Each takes two of them, one at either end.
       var clients: [AsyncConnection] = []
       while try await loop.run({ listener.timesOutOfDescriptors }) == 0 {
@@ -89,10 +86,7 @@ struct DescriptorTests {
       _ = try await first.read()
       // One descriptor is kept for the connecting side, none is left for the accepting side.
       var spare: [Int32] = []
-      var limit = rlimit()
-      getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
-      limit.rlim_cur = rlim_t(openDescriptors() + 20)
-      setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+      ProcessLimit.descriptors.set(to: openDescriptors() + 20)
       while case let descriptor = dup(0), descriptor >= 0 { spare.append(descriptor) }
       close(spare.removeLast())
       let second = try await connect(to: listener.address, on: serving)

@@ -204,7 +204,9 @@ struct OperationTests {
     }
   }
 
-  @Test("A full disk is told, queries are answered, and readings are stored when there is room")
+  @Test(
+    "A full disk is told, queries are answered, and readings are stored when there is room",
+    .linuxOnly("LD_PRELOAD"))
   func fullDisk() async throws {
     try await Self.withFakeDisk { rig, disk in
       let before = try await Self.store(4, in: rig)
@@ -224,7 +226,7 @@ struct OperationTests {
     }
   }
 
-  @Test("A disk that fails ends the server with the reason")
+  @Test("A disk that fails ends the server with the reason", .linuxOnly("LD_PRELOAD"))
   func failingDisk() async throws {
     try await Self.withFakeDisk { rig, disk in
       disk.set(.failSyncs, 1)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import sensor_fleet
 
-@Suite("The fleet's machine in simulated clusters", .longRun, .serialized)
+@Suite("The fleet's machine in simulated clusters", .longRun, .serialized, .simulatesNodes)
 struct SimulatedFleetTests {
   @Test(
     "All servers agree on the assignment at each place of the log, whatever happens to them",

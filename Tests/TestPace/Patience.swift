@@ -7,4 +7,4 @@ extension Duration {
 }
 
 /// The sanitizer's library is there from the start, or never.
-private let slowness = dlsym(UnsafeMutableRawPointer(bitPattern: 0), "__tsan_init") == nil ? 1 : 10
+private let slowness = dlsym(dlopen(nil, RTLD_LAZY), "__tsan_init") == nil ? 1 : 10

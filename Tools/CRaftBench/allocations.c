@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stddef.h>
 
+#ifdef __GLIBC__
 // glibc's own names of what is replaced here.
 extern void *__libc_malloc(size_t size);
 extern void *__libc_calloc(size_t count, size_t size);
@@ -40,3 +41,6 @@ int posix_memalign(void **memory, size_t alignment, size_t size) {
   *memory = __libc_memalign(alignment, size);
   return *memory != NULL ? 0 : ENOMEM;
 }
+#else
+uint64_t raft_allocation_count(void) { return 0; }
+#endif

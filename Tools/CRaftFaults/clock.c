@@ -1,3 +1,4 @@
+#ifdef __linux__
 #define _GNU_SOURCE
 #include "raft_faults.h"
 
@@ -54,3 +55,4 @@ int timespec_get(struct timespec *time, int base) {
   if (base != TIME_UTC) return 0;
   return clock_gettime(CLOCK_REALTIME, time) == 0 ? base : 0;
 }
+#endif

@@ -1,3 +1,4 @@
+#ifdef __linux__
 #define _GNU_SOURCE
 #include "raft_faults.h"
 
@@ -29,3 +30,4 @@ int connect(int descriptor, const struct sockaddr *address, socklen_t length) {
   }
   return original(descriptor, address, length);
 }
+#endif

@@ -1,3 +1,4 @@
+#ifdef __linux__
 #define _GNU_SOURCE
 #include "medium.h"
 #include "raft_faults.h"
@@ -112,3 +113,4 @@ int statvfs(const char *restrict path, struct statvfs *restrict record) {
   }
   return result;
 }
+#endif

@@ -1,3 +1,4 @@
+#ifdef __linux__
 #define _GNU_SOURCE
 #include "medium.h"
 
@@ -308,3 +309,4 @@ void medium_renames(const char *path) {
   }
   pthread_mutex_unlock(&lock);
 }
+#endif

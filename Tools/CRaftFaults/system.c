@@ -1,3 +1,4 @@
+#ifdef __linux__
 #define _GNU_SOURCE
 #include "system.h"
 
@@ -22,3 +23,4 @@ SYSTEM(
   (descriptor, offset, length))
 SYSTEM(int, rename, (const char *path, const char *new_path), (path, new_path))
 SYSTEM(int, statvfs, (const char *path, struct statvfs *record), (path, record))
+#endif

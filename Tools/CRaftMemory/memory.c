@@ -1,8 +1,10 @@
 #define _GNU_SOURCE
 #include "CRaftMemory.h"
 
-#include <malloc.h>
 #include <pthread.h>
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
 
 void raft_share_memory(void) {
 #ifdef M_ARENA_MAX

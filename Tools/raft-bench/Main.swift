@@ -7,8 +7,10 @@ import RaftServing
 enum Main {
   /// Not asynchronous: the executor of the process is chosen before any task is made.
   static func main() {
+    let invocation = Invocation.parseOrExit()
+    requireLinux(for: Invocation.program, because: "it replaces the default executor and malloc")
     do {
-      try self.run(Invocation.parseOrExit())
+      try self.run(invocation)
     } catch {
       self.fail(error)
     }
@@ -21,9 +23,11 @@ enum Main {
       Output.write(Sweep.text(lines))
       try self.draw([Sweep.chart(lines)], options.plot)
     case .inProcess(let options):
+      #if os(Linux)
       if options.executor == .single { SingleThreadExecutor.install() }
       self.measure(options)
       if options.executor == .single { SingleThreadExecutor.shared.run() }
+      #endif
       while true { pause() }
     case .log(let options):
       self.measure(options)

@@ -1,3 +1,4 @@
+#if os(Linux)
 import RaftCollections
 import RaftPlatform
 // The one file that knows how the toolchain lets a program replace its default executor. The
@@ -15,7 +16,7 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
   static let shared = SingleThreadExecutor()
 
   // Only the executor's own thread touches these.
-  private var thread = pthread_t()
+  private var thread: UInt = 0
   @exclusivity(unchecked) private var ready = Deque<UnownedJob>()
   private var sleepers = TimerQueue<UnownedJob>()
   private var taken: [UnownedJob] = []
@@ -40,13 +41,13 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
 
   /// Replaces the default executor of the process; before any task is made.
   static func install() {
-    Self.shared.thread = pthread_self()
+    Self.shared.thread = raft_thread_number()
     _createExecutors(factory: SingleThreadExecutors.self)
   }
 
   func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
-    guard pthread_self() != self.thread else { return self.ready.append(job) }
+    guard raft_thread_number() != self.thread else { return self.ready.append(job) }
     pthread_mutex_lock(self.mutex)
     self.inbox.append(job)
     pthread_cond_signal(self.arrival)
@@ -70,7 +71,7 @@ final class SingleThreadExecutor: TaskExecutor, SchedulingExecutor, @unchecked S
 
   private func add(_ job: UnownedJob, after delay: Duration) {
     precondition(
-      pthread_self() == self.thread, "a task of another thread sleeps by this executor")
+      raft_thread_number() == self.thread, "a task of another thread sleeps by this executor")
     let (seconds, attoseconds) = delay.components
     let nanoseconds = max(0, seconds * 1_000_000_000 + attoseconds / 1_000_000_000)
     self.sleepers.add(job, at: Int64(ProcessFigures.monotonic()) + nanoseconds)
@@ -128,3 +129,4 @@ private struct SingleThreadExecutors: ExecutorFactory {
   static var mainExecutor: any MainExecutor { PlatformExecutorFactory.mainExecutor }
   static var defaultExecutor: any TaskExecutor { SingleThreadExecutor.shared }
 }
+#endif

@@ -5,6 +5,7 @@ import RaftServing
 enum Main {
   static func main() {
     let invocation = Invocation.parseOrExit()
+    requireLinux(for: Invocation.program, because: "its faults need LD_PRELOAD and /proc")
     ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
       switch invocation {
       case .run(let options): try await RunVerb(options: options).play(until: stop)

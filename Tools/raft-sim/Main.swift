@@ -7,8 +7,10 @@ import RaftSimulator
 enum Main {
   /// Not asynchronous: the executor of simulated nodes must be there before any task is.
   static func main() {
-    SimulatedExecutor.install()
-    switch Invocation.parseOrExit() {
+    if isLinux { SimulatedExecutor.install() }
+    let invocation = Invocation.parseOrExit()
+    if invocation.simulatesNodes { requireSimulatedNodes() }
+    switch invocation {
     case .run(let options): exit(RunVerb(options).run())
     case .work(let options): WorkVerb(options).run()
     case .replay(let options): exit(ReplayVerb(options).run())
@@ -28,4 +30,9 @@ extension Invocation {
       ("flight recording", Int(FlightLayout.version)),
     ]
   }
+}
+
+/// Ends the process with a message where only engines can be simulated.
+func requireSimulatedNodes() {
+  requireLinux(for: "raft-sim with whole nodes", because: "it replaces the default executor")
 }

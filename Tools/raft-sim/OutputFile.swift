@@ -3,7 +3,7 @@ import RaftPlatform
 
 /// Lines on their way to a file, or to standard output, many at a time.
 final class OutputFile {
-  private let file: UnsafeMutablePointer<FILE>
+  private let file: FileStream
   private let isOwn: Bool
   /// The system's number for why a line was not written.
   private var failure: Int32?

@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/types.h>
 #include <time.h>
 
 // MARK: Clocks, in nanoseconds
@@ -76,6 +77,10 @@ int raft_begin_writeback(int file, int64_t offset, int64_t count);
 /// is new.
 int raft_reserve(int file, int64_t size);
 
+/// How many bytes this process may still write to the file system of a path; UINT64_MAX if it
+/// reports no blocks.
+int raft_available_bytes(const char *path, uint64_t *bytes);
+
 /// Has the system forget its copy of a file in memory. macOS: does nothing.
 void raft_drop_cache(int file);
 
@@ -101,7 +106,7 @@ enum { RAFT_STREAM = SOCK_STREAM };
 /// Opens a nonblocking TCP socket that child processes do not inherit.
 ///
 /// macOS marks it in a second call, so a process that another thread starts in between does inherit
-/// it.
+/// it, unless by `raft_spawn`.
 int raft_open_socket(int family);
 
 /// Accepts one connection, as a socket like those of `raft_open_socket`.
@@ -173,6 +178,33 @@ int raft_prepare_condition(pthread_cond_t *condition);
 
 /// Waits like pthread_cond_timedwait, until a moment of `raft_monotonic_time`.
 int raft_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline);
+
+// MARK: Processes
+
+/// Puts the absolute path of the file that holds this code into a buffer of PATH_MAX bytes.
+///
+/// That is the program, except in tests on macOS, which another program loads from their bundle.
+int raft_own_path(char *path);
+
+/// Starts the program `words[0]` with this standard output; returns an error number, or 0.
+///
+/// Unless `errors` is NULL, the child appends its standard error to that file, and has an empty
+/// standard input, default signals and its own process group. macOS: it inherits no other
+/// descriptors than the three standard ones.
+int raft_spawn(
+    pid_t *process, char *const *words, char *const *environment, int output, const char *errors);
+
+/// Has this process killed when its parent ends; call it on the main thread.
+///
+/// The parent may have ended before, so check getppid afterwards. Linux: the end of the parent's
+/// starting thread counts. macOS: a thread waits for it, which a stopped process cannot do.
+int raft_end_with_parent(void);
+
+/// The processor time of all threads of a process in nanoseconds; -1 if it does not exist.
+int64_t raft_processor_time(pid_t process);
+
+/// The most memory that a process ever had, in bytes; 0 if it has ended.
+int64_t raft_peak_memory(pid_t process);
 
 // MARK: Signals
 

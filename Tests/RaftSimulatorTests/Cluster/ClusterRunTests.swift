@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("Simulated runs of formation and forwarded writes", .longRun, .serialized)
+@Suite("Simulated runs of formation and forwarded writes", .longRun, .serialized, .simulatesNodes)
 struct ClusterRunTests {
   private static func run(_ seed: UInt64, _ profile: Profile, steps: Int) -> SimulationReport {
     var scenario = Scenario(seed: seed, kind: .cluster, steps: steps)

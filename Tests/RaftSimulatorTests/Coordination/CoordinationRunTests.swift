@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("Simulated runs of sessions, locks and watches", .longRun, .serialized)
+@Suite("Simulated runs of sessions, locks and watches", .longRun, .serialized, .simulatesNodes)
 struct CoordinationRunTests {
   /// A seed under which more changes than the servers remember.
   private static let crowded: UInt64 = 35

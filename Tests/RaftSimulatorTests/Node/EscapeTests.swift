@@ -1,10 +1,11 @@
 import Raft
+import RaftConcurrency
 import RaftPlatform
 import RaftSimulator
 import TestPace
 import Testing
 
-@Suite("Work that leaves the simulating thread", .longRun, .serialized)
+@Suite("Work that leaves the simulating thread", .longRun, .serialized, .simulatesNodes)
 struct EscapeTests {
   @Test("A task resumed by another thread ends the run", .exitsProcess)
   func resumedElsewhere() async {
@@ -82,11 +83,10 @@ private enum Elsewhere {
   }
 
   private static func resumeOnThread(_ continuation: UnsafeContinuation<Void, Never>) {
-    var thread = pthread_t()
-    let context = Unmanaged.passRetained(Box(continuation)).toOpaque()
-    let status = pthread_create(&thread, nil, { Box.resume($0) }, context)
-    precondition(status == 0, "no thread: errno \(status)")
-    pthread_join(thread, nil)
+    guard let thread = try? SystemThread.start(named: "escape", { continuation.resume() }) else {
+      preconditionFailure("no thread")
+    }
+    thread.join()
   }
 
   /// In which order tasks of all kinds come along.
@@ -116,20 +116,6 @@ private enum Elsewhere {
 
   private final class Result: @unchecked Sendable {
     var order: [Int] = []
-  }
-
-  private final class Box {
-    private let continuation: UnsafeContinuation<Void, Never>
-
-    init(_ continuation: UnsafeContinuation<Void, Never>) {
-      self.continuation = continuation
-    }
-
-    static func resume(_ context: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
-      guard let context else { return nil }
-      Unmanaged<Box>.fromOpaque(context).takeRetainedValue().continuation.resume()
-      return nil
-    }
   }
 }
 

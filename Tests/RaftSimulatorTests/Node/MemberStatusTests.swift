@@ -3,7 +3,7 @@ import RaftSimulator
 import TestPace
 import Testing
 
-@Suite("Planted bugs in what members say about themselves", .longRun, .serialized)
+@Suite("Planted bugs in what members say about themselves", .longRun, .serialized, .simulatesNodes)
 struct MemberStatusTests {
   @Test("A version that is raised without the support of all members is found", .exitsProcess)
   func version() async {

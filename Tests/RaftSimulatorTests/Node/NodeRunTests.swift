@@ -2,7 +2,7 @@ import RaftSimulator
 import TestPace
 import Testing
 
-@Suite("Simulated runs of real nodes", .longRun, .serialized)
+@Suite("Simulated runs of real nodes", .longRun, .serialized, .simulatesNodes)
 struct NodeRunTests {
   @Test("Some seeds break no rule, and see what they shall", .exitsProcess)
   func seeds() async {

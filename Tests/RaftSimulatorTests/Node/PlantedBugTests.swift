@@ -3,7 +3,7 @@ import RaftSimulator
 import TestPace
 import Testing
 
-@Suite("Planted bugs in stores and transports", .longRun, .serialized)
+@Suite("Planted bugs in stores and transports", .longRun, .serialized, .simulatesNodes)
 struct PlantedBugTests {
   @Test("A log store that reports entries before they are durable is found", .exitsProcess)
   func earlyReports() async {

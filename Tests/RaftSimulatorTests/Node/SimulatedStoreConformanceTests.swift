@@ -8,7 +8,8 @@ import Testing
 
 @Suite("The simulated stores keep every rule", .longRun, .serialized)
 struct SimulatedStoreConformanceTests {
-  @Test("In virtual time, with devices that fail, each rule is kept", .exitsProcess)
+  @Test(
+    "In virtual time, with devices that fail, each rule is kept", .simulatesNodes, .exitsProcess)
   func conforms() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()

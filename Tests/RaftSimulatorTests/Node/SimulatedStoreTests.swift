@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("A simulated log store", .longRun, .serialized)
+@Suite("A simulated log store", .longRun, .serialized, .simulatesNodes)
 struct SimulatedStoreTests {
   @Test(
     "A failed flush is reported to the write behind it, if nobody waits for what it covers",

@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("Machines that go wrong in simulated runs", .longRun, .serialized)
+@Suite("Machines that go wrong in simulated runs", .longRun, .serialized, .simulatesNodes)
 struct StrayMachineTests {
   @Test(
     "A machine that applies one command otherwise is found by its digest", .exitsProcess,

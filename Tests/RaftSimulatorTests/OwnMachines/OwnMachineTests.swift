@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("A state machine of the user's own", .longRun, .serialized)
+@Suite("A state machine of the user's own", .longRun, .serialized, .simulatesNodes)
 struct OwnMachineTests {
   @Test("A correct one breaks nothing, and agrees with its model in the end", .exitsProcess)
   func correct() async {

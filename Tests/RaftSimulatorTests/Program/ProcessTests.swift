@@ -5,6 +5,7 @@ import Testing
 struct ProcessTests {
   @Test(
     "One seed leaves the same bytes, on one core and on two, whatever the hash seed",
+    .simulatesNodes,
     arguments: ["replay 5 --steps 700", "replay 2 --node --steps 4000"])
   func sameTrace(line: String) throws {
     let one = try SimulatorProcess.run(line + " --format json", cores: "0")
@@ -21,7 +22,7 @@ struct ProcessTests {
     }
   }
 
-  @Test("No trace shows how Swift keeps a value", arguments: ["", " --node"])
+  @Test("No trace shows how Swift keeps a value", .simulatesNodes, arguments: ["", " --node"])
   func plainWords(subject: String) throws {
     let result = try SimulatorProcess.run("replay 9 --steps 2500" + subject)
     #expect(result.status == 0)
@@ -31,7 +32,9 @@ struct ProcessTests {
     }
   }
 
-  @Test("Several jobs run the same seeds to the same sums as one", arguments: ["", " --node"])
+  @Test(
+    "Several jobs run the same seeds to the same sums as one", .simulatesNodes,
+    arguments: ["", " --node"])
   func jobs(subject: String) throws {
     func sums(_ jobs: Int) throws -> String {
       let result = try SimulatorProcess.run(

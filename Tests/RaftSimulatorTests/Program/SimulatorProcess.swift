@@ -1,4 +1,5 @@
-import Foundation
+import RaftCommandLine
+import RaftPlatform
 
 /// A run of the program `raft-sim` that was built with these tests.
 enum SimulatorProcess {
@@ -8,35 +9,25 @@ enum SimulatorProcess {
     let status: Int32
   }
 
-  /// Where the program lies: beside the tests that are built together with it.
-  private static let path = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
-    .deletingLastPathComponent().appendingPathComponent("raft-sim").path
-
   /// Runs it to its end, on one core, or on as many as there are.
   static func run(_ line: String, cores: String? = nil) throws -> Result {
-    let process = Process()
-    let words = line.split(separator: " ").map(String.init)
-    let taskset = "/usr/bin/taskset"
-    if let cores, FileManager.default.isExecutableFile(atPath: taskset) {
-      process.executableURL = URL(fileURLWithPath: taskset)
-      process.arguments = ["-c", cores, self.path] + words
-    } else {
-      process.executableURL = URL(fileURLWithPath: self.path)
-      process.arguments = words
+    var words = ["-u", "SWIFT_DETERMINISTIC_HASHING"]
+    if let cores, access("/usr/bin/taskset", X_OK) == 0 {
+      words += ["/usr/bin/taskset", "-c", cores]
     }
-    var environment = ProcessInfo.processInfo.environment
-    environment["SWIFT_DETERMINISTIC_HASHING"] = nil
-    process.environment = environment
-    let output = Pipe()
-    let errors = Pipe()
-    process.standardOutput = output
-    process.standardError = errors
-    try process.run()
-    let text = output.fileHandleForReading.readDataToEndOfFile()
-    let complaints = errors.fileHandleForReading.readDataToEndOfFile()
-    process.waitUntilExit()
+    words += [try OwnProgram.sibling("raft-sim")] + line.split(separator: " ").map(String.init)
+    let folder = try TemporaryFolder(prefix: "raft-sim-tests-")
+    defer { folder.remove() }
+    let errors = "\(folder.path)/errors"
+    let process = try PipedProcess("/usr/bin/env", words, .apart(standardError: errors))
+    let output = String(decoding: process.readAll(), as: UTF8.self)
+    let status =
+      switch process.reap() {
+      case .exited(let status): status
+      case .killed(let signal): 128 + signal
+      }
     return Result(
-      output: String(decoding: text, as: UTF8.self),
-      errors: String(decoding: complaints, as: UTF8.self), status: process.terminationStatus)
+      output: output, errors: String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self),
+      status: status)
   }
 }

@@ -20,7 +20,7 @@ struct TranscriptsTests {
   }
 
   @Test(
-    "Nodes reply the same", .enabled(if: !TranscriptFiles.isRecording),
+    "Nodes reply the same", .simulatesNodes, .enabled(if: !TranscriptFiles.isRecording),
     arguments: TranscriptFiles.names)
   func nodes(name: String) async {
     let reports = await Self.nodeReports.value
@@ -56,7 +56,7 @@ struct TranscriptsTests {
   /// Says it at once: the process may end at any moment.
   private static func say(_ text: String) {
     var line = text + "\n"
-    line.withUTF8 { _ = Glibc.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
+    line.withUTF8 { _ = RaftPlatform.write(STDOUT_FILENO, $0.baseAddress, $0.count) }
   }
 
   private static func excerpt(of reports: [String], _ name: String) -> String {

@@ -40,6 +40,7 @@ struct FollowerReadTests {
     }
   }
 
+  @available(macOS 26, *)
   @Test("Reads that wait at one node share a question, but not one that was sent before")
   func sharing() async throws {
     let questions = Guarded(0)
@@ -178,6 +179,7 @@ struct FollowerReadTests {
     }
   }
 
+  @available(macOS 26, *)
   @Test("A witness has nothing to read, and a stopped node says that it has stopped")
   func noState() async throws {
     try await withCluster(Self.patient(TestCluster.configuration)) { cluster in

@@ -35,7 +35,7 @@ struct GuestTurnTests {
 
     mutating func apply(_ command: UInt8, in context: ApplyContext) throws -> UInt {
       if command == Self.slow { self.clock.advance(by: 5_000_000) }
-      let thread = UInt(pthread_self())
+      let thread = raft_thread_number()
       self.lines.withLock { $0.append(Line(command: command, thread: thread)) }
       return thread
     }
@@ -50,7 +50,7 @@ struct GuestTurnTests {
       let worker = try WorkerThread(named: "writers")
       self.worker = worker
       self.thread = try await worker.run(orThrow: CancellationError()) {
-        () throws(CancellationError) -> UInt in UInt(pthread_self())
+        () throws(CancellationError) -> UInt in raft_thread_number()
       }
     }
 

@@ -7,7 +7,7 @@
 /// asks the system for every single page, which a program feels that keeps millions of texts.
 /// Large blocks go back to the system when they are freed, and threads get stacks of 1 MiB.
 ///
-/// To be called before there are other threads.
+/// To be called before there are other threads. Without glibc it does nothing.
 void raft_share_memory(void);
 
 #endif

@@ -61,35 +61,16 @@ package struct PipedProcess: Sendable {
   private static func spawn(
     _ program: String, _ arguments: [String], output: Int32, _ bond: Bond
   ) throws(Failure) -> pid_t {
-    var actions = posix_spawn_file_actions_t()
-    posix_spawn_file_actions_init(&actions)
-    defer { posix_spawn_file_actions_destroy(&actions) }
-    posix_spawn_file_actions_adddup2(&actions, output, 1)
-    var attributes = posix_spawnattr_t()
-    posix_spawnattr_init(&attributes)
-    defer { posix_spawnattr_destroy(&attributes) }
-    if case .apart(let errors) = bond {
-      posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
-      posix_spawn_file_actions_addopen(
-        &actions, 2, errors, O_WRONLY | O_CREAT | O_APPEND, 0o600)
-      // In a group of its own, the child does not get Ctrl-C; this process ends its children in
-      // order.
-      var signals = sigset_t()
-      sigemptyset(&signals)
-      posix_spawnattr_setsigmask(&attributes, &signals)
-      sigfillset(&signals)
-      posix_spawnattr_setsigdefault(&attributes, &signals)
-      posix_spawnattr_setpgroup(&attributes, 0)
-      posix_spawnattr_setflags(
-        &attributes,
-        Int16(POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
-    }
     var words: [UnsafeMutablePointer<CChar>?] = ([program] + arguments).map { strdup($0) }
     words.append(nil)
     defer { for word in words { free(word) } }
     var pid: pid_t = 0
-    let code = posix_spawn(
-      &pid, program, &actions, &attributes, words, OptionVariables.childEnvironment)
+    let environment = OptionVariables.childEnvironment
+    let code =
+      switch bond {
+      case .shared: raft_spawn(&pid, words, environment, output, nil)
+      case .apart(let errors): raft_spawn(&pid, words, environment, output, errors)
+      }
     guard code == 0 else {
       throw Failure(.failed, "\(program) cannot be started: \(systemMessage(code))")
     }

@@ -10,26 +10,13 @@ package func systemMessage(_ code: Int32) -> String {
 ///
 /// For blocking system calls, since the cooperative pool has only one thread per core.
 package func startThread(_ body: @escaping @Sendable () -> Void) throws(Failure) {
-  final class Work: Sendable {
-    let body: @Sendable () -> Void
-    init(_ body: @escaping @Sendable () -> Void) { self.body = body }
+  do throws(ThreadRefusal) {
+    try leavingSignals { () throws(ThreadRefusal) in
+      try SystemThread.start(named: "raft-blocking", body)
+    }.detach()
+  } catch {
+    throw Failure(.failed, "no thread can be started: \(systemMessage(error.errno))")
   }
-  let work = Unmanaged.passRetained(Work(body))
-  var thread = pthread_t()
-  let code = leavingSignals {
-    pthread_create(
-      &thread, nil,
-      { argument in
-        guard let argument else { return nil }
-        Unmanaged<Work>.fromOpaque(argument).takeRetainedValue().body()
-        return nil
-      }, work.toOpaque())
-  }
-  guard code == 0 else {
-    work.release()
-    throw Failure(.failed, "no thread can be started: \(systemMessage(code))")
-  }
-  pthread_detach(thread)
 }
 
 /// Lets the system kill this process when its parent ends; call it on the main thread, since the
@@ -37,15 +24,21 @@ package func startThread(_ body: @escaping @Sendable () -> Void) throws(Failure)
 ///
 /// - Throws: ``Failure`` if the parent has another id, for instance because the real one has ended.
 package func endWithParent(_ parent: Int32) throws(Failure) {
-  typealias Call = @convention(c) (Int32, UInt, UInt, UInt, UInt) -> Int32
-  let killOnParentDeath: Int32 = 1
-  // Swift cannot call C functions with a variable number of arguments.
-  guard let symbol = dlsym(nil, "prctl"),
-    unsafeBitCast(symbol, to: Call.self)(killOnParentDeath, UInt(SIGKILL), 0, 0, 0) == 0
-  else {
+  guard raft_end_with_parent() == 0 else {
     throw Failure(.failed, "this process cannot be made to end with process \(parent)")
   }
   guard getppid() == parent else {
     throw Failure(.failed, "process \(parent), which --parent names, did not start this one")
   }
+}
+
+/// Ends the process with a message unless the system is Linux.
+///
+/// - Parameters:
+///   - subject: What needs Linux, beginning with the program's name.
+///   - reason: Why it does.
+package func requireLinux(for subject: String, because reason: String) {
+  guard !isLinux else { return }
+  Output.complain("\(subject) runs only on Linux: \(reason)\n")
+  exit(ExitCode.unusable.rawValue)
 }

@@ -9,11 +9,13 @@ package struct TemporaryFolder: Sendable {
   package init(prefix: String) throws(Failure) {
     let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
     var template = Array("\(parent)/\(prefix)XXXXXX".utf8CString)
-    guard mkdtemp(&template) != nil else {
+    // On macOS, TMPDIR ends with a slash and leads through a link.
+    guard mkdtemp(&template) != nil, let resolved = realpath(template, nil) else {
       throw Failure(
         .unusable, "cannot create a temporary directory in \(parent): \(systemMessage(errno))")
     }
-    self.path = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+    defer { free(resolved) }
+    self.path = String(cString: resolved)
   }
 
   /// Refers to an existing folder.

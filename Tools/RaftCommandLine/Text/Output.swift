@@ -48,7 +48,7 @@ package enum Output {
     return text.withUTF8 { bytes in
       var rest = UnsafeRawBufferPointer(bytes)
       while !rest.isEmpty {
-        let count = Glibc.write(descriptor, rest.baseAddress, rest.count)
+        let count = RaftPlatform.write(descriptor, rest.baseAddress, rest.count)
         guard count > 0 || errno == EINTR else { return errno }
         rest = UnsafeRawBufferPointer(rebasing: rest.dropFirst(max(count, 0)))
       }

@@ -50,7 +50,7 @@ extension SocketAddress {
   }
 
   private static func canBind(_ port: UInt16) -> Bool {
-    let probe = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    let probe = raft_open_socket(AF_INET)
     guard probe >= 0 else { return false }
     defer { close(probe) }
     // A child that is being spawned shares the probe briefly, which must not block the port.

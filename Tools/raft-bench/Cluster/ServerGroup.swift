@@ -123,24 +123,19 @@ struct ServerGroup: Sendable {
   func processorTime() throws(Failure) -> UInt64 {
     var sum: UInt64 = 0
     for process in self.servers.all.compactMap(\.child) {
-      var clock = clockid_t()
-      guard clock_getcpuclockid(process.pid, &clock) == 0 else {
+      let time = raft_processor_time(process.pid)
+      guard time >= 0 else {
         throw Failure(
           .failed, "a server of \(self.system.rawValue) ended:\n\(self.servers.logTails)")
       }
-      sum += ProcessFigures.read(clock)
+      sum += UInt64(time)
     }
     return sum
   }
 
   /// The most memory that one of the servers ever had, in bytes; 0 where the system does not tell.
   var peakMemory: Int {
-    self.servers.all.compactMap(\.child).map { process in
-      let status = FileContent.bytes(of: "/proc/\(process.pid)/status") ?? []
-      let line = String(decoding: status, as: UTF8.self).split(separator: "\n")
-        .first { $0.hasPrefix("VmHWM:") }
-      return line?.split(separator: " ").compactMap { Int($0) }.first.map { $0 << 10 } ?? 0
-    }.max() ?? 0
+    self.servers.all.compactMap(\.child).map { Int(raft_peak_memory($0.pid)) }.max() ?? 0
   }
 
   /// Kills all servers; their data is discarded.

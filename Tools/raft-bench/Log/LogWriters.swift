@@ -118,21 +118,19 @@ final class LogWriters: Sendable {
 }
 
 /// A counter on which one thread sleeps.
-final class Signal: @unchecked Sendable {
-  private let semaphore = UnsafeMutablePointer<sem_t>.allocate(capacity: 1)
+final class Signal: Sendable {
+  private let count = Monitor(0)
 
-  init() {
-    sem_init(self.semaphore, 0, 0)
+  func raise() {
+    self.count.withLock { $0 += 1 }
+    self.count.wake()
   }
-
-  deinit {
-    sem_destroy(self.semaphore)
-    self.semaphore.deallocate()
-  }
-
-  func raise() { sem_post(self.semaphore) }
 
   func wait() {
-    while sem_wait(self.semaphore) != 0 {}
+    _ = self.count.wait { count -> Void? in
+      guard count > 0 else { return nil }
+      count -= 1
+      return ()
+    }
   }
 }

@@ -19,11 +19,7 @@ struct ProcessFigures {
   static var allocations: UInt64 { raft_allocation_count() }
 
   /// The most memory that the process ever had, in bytes.
-  static var peakMemory: Int {
-    var usage = rusage()
-    getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage)
-    return usage.ru_maxrss * 1024
-  }
+  static var peakMemory: Int { Int(raft_peak_memory(getpid())) }
 
   /// The memory that the process has now, in bytes; 0 where the system does not tell.
   static var memory: Int {

@@ -33,7 +33,7 @@ final class FaultControl: Sendable {
   init(at path: String) throws(Failure) {
     self.path = path
     self.descriptor = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-    guard self.descriptor >= 0, ftruncate(self.descriptor, Self.wordCount * 8) == 0 else {
+    guard self.descriptor >= 0, ftruncate(self.descriptor, off_t(Self.wordCount * 8)) == 0 else {
       throw Failure(.unusable, "\(path) cannot be made: \(systemMessage(errno))")
     }
     self[.freeBytes] = -1
@@ -68,14 +68,14 @@ final class FaultControl: Sendable {
   private func read(_ place: Int) -> Int64 {
     var value: Int64 = 0
     withUnsafeMutableBytes(of: &value) { bytes in
-      _ = pread(self.descriptor, bytes.baseAddress, bytes.count, place * 8)
+      _ = pread(self.descriptor, bytes.baseAddress, bytes.count, off_t(place * 8))
     }
     return value
   }
 
   private func write(_ value: Int64, at place: Int) {
     withUnsafeBytes(of: value) { bytes in
-      _ = pwrite(self.descriptor, bytes.baseAddress, bytes.count, place * 8)
+      _ = pwrite(self.descriptor, bytes.baseAddress, bytes.count, off_t(place * 8))
     }
   }
 }

@@ -28,6 +28,17 @@ enum Invocation: Command, Equatable {
     .init("transcript", .transcript) { .transcripts(TranscriptVerb($0)) },
     .init("work", .work) { try .work(RunOptions($0)) },
   ]
+
+  /// Whether the command line alone shows that whole nodes will be simulated.
+  var simulatesNodes: Bool {
+    switch self {
+    case .run(let options), .work(let options): options.scenario.subject == .nodes
+    case .replay(let options): options.scenario.subject == .nodes
+    case .shrink(let scenario): scenario.subject == .nodes
+    case .soak: true
+    case .replayRecordings, .transcripts, .failover: false
+    }
+  }
 }
 
 /// What `raft-sim run` is to do.

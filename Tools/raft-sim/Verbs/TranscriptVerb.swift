@@ -21,7 +21,7 @@ struct TranscriptVerb: Equatable {
 
   /// Plays all files; returns the exit status.
   func run() -> Int32 {
-    SimulatedExecutor.install()
+    if isLinux { SimulatedExecutor.install() }
     var wrong = 0
     for file in self.files {
       guard let text = Self.read(file) else {
@@ -47,6 +47,7 @@ struct TranscriptVerb: Equatable {
     var transcript = transcript
     var isRight = true
     for simulator in transcript.simulators where self.simulator ?? simulator == simulator {
+      if simulator == .nodes { requireSimulatedNodes() }
       let report = transcript.play(on: simulator)
       // The first simulator's replies are what the second one must repeat.
       if self.isRecording, simulator == transcript.simulators[0], report.failure == nil {

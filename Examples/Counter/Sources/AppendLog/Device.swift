@@ -1,5 +1,12 @@
-import Glibc
 import Raft
+
+#if canImport(Darwin)
+import Darwin
+#elseif canImport(Musl)
+import Musl
+#else
+import Glibc
+#endif
 
 /// A file that grows: written and synced by one thread.
 public protocol LogDevice: AnyObject, Sendable {
@@ -25,12 +32,12 @@ public final class FileDevice: LogDevice {
       let failure =
         errno == EWOULDBLOCK
         ? StorageError(.locked, "another process uses \(path)") : Self.error("locking", path)
-      Glibc.close(fd)
+      closeFile(fd)
       throw failure
     }
     let folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    defer { Glibc.close(folder) }
-    guard folder >= 0, fsync(folder) == 0 else { throw Self.error("syncing", directory) }
+    defer { closeFile(folder) }
+    guard folder >= 0, syncFile(folder) == 0 else { throw Self.error("syncing", directory) }
   }
 
   private static func error(_ doing: String, _ path: String) -> StorageError {
@@ -55,7 +62,7 @@ public final class FileDevice: LogDevice {
   public func append(_ bytes: [UInt8]) throws(StorageError) {
     var start = 0
     while start < bytes.count {
-      let count = bytes[start...].withUnsafeBytes { Glibc.write(fd, $0.baseAddress, $0.count) }
+      let count = bytes[start...].withUnsafeBytes { write(fd, $0.baseAddress, $0.count) }
       if count < 0 && errno == EINTR { continue }
       guard count >= 0 else { throw Self.error("writing", path) }
       start += count
@@ -69,9 +76,20 @@ public final class FileDevice: LogDevice {
 
   /// Makes durable what was added.
   public func sync() throws(StorageError) {
-    guard fsync(fd) == 0 else { throw Self.error("syncing", path) }
+    guard syncFile(fd) == 0 else { throw Self.error("syncing", path) }
   }
 
   /// Lets go of the file.
-  public func close() { Glibc.close(fd) }
+  public func close() { closeFile(fd) }
+}
+
+private func closeFile(_ fd: Int32) { close(fd) }
+
+/// On macOS, `fsync` leaves the bytes in the cache of the disk.
+private func syncFile(_ fd: Int32) -> Int32 {
+  #if canImport(Darwin)
+  fcntl(fd, F_FULLFSYNC)
+  #else
+  fsync(fd)
+  #endif
 }

@@ -1,5 +1,5 @@
 import AppendLog
-import Glibc
+import Foundation
 import Raft
 import RaftMemoryStore
 import RaftStoreTesting

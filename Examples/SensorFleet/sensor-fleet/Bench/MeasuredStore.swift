@@ -28,20 +28,12 @@ struct SeriesQuestion: Equatable, Sendable {
 enum ProcessUse {
   /// The processor time of a process, user and system; zero if it has ended.
   static func processorTime(of process: pid_t) -> Duration {
-    var clock = clockid_t()
-    var time = timespec()
-    guard clock_getcpuclockid(process, &clock) == 0, clock_gettime(clock, &time) == 0 else {
-      return .zero
-    }
-    return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+    .nanoseconds(max(raft_processor_time(process), 0))
   }
 
   /// The most memory that a process ever had, in bytes; 0 if it has ended.
   static func peakMemory(of process: pid_t) -> Int {
-    let status = FileContent.bytes(of: "/proc/\(process)/status") ?? []
-    let line = String(decoding: status, as: UTF8.self).split(separator: "\n")
-      .first { $0.hasPrefix("VmHWM:") }
-    return line?.split(separator: " ").compactMap { Int($0) }.first.map { $0 << 10 } ?? 0
+    Int(raft_peak_memory(process))
   }
 
   /// The disk space of a folder with its content, in bytes.

@@ -13,9 +13,5 @@ enum WallClock {
 /// A clock that only moves forward, also while the process is suspended.
 enum SteadyClock {
   /// The time since a moment before the process started.
-  static var now: Duration {
-    var time = timespec()
-    clock_gettime(CLOCK_BOOTTIME, &time)
-    return .seconds(Int64(time.tv_sec)) + .nanoseconds(Int64(time.tv_nsec))
-  }
+  static var now: Duration { .nanoseconds(raft_boot_time()) }
 }

@@ -6,7 +6,7 @@ final class TableSink {
   private let path: String?
   /// The file that is written, and renamed at the end.
   private let part: String
-  private var file: UnsafeMutablePointer<FILE>?
+  private var file: FileStream?
 
   /// Opens the file.
   ///

@@ -1,9 +1,12 @@
 import RaftPlatform
 import Synchronization
+
+#if os(Linux)
 // The one file that knows how the toolchain lets a program replace its default executor. The
 // interface is experimental: it holds for the toolchain that this package names, and only this
 // file changes when it does.
 @_spi(ExperimentalCustomExecutors) @_spi(ExperimentalScheduling) internal import _Concurrency
+#endif
 
 extension SimulatedExecutor {
   /// Makes this process one that can simulate: tasks made on a simulating thread run there.
@@ -12,9 +15,16 @@ extension SimulatedExecutor {
   /// process of a test; no library calls it by itself. While no run is in progress, and that is
   /// always so for programs that only call this, tasks run where they would have. Calling it again
   /// changes nothing.
+  ///
+  /// - Precondition: The system is Linux. The SDK of macOS does not let a program replace its
+  ///   default executor.
   public static func install() {
+    #if os(Linux)
     guard !SimulatedThread.isInstalled.exchange(true, ordering: .relaxed) else { return }
     _createExecutors(factory: SimulatedExecutors.self)
+    #else
+    preconditionFailure("nodes can be simulated only on Linux")
+    #endif
   }
 }
 
@@ -62,6 +72,7 @@ enum SimulatedThread {
   }
 }
 
+#if os(Linux)
 /// What the runtime asks for the executors of the process.
 private struct SimulatedExecutors: ExecutorFactory {
   static var mainExecutor: any MainExecutor { PlatformExecutorFactory.mainExecutor }
@@ -107,3 +118,4 @@ private final class DivertingExecutor: TaskExecutor, SchedulingExecutor {
     return scheduler
   }
 }
+#endif

@@ -1,0 +1,32 @@
+internal import RaftPlatform
+public import Testing
+
+extension Trait where Self == ConditionTrait {
+  /// The test needs something that only Linux has; elsewhere it is skipped with this reason.
+  public static func linuxOnly(_ reason: String) -> Self {
+    .enabled(if: isLinux, "only on Linux: \(reason)")
+  }
+
+  /// The test runs whole nodes in the simulator.
+  public static var simulatesNodes: Self { .linuxOnly("it replaces the default executor") }
+}
+
+/// A resource of which the system lets a process have only so much.
+public enum ProcessLimit {
+  case descriptors
+  case fileBytes
+
+  /// Sets the limit of this process, which it can raise again.
+  public func set(to value: Int) {
+    let name = self == .descriptors ? RLIMIT_NOFILE : RLIMIT_FSIZE
+    #if canImport(Glibc)
+    let resource = __rlimit_resource_t(name.rawValue)
+    #else
+    let resource = name
+    #endif
+    var limit = rlimit()
+    getrlimit(resource, &limit)
+    limit.rlim_cur = rlim_t(value)
+    precondition(setrlimit(resource, &limit) == 0, "errno \(errno)")
+  }
+}
