@@ -79,7 +79,9 @@ struct OpenSSLProgram {
 
   func run(_ words: [String]) async throws {
     let errors = "\(self.path)/errors"
-    let child = try await ChildProcess.start("/usr/bin/openssl", words, standardError: errors)
+    // From PATH, since the one that macOS has in /usr/bin is LibreSSL.
+    let child = try await ChildProcess.start(
+      "/usr/bin/env", ["openssl"] + words, standardError: errors)
     let ending = await child.end(within: .seconds(60).patient)
     try #require(
       ending == .exited(0),
