@@ -19,7 +19,7 @@ public struct ServerOptions: Sendable {
   /// A backup from which a new cluster takes its state; a server that has data ignores it.
   public var restore: String?
   /// Whether `raftctl` may operate the server through its raft port; under TLS it needs an operator's
-  /// certificate.
+  /// certificate or token.
   public var allowsOperators = false
   /// How long the cluster remembers the idempotency keys of this server's writes.
   public var keyLifetime: Duration = .seconds(600)

@@ -36,6 +36,10 @@ public struct ConnectionSecurity: Sendable {
   /// Its certificate must name the server's cluster, or no cluster under ``Names/dns(members:)``. It
   /// is called for each request and must be quick.
   public var isOperator: @Sendable (String) -> Bool = { $0 == "admin" }
+  /// Whether this bearer token replaces an operator's certificate; by default none does.
+  ///
+  /// It is called for each request and must be quick. Compare in constant time.
+  public var isOperatorToken: @Sendable ([UInt8]) -> Bool = { _ in false }
   package let provider: any SecurityProvider
 
   package init(_ provider: any SecurityProvider, mode: Mode) {

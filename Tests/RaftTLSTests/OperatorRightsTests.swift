@@ -24,7 +24,10 @@ struct OperatorRightsTests {
     let peers = try (0..<3).map { _ in "\(try ServerPlace(data: "").raft)" }
     let list = "\(directory.path)/access"
     try SystemFileSystem().replaceFile(
-      at: list, with: Array("operate certificate carol\nwrite certificate admin\n".utf8))
+      at: list,
+      with: Array(
+        "operate certificate carol\nwrite certificate admin\noperate token rule\nread token look"
+          .utf8))
     try await withThrowingTaskGroup(of: Void.self) { group in
       var servers: [RaftServer<Sum>] = []
       for id in 1...3 {
@@ -73,9 +76,10 @@ struct OperatorRightsTests {
     try await Self.withCluster { servers, certificates, loop in
       func status(
         _ security: ConnectionSecurity, _ path: String = "/service/admin/status", at id: Int = 1,
-        bytes: Int = 0
+        bytes: Int = 0, token: String? = nil
       ) async throws -> HTTPStatus {
-        let request = HTTPRequest(.post, path, body: [UInt8](repeating: 0, count: bytes))
+        var request = HTTPRequest(.post, path, body: [UInt8](repeating: 0, count: bytes))
+        request.headers["Authorization"] = token.map { "Bearer \($0)" }
         return try await HTTPClient(on: loop, security).send(
           request, to: SocketAddress(parsing: servers[id - 1].member.address), within: Self.limit
         ).status
@@ -84,6 +88,10 @@ struct OperatorRightsTests {
       #expect(try await [status(admin), status(carol)] == [.ok, .forbidden])
       #expect(try await [status(admin, at: 3), status(carol, at: 3)] == [.forbidden, .ok])
       #expect(try await status(certificates.member(7)) == .ok)
+      #expect(try await status(admin, at: 3, token: "rule") == .ok)
+      #expect(try await status(admin, at: 3, token: "look") == .unauthorized)
+      #expect(try await status(carol, token: "rule") == .unauthorized)
+      #expect(try await status(admin, "/service/write", at: 3, token: "rule") == .forbidden)
       for call in ["transfer", "remove", "backup"] {
         #expect(try await status(carol, "/service/admin/\(call)") == .forbidden)
       }

@@ -41,9 +41,15 @@ extension HTTPServer.Configuration {
       {
         return admitted
       }
+      if isForOperators, let token = request.bearerToken {
+        guard security?.isOperatorToken(token) != true else { return admitted }
+        let objection = "the token is not an operator's"
+        if let peer = request.peer { report?(peer, objection) }
+        return .reject(.challenge(.unauthorized, objection, "invalid_token"))
+      }
       let objection =
         isForOperators
-        ? "this request needs the certificate of an operator of this cluster"
+        ? "this request needs the certificate or token of an operator of this cluster"
         : (try? Contact(request.headers))?.objection(to: identity)
           ?? identity.remark ?? "this port needs the certificate of a member"
       if let peer = request.peer { report?(peer, objection) }

@@ -10,7 +10,7 @@ extension RaftServer {
     }
   }
 
-  /// Handles a request of `raftctl`; the port has checked its certificate.
+  /// Handles a request of `raftctl`; the port has checked its credentials.
   func respond(toOperator request: ServiceRequest) async throws -> [UInt8]? {
     guard self.options.allowsOperators else { throw OperatorsNotAllowed() }
     let name = String(request.name.dropFirst(ServiceRequest.operatorPrefix.count))

@@ -25,16 +25,24 @@ package struct ClientOptions: Equatable, Sendable {
   package func connect(
     _ configuration: HTTPClient.Configuration, _ body: (HTTPClient) async throws -> Report
   ) async throws(Failure) -> Report {
-    var configuration = configuration
+    try await HTTPClient.with(
+      configuration.presenting(certificates: self.certificates, tokenFile: self.tokenFile), body)
+  }
+}
+
+extension HTTPClient.Configuration {
+  /// The settings with the credentials of the options `--tls` and `--token-file`.
+  package func presenting(certificates: String?, tokenFile: String?) throws(Failure) -> Self {
+    var configuration = self
     if let certificates { configuration.security = try .opened(certificates, .require) }
-    if let file = self.tokenFile {
-      guard let bytes = FileContent.bytes(of: file),
+    if let tokenFile {
+      guard let bytes = FileContent.bytes(of: tokenFile),
         let token = String(validating: bytes, as: UTF8.self)?
           .split(whereSeparator: \.isWhitespace).first
-      else { throw Failure(.unusable, "--token-file: there is no token in \(file)") }
+      else { throw Failure(.unusable, "--token-file: there is no token in \(tokenFile)") }
       configuration.headers = { ["Authorization": "Bearer \(token)"] }
     }
-    return try await HTTPClient.with(configuration, body)
+    return configuration
   }
 }
 

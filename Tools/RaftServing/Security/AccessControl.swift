@@ -47,36 +47,28 @@ package struct AccessControl: Sendable {
     if let right, right >= needed { return nil }
     let token = request.bearerToken
     if token?.isEmpty == true {
-      return Self.challenge(.badRequest, "the token is missing after 'Bearer'", "invalid_request")
+      return .challenge(.badRequest, "the token is missing after 'Bearer'", "invalid_request")
     }
     if let token, list?.right(ofToken: token) == nil {
-      return Self.challenge(.unauthorized, "say who you are: the token is unknown", "invalid_token")
+      return .challenge(.unauthorized, "say who you are: the token is unknown", "invalid_token")
     }
     guard let right, token != nil || request.identity?.name != nil else {
       let advice = request.identity?.remark.flatMap { request.identity?.name == nil ? $0 : nil }
-      return Self.challenge(
+      return .challenge(
         .unauthorized, "say who you are: \(advice ?? "with a certificate, or with a token")")
     }
-    return Self.challenge(
+    return .challenge(
       .forbidden, "your right is '\(right)', and this needs '\(needed)'",
-      token == nil ? nil : "insufficient_scope", scope: needed)
+      token == nil ? nil : "insufficient_scope", scope: needed.rawValue)
   }
 
-  /// A rejection with the challenge of RFC 6750 §3, which has an error only if a token was sent.
-  private static func challenge(
-    _ status: HTTPStatus, _ text: String, _ error: String? = nil, scope: Right? = nil
-  ) -> HTTPResponse {
-    var response = HTTPResponse.text("\(text)\n", status)
-    let parameters = [("realm", "raft"), ("error", error), ("scope", scope?.rawValue)]
-      .compactMap { name, value in value.map { "\(name)=\"\($0)\"" } }
-    response.headers.append("WWW-Authenticate", "Bearer \(parameters.joined(separator: ", "))")
-    return response
-  }
-
-  /// Which certificates may use `raftctl` at the raft port; `nil` without a list.
-  var isOperator: (@Sendable (String) -> Bool)? {
-    guard let list else { return nil }
-    return { list.value.namesOperator($0) }
+  /// Lets the certificates and tokens that may operate use `raftctl` at the raft port.
+  func grantingOperators(in security: ConnectionSecurity) -> ConnectionSecurity {
+    guard let list else { return security }
+    var security = security
+    security.isOperator = { list.value.namesOperator($0) }
+    security.isOperatorToken = { list.value.right(ofToken: $0) == .operate }
+    return security
   }
 
   /// The fields by which the servers ask each other where their connections are plain.

@@ -111,13 +111,3 @@ package struct AccessListError: Error, Equatable, CustomStringConvertible {
     self.description = description
   }
 }
-
-extension HTTPRequest {
-  /// The token in the field `Authorization: Bearer TOKEN`; empty if only that is missing.
-  var bearerToken: [UInt8]? {
-    guard let field = self.headers["authorization"] else { return nil }
-    let words = field.split(separator: " ", maxSplits: 1)
-    guard words.first?.lowercased() == "bearer" else { return nil }
-    return words.count == 2 ? Array(words[1].utf8.drop { $0 == UInt8(ascii: " ") }) : []
-  }
-}

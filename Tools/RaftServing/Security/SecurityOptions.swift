@@ -62,7 +62,7 @@ package struct SecurityOptions: Equatable, Sendable {
     }
     do throws(AccessListError) {
       let access = try AccessControl(file: self.access, log: log)
-      if let isOperator = access.isOperator { connections?.isOperator = isOperator }
+      connections = connections.map(access.grantingOperators)
       return Parts(connections: connections, access: access)
     } catch {
       throw Failure(.unusable, "--access: \(error)")

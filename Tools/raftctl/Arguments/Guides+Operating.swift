@@ -7,6 +7,8 @@ extension Guide {
       "tls", "DIR",
       "Encrypt the connections. DIR has the trusted authorities ca.crt, and an operator's "
         + "certificate tls.crt with its key tls.key."),
+    Option(
+      "token-file", "FILE", "The file with a token that may operate, in place of a certificate."),
     tableFormat,
   ]
   private static let access = """

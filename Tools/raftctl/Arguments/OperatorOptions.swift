@@ -11,6 +11,7 @@ struct OperatorOptions: Equatable, Sendable {
   let format: FolderOptions.Format
   private let timeout: Duration
   private let certificates: String?
+  private let tokenFile: String?
 
   /// Reads the options, and the addresses in the last operand.
   init(_ arguments: Arguments, takesList: Bool = false) throws(UsageError) {
@@ -28,14 +29,15 @@ struct OperatorOptions: Equatable, Sendable {
     self.format = try arguments.choice("format") ?? .table
     self.timeout = .seconds(try arguments.number("timeout", in: 1...240) ?? 10)
     self.certificates = arguments.value("tls")
+    self.tokenFile = arguments.value("token-file")
   }
 
   /// Calls the body with a function that makes the client of a server.
   func connect(
     _ body: (@escaping @Sendable (String) -> OperatorClient) async throws -> Report
   ) async throws(Failure) -> Report {
-    var configuration = HTTPClient.Configuration()
-    if let certificates { configuration.security = try .opened(certificates, .require) }
+    let configuration = try HTTPClient.Configuration()
+      .presenting(certificates: self.certificates, tokenFile: self.tokenFile)
     return try await HTTPClient.with(configuration) { http in
       do {
         return try await body { address in
