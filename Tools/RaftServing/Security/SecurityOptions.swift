@@ -78,14 +78,6 @@ extension Guide.Option {
       "Encrypt the connections at both ports. DIR has the server's certificate tls.crt, its key "
         + "tls.key, and the trusted authorities ca.crt."),
     Self(
-      "tls-names", "raft|dns",
-      "raft: a member's certificate has the URI raft://CLUSTER/ID; dns: a certificate for its host "
-        + "is enough, and may be shared by all members. Default: raft."),
-    Self(
-      "tls-members", "HOST,…",
-      "With --tls-names dns: hosts of members beside those of peers and of the membership, such as "
-        + "*.raft.example."),
-    Self(
       "access", "FILE",
       "Who may read, write and operate at the API port. Default: with --tls every client with a "
         + "certificate, otherwise every client."),
@@ -96,4 +88,16 @@ extension Guide.Option {
     "tls-mode", "allow|prefer|require",
     "allow: accept TLS and plain text; prefer: also use TLS for outgoing connections; require: "
       + "TLS only. Default: require.")
+
+  /// The option for ordinary certificates.
+  package static let tlsNames = Self(
+    "tls-names", "raft|dns",
+    "raft: a member's certificate has the URI raft://CLUSTER/ID; dns: a certificate for its host "
+      + "is enough, and may be shared by all members. Default: raft.")
+
+  /// The option with the hosts of members that a server may not know yet.
+  package static let tlsMembers = Self(
+    "tls-members", "HOST,…",
+    "With --tls-names dns: hosts of members beside those of peers and of the membership, such as "
+      + "*.raft.example.")
 }

@@ -59,7 +59,7 @@ extension Guide {
   ]
 
   private static let network: [Option] = [
-    .transport, .tlsMode,
+    .transport, .tlsMode, .tlsNames, .tlsMembers,
     Option(
       "snapshot-rate", "BYTES",
       "The limit for all outgoing snapshots, in bytes a second; 0, the default: none."),

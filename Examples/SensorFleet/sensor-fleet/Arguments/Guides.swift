@@ -26,7 +26,7 @@ extension Guide {
       "recent-size", "MIB",
       "How much of the new readings stays in memory and in the log before it is merged into "
         + "compact blocks. Default: 32."),
-    .transport, .tlsMode, .shutdownDelay, .parent,
+    .transport, .tlsMode, .tlsNames, .tlsMembers, .shutdownDelay, .parent,
     Option(
       "allow-cuts", nil,
       "Accept POST /cut?servers=N,N&milliseconds=N: send nothing to these servers for that "
