@@ -268,7 +268,7 @@ final class FakeDisk: Sendable {
 
   func set(_ word: Word, _ value: Int64) {
     withUnsafeBytes(of: value) {
-      _ = pwrite(self.descriptor, $0.baseAddress, $0.count, word.rawValue * $0.count)
+      _ = pwrite(self.descriptor, $0.baseAddress, $0.count, off_t(word.rawValue * $0.count))
     }
   }
 
