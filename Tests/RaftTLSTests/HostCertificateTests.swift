@@ -2,6 +2,7 @@
 import RaftCommandLine
 import RaftHTTP
 import RaftHTTPTransport
+import RaftMemoryStore
 import RaftService
 import RaftServing
 import RaftTCPTransport
@@ -9,28 +10,28 @@ import RaftTLS
 import TestPace
 import Testing
 
-@Suite("Members with ordinary certificates", .realTime, .timeLimit(.minutes(5)))
+@Suite("Members with ordinary certificates", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct HostCertificateTests {
-  private static let limit = Duration.seconds(30).patient
+  private static let limit = Duration.seconds(60).patient
 
   private static func server(
     _ id: NodeID, at address: String, _ certificates: String, _ names: ConnectionSecurity.Names,
     peers: [String] = [], usesFrames: Bool = true
   ) async throws -> RaftServer<Sum> {
-    let (security, data) = (
-      try ConnectionSecurity.tls(certificates: certificates, names: names), "\(certificates)/\(id)"
-    )
-    guard !peers.isEmpty else {
-      return try await RaftServer(
-        id: id, machine: Sum(), at: address, in: data, security: security,
-        log: { _ in })
-    }
-    return try await RaftServer(Sum(), id: id, at: address, in: data, peers: peers) {
-      $0.transport.security = security
-      $0.transport.usesFrames = usesFrames
-      $0.allowsOperators = true
-      $0.logger = NodeLogger { _ in }
-    }
+    var options = ServerOptions(address: address)
+    options.peers = peers
+    options.transport.security = try .tls(certificates: certificates, names: names)
+    options.transport.usesFrames = usesFrames
+    options.allowsOperators = true
+    options.logger = NodeLogger { _ in }
+    // Handshakes must fit into the timeouts on a busy host, too.
+    options.configuration.heartbeatInterval = .milliseconds(500).patient
+    options.configuration.electionTimeoutMin = .seconds(3).patient
+    options.configuration.electionTimeoutMax = .seconds(5).patient
+    options.configuration.appendTimeout = .seconds(3).patient
+    return try await RaftServer(
+      id: id, machine: Sum(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+      options: options)
   }
 
   private static func running(_ servers: [RaftServer<Sum>], _ body: () async throws -> Void)

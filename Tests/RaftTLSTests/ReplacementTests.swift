@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
 import RaftHTTP
+import RaftMemoryStore
 import RaftService
 import RaftServing
 import RaftTCPTransport
@@ -77,16 +78,15 @@ struct ReplacementTests {
 
     static func with(_ certificates: String, _ body: (Site) async throws -> Void) async throws {
       let messages = Guarded<[String]>([])
-      let address = "\(try ServerPlace(data: "").raft)"
-      let server = try await RaftServer(
-        Sum(), at: address, in: "\(certificates)-data", peers: [address]
-      ) {
-        $0.transport.security = try .tls(certificates: certificates)
-        $0.logger = NodeLogger { record in
-          guard record.message.hasPrefix("certificate") else { return }
-          messages.withLock { $0.append(record.description) }
-        }
+      var options = ServerOptions(address: "127.0.0.1:0")
+      options.transport.security = try .tls(certificates: certificates)
+      options.logger = NodeLogger { record in
+        guard record.message.hasPrefix("certificate") else { return }
+        messages.withLock { $0.append(record.description) }
       }
+      let server = try await RaftServer(
+        id: 1, machine: Sum(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+        options: options)
       let result = await RaftCommandLine.outcome {
         try await body(Site(server: server, messages: messages))
       }
