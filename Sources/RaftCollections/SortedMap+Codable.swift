@@ -43,6 +43,29 @@ extension SortedMap: Decodable where Key: Decodable, Value: Decodable {
   }
 }
 
+extension SortedMap {
+  /// Passes elements from this index on until the body returns `false`; `true` if it has done so.
+  ///
+  /// Without specialization this is several times faster than an iterator.
+  package func visit(from index: inout Index, while body: (Key, Value) throws -> Bool) rethrows
+    -> Bool
+  {
+    while index.branch < self.branches.count {
+      let (leaf, start) = (self[leafAt: index], index.offset)
+      var (end, goesOn) = (start, true)
+      try leaf.withUnsafeBufferPointer { leaf in
+        while goesOn, end < leaf.count {
+          goesOn = try body(leaf[end].key, leaf[end].value)
+          end += 1
+        }
+      }
+      index = self.normalized(Index(index.branch, index.leaf, end))
+      if !goesOn { return true }
+    }
+    return false
+  }
+}
+
 private struct MapKey: CodingKey {
   let stringValue: String
   let intValue: Int?

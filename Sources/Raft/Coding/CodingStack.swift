@@ -16,8 +16,19 @@ enum CodingStack {
   ///
   /// Starting again needs one thread for each size. Continuing on a new thread would need one for
   /// each element of a container that lies at the limit.
-  static func run<Value>(_ sizes: [Int], _ body: () throws -> Value) throws -> Value {
+  @inline(__always)
+  static func run<Value>(_ sizes: @autoclosure () -> [Int], _ body: () throws -> Value) throws
+    -> Value
+  {
     do { return try body() } catch is Exhausted {}
+    return try Self.runOnThreads(sizes(), body)
+  }
+
+  // Generic code looks up the metadata of its types on entry, so rare paths are not inlined.
+  @inline(never)
+  private static func runOnThreads<Value>(_ sizes: [Int], _ body: () throws -> Value) throws
+    -> Value
+  {
     for size in sizes {
       var result: Result<Value, any Error> = .failure(Exhausted())
       withoutActuallyEscaping(body) { body in

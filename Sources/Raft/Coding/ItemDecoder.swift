@@ -75,10 +75,8 @@ extension ItemDecoder: SingleValueDecodingContainer {
   }
 
   func decode(_ type: String.Type) throws -> String {
-    guard let bytes = self.items.content(of: ItemLayout.text, at: self.position) else {
-      throw self.mismatch(type)
-    }
-    guard let text = String(validating: bytes, as: UTF8.self) else {
+    guard let range = self.items.textRange(at: self.position) else { throw self.mismatch(type) }
+    guard let text = self.items.text(in: range) else {
       throw DecodingError.unreadable("a text is not UTF-8", path: self.codingPath)
     }
     return text
@@ -111,14 +109,30 @@ extension ItemDecoder: SingleValueDecodingContainer {
   func decode(_ type: UInt128.Type) throws -> UInt128 { try self.integer() }
 
   func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
-    if type == [UInt8].self {
-      guard
-        let bytes = self.items.content(of: ItemLayout.byteString, at: self.position)
-          ?? self.items.readByteArray(at: self.position),
-        let value = Array(bytes) as? Value
-      else { throw self.mismatch(type) }
-      return value
+    if type == String.self { return unsafeBitCast(try self.decode(String.self), to: type) }
+    if type == Int.self { return unsafeBitCast(try self.decode(Int.self), to: type) }
+    if type == UInt64.self { return unsafeBitCast(try self.decode(UInt64.self), to: type) }
+    if type == Double.self { return unsafeBitCast(try self.decode(Double.self), to: type) }
+    if type == [UInt8].self { return unsafeBitCast(try self.bytes(), to: type) }
+    if type == SpecialTypes.data || self.nilLevel ?? 0 > 0 { return try self.special(type) }
+    try self.items.checkStack()
+    if self.mayBeStreamed, let collection = type as? any StreamedCollection.Type {
+      return try collection.decode(type, from: self)
     }
+    return try Value(from: self)
+  }
+
+  private func bytes() throws -> [UInt8] {
+    guard
+      let bytes = self.items.content(of: ItemLayout.byteString, at: self.position)
+        ?? self.items.readByteArray(at: self.position)
+    else { throw self.mismatch([UInt8].self) }
+    return Array(bytes)
+  }
+
+  /// Decodes `Data`, or a `nil` inside `.some`.
+  @inline(never)
+  private func special<Value: Decodable>(_ type: Value.Type) throws -> Value {
     if type == SpecialTypes.data, let data = self.data(type) { return data }
     if let level = self.nilLevel, level > 0, let optional = type as? any NestableOptional.Type {
       return optional.makeNil(level: level, as: type)
@@ -145,7 +159,7 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
   /// The position of the first key.
   private let first: Int
   /// The key that was found last: properties are usually read in the order in which they were written.
-  private var last: Int
+  @exclusivity(unchecked) private var last: Int
 
   init(_ decoder: ItemDecoder) {
     self.items = decoder.items
@@ -159,38 +173,27 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
   var allKeys: [Key] {
     var keys: [Key] = []
     var position = self.first
-    while let name = self.name(at: position) {
-      if let key = Key(stringValue: String(decoding: name, as: UTF8.self)) { keys.append(key) }
-      position = self.items.end(ofItemAt: name.endIndex)
+    while let name = self.items.textRange(at: position) {
+      let text =
+        self.items.text(in: name) ?? String(decoding: self.items.bytes[name], as: UTF8.self)
+      if let key = Key(stringValue: text) { keys.append(key) }
+      position = self.items.end(ofItemAt: name.upperBound)
     }
     return keys
   }
 
-  /// The key at this position; `nil` at the map's end.
-  private func name(at position: Int) -> ArraySlice<UInt8>? {
-    self.items.content(of: ItemLayout.text, at: position)
-  }
-
   /// Finds a value, looking from the key that was found last to the end, and then from the beginning.
+  @inline(__always)
   private func find(_ key: some CodingKey) -> ItemDecoder? {
-    let wanted = key.stringValue
-    var position = self.last
-    var isSecondRound = false
-    while true {
-      guard let name = self.name(at: position) else {
-        if isSecondRound || self.last == self.first { return nil }
-        isSecondRound = true
-        position = self.first
-        continue
-      }
-      if name.elementsEqual(wanted.utf8) {
-        self.last = position
-        self.items.enter(.name(wanted), ofContainerAt: self.depth)
-        return ItemDecoder(items: self.items, position: name.endIndex, depth: self.depth + 1)
-      }
-      position = self.items.end(ofItemAt: name.endIndex)
-      if isSecondRound, position >= self.last { return nil }
+    var name = key.stringValue
+    let found = name.withUTF8 {
+      self.items.find($0, from: self.last, upTo: .max)
+        ?? self.items.find($0, from: self.first, upTo: self.last)
     }
+    guard let found else { return nil }
+    self.last = found.key
+    self.items.enter(keyAt: found.key, ofMapAt: self.depth)
+    return ItemDecoder(items: self.items, position: found.value, depth: self.depth + 1)
   }
 
   private func element(_ key: some CodingKey) throws -> ItemDecoder {
@@ -297,7 +300,7 @@ private struct ArrayDecoder: UnkeyedDecodingContainer {
 
   private var element: ItemDecoder {
     get throws {
-      self.items.enter(.index(self.currentIndex), ofContainerAt: self.depth)
+      self.items.enter(index: self.currentIndex, ofArrayAt: self.depth)
       let decoder = ItemDecoder(
         items: self.items, position: self.position, depth: self.depth + 1)
       guard !self.isAtEnd else {

@@ -27,8 +27,7 @@ struct ItemEncoder: Encoder {
   }
 
   private func integer(_ number: some FixedWidthInteger) throws {
-    let (major, bits) = number < 0 ? (ItemLayout.negative, ~number) : (ItemLayout.natural, number)
-    try self.write { $0.appendHead(major, UInt64(bits)) }
+    try self.write { $0.appendItem(number) }
   }
 
   private func wide(_ number: some FixedWidthInteger) throws {
@@ -49,6 +48,7 @@ struct ItemEncoder: Encoder {
   }
 
   /// Encodes a deeply nested object, unless it is a part of itself.
+  @inline(never)
   private func object(_ value: some Encodable) throws {
     let object = ObjectIdentifier(value as AnyObject)
     if !self.items.objects.insert(object).inserted { self.items.fail("an object contains itself") }
@@ -84,8 +84,8 @@ extension ItemEncoder: SingleValueEncodingContainer {
   func encode(_ value: UInt128) throws { try self.wide(value) }
 
   func encode<Value: Encodable>(_ value: Value) throws {
-    if Value.self == [UInt8].self, let bytes = value as? [UInt8] {
-      return try self.byteString(bytes, isData: false)
+    if Value.self == [UInt8].self {
+      return try self.byteString(unsafeBitCast(value, to: [UInt8].self), isData: false)
     }
     if Value.self == SpecialTypes.data, let bytes = value as? any Collection<UInt8> {
       return try self.byteString(bytes, isData: true)
@@ -96,6 +96,11 @@ extension ItemEncoder: SingleValueEncodingContainer {
     }
     if self.items.depth(at: self.place) > ItemLayout.depthMax, Value.self is AnyObject.Type {
       return try self.object(value)
+    }
+    if let parts = self.items.parts, self.items.canDefer(at: self.place, to: parts),
+      let collection = parts.collectionType(Value.self)
+    {
+      return try collection.encode(value, to: self, deferringTo: parts)
     }
     try value.encode(to: self)
     self.items.noteNilLevel(of: value, at: self.place)
@@ -109,6 +114,7 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
 
   var codingPath: [any CodingKey] { self.items.path(to: self.place) }
 
+  @inline(__always)
   private func element(_ key: some CodingKey, continues: Bool = false) -> ItemEncoder {
     let place = self.items.element(of: self.place, named: key.stringValue, continues: continues)
     return ItemEncoder(items: self.items, place: place)

@@ -6,6 +6,7 @@ struct ItemHead {
   /// The position behind these bytes.
   let end: Int
 
+  @inline(__always)
   init?(at position: Int, in bytes: [UInt8], upTo limit: Int) {
     guard position < limit else { return nil }
     self.major = bytes[position] & 0xE0
@@ -26,9 +27,14 @@ struct ItemHead {
 
 extension [UInt8] {
   /// Appends a major type and a number in the shortest form.
+  @inline(__always)
   mutating func appendHead(_ major: UInt8, _ number: UInt64) {
+    guard number < 24 else { return self.appendLongHead(major, number) }
+    self.append(major | UInt8(truncatingIfNeeded: number))
+  }
+
+  private mutating func appendLongHead(_ major: UInt8, _ number: UInt64) {
     switch number {
-    case 0..<24: self.append(major | UInt8(truncatingIfNeeded: number))
     case ...0xFF:
       self.append(major | 24)
       self.append(UInt8(truncatingIfNeeded: number))
@@ -49,6 +55,28 @@ extension [UInt8] {
       self.appendHead(ItemLayout.text, UInt64($0.count))
       self.append(contentsOf: $0)
     }
+  }
+
+  mutating func appendItem(_ number: some FixedWidthInteger) {
+    let (major, bits) = number < 0 ? (ItemLayout.negative, ~number) : (ItemLayout.natural, number)
+    self.appendHead(major, UInt64(bits))
+  }
+
+  /// Appends a value of one of the most common types without its `encode(to:)`; `false` for others.
+  @inline(__always)
+  mutating func appendPlain<Value>(_ value: Value) -> Bool {
+    if Value.self == String.self {
+      self.appendItem(unsafeBitCast(value, to: String.self))
+    } else if Value.self == Int.self {
+      self.appendItem(unsafeBitCast(value, to: Int.self))
+    } else if Value.self == UInt64.self {
+      self.appendItem(unsafeBitCast(value, to: UInt64.self))
+    } else if Value.self == Double.self {
+      self.append(ItemLayout.double, bits: unsafeBitCast(value, to: Double.self).bitPattern)
+    } else {
+      return false
+    }
+    return true
   }
 
   /// Appends bytes as an array of numbers, which is how `Data` encodes itself.

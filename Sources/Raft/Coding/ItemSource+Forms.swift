@@ -1,10 +1,11 @@
 extension ItemSource {
   /// The item as the releases 971217d and 7dc0d24 write it.
   ///
+  /// - Parameter depth: The number of containers around the item.
   /// - Throws: ``CodingFault`` if they cannot read such a value.
-  func releasedForm() throws -> [UInt8] {
+  func releasedForm(depth: Int = 0) throws -> [UInt8] {
     var item: [UInt8] = []
-    var depth = 0
+    var depth = depth
     func fault(_ what: String) -> CodingFault {
       CodingFault(
         "the cluster can still run an earlier version of the library, which cannot read \(what): "

@@ -1,3 +1,5 @@
+import RaftPlatform
+
 /// The bytes of one data item, which is checked as a whole before anything is read from it.
 ///
 /// Nothing here recurses, so an item can have any depth.
@@ -11,14 +13,22 @@ final class ItemSource {
   private let ends: [Int: Int]
   /// The lengths of long arrays that were counted; a type may ask at each element.
   private var counts: [Int: Int] = [:]
-  /// The keys on the way to the value that is being read, as far as they are known.
-  @exclusivity(unchecked) private var keys: [ItemKey] = []
-  /// A bit for each byte, set where an element starts that was read; empty unless reads are tracked.
-  @exclusivity(unchecked) private var reads: [UInt64] = []
+  /// For each depth, the element that is being read: the position of its key, or its inverted index.
+  @exclusivity(unchecked) private var keys = InlineNumbers()
+  /// A bit for each byte, set where an element starts that was read, if reads are tracked.
+  @exclusivity(unchecked) private var reads = InlineNumbers()
   /// The number of elements of all containers that were not read.
   @exclusivity(unchecked) private(set) var unreadCount = 0
-  /// Whether the stack was too small; a value that catches the error must not count as decoded.
+  /// Whether the stack was too small, or a streamed item is needed as a whole; a value that catches
+  /// the error must not count as decoded.
   @exclusivity(unchecked) private(set) var isExhausted = false
+  /// The collections for which the bytes have placeholders.
+  @exclusivity(unchecked) var parts: DeferredParts?
+  /// How many bytes of a collection are decoded before their memory is freed; `nil` keeps it.
+  @exclusivity(unchecked) var discardStep: Int?
+  /// The bytes that are gone, and where the last of them end.
+  @exclusivity(unchecked) private var discarded: [Range<Int>] = []
+  @exclusivity(unchecked) private(set) var discardedEnd = 0
 
   /// Finds the item at the beginning of this range.
   init(_ bytes: [UInt8], _ range: Range<Int>, tracksReads: Bool = false) throws(DecodingError) {
@@ -31,7 +41,7 @@ final class ItemSource {
     self.ends = outline.ends
     guard tracksReads, outline.elements > 0 else { return }
     self.unreadCount = outline.elements
-    self.reads = Array(repeating: 0, count: (self.end - self.start) / 64 + 1)
+    self.reads.extend(to: (self.end - self.start) / 64 + 1)
   }
 
   /// Checks an item; `nil` if it is not whole, or has a form that is never written.
@@ -39,21 +49,23 @@ final class ItemSource {
     of bytes: [UInt8], _ range: Range<Int>
   ) -> (end: Int, ends: [Int: Int], elements: Int)? {
     var (position, limit) = (range.lowerBound, range.upperBound)
-    var container: Int?
-    var outer: [Int] = []
+    var containers = InlineNumbers()
+    var (depth, isInMap) = (0, false)
     var ends: [Int: Int] = [:]
     var elements = 0
     repeat {
       guard position < limit else { return nil }
-      if let start = container {
+      if depth > 0 {
         if bytes[position] == ItemLayout.end {
           position += 1
-          container = outer.popLast()
-          if position - start > 256, container != nil { ends[start] = position }
+          depth -= 1
+          guard depth > 0 else { break }
+          if position - containers[depth] > 256 { ends[containers[depth]] = position }
+          isInMap = bytes[containers[depth - 1]] == ItemLayout.map
           continue
         }
         elements += 1
-        if bytes[start] == ItemLayout.map {
+        if isInMap {
           guard bytes[position] & 0xE0 == ItemLayout.text,
             let value = Self.end(ofScalarAt: position, in: bytes, upTo: limit), value < limit
           else { return nil }
@@ -61,17 +73,19 @@ final class ItemSource {
         }
       }
       if ItemLayout.isContainer(bytes[position]) {
-        if let container { outer.append(container) }
-        container = position
+        containers[depth] = position
+        isInMap = bytes[position] == ItemLayout.map
+        depth += 1
         position += 1
       } else {
         guard let end = Self.end(ofScalarAt: position, in: bytes, upTo: limit) else { return nil }
         position = end
       }
-    } while container != nil
+    } while depth > 0
     return (position, ends, elements)
   }
 
+  @inline(__always)
   private static func end(ofScalarAt position: Int, in bytes: [UInt8], upTo limit: Int) -> Int? {
     guard var head = ItemHead(at: position, in: bytes, upTo: limit) else { return nil }
     let first = bytes[position]
@@ -96,7 +110,10 @@ final class ItemSource {
 
   /// The position behind the item at this one.
   func end(ofItemAt position: Int) -> Int {
-    if ItemLayout.isContainer(self.bytes[position]), let end = self.ends[position] { return end }
+    if position < self.discardedEnd || ItemLayout.isContainer(self.bytes[position]) {
+      if !self.ends.isEmpty, let end = self.ends[position] { return end }
+      if self.isDiscarded(position) { return self.end - 1 }
+    }
     var (position, depth) = (position, 0)
     repeat {
       let first = self.bytes[position]
@@ -110,11 +127,14 @@ final class ItemSource {
     return position
   }
 
+  /// Whether the item at this position is the whole one, or a container of more than 256 bytes.
+  func isLong(at position: Int) -> Bool { position == self.start || self.ends[position] != nil }
+
   /// The number of elements of an array, which is written without it.
   func count(ofArrayAt start: Int) -> Int {
     if let count = self.counts[start] { return count }
     var (position, count) = (start + 1, 0)
-    while self.bytes[position] != ItemLayout.end {
+    while self.first(at: position) != ItemLayout.end {
       position = self.end(ofItemAt: position)
       count += 1
     }
@@ -153,11 +173,54 @@ final class ItemSource {
   // MARK: Values
 
   /// The first byte of the item at this position.
-  func first(at position: Int) -> UInt8 { self.bytes[position] }
+  @inline(__always)
+  func first(at position: Int) -> UInt8 {
+    self.isDiscarded(position) ? ItemLayout.end : self.bytes[position]
+  }
 
   /// The head of the item at this position; `nil` for a container.
+  @inline(__always)
   func head(at position: Int) -> ItemHead? {
-    ItemHead(at: position, in: self.bytes, upTo: self.end)
+    self.isDiscarded(position) ? nil : ItemHead(at: position, in: self.bytes, upTo: self.end)
+  }
+
+  /// Where the content of the text at this position is; `nil` if the item is something else.
+  @inline(__always)
+  func textRange(at position: Int) -> Range<Int>? {
+    guard let head = self.head(at: position), head.major == ItemLayout.text else { return nil }
+    return head.end..<(head.end + Int(head.number))
+  }
+
+  /// The text with these bytes; `nil` unless they are UTF-8.
+  func text(in range: Range<Int>) -> String? {
+    self.bytes.withUnsafeBufferPointer {
+      // `String(validating:)` costs three times as much. Only invalid bytes are changed by a repair.
+      let bytes = UnsafeBufferPointer(rebasing: $0[range])
+      var text = String(decoding: bytes, as: UTF8.self)
+      let isValid = text.withUTF8 {
+        guard let own = $0.baseAddress, let given = bytes.baseAddress else { return true }
+        return $0.count == bytes.count && memcmp(own, given, bytes.count) == 0
+      }
+      return isValid ? text : nil
+    }
+  }
+
+  /// Finds the key of a map among those from `start` up to `limit` or the map's end.
+  func find(_ name: UnsafeBufferPointer<UInt8>, from start: Int, upTo limit: Int)
+    -> (key: Int, value: Int)?
+  {
+    var position = start
+    while position < limit, let key = self.textRange(at: position) {
+      if key.count == name.count {
+        var offset = 0
+        while offset < name.count, self.bytes[key.lowerBound + offset] == name[offset] {
+          offset += 1
+        }
+        if offset == name.count { return (position, key.upperBound) }
+      }
+      position = self.end(ofItemAt: key.upperBound)
+    }
+    return nil
   }
 
   /// The content of the text or byte string at this position; `nil` if the item is something else.
@@ -168,13 +231,13 @@ final class ItemSource {
 
   /// The content of the `Data` at this position; `nil` if the item is something else.
   func data(at position: Int) -> ArraySlice<UInt8>? {
-    guard self.bytes[position] == ItemLayout.data else { return nil }
+    guard self.first(at: position) == ItemLayout.data else { return nil }
     return self.content(of: ItemLayout.byteString, at: position + 2)
   }
 
   /// Reads an array of numbers up to 255; `nil` if the item is something else.
   func readByteArray(at position: Int) -> ArraySlice<UInt8>? {
-    guard self.bytes[position] == ItemLayout.array else { return nil }
+    guard self.first(at: position) == ItemLayout.array else { return nil }
     var content: [UInt8] = []
     var next = position + 1
     while self.bytes[next] <= 24 {
@@ -199,13 +262,19 @@ final class ItemSource {
   /// Notes that the element at this position is read.
   func noteRead(at position: Int) {
     guard !self.isRead(at: position) else { return }
-    self.reads[(position - self.start) >> 6] |= 1 &<< UInt64(position - self.start)
+    self.reads[(position - self.start) >> 6] |= 1 &<< (position - self.start)
     self.unreadCount -= 1
   }
 
   func isRead(at position: Int) -> Bool {
     self.unreadCount == 0 || position == self.start
-      || self.reads[(position - self.start) >> 6] & 1 &<< UInt64(position - self.start) != 0
+      || self.reads[(position - self.start) >> 6] & 1 &<< (position - self.start) != 0
+  }
+
+  /// Makes the decoding fail, also if a value catches the returned error.
+  func exhaust() -> any Error {
+    self.isExhausted = true
+    return CodingStack.Exhausted()
   }
 
   /// Throws from the moment on when the stack is low.
@@ -214,17 +283,49 @@ final class ItemSource {
     if self.isExhausted { throw CodingStack.Exhausted() }
   }
 
+  // MARK: Discarding
+
+  /// Frees the memory of these bytes, of which those before `last` were discarded earlier.
+  func discard(_ range: Range<Int>, after last: Int) {
+    self.discarded.removeAll { range.contains($0.lowerBound) }
+    self.discarded.append(range)
+    self.discardedEnd = max(self.discardedEnd, range.upperBound)
+    // The first byte stays, because it ends a search for numbers in the enclosing array.
+    let start = max(range.lowerBound + 1, last - DiscardedMemory.alignment)
+    self.bytes.withUnsafeBytes {
+      DiscardedMemory.discard(UnsafeRawBufferPointer(rebasing: $0[start..<range.upperBound]))
+    }
+  }
+
+  /// Whether this byte is gone; asking for such a byte makes the whole decoding fail.
+  @inline(__always)
+  private func isDiscarded(_ position: Int) -> Bool {
+    position < self.discardedEnd && self.exhaust(ifDiscarded: position)
+  }
+
+  @inline(never)
+  private func exhaust(ifDiscarded position: Int) -> Bool {
+    guard self.discarded.contains(where: { $0.contains(position) }) else { return false }
+    self.isExhausted = true
+    return true
+  }
+
   // MARK: Path
 
-  /// Notes which element is read of the container at this depth.
-  func enter(_ key: ItemKey, ofContainerAt depth: Int) {
-    self.keys.removeLast(max(0, self.keys.count - depth))
-    self.keys.append(key)
-  }
+  /// Notes that the element with the key at this position is read of the map at this depth.
+  func enter(keyAt position: Int, ofMapAt depth: Int) { self.keys[depth] = position }
+
+  /// Notes which element is read of the array at this depth.
+  func enter(index: Int, ofArrayAt depth: Int) { self.keys[depth] = ~index }
 
   /// The keys on the way to the value at this depth; only the first ones of a very deep value,
   /// since some types provoke an error at each level.
   func path(toValueAt depth: Int) -> [any CodingKey] {
-    Array(self.keys.prefix(min(depth, ItemLayout.depthMax)))
+    (self.parts?.path ?? [])
+      + (0..<min(depth, ItemLayout.depthMax)).map { depth -> ItemKey in
+        let key = self.keys[depth]
+        guard key >= 0 else { return .index(~key + (depth == 0 ? self.parts?.firstIndex ?? 0 : 0)) }
+        return .name(self.textRange(at: key).flatMap(self.text(in:)) ?? "")
+      }
   }
 }

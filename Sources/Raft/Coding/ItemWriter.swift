@@ -60,18 +60,24 @@ final class ItemWriter {
   /// Objects that are being encoded at a great depth.
   var objects: Set<ObjectIdentifier> = []
   /// Whether the released versions may be unable to read the item.
-  var hasNewForms = false
+  @exclusivity(unchecked) var hasNewForms = false
+  /// Takes the long collections; `nil` if the whole value is written.
+  let parts: DeferredParts?
   let isCanonical: Bool
   private let depthMax: Int
+  /// Keeps clients from choosing keys that collide in a table.
+  private static let salt = UInt64(truncatingIfNeeded: 0.hashValue) | 1
 
   /// Appends the item of a value, or nothing if it throws; returns ``hasNewForms``.
   static func append(
     _ value: some Encodable, to bytes: inout [UInt8], depthMax: Int = .max,
-    isCanonical: Bool = false
+    isCanonical: Bool = false, parts: DeferredParts? = nil
   ) throws -> Bool {
     let start = bytes.count
     return try CodingStack.run(CodingStack.writing) {
-      let items = ItemWriter(start: start, depthMax: depthMax, isCanonical: isCanonical)
+      parts?.removeAll()
+      let items = ItemWriter(
+        start: start, depthMax: depthMax, isCanonical: isCanonical, parts: parts)
       swap(&items.bytes, &bytes)
       defer {
         swap(&items.bytes, &bytes)
@@ -89,13 +95,16 @@ final class ItemWriter {
     }
   }
 
-  private init(start: Int, depthMax: Int, isCanonical: Bool) {
+  private init(start: Int, depthMax: Int, isCanonical: Bool, parts: DeferredParts?) {
+    self.parts = parts
     self.depthMax = depthMax
     self.isCanonical = isCanonical
     self.slots.reserveCapacity(10)
     let empty = start..<start
     self.slots.append(
-      Slot(serial: 0, parent: -1, depth: 0, index: 0, key: empty, hash: 0, value: empty))
+      Slot(
+        serial: 0, parent: -1, depth: parts?.path.count ?? 0, index: 0, key: empty, hash: 0,
+        value: empty, count: parts?.firstIndex ?? 0))
   }
 
   /// Notes the first fault.
@@ -111,6 +120,7 @@ final class ItemWriter {
 
   // MARK: Places
 
+  @inline(__always)
   private func exists(_ place: Place) -> Bool {
     place.slot >= 0 && place.slot < self.slots.count
       && self.slots[place.slot].serial == place.serial
@@ -130,10 +140,11 @@ final class ItemWriter {
       keys.append(name.map { .name(String(decoding: $0, as: UTF8.self)) } ?? .index(slot.index))
       number = slot.parent
     }
-    return keys.reversed()
+    return (self.parts?.path ?? []) + keys.reversed()
   }
 
   /// Prepares to append to a value; `false` after a fault.
+  @inline(__always)
   private func move(to place: Place) -> Bool {
     guard self.fault == nil else { return false }
     guard self.exists(place), place.slot >= self.frame.base,
@@ -143,7 +154,7 @@ final class ItemWriter {
       return false
     }
     if !self.slots[place.slot].isOpen { self.frame.isInOrder = false }
-    if self.frame.isInOrder { self.close(inside: place.slot) }
+    if self.frame.isInOrder, self.innermost > place.slot { self.close(inside: place.slot) }
     return true
   }
 
@@ -214,8 +225,16 @@ final class ItemWriter {
   }
 
   /// Gives the `nil` that was just written for this value its level, if it has one.
+  @inline(__always)
   func noteNilLevel<Value>(of value: Value, at place: Place) {
-    guard self.bytes.last.flatMap(ItemLayout.nilLevel) != nil, self.exists(place),
+    if self.bytes.last.flatMap(ItemLayout.nilLevel) != nil {
+      self.setNilLevel(of: value, at: place)
+    }
+  }
+
+  @inline(never)
+  private func setNilLevel<Value>(of value: Value, at place: Place) {
+    guard self.exists(place),
       self.slots[place.slot].value == (self.bytes.count - 1)..<self.bytes.count,
       Value.self is any NestableOptional.Type,
       let level = (value as? any NestableOptional)?.nilLevel, level > 0
@@ -225,27 +244,52 @@ final class ItemWriter {
     self.hasNewForms = true
   }
 
+  // MARK: Deferred collections
+
+  /// Whether the value at this place has no bytes yet, so that a placeholder can stand for it.
+  func canDefer(at place: Place, to parts: DeferredParts) -> Bool {
+    guard self.exists(place), place.slot == self.innermost, place.slot == self.slots.count - 1,
+      place.slot >= self.frame.base, self.frame.isInOrder
+    else { return false }
+    return self.slots[place.slot].content == .nothing
+      && self.slots[place.slot].depth <= DeferredParts.depthMax
+      && !(parts.isBatch && place.slot == 0)
+  }
+
+  /// Removes the container that was begun at `start`, in a place that ``canDefer(at:to:)`` allowed.
+  func removeContainer(at place: Place, from start: Int) {
+    self.bytes.removeLast(self.bytes.count - start)
+    self.slots.removeLast(self.slots.count - place.slot - 1)
+    self.slots[place.slot].content = .nothing
+    self.slots[place.slot].count = 0
+    self.innermost = place.slot
+  }
+
   // MARK: Frames
 
   /// Encodes the element that was just begun; it is removed if it throws.
   func encode(_ value: some Encodable, asElement place: Place) throws {
     try self.check()
-    let outer = self.frame
     let parent = self.slots[place.slot].parent
-    self.frame = Frame(base: place.slot)
-    defer {
-      self.frame = outer
-      self.innermost = parent
+    defer { self.innermost = parent }
+    let start = self.bytes.count
+    if self.bytes.appendPlain(value) {
+      self.slots[place.slot].content = .finished
+      self.slots[place.slot].value = start..<self.bytes.count
+    } else {
+      let outer = self.frame
+      self.frame = Frame(base: place.slot)
+      defer { self.frame = outer }
+      do {
+        try ItemEncoder(items: self, place: place).encode(value)
+      } catch {
+        self.bytes.removeSubrange(self.slots[place.slot].key.lowerBound...)
+        self.slots.removeSubrange(place.slot...)
+        self.slots[parent].count -= 1
+        throw error
+      }
+      self.finishFrame()
     }
-    do {
-      try ItemEncoder(items: self, place: place).encode(value)
-    } catch {
-      self.bytes.removeSubrange(self.slots[place.slot].key.lowerBound...)
-      self.slots.removeSubrange(place.slot...)
-      self.slots[parent].count -= 1
-      throw error
-    }
-    self.finishFrame()
     // A long array needs only one slot.
     let before = self.slots[place.slot - 1]
     if before.key.isEmpty, before.content == .finished, before.parent == parent,
@@ -276,9 +320,20 @@ final class ItemWriter {
   private func mayRepeatKeys(after base: Int) -> Bool {
     let numbers = (base + 1)..<self.slots.count
     guard numbers.count > 1 else { return false }
-    if numbers.count > 32 {
-      var seen = Set<UInt64>(minimumCapacity: numbers.count)
-      return self.slots[numbers].contains { $0.hash != 0 && !seen.insert($0.hash).inserted }
+    if numbers.count > 16 {
+      // The hashes are mixed already, so they index a table that is at most half full.
+      let bits = Int.bitWidth - (2 * numbers.count).leadingZeroBitCount
+      var seen = [UInt64](repeating: 0, count: 1 << bits)
+      for number in numbers where self.slots[number].hash != 0 {
+        let hash = self.slots[number].hash
+        var place = Int((hash &* Self.salt) >> (64 - bits))
+        while seen[place] != 0 {
+          if seen[place] == hash { return true }
+          place = (place + 1) & (seen.count - 1)
+        }
+        seen[place] = hash
+      }
+      return false
     }
     for number in numbers where self.slots[number].hash != 0 {
       for other in (base + 1)..<number where self.slots[other].hash == self.slots[number].hash {

@@ -114,21 +114,36 @@ public struct PayloadReader {
   ) throws -> Value {
     let before = self.range
     let items = try self.item()
-    let result = Result {
-      try ItemDecoder(items: items, position: items.start, depth: 0).decode(type)
+    defer { if items.isExhausted { self.range = before } }
+    return try self.decode(type, from: items, droppingFieldsOf: droppable)
+  }
+
+  /// Decodes an item that ``item()`` has returned.
+  @inline(__always)
+  func decode<Value: Decodable>(
+    _ type: Value.Type, from items: ItemSource, droppingFieldsOf droppable: ItemSource? = nil
+  ) throws -> Value {
+    let value: Value
+    do {
+      value = try ItemDecoder(items: items, position: items.start, depth: 0).decode(type)
+    } catch {
+      throw items.isExhausted ? CodingStack.Exhausted() : error
     }
-    guard !items.isExhausted else {
-      self.range = before
-      throw CodingStack.Exhausted()
-    }
-    let value = try result.get()
-    // A type that is only `Decodable` is a view of some fields.
-    if items.unreadCount > 0, let value = value as? any Encodable {
-      try items.requireAllFields(
-        in: value, except: self.machine?.retiredFields ?? [], orEqualIn: droppable,
-        comparingValues: self.isReadingBack)
-    }
+    guard !items.isExhausted else { throw CodingStack.Exhausted() }
+    if items.unreadCount > 0 { try self.requireAllFields(of: items, in: value, droppable) }
     return value
+  }
+
+  @inline(never)
+  private func requireAllFields<Value>(
+    of items: ItemSource, in value: Value, _ droppable: ItemSource?
+  ) throws {
+    // A type that is only `Decodable` is a view of some fields.
+    guard let value = value as? any Encodable else { return }
+    guard items.discardedEnd == 0 else { throw CodingFault("unread fields need the whole item") }
+    try items.requireAllFields(
+      in: value, except: self.machine?.retiredFields ?? [], orEqualIn: droppable,
+      comparingValues: self.isReadingBack)
   }
 
   /// Reads a value that ``PayloadWriter/encode(_:)`` wrote as one line of text, which shows at most

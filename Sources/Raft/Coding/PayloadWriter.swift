@@ -82,6 +82,8 @@ public struct PayloadWriter: Sendable {
   /// Adds a value without reading it back; `false` if it cannot be encoded.
   mutating func append<Value: Encodable>(_ value: Value, depthMax: Int = .max) -> Bool {
     let start = self.buffer.count
+    // Most commands then need one allocation, instead of one for each doubling.
+    if start == 0 { self.buffer.reserveCapacity(480) }
     self.buffer.append(ItemLayout.version)
     do {
       let hasNewForms = try ItemWriter.append(

@@ -50,6 +50,14 @@ final class StateHasher {
     }
     if let text = Self.cast(value, to: String.self) { return self.hash(text: text) }
     if let number = Self.cast(value, to: Int.self) { return Self.hash(integer: number) }
+    return try self.hash(composite: value, in: parent, named: name)
+  }
+
+  // Not inlined, so that texts and numbers do not pay for the metadata of these types.
+  @inline(never)
+  private func hash<Value: Encodable>(
+    composite value: Value, in parent: HashFrame?, named name: String?
+  ) throws -> UInt64 {
     if let bytes = Self.cast(value, to: [UInt8].self) {
       return bytes.withUnsafeBytes(self.hash(bytes:))
     }
@@ -245,12 +253,14 @@ extension StateHasher {
   }
 
   fileprivate func hash<Key: Encodable, Value: Encodable>(
-    pairs: some Sequence<(key: Key, value: Value)>, in frame: HashFrame
+    pairs: some KeyedCollection<Key, Value>, in frame: HashFrame
   ) throws -> UInt64 {
     var sum: UInt64 = 1
-    for (key, value) in pairs {
+    var index = pairs.startIndex
+    _ = try pairs.visit(from: &index) { key, value in
       sum &+= Self.mix(
         try self.hash(key, in: frame, named: nil), try self.hash(value, in: frame, named: nil))
+      return true
     }
     return sum
   }

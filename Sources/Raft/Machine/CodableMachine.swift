@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 extension StateMachine where Command: Codable {
   /// Writes the command in the library's layout for `Codable` types; see <doc:StateMachines>.
   ///
@@ -25,14 +27,14 @@ extension StateMachine where Command: Codable {
 extension StateMachine where Self: Codable {
   /// Returns a copy of the machine, which is encoded while commands go on; a class is encoded at once.
   ///
-  /// The snapshot is abandoned unless it can be decoded whole, so the encoded state and a decoded
-  /// copy are briefly in memory together.
+  /// The snapshot is abandoned unless it can be decoded. The arrays, sets, dictionaries and sorted
+  /// maps of a copy are encoded, checked and written in pieces.
   public mutating func freeze() async throws -> any FrozenState {
     let origin = SnapshotOrigin(
       machineVersion: Self.version, initial: InitialStates.item(of: Self.self))
     guard Self.self is AnyObject.Type else {
       InitialStates.noteCopied(Self.self)
-      return CodableState.copied(self, origin)
+      return CodableState.copied(self, origin, InitialStates.current.get())
     }
     var writer = PayloadWriter()
     _ = writer.append(self)
@@ -46,10 +48,10 @@ extension StateMachine where Self: Codable {
   public mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
-    var reader = try await content.readToEnd()
-    var rest = reader
-    _ = try rest.item()
-    let origin = try? rest.decode(SnapshotOrigin.self)
+    var stored = RereadableSnapshot(behind: content)
+    var reader =
+      if let stored { try await stored.readToEnd(content) } else { try await content.readToEnd() }
+    let origin = try SnapshotOrigin(following: reader)
     let writerVersion = origin?.machineVersion ?? 1
     let initial = try origin?.initial.map { try ItemSource($0, $0.indices) }
     let isNewer = writerVersion > Self.version
@@ -63,7 +65,17 @@ extension StateMachine where Self: Codable {
         var copy = reader
         guard let bytes = try copy.item().adding(path, from: own) else { continue }
         reader = PayloadReader(bytes).rejectingUnknownFields(of: Self.self)
+        stored = nil
       }
+    }
+    if let stored {
+      let (count, checksFields) = (reader.count, reader.rejectsUnknownFields)
+      if let state = Self.decode(&reader, discardStep: stored.discardStep) {
+        self = state
+        return
+      }
+      reader = try await stored.reread(last: count)
+      if checksFields { reader = reader.rejectingUnknownFields(of: Self.self) }
     }
     // Each property takes another pass; a large dictionary must not take one for each element.
     var passes = 0
@@ -84,6 +96,14 @@ extension StateMachine where Self: Codable {
         reader = PayloadReader(bytes).rejectingUnknownFields(of: Self.self)
       }
     }
+  }
+
+  /// Decodes a state while the memory of its bytes is freed; `nil` if that fails for any reason.
+  private static func decode(_ reader: inout PayloadReader, discardStep: Int) -> Self? {
+    defer { reader = PayloadReader([]) }
+    guard let items = try? reader.item() else { return nil }
+    items.discardStep = discardStep
+    return try? reader.decode(Self.self, from: items)
   }
 
   /// The snapshot with this machine's value of a property; `nil` if it has none there.
@@ -118,30 +138,65 @@ private struct SnapshotOrigin: Codable {
   let initial: [UInt8]?
 }
 
+extension SnapshotOrigin {
+  init?(following state: PayloadReader) throws {
+    var rest = state
+    _ = try rest.item()
+    guard let origin = try? rest.decode(Self.self) else { return nil }
+    self = origin
+  }
+
+  func write(to writer: inout PayloadWriter) {
+    if self.machineVersion > 1 || self.initial != nil { writer.encode(self) }
+  }
+}
+
 /// A machine at one moment.
 private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
-  case copied(Machine, SnapshotOrigin)
+  case copied(Machine, SnapshotOrigin, InitialStates?)
   case encoded(PayloadWriter, SnapshotOrigin)
 
   func write(to sink: SnapshotSink) async throws {
-    try await sink.write { writer in
-      switch self {
-      case .copied(let machine, _): _ = writer.append(machine)
-      case .encoded(let encoded, _):
-        writer.buffer = try encoded.checked()
-        do {
-          if writer.writesReleasedForm { try writer.convertToReleasedForm(from: 0) }
-        } catch {
-          throw EncodingError.unwritable("\(Machine.self): \(error)")
-        }
-      }
-      writer.readBack(Machine.self, from: 0) {
-        try $0.rejectingUnknownFields(of: Machine.self).check(Machine.self)
-      }
-      switch self {
-      case .copied(_, let origin), .encoded(_, let origin):
-        if origin.machineVersion > 1 || origin.initial != nil { writer.encode(origin) }
+    var stream = SnapshotStream(to: sink, of: Machine.self)
+    guard case .copied(let machine, let origin, let states) = self,
+      states?.unstreamed.withLock({ $0.contains(ObjectIdentifier(Machine.self)) }) != true
+    else {
+      _ = try await stream.finish(with: self.content(for: sink))
+      return
+    }
+    var trailer = sink.makeWriter()
+    origin.write(to: &trailer)
+    do {
+      try await stream.write(machine, followedBy: trailer.checked())
+    } catch is SnapshotStream.Unsuitable {
+      let content = try self.content(for: sink)
+      states?.unstreamed.withLock { _ = $0.insert(ObjectIdentifier(Machine.self)) }
+      guard try await stream.finish(with: content) else {
+        throw EncodingError.unwritable(
+          "\(Machine.self) cannot be encoded in pieces; its next snapshot is encoded in memory")
       }
     }
+  }
+
+  /// The whole snapshot, which is read back.
+  private func content(for sink: SnapshotSink) throws -> [UInt8] {
+    var writer = sink.makeWriter()
+    switch self {
+    case .copied(let machine, _, _): _ = writer.append(machine)
+    case .encoded(let encoded, _):
+      writer.buffer = try encoded.checked()
+      do {
+        if writer.writesReleasedForm { try writer.convertToReleasedForm(from: 0) }
+      } catch {
+        throw EncodingError.unwritable("\(Machine.self): \(error)")
+      }
+    }
+    writer.readBack(Machine.self, from: 0) {
+      try $0.rejectingUnknownFields(of: Machine.self).check(Machine.self)
+    }
+    switch self {
+    case .copied(_, let origin, _), .encoded(_, let origin): origin.write(to: &writer)
+    }
+    return try writer.checked()
   }
 }

@@ -10,6 +10,8 @@ final class InitialStates: Sendable {
 
   private let items = Guarded<[ObjectIdentifier: [UInt8]]>([:])
   private let copied = Guarded<Set<ObjectIdentifier>>([])
+  /// The machines whose states have turned out to be encodable only as a whole.
+  let unstreamed = Guarded<Set<ObjectIdentifier>>([])
 
   /// Notes a machine that has applied nothing yet.
   static func note<Machine>(_ machine: Machine) {

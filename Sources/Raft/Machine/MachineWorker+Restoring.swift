@@ -46,7 +46,11 @@ extension MachineWorker {
     }
     do {
       try await self.initialStates.run {
-        try await self.machine.restore(from: snapshot.meta, reading: content)
+        try await RereadableSnapshot.current.withValue(
+          RereadableSnapshot(snapshot, reader: content)
+        ) {
+          try await self.machine.restore(from: snapshot.meta, reading: content)
+        }
       }
     } catch let error as StorageError {
       throw .storage(error)

@@ -1,6 +1,6 @@
 /// Reads parts of a snapshot's beginning, then the rest as any reader.
 package final class PiecewiseReader: SnapshotReader, @unchecked Sendable {
-  private let content: any SnapshotReader
+  let content: any SnapshotReader
   /// Bytes that were read ahead; used by one task at a time, as every reader.
   private var ahead: ArraySlice<UInt8> = []
 

@@ -3,6 +3,8 @@ public struct SnapshotSink: Sendable {
   private let writer: any SnapshotWriter
   /// Whether values are written so that the releases 971217d and 7dc0d24 can read them.
   package var writesReleasedForm = false
+  /// How many bytes are collected for one write.
+  package var pieceBytes = 1 << 16
 
   /// Creates a sink that passes the bytes to this writer.
   public init(_ writer: any SnapshotWriter) {
@@ -46,7 +48,7 @@ public struct SnapshotSink: Sendable {
     var payload = self.makeWriter()
     for element in elements {
       try body(&payload, element)
-      if payload.buffer.count >= Self.pieceBytes {
+      if payload.buffer.count >= self.pieceBytes {
         try await self.write(payload.checked())
         payload = self.makeWriter()
       }
@@ -60,8 +62,6 @@ public struct SnapshotSink: Sendable {
     writer.writesReleasedForm = self.writesReleasedForm
     return writer
   }
-
-  private static let pieceBytes = 1 << 16
 }
 
 extension SnapshotReader {

@@ -74,6 +74,49 @@ struct CodableMachineTests {
     try await check(SharedOwners()) { $0.servers }
   }
 
+  @Test("A node stores and restores a long state that can only be coded as a whole")
+  func unstreamedState() async throws {
+    struct Lenient: StateMachine, Codable {
+      var texts: [String] = []
+
+      mutating func apply(_ count: Int, in context: ApplyContext) {
+        self.texts = (0..<count).map { String(repeating: "\($0 % 10)", count: 4000) }
+      }
+
+      func encode(to encoder: any Encoder) throws {
+        struct Part: Codable {
+          let text: String?
+          func encode(to encoder: any Encoder) throws {
+            guard let text = self.text else { throw CancellationError() }
+            try ["text": text].encode(to: encoder)
+          }
+        }
+        var map = encoder.container(keyedBy: CodingTrial.Key.self)
+        // The error comes after pieces were written, and the constant is never read.
+        try? map.encode(self.texts.map(Part.init) + [Part(text: nil)], forKey: "dropped")
+        try map.encode(self.texts, forKey: "texts")
+        try map.encode(1, forKey: "constant")
+      }
+    }
+    let (log, snapshots) = (MemoryLogStore(), MemorySnapshotStore())
+    var texts: [String] = []
+    try await self.lead(Lenient(), log, snapshots) { node in
+      try await node.write(300)
+      texts = try await node.read { $0.texts }
+      let index = try await node.writeBarrier().index
+      repeat {
+        try Task.checkCancellation()
+        node.triggers.buildSnapshot()
+      } while (try? await node.wait(for: .snapshot(atLeast: index), within: .milliseconds(50)))
+        == nil
+    }
+    try await self.lead(Lenient(), log, snapshots) { node in
+      let restored = try await node.read { $0.texts }
+      let isEqual = restored == texts
+      #expect(isEqual && texts.count == 300)
+    }
+  }
+
   @Test("A command that cannot be encoded is refused, alone and among others")
   func refusals() async throws {
     struct Picky: StateMachine, Codable {
