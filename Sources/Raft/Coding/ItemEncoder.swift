@@ -97,8 +97,8 @@ extension ItemEncoder: SingleValueEncodingContainer {
     if self.items.depth(at: self.place) > ItemLayout.depthMax, Value.self is AnyObject.Type {
       return try self.object(value)
     }
-    if let parts = self.items.parts, self.items.canDefer(at: self.place, to: parts),
-      let collection = parts.collectionType(Value.self)
+    if let parts = self.items.parts, !(parts.isBatch && self.place.slot == 0),
+      let collection = parts.collectionType(Value.self), self.items.canDefer(at: self.place)
     {
       return try collection.encode(value, to: self, deferringTo: parts)
     }

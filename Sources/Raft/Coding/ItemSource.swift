@@ -13,7 +13,7 @@ final class ItemSource {
   private let ends: [Int: Int]
   /// The lengths of long arrays that were counted; a type may ask at each element.
   private var counts: [Int: Int] = [:]
-  /// For each depth, the element that is being read: the position of its key, or its inverted index.
+  /// For each depth, the current element: the position of its key, or its inverted index.
   @exclusivity(unchecked) private var keys = InlineNumbers()
   /// A bit for each byte, set where an element starts that was read, if reads are tracked.
   @exclusivity(unchecked) private var reads = InlineNumbers()
@@ -194,7 +194,7 @@ final class ItemSource {
   /// The text with these bytes; `nil` unless they are UTF-8.
   func text(in range: Range<Int>) -> String? {
     self.bytes.withUnsafeBufferPointer {
-      // `String(validating:)` costs three times as much. Only invalid bytes are changed by a repair.
+      // `String(validating:)` costs three times as much. A repair changes only invalid bytes.
       let bytes = UnsafeBufferPointer(rebasing: $0[range])
       var text = String(decoding: bytes, as: UTF8.self)
       let isValid = text.withUTF8 {

@@ -247,16 +247,15 @@ final class ItemWriter {
   // MARK: Deferred collections
 
   /// Whether the value at this place has no bytes yet, so that a placeholder can stand for it.
-  func canDefer(at place: Place, to parts: DeferredParts) -> Bool {
+  func canDefer(at place: Place) -> Bool {
     guard self.exists(place), place.slot == self.innermost, place.slot == self.slots.count - 1,
       place.slot >= self.frame.base, self.frame.isInOrder
     else { return false }
     return self.slots[place.slot].content == .nothing
       && self.slots[place.slot].depth <= DeferredParts.depthMax
-      && !(parts.isBatch && place.slot == 0)
   }
 
-  /// Removes the container that was begun at `start`, in a place that ``canDefer(at:to:)`` allowed.
+  /// Removes the container that was begun at `start`, in a place that ``canDefer(at:)`` allowed.
   func removeContainer(at place: Place, from start: Int) {
     self.bytes.removeLast(self.bytes.count - start)
     self.slots.removeLast(self.slots.count - place.slot - 1)

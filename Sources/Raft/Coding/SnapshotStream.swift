@@ -1,8 +1,8 @@
 /// Writes the bytes of ``PayloadWriter/encode(_:)`` for a state, a few tens of kilobytes at a time.
 ///
 /// The state is encoded with placeholders for its long collections (``DeferredParts``), and each of
-/// those in batches, which can have placeholders again. Each such item is read back before it is
-/// written. No call of `Codable` code is open while the store is awaited, so no thread waits.
+/// those in batches, which can have placeholders again. Each such item is read back after its
+/// parts. No call of `Codable` code is open while the store is awaited, so no thread waits.
 ///
 /// The stream rejects nothing by itself: after ``Unsuitable``, the caller encodes and checks the
 /// state as a whole, and passes the result to ``finish(with:)``.
@@ -28,8 +28,9 @@ package struct SnapshotStream {
     async throws
   {
     let parts = DeferredParts(byteLimit: self.batchBytes)
-    let item = try self.encode(state, parts, readAs: State.self)
+    let item = try self.encode(state, parts)
     try await self.write(item, item.indices, parts)
+    try self.readBack(State.self, item, parts)
     try await self.add(trailer[...])
     if !self.pending.isEmpty { try await self.sink.write(self.pending) }
   }
@@ -49,10 +50,9 @@ package struct SnapshotStream {
     return true
   }
 
-  /// The layout's version and the item of a value, which is read back unless `type` is `nil`.
-  private func encode<Read: Decodable>(
-    _ value: some Encodable, _ parts: DeferredParts, readAs type: Read.Type?
-  ) throws(Unsuitable) -> [UInt8] {
+  /// The layout's version and the item of a value.
+  private func encode(_ value: some Encodable, _ parts: DeferredParts) throws(Unsuitable) -> [UInt8]
+  {
     var bytes = [ItemLayout.version]
     if parts.isBatch { bytes.reserveCapacity(parts.byteLimit + parts.byteLimit / 8) }
     do {
@@ -62,7 +62,18 @@ package struct SnapshotStream {
         let item = try ItemSource(bytes, 1..<bytes.count).releasedForm(depth: parts.path.count)
         bytes = [ItemLayout.version] + item
       }
-      guard let type else { return bytes }
+    } catch {
+      throw Unsuitable()
+    }
+    // Reading back lends a collection to an `init(from:)`, which could change the state's objects.
+    if parts.isBatch, parts.hasObjects { throw Unsuitable() }
+    return bytes
+  }
+
+  private func readBack(_ type: (some Decodable).Type, _ bytes: [UInt8], _ parts: DeferredParts)
+    throws(Unsuitable)
+  {
+    do {
       try CodingStack.run(CodingStack.writing) {
         var reader = PayloadReader(bytes, bytes.indices, isReadingBack: true)
           .rejectingUnknownFields(of: self.machine)
@@ -74,7 +85,6 @@ package struct SnapshotStream {
       throw Unsuitable()
     }
     guard parts.all.allSatisfy(\.isRead) else { throw Unsuitable() }
-    return bytes
   }
 
   /// Writes a range of what `encode` has returned, with the collections for its placeholders.
@@ -122,12 +132,13 @@ package struct SnapshotStream {
       let parts = DeferredParts(
         byteLimit: self.batchBytes, path: part.path, firstIndex: batch.endIndex, isBatch: true)
       batch.start = batch.rest
-      let item = try self.encode(batch, parts, readAs: Elements.isPlain ? nil : Elements.self)
+      let item = try self.encode(batch, parts)
       // The elements may depend on a context that the `encode(to:)` around them had set up.
       guard parts.firstIndex > 0 || batch.fingerprint == part.fingerprint else {
         throw Unsuitable()
       }
       try await self.write(item, 2..<(item.count - 1), parts)
+      if !Elements.isPlain { try self.readBack(Elements.self, item, parts) }
     } while batch.isFull
     try await self.add([ItemLayout.end])
   }

@@ -306,6 +306,24 @@ struct StreamedSnapshotTests {
     #expect(String(describing: error).contains("in pieces"))
   }
 
+  @Test("Reading back never changes the objects of the state")
+  func objects() async throws {
+    final class Child: Codable, @unchecked Sendable { var adoptions = 0 }
+    struct Parent: Codable {
+      var children = [Child?](repeating: nil, count: 300) + [Child()]
+      init() {}
+      init(from decoder: any Decoder) throws {
+        self.children = try decoder.container(keyedBy: CodingKeys.self)
+          .decode([Child?].self, forKey: .children)
+        for child in self.children { child?.adoptions += 1 }
+      }
+    }
+    let parent = Parent()
+    let bytes = try await self.written(parent)
+    #expect(parent.children[300]?.adoptions == 0)
+    #expect(try bytes == CodingTrial.bytes(Register(value: parent)))
+  }
+
   @Test("A long state is decoded once while its pages are freed, and errors keep their paths")
   func discarding() async throws {
     struct Record: Codable, Equatable { var id: Counted, text: String }
