@@ -39,6 +39,8 @@ public final class HTTPServer: Sendable {
     /// It can be the server's own loop. Then responses need no change of threads, but long
     /// computations in handlers delay all connections.
     public var handlerExecutor: (any TaskExecutor)?
+    /// Which requests are handled in batches, and how; `nil`, the default, for none.
+    public var batching: Batching?
     /// How much the server does at once.
     public var load = LoadLimits()
     /// Decides about each request before its body is read; `nil`, the default, accepts all.

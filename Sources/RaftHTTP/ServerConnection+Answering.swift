@@ -30,6 +30,20 @@ extension ServerConnection {
   func handle(_ request: HTTPRequest, _ use: Admission.Use) {
     self.core.statistics.requests += 1
     self.deadline?.move(to: self.core.configuration.handlerTimeout)
+    guard let batching = self.core.configuration.batching, batching.includes(request) else {
+      return self.callHandler(request, use)
+    }
+    if self.core.batch == nil { self.core.batch = RequestBatch(of: self.core, batching) }
+    self.core.batch?.add(request, use, from: self)
+  }
+
+  /// Whether the request with this number is still open.
+  func awaitsResponse(to number: Int) -> Bool {
+    self.phase.isResponding && number == self.requestNumber
+  }
+
+  /// Starts the task of the present request.
+  func callHandler(_ request: HTTPRequest, _ use: Admission.Use) {
     let number = self.requestNumber
     let handler = request.method == .head ? self.headHandler : self.core.handler
     let answer = Answer(LoopConfined(self, to: self.core.loop), number, use, handler)
@@ -48,7 +62,7 @@ extension ServerConnection {
     } else {
       task = Task { [request] in await answer.make(to: request) }
     }
-    if self.phase.isResponding, self.requestNumber == number { self.task = task }
+    if self.awaitsResponse(to: number) { self.task = task }
   }
 
   /// Changes the protocol of the connection, or sends the refusal.
@@ -102,7 +116,7 @@ extension ServerConnection {
   }
 
   func answer(_ response: HTTPResponse, to number: Int) {
-    guard self.phase.isResponding, number == self.requestNumber else { return }
+    guard self.awaitsResponse(to: number) else { return }
     self.task = nil
     self.send(response)
     guard !self.phase.isClosing, !self.isParsing else { return }

@@ -74,7 +74,8 @@ final class ServerConnection: ConnectionHandler {
     self.load.waitsSince = self.core.nextMoment()
     self.connection.timeouts = ConnectionTimeouts(write: self.core.configuration.writeTimeout)
     if !self.core.configuration.isForPeers { self.connection.writeLimit = Self.mostUnsent }
-    let deadline = MovingDeadline(on: self.core.loop) { [weak self] in self?.deadlineReached() }
+    // Only this object keeps the deadline. A weak reference would slow down each retain and release.
+    let deadline = MovingDeadline(on: self.core.loop) { [unowned self] in self.deadlineReached() }
     self.deadline = deadline
     deadline.move(to: self.core.configuration.idleTimeout)
   }

@@ -6,6 +6,8 @@ final class ServerCore {
   let configuration: HTTPServer.Configuration
   let handler: HTTPServer.Handler
   let admission: Admission
+  /// The requests of this turn that are handled together.
+  var batch: RequestBatch?
   var statistics = HTTPServer.Statistics()
   private(set) var isDraining = false
   private var dateLine = DateLine()

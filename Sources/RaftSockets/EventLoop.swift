@@ -88,7 +88,8 @@ public final class EventLoop: Sendable {
       body(&inbox)
       guard inbox.isSleeping else { return .leave }
       inbox.isSleeping = false
-      return .wake
+      // The loop's own thread looks at the inbox before it waits again.
+      return self.isCurrent ? .leave : .wake
     }
     switch step {
     case .ended: return .stopped

@@ -28,6 +28,8 @@ package struct Announcement: Sendable {
 /// What a program adds to its server.
 package struct HostedService: Sendable {
   fileprivate let respond: @Sendable (HTTPRequest) async -> HTTPResponse
+  /// Responds to the requests that ``ServerHost/isBatched`` selects.
+  package var respondToBatch: (@Sendable ([HTTPRequest]) async -> [HTTPResponse?])?
   /// Work beside the node; the server stops when the first of them ends.
   package var tasks: [@Sendable () async throws -> Void] = []
   /// Called before the API port is drained.
@@ -53,6 +55,8 @@ package struct ServerHost: Sendable {
   package let security: SecurityOptions.Parts
   /// The longest time for a write that the service forwards; `nil` if it forwards none.
   package var forwardTimeout: Duration?
+  /// Which requests go to ``HostedService/respondToBatch``; `nil` for none.
+  package var isBatched: (@Sendable (HTTPRequest) -> Bool)?
   private let options: any HostOptions
 
   /// The least time that requests in flight get when the server stops.
@@ -105,7 +109,7 @@ package struct ServerHost: Sendable {
     let port: HTTPServer
     do {
       port = try await HTTPServer.bind(
-        to: self.options.api.listening, on: loop, self.portSettings(on: loop)
+        to: self.options.api.listening, on: loop, self.portSettings(on: loop, for: started)
       ) { request in
         guard !Self.isProbe(request) else { return await Self.probe(server, request) }
         return await started.current?.respond(request) ?? .text("not ready\n", .serviceUnavailable)
@@ -145,8 +149,15 @@ package struct ServerHost: Sendable {
     if let failure = failure.current { throw failure }
   }
 
-  private func portSettings(on loop: EventLoop) -> HTTPServer.Configuration {
+  private func portSettings(on loop: EventLoop, for service: Promise<HostedService>)
+    -> HTTPServer.Configuration
+  {
     var api = self.api
+    api.batching = self.isBatched.map { isBatched in
+      HTTPServer.Batching(includes: isBatched) { requests in
+        await service.current?.respondToBatch?(requests) ?? requests.map { _ in nil }
+      }
+    }
     api.security = self.security.connections
     if self.loop == nil { api.handlerExecutor = loop }
     if let screen = api.screen {

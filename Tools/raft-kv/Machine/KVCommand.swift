@@ -104,5 +104,10 @@ extension KVCommand: JSONShape {
   }
 
   /// The command as compact JSON: the form in which the log keeps it.
-  var bytes: [UInt8] { self.jsonBytes() }
+  var bytes: [UInt8] {
+    guard case .set(let key, let value) = self else { return self.jsonBytes() }
+    var writer = JSONWriter(capacity: 32 + key.text.utf8.count + value.utf8.count)
+    self.write(to: &writer)
+    return writer.finish()
+  }
 }

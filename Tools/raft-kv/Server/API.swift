@@ -361,6 +361,8 @@ struct API: Sendable {
   static func response(_ value: some JSONShape, size: Int = 0) -> HTTPResponse {
     var writer = JSONWriter(capacity: 512 + size)
     writer.write(value)
-    return HTTPResponse(headers: ["Content-Type": "application/json"], body: writer.finish())
+    return HTTPResponse(headers: Self.jsonHeaders, body: writer.finish())
   }
+
+  private static let jsonHeaders: HTTPHeaders = ["Content-Type": "application/json"]
 }

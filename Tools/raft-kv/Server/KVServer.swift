@@ -51,6 +51,7 @@ struct KVServer: Sendable {
         bootstrap: PendingBootstrap(in: self.options.data),
         portStatistics: { [weak port] in await port?.statistics })
       var service = HostedService { await api.answer($0) }
+      service.respondToBatch = { await api.answer(batch: $0) }
       service.tasks.append {
         if !api.formsCluster { await api.bootstrap.resume(on: server) }
         async let _: Void = self.rejoin(server, as: member, over: http)
@@ -78,11 +79,12 @@ struct KVServer: Sendable {
     host.settings.transport.messageBytesMax = max(
       host.settings.transport.messageBytesMax, requestBytesMax / 3 * 4)
     host.api.screen = host.security.access?.screen(needing: API.right)
+    if !self.options.forwardsWrites, self.options.quota == nil { host.isBatched = API.isBatched }
     host.api.limits.bodyBytes = requestBytesMax
     // More than writes in flight, so that clients can read, and learn that writes are rejected.
     host.api.connections = max(4096, 2 * self.options.writesMax)
     host.api.load.requests = self.options.writesMax
-    host.api.load.isCounted = { $0.target.hasPrefix("/write") }
+    host.api.load.isCounted = { $0.target.utf8.starts(with: "/write".utf8) }
     host.api.load.bodyBytes = Self.bodyBytesMax
     host.api.load.refusal = API.response(Envelope<JSON, WriteError>.failure(.overloaded))
     host.api.load.refusal.status = .serviceUnavailable
