@@ -35,7 +35,10 @@ public struct ServerOptions: Sendable {
   /// What clients and operators need to know of the server, such as an address for clients.
   public var metadata: [String: String] = [:]
   /// The node's timeouts, limits and policies.
-  public var configuration = Configuration()
+  ///
+  /// The default timeouts also suit servers on different continents: elections start after 1 to 2 s
+  /// without a leader, and reads and appends may take 1 s.
+  public var configuration = Configuration().forServers
   /// The encryption and the limits of connections between servers.
   public var transport = TCPTransport.Configuration()
   /// Wraps the transport, for example to count messages or to inject faults.
@@ -73,7 +76,7 @@ public struct ServerOptions: Sendable {
     self.init(address: address)
     self.advertisedAddress = advertised
     self.metadata = metadata
-    self.configuration = configuration
+    self.configuration = configuration.forServers
     self.transport.security = security
     self.transport.log = log
     self.logger = logger ?? .standardError(level: .warning)
@@ -153,5 +156,20 @@ public struct ServerOptions: Sendable {
           + "reach this server as 'advertising', or as ServerOptions.advertisedAddress")
     }
     return address
+  }
+}
+
+extension Configuration {
+  /// The same with the timeouts of a server, unless the application has chosen any for elections.
+  fileprivate var forServers: Configuration {
+    let defaults = Configuration()
+    guard self.electionTimeoutMin == defaults.electionTimeoutMin,
+      self.electionTimeoutMax == defaults.electionTimeoutMax
+    else { return self }
+    var server = self
+    (server.electionTimeoutMin, server.electionTimeoutMax) = (.seconds(1), .seconds(2))
+    if self.readTimeout == defaults.readTimeout { server.readTimeout = .seconds(1) }
+    if self.appendTimeout == defaults.appendTimeout { server.appendTimeout = .seconds(1) }
+    return server
   }
 }

@@ -90,23 +90,19 @@ final class PeerLink: Sendable {
             ? .input(.peerFailed(.unreadable, append.sent)) : .stop(.storage(error)))
         return
       }
-      if let last = entries.last?.last {
-        core.post(
-          .input(
-            .appendSent(through: last, byteCount: entries.memoryByteCount, append.sent)))
-      }
     }
     let request = AppendRequest(
       contact: append.contact, header: append.header, entries: entries)
-    if let stream = self.stream {
-      stream(request, AppendReply(to: core, append.sent))
-    } else {
-      await self.exchange(request, append.sent, core)
+    // The size lets the core send the next append, which must not overtake this one.
+    self.stream?(request, AppendReply(to: core, append.sent))
+    if append.entries.isEmpty, let last = entries.last?.last {
+      core.post(.input(.appendSent(through: last, byteCount: entries.memoryByteCount, append.sent)))
     }
+    if self.stream == nil { await self.exchange(request, append.sent, core) }
   }
 
   private func exchange(_ request: AppendRequest, _ sent: Sent, _ core: RaftCore) async {
-    let reply = AppendReply(to: core, sent)
+    let reply = AppendReply(to: core, sent).withoutOverlap
     do {
       let response = try await self.connection.append(
         request, within: core.configuration.appendTimeout)

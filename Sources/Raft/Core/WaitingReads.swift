@@ -21,7 +21,8 @@ struct WaitingReads {
 
   /// Reads that no question serves yet.
   private var unasked: [CurrentRead] = []
-  private var question: Question?
+  /// The questions under way, oldest first; all go to the same leadership.
+  private var questions: [Question] = []
   private var granted: [Granted] = []
   /// The leadership that gave no position, and until when it is not asked again.
   private var pause: (leadership: LeaderID, end: Instant)?
@@ -30,15 +31,17 @@ struct WaitingReads {
   /// No read ends before this moment.
   private var firstEnd = Instant.distantFuture
   private var questionCount: UInt64 = 0
+  /// When the next question is due, if only those under way hold it back.
+  private var nextQuestion = Instant.distantFuture
 
-  var isEmpty: Bool { self.unasked.isEmpty && self.question == nil && self.granted.isEmpty }
+  var isEmpty: Bool { self.unasked.isEmpty && self.questions.isEmpty && self.granted.isEmpty }
 
   /// When there is something to do even if nothing happens; later than the last call of
   /// ``takeExpired(at:lookingAgain:)``.
   var deadline: Instant {
     guard !self.isEmpty else { return .distantFuture }
-    guard let pause = self.pause, !self.unasked.isEmpty else { return self.firstEnd }
-    return min(self.firstEnd, pause.end)
+    guard !self.unasked.isEmpty else { return self.firstEnd }
+    return min(self.firstEnd, self.pause?.end ?? .distantFuture, self.nextQuestion)
   }
 
   mutating func add(_ read: CurrentRead) {
@@ -51,33 +54,40 @@ struct WaitingReads {
   /// Begins a question to this leadership for all reads that wait now; `nil` if there is none to
   /// ask.
   ///
-  /// Only one is under way at a time. One to another leadership is given up: the next one serves
-  /// its reads.
+  /// Questions overlap only if the answer takes long. Those to another leadership are given up: the
+  /// next one serves their reads.
   mutating func ask(_ leadership: LeaderID, at now: Instant) -> Question? {
-    if let question = self.question {
-      guard question.leadership != leadership else { return nil }
+    if let oldest = self.questions.first, oldest.leadership != leadership {
       self.unasked = self.takeUnserved()
     }
     guard !self.unasked.isEmpty, self.pause?.leadership != leadership else { return nil }
+    if let oldest = self.questions.first, let newest = self.questions.last {
+      let due = PeerPath.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
+      guard due <= now else {
+        self.nextQuestion = due
+        return nil
+      }
+    }
     self.questionCount += 1
     let question = Question(
-      number: self.questionCount, leadership: leadership, sentAt: now, reads: self.takeUnserved())
-    self.question = question
+      number: self.questionCount, leadership: leadership, sentAt: now,
+      reads: exchange(&self.unasked, with: []))
+    self.questions.append(question)
     return question
   }
 
-  /// Removes the reads without a position, and gives up the question under way.
+  /// Removes the reads without a position, and gives up the questions under way.
   mutating func takeUnserved() -> [CurrentRead] {
     defer {
-      self.question = nil
+      self.questions = []
       self.unasked = []
     }
-    return (self.question?.reads ?? []) + self.unasked
+    return self.questions.flatMap(\.reads) + self.unasked
   }
 
   /// Ends the question with this number; `nil` if it was given up.
   mutating func takeQuestion(_ number: UInt64) -> Question? {
-    self.question?.number == number ? self.question.take() : nil
+    self.questions.firstIndex { $0.number == number }.map { self.questions.remove(at: $0) }
   }
 
   /// Lets the next question serve the reads of one that got no position.
@@ -117,16 +127,19 @@ struct WaitingReads {
   ///   they are looked at again at this moment, when it may lead no more.
   mutating func takeExpired(at now: Instant, lookingAgain next: Instant?) -> [CurrentRead] {
     if let pause = self.pause, pause.end <= now { self.pause = nil }
+    self.nextQuestion = .distantFuture
     guard self.firstEnd <= now else { return [] }
     var expired = self.unasked.take { $0.deadline <= now }
-    expired += self.question?.reads.take { $0.deadline <= now } ?? []
+    for place in self.questions.indices {
+      expired += self.questions[place].reads.take { $0.deadline <= now }
+    }
     if next == nil {
       for place in self.granted.indices {
         expired += self.granted[place].reads.take { $0.deadline <= now }
       }
       self.granted.removeAll { $0.reads.isEmpty }
     }
-    let ends = [self.unasked, self.question?.reads ?? []] + self.granted.map(\.reads)
+    let ends = [self.unasked] + self.questions.map(\.reads) + self.granted.map(\.reads)
     self.firstEnd = ends.joined().map(\.deadline).min() ?? .distantFuture
     if let next { self.firstEnd = max(self.firstEnd, next) }
     return expired

@@ -13,6 +13,37 @@ package struct PiecePatience: Sendable {
   var pause = Duration.milliseconds(200)
 }
 
+/// The size of the next piece of a snapshot.
+///
+/// Each piece waits for its answer, so pieces grow while the round trip is most of their time, and
+/// shrink if the bandwidth is too low for their time limit.
+package struct PieceSize {
+  /// Short enough for a near peer's memory and thread, long enough to make the overhead small.
+  private static let usual = 1 << 20
+  private static let bounds = (64 << 10)...(8 << 20)
+
+  package private(set) var byteCount: Int
+  private let limit: Int
+  private var fastest = Duration.seconds(Int32.max)
+
+  package init(atMost limit: Int) {
+    self.limit = min(limit, Self.bounds.upperBound)
+    self.byteCount = min(limit, Self.usual)
+  }
+
+  /// Notes how long a piece of the present size took.
+  package mutating func took(_ time: Duration) {
+    self.fastest = min(self.fastest, time)
+    if time > .seconds(2) {
+      self.byteCount = min(self.limit, max(Self.bounds.lowerBound, self.byteCount / 2))
+    } else if time < .seconds(1),
+      self.byteCount < Self.usual || self.fastest > .milliseconds(10) && time < self.fastest * 3
+    {
+      self.byteCount = min(self.limit, self.byteCount * 2)
+    }
+  }
+}
+
 /// Sends snapshots in pieces over any kind of connection.
 package struct SnapshotSender: Sendable {
   /// Sends one piece and waits for its answer.
@@ -40,11 +71,12 @@ package struct SnapshotSender: Sendable {
     _ exchange: Exchange
   ) async throws(TransportError) -> SnapshotResponse {
     var content = SnapshotContent(request.content)
+    var size = PieceSize(atMost: bytesMax)
     while true {
       let offset = content.offset
       let piece = PieceBody(
         vote: request.vote, snapshot: request.snapshot, offset: offset,
-        content: try await content.next(byteCount: bytesMax))
+        content: try await content.next(byteCount: size.byteCount))
       guard !piece.content.isEmpty || request.snapshot.byteCount == 0,
         piece.end <= request.snapshot.byteCount
       else {
@@ -52,6 +84,8 @@ package struct SnapshotSender: Sendable {
           "the snapshot does not have the stated \(request.snapshot.byteCount) bytes")
       }
       try await self.pace.wait(for: piece.content.count, until: deadline)
+      let start = ContinuousClock.now
+      defer { size.took(.now - start) }
       switch try await self.deliver(piece, deadline, exchange) {
       case .done(let response):
         return response

@@ -115,7 +115,7 @@ public struct AppendReply: Sendable {
   /// The core that sent the append; with it, a reply needs no closure, which would be allocated
   /// each time.
   private let core: RaftCore?
-  private let sent: Sent?
+  private var sent: Sent?
   /// The closure of any other reply.
   private let report: (@Sendable (Result<AppendResponse, TransportError>) -> Void)?
 
@@ -132,6 +132,13 @@ public struct AppendReply: Sendable {
     self.core = nil
     self.sent = nil
     self.report = report
+  }
+
+  /// The same reply for a connection that sends the next append only after this one's response.
+  package var withoutOverlap: AppendReply {
+    var reply = self
+    reply.sent?.overlaps = false
+    return reply
   }
 
   /// Reports the peer's response, or why there is none.

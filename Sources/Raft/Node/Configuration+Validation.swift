@@ -60,7 +60,7 @@ extension Configuration {
     try Self.require(self.appendEntriesMax >= 1, "appendEntriesMax", "at least 1")
     try Self.require(self.appendBytesMax >= 1, "appendBytesMax", "at least 1")
     try Self.require(
-      (1...4096).contains(self.appendWindow), "appendWindow", "between 1 and 4096")
+      (0...4096).contains(self.appendWindow), "appendWindow", "between 0 and 4096")
     try Self.require(self.inflightBytesMax >= 1, "inflightBytesMax", "at least 1")
     try Self.require(self.appendTimeout > .zero, "appendTimeout", "longer than zero")
     try Self.require(self.snapshotTimeout > .zero, "snapshotTimeout", "longer than zero")

@@ -75,8 +75,12 @@ public struct Configuration: Hashable, Sendable {
   ///
   /// An append can always carry one entry, whatever its size.
   public var appendBytesMax = 1 << 20
-  /// How many appends to one peer may wait for their responses; default 1, at most 4096.
-  public var appendWindow = 1
+  /// How many appends to one peer may wait for their responses; at most 4096, or 0, the default, to
+  /// adapt to each peer's round trip and bandwidth.
+  ///
+  /// A near peer then gets one append at a time, and a far one up to 512. A connection that is not
+  /// ``AppendStreaming`` always gets one.
+  public var appendWindow = 0
   /// How many unacknowledged bytes of entries a leader sends to one peer before it waits; default
   /// 16 MiB.
   ///

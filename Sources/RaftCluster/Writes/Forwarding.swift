@@ -58,6 +58,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
             self.outbox.settle(batch.number, serials, rejection: await self.send(batch, serials))
           }
         }
+        if let due = self.outbox.takeAlarm() { group.addTask { await self.outbox.ring(at: due) } }
       }
       group.cancelAll()
     }

@@ -30,13 +30,25 @@ final class Outbox: Sendable {
     var isAlone = false
   }
 
+  /// A batch without a reply.
+  private struct Flight {
+    let number: UInt64
+    let sentAt: Instant
+    let bytes: Int
+    /// The bytes that were in flight before it.
+    let bytesAhead: Int
+  }
+
   private struct State {
     var writes = SortedMap<UInt64, Write>()
     var queue = SortedMap<UInt64, Void>()
     var bytes = 0
     /// The leadership to which batches go, and its batches that have no reply yet.
     var leadership: LeaderID?
-    var inFlight: [UInt64] = []
+    var inFlight: [Flight] = []
+    var path = PeerPath()
+    /// Whether the sender waits for the moment at which a small batch is due.
+    var hasAlarm = false
     var lastBatch: UInt64 = 0
     /// All entries of leaderships before this one are applied.
     var reached = Vote.initial.leader
@@ -49,11 +61,21 @@ final class Outbox: Sendable {
     var allowsState = false
     var closed: String?
 
-    /// Whether to send now: the more batches are in flight, the larger the next must be.
-    var hasBatch: Bool {
-      self.inFlight.count < Outbox.inFlightMax
-        && self.queue.count > 4 * self.inFlight.count
+    var bytesInFlight: Int { self.inFlight.reduce(0) { $0 + $1.bytes } }
+
+    /// When the next batch may leave: at once if it is large, measured by the batches in flight.
+    var due: Instant? {
+      guard !self.queue.isEmpty, !self.isBackingOff, self.inFlight.count < Outbox.inFlightMax,
+        self.bytesInFlight < self.path.byteLimit
+      else { return nil }
+      guard self.queue.count <= 4 * self.inFlight.count, let oldest = self.inFlight.first,
+        let newest = self.inFlight.last
+      else { return Outbox.atOnce }
+      return PeerPath.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
     }
+
+    /// Whether the sender has a batch to take, or an alarm to set.
+    var needsSender: Bool { self.due.map { $0 == Outbox.atOnce || !self.hasAlarm } ?? false }
 
     mutating func end(_ serial: UInt64, with outcome: Outcome) {
       guard let write = self.writes.removeValue(forKey: serial) else { return }
@@ -85,7 +107,8 @@ final class Outbox: Sendable {
   /// How long a write still waits when its task is cancelled, or a snapshot may have hidden it.
   private static let grace: Duration = .seconds(1)
   private static let writesMax = 1 << 16
-  private static let inFlightMax = 8
+  private static let inFlightMax = 32
+  private static let atOnce = Instant(nanoseconds: .min)
   private static let batchBytesMax = 1 << 18
 
   let origin: UInt64
@@ -143,11 +166,11 @@ final class Outbox: Sendable {
       guard state.writes.count < Self.writesMax, write.bytes.count <= self.bytesMax - state.bytes
       else { throw ClusterError(WriteError.overloaded) }
       state.writes[serial] = write
-      let hadBatch = state.hasBatch
+      let neededSender = state.needsSender
       state.queue[serial] = ()
       state.bytes += write.bytes.count
       state.earliest = min(state.earliest, write.deadline)
-      return (state.hasBatch && !hadBatch, exchange(&state.isTicking, with: true))
+      return (!neededSender && state.needsSender, exchange(&state.isTicking, with: true))
     }
     if isFirst { self.waker.yield() }
     guard !wasTicking else { return }
@@ -187,7 +210,7 @@ final class Outbox: Sendable {
   }
 
   private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
-    let (value, hasQueued) = self.state.withLock { (body(&$0), $0.hasBatch) }
+    let (value, hasQueued) = self.state.withLock { (body(&$0), $0.needsSender) }
     if hasQueued { self.waker.yield() }
     return value
   }
@@ -197,21 +220,22 @@ final class Outbox: Sendable {
   /// Sends further batches to this leadership.
   func follow(_ leadership: LeaderID?) {
     self.update { state in
-      (state.leadership, state.inFlight) = (leadership, [])
+      (state.leadership, state.inFlight, state.path) = (leadership, [], PeerPath())
       (state.obstacle, state.isBackingOff) = (nil, false)
     }
   }
 
   /// Takes queued writes, if they can be sent now.
   func nextBatch() -> (batch: ForwardedBatch, serials: [UInt64])? {
-    self.state.withLock { state in
-      guard let leadership = state.leadership, leadership >= state.reached, !state.isBackingOff,
-        state.hasBatch
+    let now = self.clock.now()
+    return self.state.withLock { state in
+      guard let leadership = state.leadership, leadership >= state.reached, let due = state.due,
+        due <= now
       else { return nil }
       let number = state.lastBatch + 1
       var batch = ForwardedBatch(
         leadership: leadership, origin: self.origin, number: number,
-        oldest: state.inFlight.first ?? number)
+        oldest: state.inFlight.first?.number ?? number)
       var (serials, bytes): ([UInt64], Int) = ([], 0)
       while let serial = state.queue.first?.key, let write = state.writes[serial] {
         guard state.allowsState || !write.needsState else {
@@ -228,15 +252,36 @@ final class Outbox: Sendable {
       }
       guard !serials.isEmpty else { return nil }
       state.lastBatch = number
-      state.inFlight.append(number)
+      state.inFlight.append(
+        Flight(
+          number: number, sentAt: now, bytes: batch.envelopes.reduce(0) { $0 + $1.count },
+          bytesAhead: state.bytesInFlight))
       return (batch, serials)
     }
+  }
+
+  /// When queued writes that wait for company are due; the caller must ``ring(at:)`` then.
+  func takeAlarm() -> Instant? {
+    self.state.withLock { state in
+      guard !state.hasAlarm, let leadership = state.leadership, leadership >= state.reached,
+        let due = state.due, due != Self.atOnce
+      else { return nil }
+      state.hasAlarm = true
+      return due
+    }
+  }
+
+  /// Waits for this moment, and then wakes the sender.
+  func ring(at due: Instant) async {
+    await self.clock.sleep(
+      for: .nanoseconds(max(0, due.nanoseconds - self.clock.now().nanoseconds)))
+    self.update { $0.hasAlarm = false }
   }
 
   /// Notes why a batch has no reply, and returns whether it is worth sending again.
   func shouldResend(_ number: UInt64, _ serials: [UInt64], after obstacle: String) -> Bool {
     self.state.withLock { state in
-      guard state.inFlight.contains(number) else { return false }
+      guard state.inFlight.contains(where: { $0.number == number }) else { return false }
       state.obstacle = obstacle
       return serials.contains { state.writes[$0]?.batch?.number == number }
     }
@@ -244,8 +289,14 @@ final class Outbox: Sendable {
 
   /// Ends the sending of a batch; with a rejection, it never enters the log.
   func settle(_ number: UInt64, _ serials: [UInt64], rejection: ClusterError?) {
+    let now = self.clock.now()
     self.update { state in
-      state.inFlight.removeAll { $0 == number }
+      if let place = state.inFlight.firstIndex(where: { $0.number == number }),
+        case let flight = state.inFlight.remove(at: place), rejection == nil
+      {
+        state.path.responded(to: flight.sentAt, at: now)
+        state.path.delivered(flight.bytesAhead + flight.bytes, since: flight.sentAt, at: now)
+      }
       state.obstacle = rejection?.message
       guard let rejection else { return }
       for serial in serials where state.writes[serial]?.batch?.number == number {

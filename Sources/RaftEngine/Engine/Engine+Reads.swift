@@ -30,9 +30,11 @@ extension Engine {
   }
 
   /// Sends a round of heartbeats for the waiting reads, unless one is under way; later reads share
-  /// the next one.
-  private mutating func askForConfirmation(_ lead: inout Leadership) {
-    guard lead.readRound == nil, lead.reads.contains(where: { $0.wish.isAsking }) else { return }
+  /// the next one, which does not wait for the answers of far voters.
+  mutating func askForConfirmation(_ lead: inout Leadership) {
+    guard lead.readRound == nil || lead.nextReadRound <= self.now, lead.hasUnaskedReads else {
+      return
+    }
     lead.readRound = self.messages
     self.isHeartbeatWanted = true
   }

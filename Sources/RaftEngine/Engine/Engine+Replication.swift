@@ -62,6 +62,8 @@ extension Engine {
     for place in lead.progress.indices {
       self.send(to: place, &lead, parcel: parcel)
     }
+    // The appends may have announced the commit.
+    if self.noticeDue != nil, !lead.isMissed(self.committed?.index) { self.noticeDue = nil }
   }
 
   /// Sends appends to one peer until its window is full or no entries are left.
@@ -150,11 +152,8 @@ extension Engine {
       self.tellCommit(&lead)
       return
     }
-    guard self.noticeDue == nil else { return }
-    for place in lead.progress.indices where lead.progress[place].misses(self.committed?.index) {
-      self.noticeDue = self.now.advanced(byNanoseconds: self.configuration.commitNoticeDelay)
-      return
-    }
+    guard self.noticeDue == nil, lead.isMissed(self.committed?.index) else { return }
+    self.noticeDue = self.now.advanced(byNanoseconds: self.configuration.commitNoticeDelay)
   }
 
   /// Sends a heartbeat to each peer that has all entries and does not know the commit index.
@@ -174,7 +173,7 @@ extension Engine {
     // This does not postpone the next regular round, which does more than send heartbeats.
     guard var lead = self.takeLead() else { return }
     let isReading = lead.readRound != nil || !lead.reads.isEmpty
-    if isReading { lead.readRound = self.messages }
+    if isReading { lead.beginReadRound(after: self.messages, at: self.now) }
     for place in lead.progress.indices
     where isWanted || isReading || !self.isFresh(lead.progress[place].acknowledgedAt) {
       self.sendHeartbeat(to: place, &lead)
@@ -232,6 +231,7 @@ extension Engine {
     _ outcome: AppendOutcome, _ sent: Sent, _ place: Int, _ lead: inout Leadership
   ) {
     lead.progress[place].acknowledged(sent)
+    if self.configuration.appendWindow == 0 { lead.progress[place].measure(sent, at: self.now) }
     switch outcome {
     case .matched(let logID):
       // The two logs cannot agree at a position that this log does not have.

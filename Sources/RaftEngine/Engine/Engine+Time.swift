@@ -107,7 +107,10 @@ extension Engine {
       self.replicate(&lead)
     }
     if let due = self.noticeDue, due <= self.now { self.tellCommit(&lead) }
-    self.expireReads(&lead)
+    if !lead.reads.isEmpty {
+      self.expireReads(&lead)
+      self.askForConfirmation(&lead)
+    }
     if !lead.hasAbandonedWrites,
       lead.contact.advanced(byNanoseconds: self.configuration.abandonAfter) <= self.now,
       !self.hasContact(since: lead.contact)

@@ -37,7 +37,7 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var appendBytesMax = 1 << 20
   /// The bytes that each entry counts in addition to its payload, in limits on bytes under way.
   package var entryOverhead = 0
-  /// How many appends to one peer may wait for answers.
+  /// How many appends to one peer may wait for answers; 0 to let ``PeerPath`` decide.
   package var appendWindow = 1
   /// No further append is sent to a peer while so many bytes of entries are under way to it; one
   /// append is always allowed.

@@ -19,6 +19,8 @@ package struct Sent: Hashable, Sendable {
   package let at: Instant
   /// The promise that the request asked for, in nanoseconds.
   package let promise: Int64
+  /// Whether the connection sends an append before the last one has its response.
+  package var overlaps = true
 
   package init(
     peer: NodeID, session: UInt64, message: UInt64, at: Instant, promise: Int64 = 0

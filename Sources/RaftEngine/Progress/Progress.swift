@@ -26,6 +26,8 @@ package struct Progress: Hashable, Sendable {
     /// The commit index in its header.
     let committed: LogIndex?
     let at: Instant
+    /// The bytes that were in flight before it.
+    let bytesAhead: Int
   }
 
   package let id: NodeID
@@ -51,6 +53,8 @@ package struct Progress: Hashable, Sendable {
   /// The first index of the next append.
   package internal(set) var next: LogIndex
   var inflight: [Inflight] = []
+  /// The distance and bandwidth; measured only if the window is automatic.
+  package internal(set) var path = PeerPath()
   /// During a search: the index after the last one at which the logs can agree.
   var searchEnd: LogIndex?
   /// How many refusals in a row of this search did not name a common position.
@@ -110,7 +114,7 @@ package struct Progress: Hashable, Sendable {
   /// Whether an append may be sent now.
   ///
   /// It must wait while the size of the last one is unknown: then it is not known either where that
-  /// one ends, and whether another fits.
+  /// one ends, and whether another fits. With a `window` of 0, ``path`` decides.
   @inline(__always)
   func canSend(window: Int, bytesMax: Int, at now: Instant) -> Bool {
     if let pause = self.pause, now < pause.until { return false }
@@ -120,8 +124,9 @@ package struct Progress: Hashable, Sendable {
       return self.inflight.isEmpty
     case .replicating:
       guard let newest = self.inflight.last else { return true }
-      return newest.byteCount != nil && self.inflight.count < window
-        && self.bytesUnderWay < bytesMax
+      return newest.byteCount != nil
+        && self.inflight.count < (window == 0 ? self.path.window : window)
+        && self.bytesUnderWay < (window == 0 ? min(bytesMax, self.path.byteLimit) : bytesMax)
     case .snapshotting:
       return false
     }
@@ -137,9 +142,14 @@ package struct Progress: Hashable, Sendable {
 
   /// Whether the peer has the entries of this commit, gets no append, and has not been told of the
   /// commit.
+  ///
+  /// A far peer is told of all committed entries that it has, since its next response is not near.
   @inline(__always)
   func misses(_ committed: LogIndex?) -> Bool {
-    guard self.inflight.isEmpty, let committed, let matched = self.matched else { return false }
+    guard let committed, let matched = self.matched else { return false }
+    guard self.inflight.isEmpty else {
+      return self.path.isFar && self.committedSent.nextIndex <= min(committed, matched)
+    }
     return self.committedSent.nextIndex <= committed && matched >= committed
   }
 
@@ -150,7 +160,7 @@ package struct Progress: Hashable, Sendable {
     self.inflight.append(
       Inflight(
         message: message, first: self.next, through: last, byteCount: byteCount,
-        committed: committed, at: now))
+        committed: committed, at: now, bytesAhead: self.bytesUnderWay))
     if byteCount != nil { self.told(committed: committed, proving: last, message: message) }
     if case .replicating = self.state { self.next = last.next }
   }
@@ -237,6 +247,14 @@ package struct Progress: Hashable, Sendable {
     if case .failing(let failure) = self.trouble, failure != .tooLarge { self.trouble = nil }
   }
 
+  /// Measures the path by an answer; call it before the answer ends the append.
+  mutating func measure(_ sent: Sent, at now: Instant) {
+    self.path.responded(to: sent.at, at: now, overlaps: sent.overlaps)
+    guard self.path.isFar, let place = self.place(of: sent.message) else { return }
+    let byteCount = self.inflight[place].bytesAhead + (self.inflight[place].byteCount ?? 0)
+    self.path.delivered(byteCount, since: sent.at, at: now)
+  }
+
   /// Notes until when the peer's promise lasts, by this leader's clock.
   mutating func promised(until end: Instant?) {
     guard let end else { return }
@@ -288,6 +306,7 @@ package struct Progress: Hashable, Sendable {
   mutating func restart() {
     if case .replicating = self.state {
       self.next = self.matched.nextIndex
+      self.path.lost()
     }
     self.inflight.removeAll(keepingCapacity: true)
     self.state = .probing

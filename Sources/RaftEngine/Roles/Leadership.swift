@@ -39,6 +39,8 @@ package struct Leadership: Hashable, Sendable {
   /// The last message sent before the current round of heartbeats for waiting reads; `nil` if none
   /// is under way.
   var readRound: UInt64?
+  /// From when another round may begin although that one is under way.
+  var nextReadRound = Instant.distantFuture
   var deferredChanges: [DeferredChange] = []
   /// The caller that waits for the current membership change.
   var changeTicket: Ticket?
@@ -85,8 +87,36 @@ package struct Leadership: Hashable, Sendable {
   @inline(__always)
   var deadline: Instant {
     var deadline = min(self.heartbeatDue, self.transfer?.deadline ?? self.heartbeatDue)
+    guard !self.reads.isEmpty else { return deadline }
     for place in self.reads.indices { deadline = min(deadline, self.reads[place].deadline) }
-    return deadline
+    return self.hasUnaskedReads ? min(deadline, self.nextReadRound) : deadline
+  }
+
+  /// Whether a read wants a round of heartbeats, and arrived after the last one began.
+  var hasUnaskedReads: Bool {
+    for place in self.reads.indices.reversed() {
+      if let round = self.readRound, self.reads[place].after <= round { return false }
+      if self.reads[place].wish.isAsking { return true }
+    }
+    return false
+  }
+
+  /// Notes a round of heartbeats for the waiting reads; rounds overlap if a voter is far.
+  mutating func beginReadRound(after message: UInt64, at now: Instant) {
+    self.readRound = message
+    self.nextReadRound = .distantFuture
+    for place in self.progress.indices
+    where self.progress[place].isVoter && self.progress[place].path.isFar {
+      let oldest = now.advanced(byNanoseconds: -self.progress[place].path.roundTrip)
+      self.nextReadRound = min(self.nextReadRound, PeerPath.nextRequest(after: now, oldest: oldest))
+    }
+  }
+
+  /// Whether a peer waits to be told of this commit.
+  @inline(__always)
+  func isMissed(_ committed: LogIndex?) -> Bool {
+    for place in self.progress.indices where self.progress[place].misses(committed) { return true }
+    return false
   }
 
   /// The progress of this peer.

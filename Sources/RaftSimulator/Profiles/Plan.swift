@@ -40,7 +40,7 @@ struct Plan {
     self.rule = dice.isHeads() ? .manyPerTerm : .onePerTerm
     var configuration = EngineConfiguration()
     configuration.appendEntriesMax = dice.pick([1, 2, 3, 8, 64])
-    configuration.appendWindow = dice.pick([1, 1, 2, 4])
+    configuration.appendWindow = dice.pick([1, 0, 2, 4])
     configuration.commitNoticeDelay = dice.pick([0, 1, 10]) * milliseconds
     let after = dice.pick(profile.snapshotsAfter)
     configuration.snapshotAfter = after == 0 ? nil : after

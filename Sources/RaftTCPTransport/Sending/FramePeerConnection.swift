@@ -14,10 +14,6 @@ final class FramePeerConnection: AppendStreaming {
   /// How many appends wait for the loop's next turn.
   private let posted = Atomic(0)
 
-  /// Long enough to make the overhead small, short enough for several connections to share the
-  /// memory.
-  private static let pieceBytesMax = 1 << 20
-
   init(_ lanes: LoopConfined<PeerLanes>, json: any PeerConnection, pace: SnapshotPace) {
     self.lanes = lanes
     self.json = json
@@ -123,7 +119,7 @@ final class FramePeerConnection: AppendStreaming {
     }
     defer { lanes.run { $0.snapshots.hangUp() } }
     // A frame also needs space for the description of its bytes.
-    let bytesMax = max(1, min(Self.pieceBytesMax, frameBytesMax / 2))
+    let bytesMax = max(1, frameBytesMax / 2)
     let sender = SnapshotSender(at: self.pace, isClosed: { closing.current != nil })
     return try await sender.send(request, inPiecesOf: bytesMax, until: deadline) {
       (piece, limit) async throws(TransportError) in

@@ -40,7 +40,7 @@ final class PeerLanes {
         case .success(let other):
           reply(.failure(.malformed("an unexpected response of the kind \(other.kind)")))
         case .failure(.failed(let error)): reply(.failure(error))
-        case .failure(.speaksJSON): self.json.send(request, reply)
+        case .failure(.speaksJSON): self.json.send(request, reply.withoutOverlap)
         }
       })
   }

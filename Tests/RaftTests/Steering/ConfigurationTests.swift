@@ -46,7 +46,7 @@ struct ConfigurationTests {
     Breach("clockDriftPerMillion") { $0.clockDriftPerMillion = -1 },
     Breach("appendEntriesMax") { $0.appendEntriesMax = 0 },
     Breach("appendBytesMax") { $0.appendBytesMax = 0 },
-    Breach("appendWindow") { $0.appendWindow = 0 },
+    Breach("appendWindow") { $0.appendWindow = -1 },
     Breach("inflightBytesMax") { $0.inflightBytesMax = 0 },
     Breach("appendTimeout") { $0.appendTimeout = .zero },
     Breach("snapshotTimeout") { $0.snapshotTimeout = .zero },

@@ -52,8 +52,8 @@ extension Setting {
       "appendBytesMax", \.appendBytesMax, "BYTES", .sending, from: 1,
       "The number of bytes after which a message is full."),
     .number(
-      "appendWindow", \.appendWindow, "N", .sending, from: 1,
-      "The maximum number of messages in flight to one server."),
+      "appendWindow", \.appendWindow, "N", .sending, from: 0,
+      "The maximum number of messages in flight to one server; 0: by its distance."),
     .number(
       "inflightBytesMax", \.inflightBytesMax, "BYTES", .sending, from: 1,
       "The number of bytes in flight after which a server gets no further messages."),

@@ -57,7 +57,7 @@ extension NodeProfile {
     configuration.heartbeatInterval = milliseconds(15...45)
     configuration.appendEntriesMax = dice.pick([1, 3, 16, 1024])
     configuration.appendBytesMax = dice.pick([1, 100, 1000, 1 << 20])
-    configuration.appendWindow = dice.number(in: 1...4)
+    configuration.appendWindow = dice.pick([1, 2, 0, 4])
     configuration.appendTimeout = milliseconds(50...300)
     configuration.snapshotTimeout = milliseconds(300...3000)
     configuration.readTimeout = milliseconds(50...400)

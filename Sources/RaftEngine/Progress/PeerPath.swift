@@ -1,0 +1,77 @@
+/// What a sender has measured of the path to one peer, and how much it may have in flight there.
+///
+/// A near peer gets one message at a time, so that waiting writes form large batches. A far peer gets
+/// as many as keep the path busy, and as many bytes as it has been seen to take within two round
+/// trips. No rule of safety depends on these numbers.
+package struct PeerPath: Hashable, Sendable {
+  /// The largest ``window``.
+  package static let windowMax = 512
+  /// Below this round trip, in nanoseconds, a peer is near.
+  private static let nearRoundTrip: Int64 = 500_000
+  /// A far peer gets one message for each such part of its round trip.
+  private static let messageInterval: Int64 = 100_000
+  /// How long a shortest round trip counts: once or twice this time.
+  private static let period: Int64 = 5_000_000_000
+  /// The delay that is tolerated beyond two round trips, for the peer's disk and scheduler.
+  private static let slack: Int64 = 20_000_000
+  private static let bytesMin = 64 << 10
+  private static let bytesFirst = 512 << 10
+
+  /// The shortest recent round trip, in nanoseconds; 0 before the first.
+  package private(set) var roundTrip: Int64 = 0
+  /// How many messages may be in flight.
+  package private(set) var window = 1
+  /// No further message is sent while this many bytes are in flight.
+  package private(set) var byteLimit = Self.bytesFirst
+  private var shortestOfPeriod = Int64.max
+  private var periodEnd = Instant(nanoseconds: .min)
+
+  package init() {}
+
+  /// Whether messages should overlap.
+  @inline(__always)
+  package var isFar: Bool { self.window > 1 }
+
+  /// Notes the response to a message that was sent at `start`.
+  ///
+  /// - Parameter overlaps: Whether the connection sends a message before the last has a response.
+  package mutating func responded(to start: Instant, at now: Instant, overlaps: Bool = true) {
+    let elapsed = max(0, now.nanoseconds - start.nanoseconds)
+    if now >= self.periodEnd {
+      self.roundTrip = self.shortestOfPeriod
+      self.shortestOfPeriod = .max
+      self.periodEnd = now.advanced(byNanoseconds: Self.period)
+    }
+    self.shortestOfPeriod = min(self.shortestOfPeriod, elapsed)
+    self.roundTrip = min(self.roundTrip, elapsed)
+    self.window =
+      overlaps && self.roundTrip >= Self.nearRoundTrip
+      ? Int(min(self.roundTrip / Self.messageInterval, Int64(Self.windowMax))) : 1
+  }
+
+  /// Notes that the peer took `byteCount` bytes, all that were in flight at `start`, until now.
+  package mutating func delivered(_ byteCount: Int, since start: Instant, at now: Instant) {
+    let elapsed = Double(max(1, now.nanoseconds - start.nanoseconds))
+    let tolerated = 2 * Double(self.roundTrip) + Double(Self.slack)
+    let possible = Int(min(Double(byteCount) * tolerated / elapsed, 0x1p40))
+    if elapsed <= tolerated {
+      self.byteLimit = max(self.byteLimit, possible)
+    } else if byteCount >= self.byteLimit / 4 {
+      // Few bytes that are late say nothing about the bandwidth.
+      self.byteLimit = max(Self.bytesMin, min(self.byteLimit, possible))
+    }
+  }
+
+  /// Notes that messages were lost, perhaps because too many bytes were in flight.
+  package mutating func lost() {
+    self.byteLimit = max(Self.bytesMin, min(self.byteLimit / 2, Self.bytesFirst))
+  }
+
+  /// When a request for a whole batch may follow the newest one in flight, without a response.
+  ///
+  /// Waiting then adds at most a sixteenth to a long round trip. Over a short one, the response
+  /// comes first.
+  package static func nextRequest(after newest: Instant, oldest: Instant) -> Instant {
+    newest.advanced(byNanoseconds: max(2_000_000, (newest.nanoseconds - oldest.nanoseconds) / 16))
+  }
+}
