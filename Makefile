@@ -18,7 +18,7 @@ SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzin
 OLDER_RELEASES := 971217d
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
 
-.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
+.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release release-server crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
@@ -30,11 +30,12 @@ help:
 	@echo "  make build     everything, warnings being errors"
 	@echo "  make test      all tests: swift test"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
-	@echo "  make release   everything, as a release build"
+	@echo "  make release-server  the library and raft-kv, as a release build"
 	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
 	@echo "  make upgrade   rolling upgrades under load: from that release, and of a state machine"
 	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
 	@echo "make verify-all  the above, and the long checks:"
+	@echo "  make release   everything, as a release build"
 	@echo "  make older-releases  interface and upgrade for the other releases"
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
 	@echo "  make dependency  the last commit as a dependency: by version and from an archive, both build systems"
@@ -62,10 +63,10 @@ help:
 	@echo "make chaos     80 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
 	@echo "make clean     remove everything that was built"
 
-verify: lint manifest scripts links build test examples release interface upgrade mutants-check
+verify: lint manifest scripts links build test examples release-server interface upgrade mutants-check
 	@echo "verified"
 
-verify-all: verify older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross traits memory
+verify-all: verify release older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross traits memory
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -104,6 +105,9 @@ build:
 
 test:
 	@.ci/timed test $(SWIFT) test
+
+release-server:
+	@.ci/timed release-server $(SWIFT) build -c release --product raft-kv
 
 # Before the parts that run release builds, which find theirs made.
 release:

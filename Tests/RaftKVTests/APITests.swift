@@ -42,6 +42,33 @@ struct APITests {
     }
   }
 
+  @Test("Writes that arrive together get the responses that they would get alone")
+  func together() async throws {
+    let limit: @Sendable (inout ServeOptions) -> Void = { $0.configuration.writeBytesMax = 200 }
+    try await ServerUnderTest.with([1], configure: limit) { servers in
+      let server = servers[0]
+      _ = try await server.text("/init", "[]")
+      _ = try await server.await("Ok", in: "/write", #"{"Set":{"key":"a","value":""}}"#)
+      let long = String(repeating: "x", count: 300)
+      try await withThrowingDiscardingTaskGroup { group in
+        for number in 0..<48 {
+          let (body, expected) = [
+            (#"{"Set":{"key":"\#(number)","value":"v\#(number)"}}"#, #""value":"v\#(number)""#),
+            (#"{"Set": {"value": "w\#(number)", "key": "a"}}"#, #""value":"w\#(number)""#),
+            (#"{"Set":{"key":"a","value":"","ttl_ms":9000}}"#, "expires_ms"),
+            (#"{"CompareAndSet":{"key":"b","expected_version":1,"value":""}}"#, #""value":null"#),
+            (#"{"Set":{"key":"a"}}"#, "not a valid request"),
+            (#"{"Set":{"key":"a","value":"\#(long)"}}"#, "TooLarge"),
+          ][number % 6]
+          group.addTask {
+            let text = try await server.ask("/write", body).text
+            #expect(text.contains(expected), "\(body)")
+          }
+        }
+      }
+    }
+  }
+
   @Test("A cluster is founded once, and by a member")
   func initialize() async throws {
     try await ServerUnderTest.with([1]) { servers in

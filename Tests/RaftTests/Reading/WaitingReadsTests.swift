@@ -54,6 +54,24 @@ struct WaitingReadsTests {
     }
   }
 
+  @Test("A question follows one without an answer after 2 ms, and serves only the later reads")
+  func overlap() async {
+    await Self.withRead(until: 1_000_000_000) { read in
+      var reads = WaitingReads()
+      func ask(at milliseconds: Int64) -> Int? {
+        let now = Instant(nanoseconds: milliseconds * 1_000_000)
+        _ = reads.takeExpired(at: now, lookingAgain: nil)
+        return reads.ask(Self.leadership, at: now)?.reads.count
+      }
+      reads.add(read)
+      #expect(ask(at: 0) == 1)
+      for _ in 0..<2 { reads.add(read) }
+      #expect(ask(at: 1) == nil && reads.deadline == Instant(nanoseconds: 2_000_000))
+      #expect(ask(at: 2) == 2 && reads.deadline == read.deadline)
+      #expect(reads.takeQuestion(2)?.reads.count == 2 && reads.takeAll().count == 1)
+    }
+  }
+
   @Test("A leader without an answer is asked again after a pause, and another one at once")
   func pauses() async throws {
     await Self.withRead(until: 100) { read in

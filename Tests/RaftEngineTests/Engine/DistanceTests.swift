@@ -1,0 +1,111 @@
+import RaftEngine
+import Testing
+
+@Suite("The automatic window")
+struct DistanceTests {
+  private static let own = LeaderID.led(1, by: 1)
+
+  /// A leader whose only peer has responded to its first append after this many milliseconds.
+  private static func leader(roundTrip: Int64, window: Int = 0, overlaps: Bool = true) throws
+    -> Fixture
+  {
+    var configuration = EngineConfiguration.withoutPreVote
+    configuration.appendWindow = window
+    (configuration.electionTimeoutMin, configuration.electionTimeoutMax) = (1 << 30, 1 << 31)
+    var leader = Fixture.elected(of: .voters(1, 2), configuration: configuration)
+    _ = leader.flush()
+    leader.time += roundTrip
+    var sent = try #require(leader.sent[2])
+    sent.overlaps = overlaps
+    _ = leader.step(.appendAnswered(.matched(through: leader.engine.log.last), sent))
+    return leader
+  }
+
+  private static func heartbeats(_ instructions: [Instruction]) -> [AppendHeader] {
+    instructions.compactMap {
+      if case .sendHeartbeat(_, _, let header) = $0 { header } else { nil }
+    }
+  }
+
+  @Test(
+    "Appends overlap by the round trip, unless the window is given or the connection cannot",
+    arguments: [
+      (0, 0, true, 1), (2, 0, true, 20), (150, 0, true, 512), (20, 0, false, 1), (20, 1, true, 1),
+      (0, 3, true, 3),
+    ] as [(Int64, Int, Bool, Int)])
+  func window(roundTrip: Int64, window: Int, overlaps: Bool, expected: Int) throws {
+    var leader = try Self.leader(roundTrip: roundTrip, window: window, overlaps: overlaps)
+    #expect((0..<600).reduce(0) { sum, _ in sum + leader.propose().appends.count } == expected)
+  }
+
+  @Test("A far peer learns of a commit while later appends are in flight")
+  func commit() throws {
+    var leader = try Self.leader(roundTrip: 20)
+    _ = leader.propose()
+    let first = try #require(leader.sent[2])
+    _ = (leader.propose(), leader.flush())
+    leader.time += 20
+    let told = leader.step(.appendAnswered(.matched(through: Self.own.at(2)), first))
+    #expect(Self.heartbeats(told).map(\.committed) == [Self.own.at(2)])
+  }
+
+  @Test("A read does not wait for a far voter's earlier round, and that round does not confirm it")
+  func reads() throws {
+    var leader = try Self.leader(roundTrip: 32)
+    _ = leader.step(.elapsed)
+    let (early, late) = (leader.ticket(), leader.ticket())
+    #expect(Self.heartbeats(leader.step(.readRequested(.readIndex, early))).count == 1)
+    let first = try #require(leader.sent[2])
+    leader.time += 1
+    #expect(leader.step(.readRequested(.readIndex, late)) == [])
+    leader.time += 1
+    #expect(leader.engine.deadline == leader.now)
+    #expect(Self.heartbeats(leader.step(.elapsed)).count == 1)
+    #expect(leader.engine.deadline > leader.now.advanced(byNanoseconds: 10 * milliseconds))
+    leader.time += 30
+    let answer = Input.appendAnswered(.matched(through: Self.own.at(1)), first)
+    #expect(leader.step(answer).responses.count == 1)
+    #expect(leader.acknowledge(2).responses.count == 1)
+  }
+
+  @Test(
+    "A sender with a backlog fills the path, and keeps its queue short",
+    arguments: [1, 20, 150] as [Int64], [500, 10_000, 200_000] as [Int64])
+  func bandwidth(roundTrip: Int64, bytesPerMillisecond: Int64) {
+    let size = 32 << 10
+    let passage = Int64(size) * milliseconds / bytesPerMillisecond
+    var path = PeerPath()
+    path.responded(to: Instant(nanoseconds: 0), at: Instant(nanoseconds: roundTrip * milliseconds))
+    var flights: [(sent: Instant, answered: Instant, bytes: Int)] = []
+    var (now, free) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
+    var (delivered, longest): (Int64, Int64) = (0, 0)
+    while now.nanoseconds < 4000 * milliseconds {
+      while flights.count * size < path.byteLimit {
+        free = max(free, now).advanced(byNanoseconds: passage)
+        let answered = free.advanced(byNanoseconds: roundTrip * milliseconds)
+        flights.append((now, answered, (flights.count + 1) * size))
+      }
+      let flight = flights.removeFirst()
+      now = flight.answered
+      path.delivered(flight.bytes, since: flight.sent, at: now)
+      guard now.nanoseconds > 3000 * milliseconds else { continue }
+      delivered += Int64(size)
+      longest = max(longest, flight.sent.nanoseconds(to: now))
+    }
+    #expect(delivered >= 900 * bytesPerMillisecond)
+    #expect(longest <= (2 * roundTrip + 20) * milliseconds + 2 * passage)
+  }
+
+  @Test("A round trip that has grown counts after two periods, and one late response does not")
+  func change() {
+    var path = PeerPath()
+    func respond(at second: Int64, after time: Int64) -> Int {
+      let now = Instant(nanoseconds: second * 1000 * milliseconds)
+      path.responded(to: now.advanced(byNanoseconds: -time * milliseconds), at: now)
+      return path.window
+    }
+    #expect([respond(at: 0, after: 0), respond(at: 1, after: 900)] == [1, 1])
+    #expect([respond(at: 5, after: 30), respond(at: 10, after: 40)] == [1, 300])
+    #expect(respond(at: 11, after: 0) == 1)
+  }
+}

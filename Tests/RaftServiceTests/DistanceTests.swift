@@ -1,0 +1,54 @@
+import Raft
+import RaftService
+import RaftServing
+import RaftSockets
+import TestPace
+import Testing
+
+@testable import RaftCluster
+
+@Suite("Servers that are far apart", .realTime, .timeLimit(.minutes(5)))
+struct DistanceTests {
+  @Test("Servers with default timeouts elect a leader, write and read at 150 to 200 ms")
+  func defaults() async throws {
+    let relay = try Relay(delay: LinkDelay(roundTrip: 150, jitter: 50))
+    defer { relay.stop() }
+    try await PeerGroup.with(starting: 0) { group in
+      let far = try (0..<3).map { place in
+        let port = try SocketAddress(parsing: group.addresses[place]).port
+        return "127.0.0.1:\(try relay.listen(for: Way(from: 9, to: place), to: port))"
+      }
+      for place in 0..<3 {
+        try await group.start(place) { ($0.peers, $0.advertisedAddress) = (far, far[place]) }
+      }
+      for place in 0..<3 {
+        try await group[place].waitUntilReady(within: PeerGroup.limit)
+        #expect(try await group[place].write(place, within: PeerGroup.limit) == place + 1)
+      }
+      #expect(try await group[1].read(within: PeerGroup.limit) { $0.numbers } == [0, 1, 2])
+    }
+  }
+
+  @Test("A small batch follows one that has no reply, when its alarm has rung")
+  func overlap() async throws {
+    let outbox = Outbox(origin: 1, clock: SystemClock(), bytesMax: 1 << 20)
+    outbox.follow(LeaderID(term: 1, node: 2))
+    var batches: [[UInt64]] = []
+    await withDiscardingTaskGroup { group in
+      var wakeups = outbox.wakeups.makeAsyncIterator()
+      for serial in UInt64(1)...3 {
+        group.addTask {
+          var envelope = WriteEnvelope()
+          envelope.serial = serial
+          _ = await outbox.submit(envelope, [0], version: 1, within: .seconds(3600))
+        }
+        while batches.count < serial, await wakeups.next() != nil {
+          if let next = outbox.nextBatch() { batches.append(next.serials) }
+          if let due = outbox.takeAlarm() { await outbox.ring(at: due) }
+        }
+      }
+      outbox.close("the test has ended")
+    }
+    #expect(batches == [[1], [2], [3]])
+  }
+}
