@@ -92,7 +92,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ///     needed if `address` means all addresses of the machine, as `0.0.0.0` does.
   ///   - metadata: What clients and operators need to know of the server, such as an address for
   ///     clients.
-  ///   - configuration: Timeouts, limits and policies.
+  ///   - configuration: Timeouts, limits and policies. With the default election timeouts, those of
+  ///     ``ServerOptions/configuration`` apply.
   ///   - security: How connections to other servers are encrypted; `RaftTLS` creates it.
   ///   - log: Called with warnings, errors and failed connections; it must not block. Without it,
   ///     warnings and errors go to standard error.
