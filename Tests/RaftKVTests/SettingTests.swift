@@ -134,8 +134,8 @@ struct SettingTests {
     "A value that no server starts with is refused, with the option and the rule",
     arguments: [
       ("--pre-vote maybe", "--pre-vote must be on or off, not 'maybe'"),
-      ("--append-window 0", "--append-window must be a number from 1 to 2147483647, not '0'"),
-      ("--append-window 5000", "--append-window must be between 1 and 4096"),
+      ("--purge-batch 0", "--purge-batch must be a number from 1 to 2147483647, not '0'"),
+      ("--append-window 5000", "--append-window must be between 0 and 4096"),
       (
         "--backoff-steps 5,,6",
         "--backoff-steps must be numbers from 1 to 3600000 with commas "

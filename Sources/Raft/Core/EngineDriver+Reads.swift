@@ -78,6 +78,7 @@ extension EngineDriver {
     var unconfirmed: NodeID?
     switch answer.result {
     case .success(.granted(let barrier)):
+      self.reads.path.responded(to: question.sentAt, at: self.now)
       return self.reads.grant(ReadPermit(barrier: barrier, end: nil), to: question.reads)
     case .failure(.unsupported):
       // The leader runs an older version: its clients must ask it themselves.

@@ -31,6 +31,8 @@ struct WaitingReads {
   /// No read ends before this moment.
   private var firstEnd = Instant.distantFuture
   private var questionCount: UInt64 = 0
+  /// How long granted questions take.
+  var path = PeerPath()
   /// When the next question is due, if only those under way hold it back.
   private var nextQuestion = Instant.distantFuture
 
@@ -54,7 +56,7 @@ struct WaitingReads {
   /// Begins a question to this leadership for all reads that wait now; `nil` if there is none to
   /// ask.
   ///
-  /// Questions overlap only if the answer takes long. Those to another leadership are given up: the
+  /// Questions overlap only if the leader is far. Those to another leadership are given up: the
   /// next one serves their reads.
   mutating func ask(_ leadership: LeaderID, at now: Instant) -> Question? {
     if let oldest = self.questions.first, oldest.leadership != leadership {
@@ -62,6 +64,7 @@ struct WaitingReads {
     }
     guard !self.unasked.isEmpty, self.pause?.leadership != leadership else { return nil }
     if let oldest = self.questions.first, let newest = self.questions.last {
+      guard self.path.isFar else { return nil }
       let due = PeerPath.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
       guard due <= now else {
         self.nextQuestion = due

@@ -273,8 +273,7 @@ final class Outbox: Sendable {
 
   /// Waits for this moment, and then wakes the sender.
   func ring(at due: Instant) async {
-    await self.clock.sleep(
-      for: .nanoseconds(max(0, due.nanoseconds - self.clock.now().nanoseconds)))
+    await self.clock.sleep(until: due)
     self.update { $0.hasAlarm = false }
   }
 

@@ -54,7 +54,7 @@ struct WaitingReadsTests {
     }
   }
 
-  @Test("A question follows one without an answer after 2 ms, and serves only the later reads")
+  @Test("A question to a far leader follows another after 2 ms, and serves only the later reads")
   func overlap() async {
     await Self.withRead(until: 1_000_000_000) { read in
       var reads = WaitingReads()
@@ -66,6 +66,7 @@ struct WaitingReadsTests {
       reads.add(read)
       #expect(ask(at: 0) == 1)
       for _ in 0..<2 { reads.add(read) }
+      reads.path.responded(to: Instant(nanoseconds: -20_000_000), at: Instant(nanoseconds: 0))
       #expect(ask(at: 1) == nil && reads.deadline == Instant(nanoseconds: 2_000_000))
       #expect(ask(at: 2) == 2 && reads.deadline == read.deadline)
       #expect(reads.takeQuestion(2)?.reads.count == 2 && reads.takeAll().count == 1)

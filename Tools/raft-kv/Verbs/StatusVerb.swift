@@ -22,10 +22,12 @@ struct StatusVerb {
   func status() async -> Report {
     var sights = await self.ask(self.client.route.all)
     let known = Set(sights.map(\.address))
+    // A server may have responded at another address than the one that it advertises.
+    let seen = Set(sights.compactMap { $0.report?.id })
     var others: Set<SocketAddress> = []
     for sight in sights {
       for member in sight.report?.effectiveMembership.membership?.members ?? [] {
-        guard let text = member.metadata[NodeInfo.apiKey],
+        guard !seen.contains(member.id), let text = member.metadata[NodeInfo.apiKey],
           let address = try? SocketAddress(parsing: text), !known.contains(address)
         else { continue }
         others.insert(address)
