@@ -28,12 +28,15 @@ struct CertificateNames {
   /// The names with the scheme `raft`; an operator may have one for each of several clusters.
   let raft: [Raft]
   let hosts: [String]
+  /// The IP addresses, each as its 4 or 16 bytes.
+  private let addresses: [[UInt8]]
 
   /// Reads a certificate of OpenSSL, which stays with its owner.
   init(_ certificate: OpaquePointer) {
     self.common = Self.common(of: certificate) ?? ""
     self.raft = Self.names(GEN_URI, of: certificate).compactMap { Raft($0) }
     self.hosts = Self.names(GEN_DNS, of: certificate)
+    self.addresses = Self.values(GEN_IPADD, of: certificate)
   }
 
   /// The clusters that the owner belongs to; a member has only one.
@@ -43,9 +46,16 @@ struct CertificateNames {
 
   /// Whose certificate it is, for messages.
   var owner: String {
-    self.raft.first?.description
-      ?? (self.hosts.isEmpty
-        ? "no member or DNS name" : self.hosts.prefix(3).joined(separator: ", "))
+    let hosts = (self.hosts + self.addresses.map(Self.text(ofAddress:))).prefix(3)
+    return self.raft.first?.description
+      ?? (hosts.isEmpty ? "no member or DNS name" : hosts.joined(separator: ", "))
+  }
+
+  private static func text(ofAddress bytes: [UInt8]) -> String {
+    guard bytes.count == 16 else { return bytes.map { String($0) }.joined(separator: ".") }
+    return stride(from: 0, to: 16, by: 2)
+      .map { String(UInt16(bytes[$0]) << 8 | UInt16(bytes[$0 + 1]), radix: 16) }
+      .joined(separator: ":")
   }
 
   private static func common(of certificate: OpaquePointer) -> String? {
@@ -61,6 +71,10 @@ struct CertificateNames {
   }
 
   private static func names(_ kind: Int32, of certificate: OpaquePointer) -> [String] {
+    self.values(kind, of: certificate).map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  private static func values(_ kind: Int32, of certificate: OpaquePointer) -> [[UInt8]] {
     guard let names = X509_get_ext_d2i(certificate, NID_subject_alt_name, nil, nil) else {
       return []
     }
@@ -68,7 +82,7 @@ struct CertificateNames {
     return (0..<raft_tls_count_names(names)).compactMap { place in
       var count: Int32 = 0
       guard let name = raft_tls_name(names, place, kind, &count) else { return nil }
-      return String(decoding: UnsafeBufferPointer(start: name, count: Int(count)), as: UTF8.self)
+      return Array(UnsafeBufferPointer(start: name, count: Int(count)))
     }
   }
 }

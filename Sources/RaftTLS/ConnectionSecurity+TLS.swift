@@ -42,6 +42,7 @@ extension ConnectionSecurity {
     certificates folder: String, names: Names, mode: Mode = .require,
     log: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(TLSError) -> ConnectionSecurity {
+    guard !folder.isEmpty else { throw TLSError("the name of the directory is empty") }
     var hosts: [HostPattern]?
     if case .dns(let members) = names {
       hosts = try members.map { host throws(TLSError) in try HostPattern(host) }

@@ -19,6 +19,7 @@ final class TLSChannel: SecureChannel {
   private(set) var peer: PeerIdentity?
   private(set) var isReady = false
   private var hasHeard = false
+  private var hasOpened = false
   private var hasFailed = false
   /// Why the peer's certificate was refused.
   private var objection: String?
@@ -84,7 +85,9 @@ final class TLSChannel: SecureChannel {
     }
     var count = 0
     let result = SSL_read_ex(self.session, buffer.baseAddress, buffer.count, &count)
-    return result == 1 ? .bytes(count) : self.opening(after: result)
+    guard result == 1 else { return self.opening(after: result) }
+    self.hasOpened = true
+    return .bytes(count)
   }
 
   private func opening(after result: Int32) -> Opening {
@@ -93,8 +96,21 @@ final class TLSChannel: SecureChannel {
     case SSL_ERROR_ZERO_RETURN: return .end
     default:
       self.hasFailed = true
+      // A client ends its handshake before the server has checked its certificate. A server that
+      // rejects it reads nothing further, so the handshake did not complete after all.
+      if !self.isServer, !self.hasOpened, Self.isCertificateRejected { self.isReady = false }
       return .failed(reason: self.failure())
     }
+  }
+
+  /// Whether the last failure is the peer's alert about the own certificate.
+  private static var isCertificateRejected: Bool {
+    [
+      SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE,
+      SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED, SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED,
+      SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN, SSL_R_TLSV1_ALERT_UNKNOWN_CA,
+      SSL_R_TLSV1_ALERT_DECRYPT_ERROR, SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED,
+    ].contains(ERR_GET_REASON(ERR_peek_last_error()))
   }
 
   private func failure() -> String {

@@ -74,6 +74,18 @@ struct AccessListTests {
     }
   }
 
+  @Test("A client whose certificate is not listed learns the name that is missing")
+  func unlisted() throws {
+    let directory = try TemporaryFolder(prefix: "raft-access-")
+    defer { directory.remove() }
+    let file = "\(directory.path)/access"
+    #expect(Output.write("operate certificate admin", toFile: file))
+    let access = try AccessControl(file: file) { _ in }
+    let response = access.refusal(of: Self.request(from: "carol"), needing: .read)
+    #expect(response?.status == .unauthorized)
+    #expect(response?.text.contains("the certificate 'carol' has no rights") == true)
+  }
+
   @Test(
     "What cannot be used is named with its line",
     arguments: [

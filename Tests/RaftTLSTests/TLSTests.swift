@@ -89,6 +89,47 @@ struct TLSTests {
     }
   }
 
+  @Test("A request whose certificate the server rejects was not sent, so another server may get it")
+  func rejectedClient() async throws {
+    try await OpenSSLProgram.with { openssl in
+      try await withServer { _, certificates, loop, address in
+        let stranger = try await openssl.make("stranger")
+        let files = SystemFileSystem()
+        try files.replaceFile(
+          at: "\(stranger)/ca.crt", with: files.readFile(at: "\(certificates.path)/ca.crt"))
+        for security in [try .tls(certificates: stranger), try certificates.member(2, days: -1)] {
+          let error = await #expect(throws: HTTPClientError.self) {
+            try await HTTPClient(on: loop, security).get(address)
+          }
+          #expect(error?.delivery == .notSent)
+          #expect("\(error as Any)".contains("it rejects the connection"))
+        }
+      }
+    }
+  }
+
+  @Test("A certificate for other IP addresses is reported with them")
+  func otherAddresses() async throws {
+    try await OpenSSLProgram.with { openssl in
+      let directory = try await openssl.make("other", for: "IP:192.0.2.7,IP:2001:db8::1")
+      try await withServer { _, _, loop, _ in
+        var configuration = HTTPServer.Configuration()
+        configuration.security = try .tls(certificates: directory)
+        let server = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
+          _ in .text("")
+        }
+        let outcome = await HTTPClient(on: loop, configuration.security).outcome(at: server.address)
+        #expect(outcome.contains("names 192.0.2.7, 2001:db8:0:0:0:0:0:1, not 127.0.0.1"))
+      }
+    }
+  }
+
+  @Test("An empty name is not taken for the root directory")
+  func emptyDirectory() {
+    let error = #expect(throws: TLSError.self) { try ConnectionSecurity.tls(certificates: "") }
+    #expect("\(error as Any)".contains("is empty"))
+  }
+
   @Test("Replaced certificates are used without a new start; broken ones are not")
   func replaced() async throws {
     try await withServer { _, certificates, loop, address in

@@ -53,7 +53,9 @@ package struct AccessControl: Sendable {
       return .challenge(.unauthorized, "say who you are: the token is unknown", "invalid_token")
     }
     guard let right, token != nil || request.identity?.name != nil else {
-      let advice = request.identity?.remark.flatMap { request.identity?.name == nil ? $0 : nil }
+      let advice =
+        request.identity?.name.map { "the certificate '\($0)' has no rights here" }
+        ?? request.identity?.remark
       return .challenge(
         .unauthorized, "say who you are: \(advice ?? "with a certificate, or with a token")")
     }
