@@ -24,6 +24,9 @@ extension Decoder {
           HTTPResponse(.ok, headers: ["Content-Type": "text/plain"], body: Array("done".utf8)),
           HTTPResponse(.noContent), HTTPResponse(.badRequest, headers: ["A": "b", "C": ""]),
         ], write: Self.bytes(of:), read: Self.response),
+      Decoder(
+        "gzip", [[], Array("a v=1".utf8)], write: Self.stored,
+        read: { try Gzip.decompress($0, limit: 0xFFFF) }),
       Decoder("upgrade-requests", contacts, write: { Self.upgrade(from: $0) }, read: Self.contact),
       Decoder(
         "upgrade-answers", [1, 64 << 20],
@@ -93,6 +96,17 @@ extension Decoder {
       fatalError("a response was read that cannot be written: \(response)")
     }
     return head + response.body
+  }
+
+  /// The content in gzip: a stored block, and an empty one with the fixed codes.
+  private static func stored(_ content: [UInt8]) -> [UInt8] {
+    var head: [UInt8] = [0x1F, 0x8B, 8] + Array(repeating: 0, count: 12)
+    head.store(UInt16(content.count), at: 11)
+    head.store(~UInt16(content.count), at: 13)
+    var tail: [UInt8] = [3] + Array(repeating: 0, count: 9)
+    tail.store(UInt32(Gzip.checksum(of: content[...])), at: 2)
+    tail.store(UInt32(content.count), at: 6)
+    return head + content + tail
   }
 
   // MARK: The upgrade
