@@ -253,7 +253,7 @@ extension Decoder {
     .started(ServerID(1), store: "x"), .lost(ServerID(1), starts: 1), .leave(ServerID(1)),
     .shrink(ShardID(0), Epoch(1), by: ServerID(1), without: ServerID(2)),
     .filled(ShardID(0), Epoch(1), by: ServerID(1), ServerID(2)), .balance,
-    .setParameters(PlacementParameters()),
+    .setParameters(PlacementParameters()), .abandon(ServerID(1)),
   ]
 
   private static func bytes(of command: FleetCommand) -> [UInt8] {

@@ -33,7 +33,7 @@ struct ExportTableTests {
     "a,b=c", "\"q\"", "\"", "\"\u{301}", "K\u{FC}che 1", "Ku\u{308}che 1", "x;time;device;a;b;c",
     "1\t2", "a|time|device|b|c", "42", "1,5", "nan", "0x10", "time", "device", "metric", "value",
     "t (\u{B0}C)", "#group", "#", "--", "=1+1", "'", "\u{1F525}", "-0", "true", "sep=;",
-    "2026-11-21", "\\", "a  b",
+    "2026-11-21", "\\", "a  b", "'=1", "''@", "+",
   ]
 
   private static let numbers: [Double] = [
@@ -84,6 +84,11 @@ struct ExportTableTests {
     }
   }
 
+  @Test("Have no formulas", arguments: ["=1+1", "+1", "-A1", "@SUM(A1)", "'=1"])
+  func formulas(name: String) {
+    #expect(ExportTable.row(time: "0", device: name, name: name, -1) == "0,'\(name),'\(name),-1\n")
+  }
+
   @Test("Have one number in a row, and quotes only where a cell needs them")
   func form() {
     let time = MomentText.of(1_795_246_200_000, fraction: .always)
@@ -128,18 +133,18 @@ struct ExportTests {
       let report = try await RigFixture.perform([
         "export", "--out", first, "--cluster", "\(rig.all[0].api)",
       ])
-      #expect(report.output.hasPrefix("12058 numbers of 30 devices written to "))
+      #expect(report.output.hasPrefix("12064 numbers of 33 devices written to "))
       #expect(access(first + ".part", F_OK) != 0)
       try await RigFixture.withRig { other, _ in
         try await other.form(servers: 1, shards: 3, replicas: 1, inMotion: 1)
         let server = "\(other.all[0].api)"
         let taken = try await RigFixture.perform(["ingest", first, "--cluster", server])
         #expect(taken.code == .done)
-        #expect(taken.output.hasPrefix("12058 readings stored in "), "\(taken.output)")
+        #expect(taken.output.hasPrefix("12064 readings stored in "), "\(taken.output)")
         _ = try await RigFixture.perform(["export", "--out", second, "--cluster", server])
       }
       #expect(Self.text(first) == Self.text(second))
-      #expect(Self.text(first).split(separator: "\n").count == 12_059)
+      #expect(Self.text(first).split(separator: "\n").count == 12_065)
       try await Self.select(in: folder, "\(rig.all[1].api)")
     }
   }

@@ -44,9 +44,10 @@ struct KeepTests {
     #expect(try Self.verb("keep forever").loss(from: 7) == nil)
   }
 
-  @Test("Only this command needs version 2 of the machine")
+  @Test("Newer commands need their versions of the machine")
   func version() {
     #expect(FleetMachine.version(of: .keep(days: nil)) == 2)
+    #expect(FleetMachine.version(of: .abandon(ServerID(1))) == 3)
     #expect(FleetMachine.version(of: .balance) == 1)
   }
 

@@ -94,7 +94,7 @@ struct ReadingsTests {
   @Test("JSON is an array of readings, also within an object; wrong elements are named")
   func json() throws {
     let text = """
-      {"readings":[{"device":"a","time":1700000000000,"values":{"t":1.5}},{"device":7,"values":{}},
+      {"readings":[{"device":"a","time":1700000000000,"values":{"t":1.5}},{"device":7.5,"values":{}},
       {"device":"b","values":{"t":"x"}},{"device":"c","time":1700000000000,"values":{}}]}
       """
     let rows = try Self.json(text)

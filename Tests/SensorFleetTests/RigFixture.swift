@@ -45,6 +45,8 @@ enum RigFixture {
     case .query(let verb): return try await verb.perform()
     case .devices(let verb): return try await verb.perform()
     case .export(let verb): return try await verb.perform()
+    case .abandon(let verb, let isConfirmed):
+      return try await verb.abandon(isConfirmed: isConfirmed)
     default: throw Failure(.usage, "\(words) is no verb of these tests")
     }
   }

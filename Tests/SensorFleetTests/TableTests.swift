@@ -11,6 +11,8 @@ struct TableTests {
     var readings: [Reading] = []
     var rejected: [String] = []
     var leftOut: [String] = []
+    var replaced = ""
+    var mergesSeries = false
   }
 
   static func read(
@@ -24,6 +26,9 @@ struct TableTests {
       outcome.rejected += rejected.map(\.description)
     }
     outcome.leftOut = table.leftOut.lines
+    (outcome.replaced, outcome.mergesSeries) = (
+      table.replacements.text, table.replacements.mergesSeries
+    )
     return outcome
   }
 

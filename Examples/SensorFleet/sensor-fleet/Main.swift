@@ -21,7 +21,14 @@ enum Main {
       default: (nil, .endsAtOnce)
       }
     ProgramRun(Self.program).perform(parent: parent, interruption) { stop throws(Failure) in
-      try await Self.report(on: invocation, until: stop)
+      // Messages quote files and responses.
+      do throws(Failure) {
+        let report = try await Self.report(on: invocation, until: stop)
+        return Report(
+          output: report.output.printable, note: report.note?.printable, code: report.code)
+      } catch {
+        throw Failure(error.code, error.message.printable)
+      }
     }
   }
 
@@ -32,6 +39,8 @@ enum Main {
     case .serve(let options): return try await ServeVerb(options: options).serve(until: stop)
     case .found(let options): return try await options.perform()
     case .leave(let options): return try await options.perform()
+    case .abandon(let verb, let isConfirmed):
+      return try await verb.abandon(isConfirmed: isConfirmed)
     case .keep(let verb): return try await verb.perform()
     case .relocate(let verb):
       return try await verb.relocate { folder, id throws(StorageError) in

@@ -167,6 +167,25 @@ struct Change {
     self.configuration.retentionDays = days
   }
 
+  mutating func abandon(_ id: ServerID) throws(FleetRefusal) {
+    let lost = self.configuration.shards(lostWith: id)
+    guard !lost.isEmpty else { throw .badParameters("no shard is lost with server \(id)") }
+    guard self.configuration.servers.contains(where: { $0.state == .inService }) else {
+      throw .badParameters("no server is in service: start some first")
+    }
+    let (desired, cause) = (self.configuration.placement.servers, "given up with server \(id)")
+    for shard in lost {
+      let place = shard.rawValue
+      self.configuration.abandoned.removeAll { $0.assignment.shard == shard }
+      self.configuration.abandoned.append(
+        EpochChange(index: self.index, cause: cause, assignment: self.before[place]))
+      // The shard is empty, so empty replicas are complete.
+      self.configuration.shards[place].inSync = desired[place].sorted()
+      self.configuration.shards[place].primary = desired[place].first
+      self.causes[shard] = cause
+    }
+  }
+
   // MARK: Helpers
 
   func place(of id: ServerID) -> Int? {

@@ -24,6 +24,10 @@ package enum FleetCommand: Hashable, Sendable {
   ///
   /// It needs version 2 of the state machine.
   case keep(days: Int?)
+  /// Gives up the shards whose last copy is on this failed server: they begin again, empty.
+  ///
+  /// It needs version 3 of the state machine.
+  case abandon(ServerID)
 
   /// The server that this command registers or reports as started; `nil` for other commands.
   package var startingServer: ServerID? {
@@ -56,6 +60,7 @@ extension FleetCommand: JSONWritable {
     case "started": self = .started(try server(), store: try json["store"].string())
     case "lost": self = .lost(try server(), starts: try json["starts"].uint64())
     case "leave": self = .leave(try server())
+    case "abandon": self = .abandon(try server())
     case "shrink":
       let (shard, epoch, by, server) = try change()
       self = .shrink(shard, epoch, by: by, without: server)
@@ -94,7 +99,7 @@ extension FleetCommand: JSONWritable {
       case .lost(let server, let starts):
         writer.member("server", server)
         writer.member("starts", starts)
-      case .leave(let server):
+      case .leave(let server), .abandon(let server):
         writer.member("server", server)
       case .shrink(let shard, let epoch, let by, let server),
         .filled(let shard, let epoch, let by, let server):
@@ -125,6 +130,7 @@ extension FleetCommand: JSONWritable {
     case .setParameters: "set_parameters"
     case .balance: "balance"
     case .keep: "keep"
+    case .abandon: "abandon"
     }
   }
 }

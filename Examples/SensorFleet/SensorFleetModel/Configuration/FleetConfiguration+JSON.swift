@@ -21,6 +21,9 @@ extension FleetConfiguration: JSONWritable {
     self.changeCount = try json["change_count"].uint64()
     self.fingerprint = try json["fingerprint"].uint64()
     self.retentionDays = try json.optional("keep_days")?.int()
+    if let list = try json.optional("abandoned") {
+      for change in try list.elements() { self.abandoned.append(try EpochChange(json: change)) }
+    }
   }
 
   /// Writes the configuration in a fixed order: equal configurations have equal texts.
@@ -34,6 +37,7 @@ extension FleetConfiguration: JSONWritable {
       writer.member("change_count", self.changeCount)
       writer.member("fingerprint", self.fingerprint)
       if let days = self.retentionDays { writer.member("keep_days", days) }
+      if !self.abandoned.isEmpty { writer.member("abandoned", self.abandoned) }
     }
   }
 

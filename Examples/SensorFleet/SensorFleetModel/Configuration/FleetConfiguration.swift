@@ -22,6 +22,8 @@ package struct FleetConfiguration: Equatable, Sendable {
   package internal(set) var shards: [ShardAssignment] = []
   /// The latest changes of assignments, oldest first.
   package internal(set) var history: [EpochChange] = []
+  /// For each shard that was given up, the latest time: its last assignment before that.
+  package internal(set) var abandoned: [EpochChange] = []
   /// The number of all changes.
   package internal(set) var changeCount: UInt64 = 0
   /// A fingerprint of all changes so far; equal histories have equal ones.
@@ -61,6 +63,16 @@ package struct FleetConfiguration: Equatable, Sendable {
     return self.retentionDays.map { (now / day - Int64($0)) * day } ?? .min
   }
 
+  /// The shards that are unavailable because this server has failed with their last copy.
+  package func shards(lostWith id: ServerID) -> [ShardID] {
+    self.shards.filter { $0.primary == nil && $0.inSync == [id] }.map(\.shard)
+  }
+
+  /// Whether a copy that ends with this record is from before its shard was given up.
+  package func isAbandoned(_ shard: ShardID, endingAt last: LogPoint) -> Bool {
+    self.abandoned.contains { $0.assignment.shard == shard && last.epoch <= $0.assignment.epoch }
+  }
+
   /// How many shards have a replica that is being filled.
   package var shardsInMotion: Int { self.shards.count { !$0.filling.isEmpty } }
 
@@ -88,6 +100,7 @@ package struct FleetConfiguration: Equatable, Sendable {
     case .setParameters(let parameters): try change.setParameters(parameters)
     case .balance: try change.balance()
     case .keep(let days): try change.keep(days: days)
+    case .abandon(let id): try change.abandon(id)
     }
     change.rebalance()
     self = change.finish()

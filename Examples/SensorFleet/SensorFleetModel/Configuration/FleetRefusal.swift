@@ -54,7 +54,8 @@ extension FleetRefusal: CustomStringConvertible {
     case .notInSync(let shard, let id): "server \(id) is not in sync with shard \(shard)"
     case .notFilling(let shard, let id): "server \(id) is not being filled with shard \(shard)"
     case .lastInSync(let shard, let id):
-      "server \(id) alone holds all of shard \(shard): bring it back, or another replica first"
+      "server \(id) alone holds all of shard \(shard): bring it back, or give the readings up with "
+        + "'sensor-fleet abandon \(id)'"
     case .notInService(let id): "server \(id) is not in service"
     case .cannotLeave(let reason): reason
     case .hasLeft(let id):

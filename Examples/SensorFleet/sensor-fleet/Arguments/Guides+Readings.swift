@@ -22,12 +22,17 @@ extension Guide {
       Option("device", "NAME", "The device, if no column names it."),
       Option(
         "device-column", "NAME",
-        "The column with the device. Default: device, or another usual name."),
+        "The column with the device, or several separated by commas. Default: device, or another "
+          + "usual name."),
+      Option(
+        "name-column", "NAME",
+        "The column that says what a row measured. Default: metric, or another usual name."),
       Option(
         "time-column", "NAME",
         "The column with the time, or those with date and time: DATE,TIME. Default: time, or other "
           + "usual names."),
       Option("skip", "NAMES", "Columns to ignore, separated by commas."),
+      Option("missing", "NUMBERS", "Numbers that mean no value, separated by commas: -999,9999."),
     ] + Self.timeOptions + [
       Option("decimal", "WORD", "The mark before the fraction of numbers: point or comma."),
       Option(
@@ -37,10 +42,11 @@ extension Guide {
       Option("concurrency", "N", "How many batches are in flight. Default: 8."),
     ],
     text: """
-      Reads tables as programs export them, also compressed with gzip; '-' is standard input. Cells
-      are separated by commas, semicolons, tabs or bars. Titles may be above the header, and units
-      in it or below. Each column with numbers is a value; in a long table, one column names the
-      value of each row. Ambiguous input is rejected, and the error names the option that resolves
+      Reads tables and JSON as programs export them, also compressed with gzip; '-' is standard
+      input. Cells are separated by commas, semicolons, tabs, bars or spaces. Titles may be above
+      the header, and units in it or below. Each column with numbers is a value; in a long table,
+      one column names the value of each row. The members of JSON objects are columns, nested ones
+      named OUTER.INNER. Ambiguous input is rejected, and the error names the option that resolves
       it. Rows that cannot be stored are listed; the others are stored. If a device has two readings
       with the same timestamp, the later row counts, so a corrected table can be stored again.
       """,
@@ -100,7 +106,9 @@ extension Guide {
     ] + Self.timeOptions,
     text: """
       The table is CSV in UTF-8, with the columns time, device, metric and value. Each row has one
-      number, with all its digits, and its time in UTC.
+      number, with all its digits, and its time in UTC. A name that a spreadsheet would take for a
+      formula gets an apostrophe in front. While shards are lost, the rest is written, to
+      FILE.incomplete with --out, and the exit status is 4.
       """,
     examples: [
       "sensor-fleet export --out all.csv",

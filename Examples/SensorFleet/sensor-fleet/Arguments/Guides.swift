@@ -10,8 +10,9 @@ extension Guide {
         0    success
         1    failure; standard error says why
         2    a given address, port, directory or file cannot be used
-        3    query, devices, export: there is none of this name; ingest: rows were rejected
-        4    ingest: it is not known if all readings are stored
+        3    query, devices, export: there is none of this name; ingest: rows were rejected,
+             or overwrote those of another series
+        4    ingest: it is not known if all readings are stored; devices, export: incomplete
         64   the command line is not valid
         130  ended by Ctrl-C, 143 by SIGTERM (serve stops gracefully then, and exits with 0)
       """,
@@ -30,7 +31,8 @@ extension Guide {
     Option(
       "allow-cuts", nil,
       "Accept POST /cut?servers=N,N&milliseconds=N: send nothing to these servers for that "
-        + "time; with &disk, reject readings. For fault tests."),
+        + "time; with &disk, reject readings; with &clock-days=N, shift the clock. For fault tests."
+    ),
   ]
 
   static let serve = Guide(
@@ -75,6 +77,18 @@ extension Guide {
       """,
     examples: ["sensor-fleet leave 3"])
 
+  static let abandon = Guide(
+    summary: "Gives up the shards whose last copy was lost with a server.",
+    operands: ["ID"],
+    options: Self.clientOptions + [
+      Option("yes", nil, "Confirm that their readings are removed permanently.").commandLineOnly
+    ],
+    text: """
+      The shards begin again, empty, so that their devices can write and the server can leave.
+      Without --yes, it only names them. All other servers must be upgraded, or have left.
+      """,
+    examples: ["sensor-fleet abandon 3 --yes"])
+
   static let status = Guide(
     summary: "Shows what is at risk and what moves, the servers, and their shards.",
     options: Self.clientOptions + [
@@ -105,11 +119,12 @@ extension Guide {
     ],
     text: """
       Each run has five processes. It kills a primary, a backup and the leader of the log, suspends
-      a primary for longer than it owns its shards, and cuts two servers off. With odd seeds, one
-      server comes back with an empty directory, and one has a full disk; with even seeds, one
-      leaves and joins again, and one comes back at new addresses. The program ends after the first
-      run in which an acknowledged reading is missing or stored twice, two servers acknowledged
-      readings of one shard in one epoch, or the servers have different histories.
+      a primary for longer than it owns its shards, cuts two servers off, and sets a clock years
+      ahead or back while a retention is in force. With odd seeds, one server comes back with an
+      empty directory, and one has a full disk; with even seeds, one leaves and joins again, and one
+      comes back at new addresses. The program ends after the first run in which an acknowledged
+      reading is missing or stored twice, two servers acknowledged readings of one shard in one
+      epoch, or the servers have different histories.
       """,
     examples: ["sensor-fleet verify --runs 20"])
 

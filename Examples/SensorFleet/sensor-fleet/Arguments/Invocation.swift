@@ -6,6 +6,7 @@ enum Invocation: Command {
   case serve(ServeOptions)
   case found(FoundVerb)
   case leave(LeaveVerb)
+  case abandon(LeaveVerb, isConfirmed: Bool)
   case keep(KeepVerb)
   case relocate(RelocateVerb)
   case ingest(IngestVerb)
@@ -23,6 +24,7 @@ enum Invocation: Command {
     .init("serve", .serve) { try .serve(ServeOptions($0)) },
     .init("found", .found) { try .found(FoundVerb($0)) },
     .init("leave", .leave) { try .leave(LeaveVerb($0)) },
+    .init("abandon", .abandon) { try .abandon(LeaveVerb($0), isConfirmed: $0.has("yes")) },
     .init("keep", .keep) { try .keep(KeepVerb($0)) },
     .init("relocate", .relocate(of: program)) { try .relocate(RelocateVerb($0)) },
     .init("ingest", .ingest) { try .ingest(IngestVerb($0)) },

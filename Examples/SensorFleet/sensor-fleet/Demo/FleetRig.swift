@@ -72,7 +72,10 @@ final class FleetRig: Sendable {
         FoundVerb.request(shards: shards, replicas: replicas, inMotion: inMotion)
       ).checkForRefusal()
     } catch {
-      throw Failure(.failed, "the shards could not be made: \(error)")
+      // On a busy host, the client may have repeated a request that took effect.
+      guard error.description == FleetRefusal.alreadyFounded.description else {
+        throw Failure(.failed, "the shards could not be made: \(error)")
+      }
     }
     for server in self.running {
       try await self.wait(for: "server \(server.id) to know the shards") {

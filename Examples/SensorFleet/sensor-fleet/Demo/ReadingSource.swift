@@ -9,6 +9,9 @@ final class ReadingSource: Sendable {
     case table([[Reading]])
   }
 
+  /// The time of the first generated readings.
+  static let start: Int64 = 1_700_000_000_000
+
   private let state: Guarded<Kind>
   private let seed: UInt64
   private let deviceCount: Int
@@ -78,7 +81,7 @@ final class ReadingSource: Sendable {
       let moment = round * self.batch + place
       let noise = StableHash.of(self.seed ^ UInt64(number % self.deviceCount), UInt64(moment))
       return Reading(
-        device: device, time: 1_700_000_000_000 + Int64(moment) * 1000,
+        device: device, time: Self.start + Int64(moment) * 1000,
         values: [
           .init(name: "temperature", value: 15 + Double(noise % 2000) / 100),
           .init(name: "battery", value: 2 + Double(noise / 2000 % 100) / 100),

@@ -1,6 +1,7 @@
 import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
+import RaftJSON
 import RaftPlatform
 import RaftServing
 import SensorFleetModel
@@ -14,6 +15,7 @@ struct Rehearsal: Sendable {
     case leaderKilled = "leader of the log killed"
     case primaryStopped = "primary stopped (SIGSTOP) beyond its ownership"
     case partition = "partition"
+    case wrongClock = "wrong clock"
     case left = "server left and joined again"
     case diskFull = "disk full"
     case moved = "server back at new addresses"
@@ -23,7 +25,7 @@ struct Rehearsal: Sendable {
     ///
     /// Two successive seeds have all of them.
     static func troubles(of seed: UInt64) -> [Trouble] {
-      [.primaryKilled, .backupKilled, .leaderKilled, .primaryStopped, .partition]
+      [.primaryKilled, .backupKilled, .leaderKilled, .primaryStopped, .partition, .wrongClock]
         + (seed % 2 == 0 ? [.left, .moved] : [.emptied, .diskFull])
     }
   }
@@ -134,6 +136,8 @@ struct Rehearsal: Sendable {
       self.rig.timeline.tell("server \(server.id) continues")
     case .partition:
       await self.partition(shard, fleet, &chance)
+    case .wrongClock:
+      try await self.shiftClock(shard, &chance)
     case .left:
       try await self.leave(shard)
     case .diskFull:
@@ -169,6 +173,30 @@ struct Rehearsal: Sendable {
     try await server.restart(.folder(joining: peer.api))
     self.rig.refreshClient()
     self.rig.timeline.tell("server \(server.id) joins again with an empty directory")
+  }
+
+  /// Sets the clock of a primary or the leader so that all readings seem expired, or in the future.
+  ///
+  /// It stays wrong while the next fault begins.
+  private func shiftClock(_ shard: ShardAssignment, _ chance: inout SeededChance)
+    async throws(Failure)
+  {
+    let kept = Int((WallClock.now - ReadingSource.start) / 86_400_000) + 30
+    try await self.rig.wait(for: "a retention") {
+      _ = try? await self.rig.client.ask(.post, "/keep", KeepVerb.request(days: kept))
+      return await self.rig.configuration()?.retentionDays == kept
+    }
+    let days = Bool.random(using: &chance) ? kept : -kept
+    let primary = Bool.random(using: &chance) ? shard.primary.flatMap(self.rig.server) : nil
+    let server = if let primary { primary } else { try await self.rig.leader() }
+    self.rig.timeline.tell("the clock of server \(server.id) is wrong by \(days) days")
+    try await self.rig.wait(for: "server \(server.id) to notice its wrong clock") {
+      _ = try? await self.rig.http.send(
+        HTTPRequest(.post, "/cut?clock-days=\(days)&servers=&milliseconds=8000"), to: server.api,
+        within: .seconds(2))
+      return (try? await self.rig.status(of: server)?["clock_skew_ms"].int64()) ?? 0 != 0
+    }
+    try? await ContinuousClock().sleep(for: .seconds(2))
   }
 
   /// Lets a primary run out of room for a while.

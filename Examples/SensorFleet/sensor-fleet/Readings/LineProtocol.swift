@@ -1,151 +1,170 @@
-/// Readings as lines: `DEVICE NAME=NUMBER[,NAME=NUMBER…] [TIME]`, as InfluxDB takes them, too.
+/// Readings as lines: `DEVICE NAME=NUMBER[,NAME=NUMBER…] [TIME]`, InfluxDB's line protocol.
 ///
 /// A device may have tags, as in `weather,room=kitchen`, which belong to its name. A backslash stands
 /// before a space, comma, `=` or `#` of a name. A field may also be a whole number such as `5i`, or a
-/// truth value, which counts as 1 or 0; a text is left out. Without a time, the reading is of the present. Empty lines and
-/// lines that begin with `#` are ignored.
-enum LineProtocol {
+/// truth value, which counts as 1 or 0; a quoted text, which may span lines, is left out. Without a
+/// time, the reading is of the present. Empty lines and lines that begin with `#` are ignored.
+struct LineProtocol {
+  private let bytes: UnsafeRawBufferPointer
+  private var place: Int
+  /// The first thing that is wrong; the line is still read to its end.
+  private var fault: FieldError?
+
   /// Parses all lines; each is a row.
   static func parse(
-    _ text: String, now: Int64, _ moments: MomentReader = MomentReader()
+    _ text: String, now: Int64, _ moments: MomentReader = MomentReader(), isInflux: Bool = false
   ) -> ParsedRows {
     var rows = ParsedRows()
-    var number = 0
-    for line in text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) {
-      number += 1
-      Self.take(Array(line), number, now: now, moments, into: &rows)
+    Array(text.utf8).withUnsafeBytes { text in
+      var (start, number) = (0, 1)
+      while start < text.count {
+        let end = Self.take(text, from: start, number, now: now, moments, isInflux, into: &rows)
+        number += 1 + text[start..<end].count { $0 == UInt8(ascii: "\n") }
+        start = end + 1
+      }
     }
     return rows
   }
 
-  /// Parses the line with this number, unless it is empty or a remark.
-  static func take(
-    _ line: [UInt8], _ number: Int, now: Int64, _ moments: MomentReader, into rows: inout ParsedRows
-  ) {
-    var line = line
-    while let last = line.last, last == UInt8(ascii: "\r") || last == 0x20 { line.removeLast() }
-    guard let first = line.first, first != UInt8(ascii: "#") else { return }
-    rows.take(number) { leftOut throws(FieldError) in
-      try Self.reading(line, now: now, moments, &leftOut)
-    }
-  }
-
-  private static func reading(
-    _ line: [UInt8], now: Int64, _ moments: MomentReader, _ leftOut: inout [ParsedRows.TextField]
-  ) throws(FieldError) -> Reading {
-    let words = Self.split(line[...], at: 0x20, quotesAfter: 1).filter { !$0.isEmpty }
-    guard words.count > 1 else {
-      throw FieldError("values", "they are missing; a line is DEVICE NAME=NUMBER,… [TIME]")
-    }
-    guard words.count <= 3 else {
-      throw FieldError("line", "it has more than three parts: '\(Self.text(words[3]))'")
-    }
-    var values: [Reading.Value] = []
-    let parts = Self.split(words[1], at: UInt8(ascii: ","), quotesAfter: 0)
-    guard parts.count <= Reading.fieldsMax else {
-      throw FieldError("line", "it has more than \(Reading.fieldsMax) fields")
-    }
-    for part in parts {
-      let sides = Self.split(part, at: UInt8(ascii: "="), quotesAfter: 1)
-      guard sides.count == 2 else {
-        throw FieldError("values", "'\(Self.text(part))' is not of the form NAME=NUMBER")
-      }
-      let name = Self.text(sides[0])
-      if let value = try Self.number(sides[1], of: name) {
-        values.append(.init(name: name, value: value))
-      } else {
-        leftOut.append(.init(field: name, text: Self.text(sides[1])))
-      }
-    }
-    var time = now
-    if words.count == 3 { time = try moments.milliseconds(Self.text(words[2]), of: "time") }
-    return try Reading(device: try Self.device(words[0]), time: time, values: values, now: now)
-  }
-
-  /// The name of a device; tags are sorted, so that their order makes no second device.
-  private static func device(_ word: ArraySlice<UInt8>) throws(FieldError) -> String {
-    let parts = Self.split(word, at: UInt8(ascii: ","))
-    guard parts.count > 1 else { return Self.text(word) }
-    for tag in parts.dropFirst() where Self.split(tag, at: UInt8(ascii: "=")).count != 2 {
-      throw FieldError("device", "'\(Self.text(tag))' is no tag of the form NAME=TEXT")
-    }
-    return ([Self.text(parts[0])] + parts.dropFirst().map(Self.text).sorted()).joined(
-      separator: ",")
-  }
-
-  /// The number of a field, 1 or 0 for a truth value; `nil` if it is a text.
-  private static func number(
-    _ field: ArraySlice<UInt8>, of name: String
-  ) throws(FieldError) -> Double? {
-    let text = Self.text(field)
-    if let value = Double(text) { return value }
-    if text.hasSuffix("i") || text.hasSuffix("u"), let value = Int64(text.dropLast()) {
-      return Double(value)
-    }
-    switch text {
-    case "t", "T", "true", "True", "TRUE": return 1
-    case "f", "F", "false", "False", "FALSE": return 0
-    default: break
-    }
-    guard field.first == UInt8(ascii: "\"") else {
-      throw FieldError(name.isEmpty ? "values" : name, "'\(text)' is no number")
-    }
-    return nil
-  }
-
-  /// Splits at a separator, unless a backslash stands before it or it is part of a quoted text.
+  /// Parses the line with this number, unless it is empty or a remark; returns where it ends.
   ///
-  /// Only the values of fields are quoted, so `quotesAfter` says how many parts come before them.
-  private static func split(
-    _ bytes: ArraySlice<UInt8>, at separator: UInt8, quotesAfter: Int = .max
-  ) -> [ArraySlice<UInt8>] {
-    guard bytes.contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "\"") }) else {
-      return bytes.split(
-        separator: separator, maxSplits: Reading.fieldsMax, omittingEmptySubsequences: false)
-    }
-    var parts: [ArraySlice<UInt8>] = []
-    var start = bytes.startIndex
-    var isEscaped = false
-    var isQuoted = false
-    var isValue = false
-    for (place, byte) in zip(bytes.indices, bytes) {
-      let wasEscaped = isEscaped
-      if isEscaped {
-        isEscaped = false
-      } else if byte == UInt8(ascii: "\\") {
-        isEscaped = true
-      } else if byte == UInt8(ascii: "\""), isQuoted || isValue && parts.count >= quotesAfter {
-        isQuoted.toggle()
-      } else if byte == separator, !isQuoted, parts.count < Reading.fieldsMax {
-        parts.append(bytes[start..<place])
-        start = place + 1
+  /// - Parameter isInflux: Whether a word without tags is a measurement. Otherwise it is the whole
+  ///   name of a device, which is how the fleet's own clients send any name.
+  static func take(
+    _ text: UnsafeRawBufferPointer, from start: Int, _ number: Int, now: Int64,
+    _ moments: MomentReader, _ isInflux: Bool, into rows: inout ParsedRows
+  ) -> Int {
+    var line = LineProtocol(bytes: text, place: start)
+    while line.take(" \t\r") {}
+    if !line.isAtEnd, !line.take("#") {
+      rows.take(number) { leftOut throws(FieldError) in
+        let device = line.device(isInflux)
+        let values = line.values(&leftOut)
+        let (time, rest) = (line.word(upTo: " "), line.word(upTo: " "))
+        if let fault = line.fault { throw fault }
+        guard rest.isEmpty else {
+          throw FieldError("line", "it has more than three parts: '\(rest)'")
+        }
+        return try Reading(
+          device: device, time: time.isEmpty ? now : moments.milliseconds(time, of: "time"),
+          values: values, now: now, valuesMax: isInflux ? Reading.fieldsMax : Reading.valuesMax)
       }
-      isValue = byte == UInt8(ascii: "=") && !isEscaped && !wasEscaped
     }
-    return parts + [bytes[start...]]
+    while !line.isAtEnd { line.place += 1 }
+    return line.place
   }
 
-  /// The text without the backslashes before special characters.
-  private static func text(_ bytes: ArraySlice<UInt8>) -> String {
-    guard bytes.contains(UInt8(ascii: "\\")) else { return String(decoding: bytes, as: UTF8.self) }
+  private var isAtEnd: Bool {
+    self.place == self.bytes.count || self.bytes[self.place] == UInt8(ascii: "\n")
+  }
+
+  private mutating func take(_ characters: String) -> Bool {
+    guard !self.isAtEnd, characters.utf8.contains(self.bytes[self.place]) else { return false }
+    self.place += 1
+    return true
+  }
+
+  private mutating func fail(_ field: String, _ problem: @autoclosure () -> String) {
+    if self.fault == nil { self.fault = FieldError(field, problem()) }
+  }
+
+  /// Reads up to one of these separators, without the backslashes before special characters.
+  private mutating func word(upTo separators: String) -> String {
+    if separators == " " { while self.take(" ") {} }
     var text: [UInt8] = []
-    var rest = bytes
-    while let byte = rest.popFirst() {
-      if byte == UInt8(ascii: "\\"), let next = rest.first, " ,=#\\".utf8.contains(next) {
-        text.append(next)
-        rest.removeFirst()
-      } else {
-        text.append(byte)
-      }
+    while !self.isAtEnd, !separators.utf8.contains(self.bytes[self.place]) {
+      self.place += 1
+      if self.bytes[self.place - 1] == UInt8(ascii: "\\") { _ = self.take(" ,=#\\") }
+      text.append(self.bytes[self.place - 1])
     }
+    while self.isAtEnd, text.last == UInt8(ascii: "\r") { text.removeLast() }
     return String(decoding: text, as: UTF8.self)
   }
 
+  /// The name of a device; tags are sorted, so that their order makes no second device.
+  private mutating func device(_ isInflux: Bool) -> String {
+    /// A part keeps its backslashes if it could be taken for several parts without them.
+    func distinct(_ part: String, _ separators: String) -> String {
+      part.utf8.contains(where: separators.utf8.contains) || part.utf8.last == UInt8(ascii: "\\")
+        ? Self.escaped(part, ",=\\") : part
+    }
+    let name = self.word(upTo: ", ")
+    var tags: [String] = []
+    while self.take(",") {
+      let key = self.word(upTo: "=, ")
+      let value = self.take("=") ? self.word(upTo: "=, ") : nil
+      if value == nil || self.take("=") {
+        self.fail("device", "'\(key)' is no tag of the form NAME=TEXT")
+        _ = self.word(upTo: ", ")
+      }
+      // More tags than this make the name too long anyway.
+      guard tags.count < Reading.nameMax else { continue }
+      tags.append("\(distinct(key, ",="))=\(distinct(value ?? "", ","))")
+    }
+    guard isInflux || !tags.isEmpty else { return name }
+    return ([distinct(name, ",")] + tags.sorted()).joined(separator: ",")
+  }
+
+  private mutating func values(_ leftOut: inout [ParsedRows.TextField]) -> [Reading.Value] {
+    while self.take(" \r") {}
+    if self.isAtEnd {
+      self.fail("values", "they are missing; a line is DEVICE NAME=NUMBER,… [TIME]")
+    }
+    var values: [Reading.Value] = []
+    repeat {
+      let name = self.word(upTo: "=, ")
+      if values.count + leftOut.count == Reading.fieldsMax {
+        self.fail("line", "it has more than \(Reading.fieldsMax) fields")
+      }
+      if !self.take("=") {
+        self.fail("values", "'\(name)' is not of the form NAME=NUMBER")
+      } else if let text = self.quoted(of: name) {
+        if self.fault == nil { leftOut.append(.init(field: name, text: text)) }
+      } else if let value = self.number(of: name), self.fault == nil {
+        values.append(.init(name: name, value: value))
+      }
+    } while self.take(",")
+    if self.fault != nil { leftOut = [] }
+    return values
+  }
+
+  /// Reads a text with its quotes; `nil` if none is next.
+  private mutating func quoted(of name: String) -> String? {
+    let start = self.place
+    guard self.take("\"") else { return nil }
+    while self.place < self.bytes.count, self.bytes[self.place] != UInt8(ascii: "\"") {
+      let step = self.bytes[self.place] == UInt8(ascii: "\\") ? 2 : 1
+      self.place = min(self.place + step, self.bytes.count)
+    }
+    let isClosed = self.take("\"")
+    let text = String(decoding: self.bytes[start..<self.place], as: UTF8.self)
+    if !isClosed || !self.word(upTo: ", ").isEmpty {
+      let lines = text.utf8.split(separator: UInt8(ascii: "\n")).count
+      self.fault = FieldError(
+        name, "its quote is not closed" + (lines > 1 ? ", so \(lines) lines are not read" : ""))
+    }
+    return text
+  }
+
+  /// Reads a number, or a truth value as 1 or 0.
+  private mutating func number(of name: String) -> Double? {
+    let text = self.word(upTo: ", ")
+    if let value = Double(text) { return value }
+    if ["t", "T", "true", "True", "TRUE"].contains(text) { return 1 }
+    if ["f", "F", "false", "False", "FALSE"].contains(text) { return 0 }
+    let whole = text.hasSuffix("i") || text.hasSuffix("u") ? Int128(text.dropLast()) : nil
+    if let whole, let value = Double(exactly: whole) { return value }
+    self.fail(
+      name.isEmpty ? "values" : name,
+      "'\(text)' \(whole == nil ? "is no number" : "has more digits than can be stored")")
+    return nil
+  }
+
   /// The name as it stands in a line.
-  static func escaped(_ name: String) -> String {
-    guard name.utf8.contains(where: { " ,=#\\".utf8.contains($0) }) else { return name }
+  static func escaped(_ name: String, _ special: String = " ,=#\\") -> String {
+    guard name.utf8.contains(where: special.utf8.contains) else { return name }
     // Not by characters: a space and an accent behind it are one.
-    let bytes = name.utf8.flatMap { " ,=#\\".utf8.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] }
+    let bytes = name.utf8.flatMap { special.utf8.contains($0) ? [UInt8(ascii: "\\"), $0] : [$0] }
     return String(decoding: bytes, as: UTF8.self)
   }
 }

@@ -35,6 +35,17 @@ extension String {
     return String(text.drop { $0 == " " })
   }
 
+  /// The text with control characters other than line feeds spelled out, so that a terminal shows it.
+  var printable: String {
+    guard !self.isPlain || self.utf8.contains(0x7F) else { return self }
+    return self.unicodeScalars.reduce(into: "") { text, scalar in
+      let isControl = scalar.properties.generalCategory == .control && scalar != "\n"
+      text +=
+        isControl || scalar.properties.isBidiControl
+        ? scalar.escaped(asASCII: true) : String(scalar)
+    }
+  }
+
   /// The text as part of a URL, where only letters and digits of ASCII stand for themselves.
   var percentEncoded: String {
     self.utf8.reduce(into: "") { encoded, byte in

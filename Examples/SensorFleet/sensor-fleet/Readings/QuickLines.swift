@@ -15,9 +15,10 @@ struct QuickLines {
   private var values: [(name: Int, value: Double)] = []
 
   /// Parses all lines of a text in UTF-8.
-  static func parse(_ text: [UInt8], now: Int64, _ moments: MomentReader, shardCount: Int = 1)
-    -> ReadingBatch
-  {
+  static func parse(
+    _ text: [UInt8], now: Int64, _ moments: MomentReader, shardCount: Int = 1,
+    isInflux: Bool = false
+  ) -> ReadingBatch {
     var lines = QuickLines(ReadingBatch(shardCount: shardCount), now: now, moments: moments)
     text.withUnsafeBytes { text in
       var start = 0
@@ -28,7 +29,11 @@ struct QuickLines {
         number += 1
         let line = UnsafeRawBufferPointer(rebasing: text[start..<end])
         if !line.isEmpty, !lines.takeQuickly(line, number) {
-          lines.takeCarefully(Array(line), number)
+          var rows = ParsedRows()
+          end = LineProtocol.take(
+            text, from: start, number, now: now, moments, isInflux, into: &rows)
+          lines.take(rows, of: Array(line))
+          number += text[start..<end].count { $0 == UInt8(ascii: "\n") }
         }
         if lines.batch.isFull {
           lines.batch.encode()
@@ -46,14 +51,12 @@ struct QuickLines {
     self.moments = moments
   }
 
-  /// Has the line parsed, and remembers its words.
-  private mutating func takeCarefully(_ line: [UInt8], _ number: Int) {
-    var rows = ParsedRows()
-    LineProtocol.take(line, number, now: self.now, self.moments, into: &rows)
+  /// Takes a line that was parsed, and remembers its words.
+  private mutating func take(_ rows: ParsedRows, of line: [UInt8]) {
     let devices = self.batch.take(rows)
     // Backslashes and quotes may stand before separators.
     guard let device = devices.first, let reading = rows.readings.first?.reading,
-      !line.contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "\"") })
+      !line.contains(where: "\\\"\t".utf8.contains), !line.dropLast().contains(UInt8(ascii: "\r"))
     else { return }
     let parts = line.split(separator: 0x20)
     let fields = parts[1].split(separator: UInt8(ascii: ","))

@@ -25,7 +25,9 @@ struct Reading: Equatable, Sendable {
   /// Creates a reading after checking its fields.
   ///
   /// - Throws: ``FieldError`` for the first invalid field.
-  init(device: String, time: Int64, values: [Value], now: Int64) throws(FieldError) {
+  init(device: String, time: Int64, values: [Value], now: Int64, valuesMax: Int = Self.valuesMax)
+    throws(FieldError)
+  {
     let device = device.withPlainSpaces
     let hasPlainNames = values.allSatisfy(\.name.isPlain)
     let values =
@@ -40,8 +42,8 @@ struct Reading: Equatable, Sendable {
         "time", "\(time) lies more than a day in the future; milliseconds since 1970 are expected")
     }
     guard !values.isEmpty else { throw FieldError("values", "there is none") }
-    guard values.count <= Self.valuesMax else {
-      throw FieldError("values", "\(values.count) are more than \(Self.valuesMax)")
+    guard values.count <= valuesMax else {
+      throw FieldError("values", "\(values.count) are more than \(valuesMax)")
     }
     for value in values {
       try Self.check(name: value.name, of: "values")
@@ -57,6 +59,15 @@ struct Reading: Equatable, Sendable {
     self.device = device
     self.time = time
     self.values = values
+  }
+
+  /// The reading in parts that every server takes.
+  var parts: [Reading] {
+    stride(from: 0, to: self.values.count, by: Self.valuesMax).map {
+      Reading(
+        device: self.device, time: self.time,
+        values: Array(self.values[$0...].prefix(Self.valuesMax)))
+    }
   }
 
   /// Checks the length and the characters of a name.
@@ -80,8 +91,8 @@ struct FieldError: Error, Equatable, CustomStringConvertible {
   let problem: String
 
   init(_ field: String, _ problem: String) {
-    self.field = Self.shortened(field)
-    self.problem = Self.shortened(problem)
+    self.field = Self.shortened(field).printable
+    self.problem = Self.shortened(problem).printable
   }
 
   /// The text without its middle, if it quotes long input.

@@ -7,6 +7,10 @@ struct ReadingOptions: Equatable, Sendable {
   /// The column with the time, or those with date and time separated by a comma; `nil` if their
   /// names are common ones.
   var timeColumn: String?
+  /// The column that says what a row measured; `nil` if its name is a common one, or there is none.
+  var nameColumn: String?
+  /// Numbers that stand for a missing value.
+  var missing: Set<Double> = []
   /// Columns that are no values.
   var skipped: Set<String> = []
   /// Whether each column with numbers is a value, also if another one could name it.
@@ -29,6 +33,11 @@ struct ReadingOptions: Equatable, Sendable {
     if let device = self.device { try Reading.check(name: device, of: "device") }
     self.deviceColumn = value("device-column")
     self.timeColumn = value("time-column")
+    self.nameColumn = value("name-column")
+    for text in value("missing")?.split(separator: ",") ?? [] {
+      guard let number = Double(text) else { throw FieldError("missing", "'\(text)' is no number") }
+      self.missing.insert(number)
+    }
     if let names = value("skip") {
       self.skipped = Set([names] + names.split(separator: ",").map(String.init))
     }

@@ -2,12 +2,24 @@ import Raft
 import RaftConcurrency
 import SensorFleetModel
 
-/// What this server lacks for a while: the network to other servers, or room on its disk.
+/// What this server lacks for a while: the network, room on its disk, or the right time.
 ///
 /// For tests of faults: a server accepts such requests only if an option allows them.
 final class Cuts: Sendable {
   private let ends = Guarded<[ServerID: Duration]>([:])
   private let diskEnd = Guarded(Duration.zero)
+
+  private static let clock = Guarded((shift: Int64(0), end: Duration.zero))
+
+  /// Lets the wall clock of this process be wrong by so many milliseconds for this time.
+  static func shiftClock(by shift: Int64, for time: Duration) {
+    self.clock.withLock { $0 = (shift, SteadyClock.now + time) }
+  }
+
+  /// How many milliseconds are added to the wall clock now.
+  static var clockShift: Int64 {
+    self.clock.withLock { $0.shift != 0 && SteadyClock.now < $0.end ? $0.shift : 0 }
+  }
 
   /// Sends nothing to these servers for this time.
   func cut(_ servers: [ServerID], for time: Duration) {
@@ -29,6 +41,15 @@ final class Cuts: Sendable {
   func contains(_ server: ServerID) -> Bool {
     self.ends.withLock { $0[server].map { SteadyClock.now < $0 } ?? false }
   }
+}
+
+/// The system's clocks, with a wall clock that can be shifted.
+struct ShiftedClock: NodeClock {
+  func now() -> Instant { SystemClock().now() }
+  func timestamp() -> Timestamp {
+    Timestamp(nanoseconds: UInt64(clamping: WallClock.now) * 1_000_000)
+  }
+  func sleep(until deadline: Instant) async { await SystemClock().sleep(until: deadline) }
 }
 
 /// A transport whose connections can be cut.

@@ -1,5 +1,6 @@
 import RaftHTTP
 import RaftJSON
+import SensorFleetModel
 
 /// What a request for a list of devices asks for.
 ///
@@ -64,6 +65,8 @@ struct DevicePage: Sendable {
   let devices: [DeviceSummary]
   /// The name behind which the next part begins; `nil` at the end.
   let next: String?
+  /// The shards whose devices are missing.
+  var unavailable: [ShardID] = []
 
   /// Puts together what shards have.
   ///
@@ -84,6 +87,9 @@ struct DevicePage: Sendable {
     for device in try root["devices"].elements() { devices.append(try DeviceSummary(json: device)) }
     self.devices = devices
     self.next = try root.optional("next")?.string()
+    if let shards = try root.optional("unavailable_shards") {
+      for shard in try shards.elements() { self.unavailable.append(try ShardID(json: shard)) }
+    }
   }
 
   /// The answer as JSON.
@@ -92,6 +98,7 @@ struct DevicePage: Sendable {
     writer.object { writer in
       writer.member("devices", self.devices)
       if let next = self.next { writer.member("next", next) }
+      if !self.unavailable.isEmpty { writer.member("unavailable_shards", self.unavailable) }
     }
     return writer.finish()
   }

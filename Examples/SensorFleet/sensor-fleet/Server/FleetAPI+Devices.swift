@@ -28,18 +28,19 @@ extension FleetAPI {
     let isRouted = request.queryValue("routed") != nil
     let budget = isRouted ? self.workload.listedForPeers : self.workload.listed
     return await budget.use(list.limit, within: Self.queryPatience) {
-      isRouted ? await self.devicesHere(list, request) : await self.devicesOfFleet(list)
+      isRouted
+        ? await self.devicesHere(list, request)
+        : await self.devicesOfFleet(list, isPartial: request.queryValue("partial") != nil)
     } ?? Self.busy
   }
 
-  private func devicesOfFleet(_ list: DeviceList) async -> HTTPResponse {
+  /// - Parameter isPartial: Whether shards without a primary are left out and named.
+  private func devicesOfFleet(_ list: DeviceList, isPartial: Bool) async -> HTTPResponse {
     let configuration = self.fleet.host.configuration
     // For one device, only its own shard needs an owner.
     let own = list.device.flatMap { configuration.shard(of: $0) }
     var waiting = Set((own.map { [$0] } ?? configuration.shards).map(\.shard))
-    guard !waiting.isEmpty else {
-      return .text("the fleet has no shards yet: 'sensor-fleet found'\n", .serviceUnavailable)
-    }
+    guard !waiting.isEmpty else { return Self.notFounded }
     var devices: [DeviceSummary] = []
     var hasMore = false
     let deadline = SteadyClock.now + Self.queryPatience
@@ -57,8 +58,16 @@ extension FleetAPI {
         case .notOwner: break
         }
       }
-      if waiting.isEmpty { return Self.response(DevicePage(list, devices, hasMore: hasMore)) }
-      guard SteadyClock.now < deadline, !Task.isCancelled else { break }
+      let isLate = SteadyClock.now >= deadline || Task.isCancelled
+      let present = self.fleet.host.configuration
+      // Only the first page waits for lost shards to come back.
+      let isDone = isPartial && (isLate || !list.after.isEmpty)
+      if waiting.allSatisfy({ isDone && present.shard($0)?.primary == nil }) {
+        var page = DevicePage(list, devices, hasMore: hasMore)
+        page.unavailable = waiting.sorted()
+        return Self.response(page)
+      }
+      if isLate { break }
       try? await ContinuousClock().sleep(for: Self.queryPause)
     }
     return .text(

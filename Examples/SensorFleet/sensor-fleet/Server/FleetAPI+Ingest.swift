@@ -13,12 +13,19 @@ extension FleetAPI {
   /// The status for a disk without room, as WebDAV has it.
   private static let full = HTTPStatus(507)
 
+  /// The longest body, also after decompression: it must fit into one message to another replica.
+  static let batchBytesMax = 4 << 20
+  static let tooLong = HTTPResponse.text(
+    "the body has more than \(Self.batchBytesMax >> 20) MiB: send smaller batches\n",
+    .contentTooLarge)
+
   /// Stores all valid rows, and reports every other one.
   ///
   /// The status is 200 only if no row is missing: else it is 400 for rows that must be corrected, and
   /// 503 for rows that are to be sent again.
   func ingest(_ request: HTTPRequest) async -> HTTPResponse {
-    if let coding = request.headers["Content-Encoding"], coding.lowercased() != "identity" {
+    let coding = request.headers["Content-Encoding"]?.lowercased() ?? "identity"
+    guard coding == "identity" || coding == "gzip" && InfluxRoute(request) != nil else {
       return .text(
         "the body is compressed (\(coding)): send it as it is\n", .unsupportedMediaType)
     }
@@ -28,19 +35,40 @@ extension FleetAPI {
       return .text(
         "this server has not reached a majority whose clocks agree\n", .serviceUnavailable)
     }
+    guard count > 0 else { return Self.notFounded }
+    guard coding == "gzip", !request.body.isEmpty else { return await self.ingest(request, count) }
+    // The stated length is that of the last member, and may be wrong.
+    let stated = min(Gzip.statedLength(of: request.body), Self.batchBytesMax)
+    let response = await self.ingest(request, count, decompressed: stated)
+    guard response.status == .contentTooLarge, stated < Self.batchBytesMax else { return response }
+    return await self.ingest(request, count, decompressed: Self.batchBytesMax)
+  }
+
+  /// - Parameter decompressed: How long the content of a body in gzip may be.
+  private func ingest(
+    _ request: HTTPRequest, _ shardCount: Int, decompressed: Int? = nil
+  ) async -> HTTPResponse {
     let now = WallClock.now - self.fleet.host.clockSkew
     let expiry = self.fleet.host.expiry
-    let lane = request.body.count > Workload.shortBytes ? self.workload.long : self.workload.short
-    return await lane.bytes.use(request.body.count, within: .zero) {
+    let size = max(request.body.count, decompressed ?? 0)
+    let lane = size > Workload.shortBytes ? self.workload.long : self.workload.short
+    return await lane.bytes.use(size, within: .zero) {
       let rows = await lane.parser.result {
-        Result { try Self.rows(of: request, shardCount: max(1, count), now: now, expiry: expiry) }
+        Result {
+          var plain = request
+          if let decompressed {
+            plain.body = try Gzip.decompress(request.body, limit: decompressed)
+          }
+          return try Self.rows(of: plain, shardCount: shardCount, now: now, expiry: expiry)
+        }
       }
       switch rows {
       case nil: return Self.busy
+      case .failure(let fault as Gzip.Fault):
+        return fault == .tooLong ? Self.tooLong : .text("the body is not valid gzip\n", .badRequest)
       case .failure(let error): return .text("the body holds no readings: \(error)\n", .badRequest)
-      case .success(let rows) where count > 0: return await self.store(rows)
-      case .success:
-        return .text("the fleet has no shards yet: 'sensor-fleet found'\n", .serviceUnavailable)
+      case .success(let rows):
+        return Self.report(rows, await self.store(rows), isInflux: InfluxRoute(request) != nil)
       }
     } ?? Self.busy
   }
@@ -51,7 +79,7 @@ extension FleetAPI {
   )
 
   /// Stores the parts of each shard in their order, since later readings correct earlier ones.
-  private func store(_ rows: ReadingBatch) async -> HTTPResponse {
+  private func store(_ rows: ReadingBatch) async -> [Outcome] {
     await withTaskGroup(of: [Outcome].self) { group in
       for (shard, parts) in rows.parts {
         group.addTask {
@@ -66,7 +94,7 @@ extension FleetAPI {
           return outcomes
         }
       }
-      return Self.report(rows, await group.reduce(into: []) { $0 += $1 })
+      return await group.reduce(into: []) { $0 += $1 }
     }
   }
 
@@ -74,9 +102,10 @@ extension FleetAPI {
   static func rows(
     of request: HTTPRequest, shardCount: Int, now: Int64, expiry: Int64
   ) throws -> ReadingBatch {
-    var options = try ReadingOptions { request.option($0) }
-    options.moments = try MomentReader(request)
-    if let word = request.queryValue("precision") {
+    let isInflux = InfluxRoute(request) != nil
+    var options = try ReadingOptions { isInflux ? nil : request.option($0) }
+    options.moments = try isInflux ? InfluxRoute.moments(of: request) : MomentReader(request)
+    if !isInflux, let word = request.queryValue("precision") {
       // The name and the words of InfluxDB.
       let unit = ["n": "ns", "u": "us"][word] ?? word
       options.moments.unit = try ReadingOptions.choice("precision") { _ in unit }
@@ -84,7 +113,9 @@ extension FleetAPI {
     options.moments.expiry = expiry
     let start = request.body.first { !" \r\n\t".utf8.contains($0) }
     var rows = ReadingBatch(shardCount: shardCount)
-    if request.headers.hasContentType("application/json") || start.map("[{".utf8.contains) == true {
+    if !isInflux,
+      request.headers.hasContentType("application/json") || start.map("[{".utf8.contains) == true
+    {
       _ = try JSONReadings.parse(request.body, now: now, options) { parsed in
         rows.take(parsed)
         parsed = ParsedRows()
@@ -94,20 +125,24 @@ extension FleetAPI {
       guard String(validating: request.body, as: UTF8.self) != nil else {
         throw FieldError("text", "it is not UTF-8")
       }
-      rows = QuickLines.parse(request.body, now: now, options.moments, shardCount: shardCount)
+      rows = QuickLines.parse(
+        request.body, now: now, options.moments, shardCount: shardCount, isInflux: isInflux)
     }
     rows.encode()
-    guard !rows.parts.isEmpty || rows.rejectedCount > 0 else {
+    guard isInflux || !rows.parts.isEmpty || rows.rejectedCount > 0 else {
       throw FieldError("rows", "there is none")
     }
     return rows
   }
 
-  private static func report(_ rows: ReadingBatch, _ outcomes: [Outcome]) -> HTTPResponse {
+  private static func report(_ rows: ReadingBatch, _ outcomes: [Outcome], isInflux: Bool)
+    -> HTTPResponse
+  {
     let missing = outcomes.filter { (try? $0.result.get()) == nil }.flatMap(\.rows).sorted()
     let problems = outcomes.compactMap { outcome in
       if case .failure(let problem) = outcome.result { problem.text } else { nil }
     }
+    if isInflux { return InfluxRoute.response(to: rows, problem: problems.first) }
     var response = Self.response { writer in
       writer.object { writer in
         writer.member("acknowledged", outcomes.reduce(0) { $0 + $1.rows.count } - missing.count)

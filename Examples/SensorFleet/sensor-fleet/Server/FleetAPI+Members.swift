@@ -28,7 +28,12 @@ extension FleetAPI {
         }
         try await self.fleet.readdress(member)
       } else {
-        await self.fleet.status(of: member)
+        // A new member gets the whole log before it gets a vote.
+        let needed = self.fleet.node.metrics.machineVersion
+        guard await self.fleet.status(of: member)?.machineVersion ?? 1 >= needed else {
+          throw LeaderError(
+            "server \(id) does not respond, or lacks machine version \(needed): upgrade it first")
+        }
         _ = try await self.server.admit(member) { () async throws(MembershipChangeError) in
           try await self.fleet.node.addVoter(member, within: Self.joinTimeout)
         }
@@ -79,6 +84,35 @@ extension FleetAPI {
       }
       return await self.passOn(
         HTTPRequest(.post, "/part?server=\(id)"), "/leader/part", self.partHere)
+    } catch {
+      return .text("\(error)\n", .serviceUnavailable)
+    }
+  }
+
+  /// Gives up the shards that are lost with a server, if this server leads.
+  func abandonHere(_ request: HTTPRequest) async -> HTTPResponse {
+    guard let id = request.queryValue("server").flatMap({ UInt64($0) }) else {
+      return .text("server: the node ID of the lost server is missing\n", .badRequest)
+    }
+    let (node, command) = (self.fleet.node, FleetCommand.abandon(ServerID(id)))
+    do {
+      // A command that is refused must not raise the version.
+      var trial = self.fleet.host.configuration
+      try trial.apply(command, at: 0)
+      do throws(WriteError) {
+        return Self.response(to: try await node.write(command))
+      } catch {
+        // A server that was lost before the upgrade would prevent the command for ever.
+        guard case .unsupportedVersion(let shortfall) = error else { throw error }
+        let lost = shortfall.members.filter {
+          self.fleet.host.configuration.server(ServerID($0.rawValue))?.state == .failed
+        }
+        guard lost == shortfall.members, lost.contains(NodeID(id)) else { throw error }
+      }
+      _ = try await node.removeMember(NodeID(id), within: Self.joinTimeout)
+      return Self.response(to: try await node.write(command))
+    } catch let refusal as FleetRefusal {
+      return Self.response(to: self.fleet.receipt(refusal))
     } catch {
       return .text("\(error)\n", .serviceUnavailable)
     }

@@ -18,7 +18,7 @@ extension FleetAPI {
       return .text("\(error)\n", .badRequest)
     }
     guard let shard = self.fleet.host.configuration.shard(of: query.device)?.shard else {
-      return .text("the fleet has no shards yet: 'sensor-fleet found'\n", .serviceUnavailable)
+      return Self.notFounded
     }
     let isPassedOn = request.queryValue("routed") != nil
     let deadline = SteadyClock.now + Self.queryPatience

@@ -23,6 +23,8 @@ extension FleetAPI {
     writer.object { writer in
       writer.member("server", self.fleet.id)
       writer.member("message_version", FleetNode.messageVersion)
+      writer.member("machine_version", FleetMachine.version)
+      writer.member("clock_ms", WallClock.now)
       writer.member("raft") { writer in
         writer.object { writer in
           writer.member("state", String(describing: metrics.state).lowercased())

@@ -1,4 +1,5 @@
 import Raft
+import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
@@ -23,13 +24,41 @@ struct FleetAPI: Sendable {
     return response
   }
 
+  /// The response to a request that needs shards, before there are any.
+  static let notFounded = HTTPResponse.text(
+    "the fleet has no shards yet: 'sensor-fleet found'\n", .serviceUnavailable)
+
+  /// The routes whose responses depend on the configuration of this server.
+  private static let configured: Set<Substring> = [
+    "/ingest", "/write", "/api/v2/write", "/query", "/devices", "/fleet", "/configuration",
+    "/leave", "/abandon",
+  ]
+
   /// Answers one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
+    // Until the log has the start of this process, it may have shards that are not applied yet.
+    let isStarting = self.fleet.host.state.withLock {
+      $0.configuration.shards.isEmpty && !$0.hasBegun(self.fleet.id)
+    }
+    let response =
+      isStarting && Self.configured.contains(request.path)
+      ? .text("this server has not caught up with its fleet yet\n", .serviceUnavailable)
+      : await self.route(request)
+    return InfluxRoute(request)?.translated(response) ?? response
+  }
+
+  private func route(_ request: HTTPRequest) async -> HTTPResponse {
     switch (request.method, String(request.path)) {
     case (.get, "/"):
       FleetPage.response
-    case (.post, "/ingest"):
+    case (.post, "/ingest"), (.post, "/write"), (.post, "/api/v2/write"):
       await self.ingest(request)
+    case (.get, "/ping"):
+      HTTPResponse(.noContent)
+    case (.post, "/query"):
+      InfluxRoute.response(toStatement: request)
+    case (.post, "/api/v3/write_lp"):
+      .text("write to /api/v2/write\n", .methodNotAllowed)
     case (.get, "/query"):
       await self.query(request)
     case (.get, "/devices"):
@@ -50,6 +79,8 @@ struct FleetAPI: Sendable {
       await self.leave(request)
     case (.post, "/keep"):
       await self.keep(request)
+    case (.post, "/abandon"):
+      await self.passOn(request, "/abandon", self.abandonHere)
     case (.post, "/join"):
       await self.passOn(request, "/leader/join", self.joinHere)
     case (.post, "/part"):
@@ -112,6 +143,9 @@ struct FleetAPI: Sendable {
       (0...60_000).contains(time), !servers.contains(nil)
     else { return .text("servers and milliseconds: numbers are expected\n", .badRequest) }
     if request.queryValue("disk") != nil { self.fleet.cuts.fillDisk(for: .milliseconds(time)) }
+    if let days = request.queryValue("clock-days").flatMap({ Int16($0) }) {
+      Cuts.shiftClock(by: Int64(days) * 86_400_000, for: .milliseconds(time))
+    }
     self.fleet.cuts.cut(servers.compactMap { $0.map { ServerID($0) } }, for: .milliseconds(time))
     return .text("done\n")
   }

@@ -133,6 +133,8 @@ extension FleetHost {
     switch judgement {
     case .refuse(let known): return .refused(known: known)
     case .mismatch(let through): return .mismatch(agreesThrough: through)
+    // The shard was given up; this copy is dropped when the configuration says so here, too.
+    case .store(0, _) where log.acknowledged > 0: return .refused(known: part.epoch)
     case .store(let keep, let present):
       try store.truncate(part.shard, after: keep)
       let new = part.records.dropFirst(present).map { $0.after(keep) }

@@ -141,7 +141,9 @@ final class FleetHost: Sendable {
       // After a start from a snapshot, only the disk knows of a copy that moved away meanwhile.
       guard isMember || store.logs[assignment.shard] != nil else { continue }
       let log = try store.log(of: assignment.shard)
-      if self.isNeededNoMore(assignment, log.shape.last, in: configuration) {
+      if self.isNeededNoMore(assignment, log.shape.last, in: configuration)
+        || configuration.isAbandoned(assignment.shard, endingAt: log.shape.last)
+      {
         store.drop(assignment.shard)
       }
       let last = log.shape.last

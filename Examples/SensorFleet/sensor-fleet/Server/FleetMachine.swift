@@ -5,7 +5,7 @@ import SensorFleetModel
 /// The log's state machine: the fleet's configuration, reported after every change.
 struct FleetMachine: StateMachine {
   static let mediaType = "application/json"
-  static let version = 2
+  static let version = 3
 
   var configuration = FleetConfiguration()
   private let tell: @Sendable (FleetConfiguration, UInt64) -> Void
@@ -21,7 +21,11 @@ struct FleetMachine: StateMachine {
   var digest: UInt64? { self.configuration.digest }
 
   static func version(of command: FleetCommand) -> Int {
-    if case .keep = command { 2 } else { 1 }
+    switch command {
+    case .abandon: 3
+    case .keep: 2
+    default: 1
+    }
   }
 
   static func encode(_ command: FleetCommand, into writer: inout PayloadWriter) {

@@ -27,8 +27,8 @@ extension FleetNode {
     return isFormer
   }
 
-  /// A server's brief status, the version of its messages, and its clock.
-  typealias Status = (root: JSONNode, version: Int, date: String?)
+  /// A server's brief status, the versions of its messages and its machine, and its clock.
+  typealias Status = (root: JSONNode, version: Int, machineVersion: Int, date: String?)
 
   /// Asks a member for its status, and tells the node its version; `nil` if it does not answer.
   @discardableResult
@@ -51,7 +51,9 @@ extension FleetNode {
     else { return nil }
     let version = (try? root.optional("message_version")?.int()) ?? 1
     // Releases that announce no version of the machine have that of their messages.
-    self.node.assumeMachineVersion(version, of: NodeID(server.rawValue))
-    return (root, version, response.headers["Date"])
+    let machine = (try? root["machine_version"].int()) ?? version
+    self.node.assumeMachineVersion(machine, of: NodeID(server.rawValue))
+    let date = (try? root["clock_ms"].number().text) ?? response.headers["Date"]
+    return (root, version, machine, date)
   }
 }

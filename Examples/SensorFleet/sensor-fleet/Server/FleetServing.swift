@@ -55,6 +55,7 @@ struct FleetServing: Sendable {
     var host = try ServerHost(self.options, data: self.options.data, logger: self.logger)
     if self.options.allowsCuts {
       host.settings.wrapTransport = { CutTransport(whole: $0, cuts: self.cuts) }
+      host.settings.clock = ShiftedClock()
     }
     // Clients' requests have a thread of their own, so that elections never wait for them.
     host.loop = try EventLoop.start(named: "sensor-fleet")
@@ -62,7 +63,7 @@ struct FleetServing: Sendable {
     host.api.limits = .replication
     // Requests of other servers are always served.
     host.api.load.requests = Self.ingestionsMax
-    host.api.load.isCounted = { $0.path == "/ingest" }
+    host.api.load.isCounted = { FleetAPI.right(for: $0) == .write }
     host.api.load.bodyBytes = Workload.bodyBytes
     host.api.screen = { [access = host.security.access] in FleetAPI.screen($0, by: access) }
     return host

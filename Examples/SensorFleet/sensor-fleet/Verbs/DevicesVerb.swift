@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftHTTP
 import RaftJSON
 import RaftServing
+import SensorFleetModel
 
 /// The verb that lists the devices.
 struct DevicesVerb: Equatable, Sendable {
@@ -18,19 +19,17 @@ struct DevicesVerb: Equatable, Sendable {
   func perform() async throws(Failure) -> Report {
     try await self.options.withClient { client in
       var rows = [["DEVICE", "FIRST", "LAST", "VALUES"]]
-      var list: DeviceList? = self.list
-      while let part = list {
-        let page = try await client.devices(part)
-        for device in page.devices {
-          rows.append([
-            device.device, MomentText.of(device.first), MomentText.of(device.last),
-            device.values.joined(separator: ", "),
-          ])
-        }
-        list = part.following(page)
+      let gap = try await client.forEachDevice(of: self.list) { device in
+        rows.append([
+          device.device, MomentText.of(device.first), MomentText.of(device.last),
+          device.values.joined(separator: ", "),
+        ])
+        return true
       }
-      guard rows.count > 1 else { return self.list.nothingFound }
-      return Report(output: TextTable.aligned(rows, left: 4))
+      guard rows.count > 1 else { return gap ?? self.list.nothingFound }
+      var report = gap ?? Report()
+      report.output = TextTable.aligned(rows, left: 4)
+      return report
     }
   }
 }
@@ -52,11 +51,31 @@ extension DeviceList {
 }
 
 extension FleetClient {
+  /// Passes on the devices of a list, until the body returns `false`.
+  ///
+  /// - Returns: A report that names the shards that are missing; `nil` if the list is complete.
+  func forEachDevice(
+    of list: DeviceList, _ body: (DeviceSummary) async throws -> Bool
+  ) async throws -> Report? {
+    var missing: Set<ShardID> = []
+    var next: DeviceList? = list
+    pages: while let part = next {
+      let page = try await self.devices(part)
+      missing.formUnion(page.unavailable)
+      for device in page.devices where try await !body(device) { break pages }
+      next = part.following(page)
+    }
+    guard !missing.isEmpty else { return nil }
+    return Report(
+      note: "incomplete: the devices of \(FleetCondition.shards(missing.sorted())) are missing; "
+        + "'sensor-fleet status' shows why", code: .outcomeUnknown)
+  }
+
   /// A part of the list of devices.
   func devices(_ list: DeviceList) async throws(ClientError) -> DevicePage {
     let response: HTTPResponse
     do throws(ClientError) {
-      response = try await self.ask(.get, list.target)
+      response = try await self.ask(.get, list.target + "&partial=1")
     } catch {
       // Only a server that does not know the path has nothing there.
       guard case .notFound = error else { throw error }

@@ -51,17 +51,15 @@ struct ExportVerb: Equatable, Sendable {
     return try await self.options.withClient { client in
       try sink.write(ExportTable.headRow)
       var tally = Tally()
+      var gap: Report?
       if self.devices.isEmpty {
-        var list: DeviceList? = self.list
-        while let part = list, !sink.isClosed {
-          let page = try await client.devices(part)
+        gap = try await client.forEachDevice(of: self.list) { device in
+          tally.devices += 1
           // Devices without a reading in the window need no request.
-          for device in page.devices {
-            tally.devices += 1
-            guard device.first < self.end, device.last >= self.from else { continue }
+          if device.first < self.end, device.last >= self.from {
             try await self.write(device.device, of: client, to: sink, &tally)
           }
-          list = part.following(page)
+          return !sink.isClosed
         }
       } else {
         for device in self.devices {
@@ -70,12 +68,14 @@ struct ExportVerb: Equatable, Sendable {
         }
       }
       tally.progress.clear()
-      guard tally.devices > 0 else { return self.list.nothingFound }
-      try sink.finish()
-      guard let path = self.path else { return Report() }
-      return Report(
-        output: "\(counted(tally.numbers, "number")) of \(counted(tally.devices, "device")) "
-          + "written to \(path)\n")
+      guard tally.devices > 0 else { return gap ?? self.list.nothingFound }
+      var report = gap ?? Report()
+      if let path = try sink.finish(suffix: gap == nil ? "" : ".incomplete") {
+        report.output =
+          "\(counted(tally.numbers, "number")) of \(counted(tally.devices, "device")) "
+          + "written to \(path)\n"
+      }
+      return report
     }
   }
 

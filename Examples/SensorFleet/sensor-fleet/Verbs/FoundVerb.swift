@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftHTTP
 import RaftJSON
 import RaftServing
+import SensorFleetModel
 
 /// The verb that creates the shards.
 struct FoundVerb: Equatable, Sendable {
@@ -37,7 +38,7 @@ struct FoundVerb: Equatable, Sendable {
   }
 }
 
-/// The verb that removes a server.
+/// The verbs that remove a server, and give up the shards that are lost with it.
 struct LeaveVerb: Equatable, Sendable {
   let server: UInt64
   let options: ClientOptions
@@ -54,6 +55,26 @@ struct LeaveVerb: Equatable, Sendable {
     try await self.options.withClient { client in
       try await client.ask(.post, "/leave?server=\(self.server)").checkForRefusal()
       return Report(output: "server \(self.server) leaves; others take over its shards\n")
+    }
+  }
+
+  func abandon(isConfirmed: Bool) async throws(Failure) -> Report {
+    try await self.options.withClient { client in
+      let response = try await client.ask(.get, "/configuration")
+      let lost = try FleetConfiguration(json: JSONDocument(response.body).root)
+        .shards(lostWith: ServerID(self.server))
+      guard !lost.isEmpty else {
+        throw Failure(.failed, "no shard is lost with server \(self.server)")
+      }
+      let shards = FleetCondition.shards(lost)
+      guard isConfirmed else {
+        throw Failure(
+          .failed,
+          "all readings of \(shards) will be removed for good, also from outdated copies and if "
+            + "server \(self.server) returns; nothing is changed yet: add --yes if that is meant")
+      }
+      try await client.ask(.post, "/abandon?server=\(self.server)").checkForRefusal()
+      return Report(output: "\(shards) given up; server \(self.server) can leave now\n")
     }
   }
 }

@@ -56,7 +56,7 @@ struct IngestVerb: Equatable, Sendable {
         show(trial.count, "understood")
       }
       progress.clear()
-      return Self.report(trial.text + similar.text, table.leftOut, rejections, end)
+      return Self.report(trial.text + similar.text, table, rejections, end)
     }
     let start = ContinuousClock.now
     let upload = self
@@ -70,7 +70,7 @@ struct IngestVerb: Equatable, Sendable {
       var report = Self.report(
         "\(counted(tally.stored, "reading")) stored in \(seconds.rounded(to: 1)) s, "
           + "\(Int(Double(tally.stored) / max(seconds, 0.001))) a second\n" + similar.text,
-        table.leftOut, rejections, end)
+        table, rejections, end)
       if tally.expired > 0 {
         report.output +=
           "\(counted(tally.expired, "reading")) rejected: older than the fleet keeps readings; "
@@ -87,9 +87,11 @@ struct IngestVerb: Equatable, Sendable {
   }
 
   private static func report(
-    _ result: String, _ leftOut: LeftOut, _ rejections: Rejections, _ end: Failure?
+    _ result: String, _ file: any ReadingsFile, _ rejections: Rejections, _ end: Failure?
   ) -> Report {
-    var report = Report(output: result)
+    var report = Report(output: result + file.replacements.text)
+    if file.replacements.mergesSeries { report.code = .noMatch }
+    let leftOut = file.leftOut
     if !leftOut.lines.isEmpty {
       report.output += "left out:\n" + leftOut.lines.map { "  \($0)\n" }.joined()
     }

@@ -21,6 +21,9 @@ struct StatusVerb: Equatable, Sendable {
       let voters = try Self.voters(in: root)
       var output = try Self.condition(in: root, of: fleet)
       if let days = fleet.retentionDays { output += "readings are kept \(KeepVerb.time(days))\n" }
+      for loss in fleet.abandoned {
+        output += "shard \(loss.assignment.shard) was \(loss.cause), at log \(loss.index)\n"
+      }
       output += "\n" + Self.servers(of: fleet, voters: voters) + "\n"
       output += fleet.shards.map { "\($0)\n" }.joined()
       if self.showsHistory { output += "\n" + Self.history(of: fleet) }

@@ -44,14 +44,18 @@ final class TableSink {
     guard count == text.utf8.count else { throw self.failure }
   }
 
-  /// Gives the complete file its name.
-  func finish() throws(Failure) {
-    guard let file = self.file, let path = self.path else { return }
+  /// Gives the file its name, with a suffix if it is not to replace an earlier export.
+  ///
+  /// - Returns: The name; `nil` for standard output.
+  func finish(suffix: String) throws(Failure) -> String? {
+    guard let file = self.file, var path = self.path else { return nil }
+    if self.part != path { path += suffix }
     guard fflush(file) == 0, self.part == path || rename(self.part, path) == 0 else {
       throw self.failure
     }
     self.file = nil
     fclose(file)
+    return path
   }
 
   private var failure: Failure {

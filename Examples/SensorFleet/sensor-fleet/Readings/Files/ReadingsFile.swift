@@ -8,6 +8,8 @@ protocol ReadingsFile: AnyObject {
   var percent: Int? { get }
   /// What was no reading, and no mistake.
   var leftOut: LeftOut { get }
+  /// The rows that overwrite values of earlier ones.
+  var replacements: Replacements { get }
 
   /// The readings of the next `count` rows, and the rejected rows; `nil` at the end.
   ///
@@ -32,7 +34,11 @@ func openReadings(
 ) throws(Failure) -> any ReadingsFile {
   let text = try TextPieces(
     TextSource(bytes, encoding: options.encoding), named: bytes.path)
-  let start = text.sample.first { !" \r\n\t".utf8.contains($0) }
-  return start == UInt8(ascii: "{") || start == UInt8(ascii: "[")
-    ? JSONReader(text, options) : try TableReader(text, options)
+  let start = text.sample.filter { !" \r\t".utf8.contains($0) }.split(separator: UInt8(ascii: "\n"))
+  // A title may stand in brackets, and the first line of a log may be cut off.
+  let isTitle = start.first?.dropFirst().first.map { (0x61...0x7A).contains($0 | 0x20) } == true
+  let isJSON =
+    start.first?.first == UInt8(ascii: "{") || start.first?.first == UInt8(ascii: "[") && !isTitle
+    || start.count > 1 && start[1].starts(with: #"{""#.utf8) && start[1].last == UInt8(ascii: "}")
+  return isJSON ? JSONReader(text, options) : try TableReader(text, options)
 }

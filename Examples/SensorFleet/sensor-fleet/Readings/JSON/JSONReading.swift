@@ -19,11 +19,7 @@ struct JSONReading {
       for element in try list.elements() { take(JSONReading(element)) }
     } else if try root.members().allSatisfy({ $0.value.kind == .array }) {
       for (name, list) in try root.members() {
-        // Each reading checks the name again: keep only enough to find it too long.
-        var name = name.withPlainSpaces
-        if name.utf8.count > Reading.nameMax {
-          name = String(name.unicodeScalars.prefix(Reading.nameMax)) + "..."
-        }
+        let name = Self.bounded(name.withPlainSpaces)
         for element in try list.elements() { take(JSONReading(element, in: name)) }
       }
     } else {
@@ -31,24 +27,42 @@ struct JSONReading {
     }
   }
 
-  private static func members(
-    of node: JSONNode, _ field: String
-  ) throws(FieldError) -> [(name: String, value: JSONNode)] {
-    let members = try JSONReadings.field(field) { () throws(JSONError) in
-      Array(try node.members().prefix(Reading.fieldsMax + 1))
-    }
-    guard members.count <= Reading.fieldsMax else {
-      throw FieldError(field, "it has more than \(Reading.fieldsMax) fields")
-    }
-    return members
+  /// Enough of a name to find it too long: each reading or member repeats it.
+  private static func bounded(_ name: String) -> String {
+    name.utf8.count > Reading.nameMax
+      ? String(name.unicodeScalars.prefix(Reading.nameMax)) + "..." : name
   }
 
-  /// The members of the object, by what they are.
-  private struct Parts {
-    var device: JSONNode?
-    var time: JSONNode?
-    var values: JSONNode?
-    var others: [(name: String, value: JSONNode)] = []
+  /// A member that is no object; the name of a nested one has those of its objects in front.
+  private struct Member {
+    let name: String
+    let node: JSONNode
+    /// Whether it is in the object `values`, whose name is not in front.
+    let isValue: Bool
+  }
+
+  private static func flatten(
+    _ node: JSONNode, as prefix: String, isValue: Bool, _ options: ReadingOptions,
+    into members: inout [Member]
+  ) throws(FieldError) {
+    let list = try JSONReadings.field("reading") { () throws(JSONError) in try node.members() }
+    for (key, node) in list {
+      let name = Self.bounded(prefix + key)
+      guard !options.skipped.contains(name), !options.skipped.contains(ColumnName(name).name) else {
+        continue
+      }
+      if node.kind == .object {
+        let isValues = name == "values" && !isValue
+        try Self.flatten(
+          node, as: isValues ? "" : name + ".", isValue: isValue || isValues, options,
+          into: &members)
+      } else {
+        members.append(Member(name: name, node: node, isValue: isValue))
+      }
+      guard members.count <= Reading.fieldsMax else {
+        throw FieldError("reading", "it has more than \(Reading.fieldsMax) fields")
+      }
+    }
   }
 
   /// The reading.
@@ -57,102 +71,127 @@ struct JSONReading {
   func reading(
     now: Int64, _ options: ReadingOptions, _ leftOut: inout [ParsedRows.TextField]
   ) throws(FieldError) -> Reading {
-    let parts = try self.parts()
-    let device = try parts.device.map { node throws(FieldError) in
-      try JSONReadings.field("device") { () throws(JSONError) in try node.string() }
-    }
-    guard let device = device ?? options.device else {
-      throw FieldError("device", "it is missing; the option device gives it to all readings")
-    }
-    let time = try self.time(parts, now: now, options.moments)
-    var values: [Reading.Value] = []
-    for (name, value) in try self.values(parts) {
-      if let number = try Self.number(value, of: name, options) {
-        values.append(.init(name: name, value: number))
-      } else if !value.isNull {
-        leftOut.append(.init(field: name, text: Self.excerpt(value)))
-      }
-    }
-    return try Reading(device: device, time: time, values: values, now: now)
+    let found = try self.row(0, now: now, options, &leftOut).reading
+    return try Reading(device: found.device, time: found.time, values: found.values, now: now)
   }
 
-  private func parts() throws(FieldError) -> Parts {
-    var parts = Parts()
-    for (name, value) in try Self.members(of: self.node, "reading") {
-      let column = ColumnName(name)
-      if name == "values", value.kind == .object {
-        parts.values = value
-      } else if name == "device"
-        || parts.device == nil && ColumnName.devices.contains(column.common)
-      {
-        if let other = parts.device { parts.others.append(("", other)) }
-        parts.device = value
-      } else if name == "time" || parts.time == nil && Self.isTime(column) {
-        parts.time = value
-      } else {
-        parts.others.append((name, value))
-      }
+  /// The object as the row of a table, and its reading, which is not checked yet.
+  func row(
+    _ number: Int, now: Int64, _ options: ReadingOptions, _ leftOut: inout [ParsedRows.TextField]
+  ) throws(FieldError) -> (reading: Reading, row: Replacements.Row) {
+    var members: [Member] = []
+    try Self.flatten(self.node, as: "", isValue: false, options, into: &members)
+    let columns = members.map { ColumnName($0.isValue ? "" : $0.name) }
+    let cells = members.map { Self.text(of: $0.node) }
+    func text(at places: [Int]) -> String? {
+      places.isEmpty ? nil : places.map { cells[$0].withPlainSpaces }.joined(separator: "/")
     }
-    return parts
-  }
-
-  private static func isTime(_ column: ColumnName) -> Bool {
-    let name = column.moment.name
-    return ColumnName.moments.contains(name) || ColumnName.dates.contains(name)
-  }
-
-  private func time(
-    _ parts: Parts, now: Int64, _ moments: MomentReader
-  ) throws(FieldError) -> Int64 {
-    if let node = parts.time, !node.isNull {
-      let text = try JSONReadings.field("time") { () throws(JSONError) in
-        node.kind == .number ? try node.number().text : try node.string()
-      }
-      return try moments.milliseconds(text, of: "time")
+    let devices = try Self.devices(members, columns, options)
+    guard let device = text(at: devices) ?? options.device else {
+      throw FieldError(
+        "device", "it is missing; the option device gives it, or device-column names its member")
     }
-    guard parts.values != nil, parts.others.isEmpty else {
+    let times = try Self.times(columns, options)
+    let named = try columns.required(options.nameColumn)
+    var free = members.indices.filter { !(devices + named + (times?.places ?? [])).contains($0) }
+    let hasValues = (try? self.node.member("values")?.kind) == .object
+    var time = now
+    if let times, !members[times.places[0]].node.isNull {
+      time = try times.milliseconds(cells, of: "time")
+    } else if !hasValues || free.contains(where: { !members[$0].isValue }) {
       throw FieldError(
         "time",
         "it is missing; only a reading with no members but device and values is of the present")
     }
-    return now
+    // An object may name its only value, as in {"name":"temperature","value":21.5}.
+    let single = free.filter { !hasValues && ColumnName.values.contains(columns[$0].common) }
+    var quantity = text(at: named)
+    if single.count == 1, quantity == nil {
+      let names = free.filter { members[$0].node.kind == .string && columns[$0].namesQuantity }
+      quantity = self.series ?? (names.count == 1 ? cells[names[0]] : nil)
+      if self.series == nil, quantity != nil { free.removeAll { $0 == names[0] } }
+    }
+    let only = single.count == 1 && quantity != nil ? single[0] : nil
+    var (values, measured): ([Reading.Value], [Int]) = ([], [])
+    for place in free where !members[place].node.isNull {
+      let member = members[place]
+      let name =
+        place == only ? quantity ?? "" : quantity.map { "\($0).\(member.name)" } ?? member.name
+      if only ?? place == place, member.isValue == hasValues, !name.isEmpty,
+        let value = try Self.number(member.node, cells[place], of: name, options),
+        !options.missing.contains(value)
+      {
+        values.append(.init(name: name, value: value))
+        measured.append(place)
+      } else {
+        let text = String(decoding: member.node.fragment.bytes.prefix(40), as: UTF8.self)
+        leftOut.append(.init(field: place == only ? name : member.name, text: text))
+      }
+    }
+    return (
+      Reading(device: device, time: time, values: values),
+      .init(number: number, columns: members.map(\.name), cells: cells, measured: measured)
+    )
   }
 
-  private func values(_ parts: Parts) throws(FieldError) -> [(name: String, value: JSONNode)] {
-    if let values = parts.values { return try Self.members(of: values, "values") }
-    let values = parts.others.filter { ColumnName.values.contains(ColumnName($0.name).common) }
-    if let series = self.series, values.count == 1 { return [(series, values[0].value)] }
-    // An object may name its only value, as in {"name":"temperature","value":21.5}.
-    let names = parts.others.filter {
-      $0.value.kind == .string && ColumnName.quantities.contains(ColumnName($0.name).common)
+  /// The places of the members that name the device: texts or whole numbers.
+  private static func devices(
+    _ members: [Member], _ columns: [ColumnName], _ options: ReadingOptions
+  ) throws(FieldError) -> [Int] {
+    var places = try columns.required(options.deviceColumn)
+    if places.isEmpty {
+      let all = columns.indices.filter { ColumnName.devices.contains(columns[$0].common) }
+      // A nested member, such as sensor.name, does not overrule the option.
+      let plain = all.filter { options.device == nil || !columns[$0].text.contains(".") }
+      let best =
+        plain.first { columns[$0].text == "device" }
+        ?? plain.first { members[$0].node.kind == .string }
+      places = (best ?? plain.first).map { [$0] } ?? []
     }
-    if names.count == 1, values.count == 1, let name = try? names[0].value.string() {
-      return [(name, values[0].value)]
+    for node in places.map({ members[$0].node })
+    where node.kind != .string && Int128(Self.text(of: node)) == nil {
+      throw FieldError("device", "it must be a text, or a number without a point")
     }
-    return parts.others.filter { !$0.name.isEmpty }
+    return places
+  }
+
+  /// The members with the time; of several candidates, the first one counts.
+  private static func times(_ columns: [ColumnName], _ options: ReadingOptions) throws(FieldError)
+    -> TimeColumns?
+  {
+    _ = try columns.required(options.timeColumn)
+    if let times = try? TimeColumns(columns, options) { return times }
+    var options = options
+    options.timeColumn = options.timeColumn ?? columns.first(where: \.hasTimes)?.text
+    return try TimeColumns(columns, options)
+  }
+
+  /// A string, or the text of another value; the beginning of an array.
+  private static func text(of node: JSONNode) -> String {
+    if node.kind == .string, let text = try? node.string() { return text }
+    return String(decoding: node.fragment.bytes.prefix(64), as: UTF8.self)
   }
 
   /// A number, also as text, or a truth value as 1 or 0; `nil` if the value is something else.
   private static func number(
-    _ node: JSONNode, of name: String, _ options: ReadingOptions
+    _ node: JSONNode, _ text: String, of name: String, _ options: ReadingOptions
   ) throws(FieldError) -> Double? {
     switch node.kind {
     case .number:
+      if text.utf8.count > 15, let whole = Int128(text), Double(exactly: whole) == nil {
+        return nil
+      }
       return try JSONReadings.field(name) { () throws(JSONError) in try node.double() }
     case .string:
-      let text = try JSONReadings.field(name) { () throws(JSONError) in try node.string() }
       var numbers = NumberReader()
       numbers.mark = options.decimalMark
-      guard case .number(let number, let unit) = try numbers.read(text, of: name), unit.isEmpty
+      // Versions and addresses have several points.
+      guard numbers.mark == .comma || text.contains(",") || text.count(where: { $0 == "." }) < 2,
+        case .number(let number, "")? = try? numbers.read(text, of: name)
       else { return nil }
       return number
-    case .bool:
-      return try JSONReadings.field(name) { () throws(JSONError) in try node.bool() ? 1 : 0 }
+    case .bool: return text == "true" ? 1 : 0
     case .null, .array, .object: return nil
     }
-  }
-
-  private static func excerpt(_ node: JSONNode) -> String {
-    String(decoding: node.fragment.bytes.prefix(40), as: UTF8.self)
   }
 }

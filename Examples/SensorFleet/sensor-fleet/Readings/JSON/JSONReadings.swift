@@ -41,8 +41,13 @@ enum JSONReadings {
       func document(_ line: ArraySlice<UInt8>) throws(JSONError) -> JSONDocument {
         try JSONDocument(Array(line), sealing: [], entriesMax: entriesMax)
       }
-      guard let end = bytes.firstIndex(of: UInt8(ascii: "\n")),
-        (try? document(bytes[..<end])) != nil
+      // The first one may be broken, but then the text must not be a list.
+      let lines = bytes.split(separator: UInt8(ascii: "\n"), maxSplits: 3).prefix(3)
+      let isList = lines.first?.contains(UInt8(ascii: "[")) == true
+      guard bytes.contains(UInt8(ascii: "\n")),
+        lines.prefix(isList ? 1 : 3).contains(where: {
+          ($0 == lines[0] || $0.first == UInt8(ascii: "{")) && (try? document($0)) != nil
+        })
       else { throw error }
       var rest = bytes[...]
       while !rest.isEmpty {

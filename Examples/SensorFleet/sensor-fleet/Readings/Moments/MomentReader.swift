@@ -25,6 +25,8 @@ struct MomentReader: Equatable, Sendable {
 
   /// The unit of plain numbers; `nil` if their size tells it.
   var unit: Unit?
+  /// With the unit `s`, how many seconds a number counts: 60 for minutes.
+  var secondsInUnit: Int64 = 1
   /// The order of numbers in dates; `nil` if each date must tell it.
   var order: DateOrder?
   /// The zone of times without an offset; `nil` for UTC.
@@ -71,7 +73,9 @@ struct MomentReader: Equatable, Sendable {
 
   /// The moment of a plain number with so many digits; `nil` if only its text tells more.
   func milliseconds(_ number: Int64, digits: Int) -> Int64? {
-    if self.unit == nil, [8, 14].contains(digits) { return nil }
+    let isEpoch =
+      digits == 10 ? number < 1_970_000_000 : digits == 13 || digits == 16 || digits > 17
+    guard self.unit != nil || isEpoch else { return nil }
     return (try? self.moment(of: number, fraction: 0)).flatMap { $0 < self.expiry ? nil : $0 }
   }
 
@@ -89,6 +93,10 @@ struct MomentReader: Equatable, Sendable {
     guard let whole = Int64(parts[0]), let fraction = Double("0.\(parts[1])") else {
       throw Fault(problem: "is too large for a time")
     }
+    if self.unit == nil, let date = try self.digitsOfDate(String(parts[0])) {
+      guard fraction == 0 || parts[0].count == 14 else { throw .unknown }
+      return date + Int64((fraction * 1000).rounded())
+    }
     return try self.moment(of: whole, fraction: fraction)
   }
 
@@ -98,8 +106,10 @@ struct MomentReader: Equatable, Sendable {
     if unit == nil { unit = try self.likelyUnit(of: whole) }
     switch unit ?? .ms {
     case .s:
-      guard whole < 1 << 40 else { throw Fault(problem: "is too large for seconds") }
-      return whole * 1000 + Int64((fraction * 1000).rounded())
+      guard whole < (1 << 40) / self.secondsInUnit else {
+        throw Fault(problem: "is too large for seconds")
+      }
+      return (whole * 1000 + Int64((fraction * 1000).rounded())) * self.secondsInUnit
     case .ms: return whole
     case .us: return whole / 1000 + (whole % 1000 + 500) / 1000
     case .ns: return whole / 1_000_000 + (whole % 1_000_000 + 500_000) / 1_000_000
@@ -125,13 +135,48 @@ struct MomentReader: Equatable, Sendable {
     }
   }
 
-  /// Reads `20261121` and `20261121073000`; `nil` for other numbers.
+  /// Reads a date and time without separators, such as `202611210730`; `nil` for other numbers.
   private func digitsOfDate(_ text: String) throws(Fault) -> Int64? {
-    guard [8, 14].contains(text.utf8.count), text.hasPrefix("19") || text.hasPrefix("20"),
-      let date = Int(text.prefix(8)), (1...12).contains(date / 100 % 100),
-      (1...31).contains(date % 100)
-    else { return nil }
-    return try self.written("\(text.prefix(8))T\(text.dropFirst(8))")
+    let count = text.utf8.count
+    guard [8, 10, 12, 14, 15, 17].contains(count) else { return nil }
+    func moment(_ order: DateOrder, yearDigits: Int) -> Int64? {
+      var rest = text[...]
+      func take(_ digits: Int) -> Substring {
+        defer { rest = rest.dropFirst(digits) }
+        return rest.prefix(digits)
+      }
+      let date =
+        order == .ymd
+        ? [take(yearDigits), take(2), take(2)] : [take(2), take(2), take(yearDigits)]
+      let clock = take(6) + (rest.isEmpty ? "" : "." + rest)
+      var reader = self
+      reader.order = order
+      let moment = try? reader.written("\(date.joined(separator: "-"))T\(clock)")
+      return moment.flatMap { $0 < 4_102_444_800_000 ? $0 : nil }
+    }
+    // Ten digits are the seconds of our time, so only a year from 1970 on makes them a date.
+    let isShort = count == 12 || count == 15
+    if count != 10, let order = self.order {
+      if count != 15, let moment = moment(order, yearDigits: 4) { return moment }
+      if isShort, let moment = moment(order, yearDigits: 2) { return moment }
+    }
+    let ambiguous = Fault(
+      problem: "can be a date or a count since 1970: the option date-order or time-unit says which")
+    if count != 15, let moment = moment(.ymd, yearDigits: 4) {
+      guard count != 10 || Int64(text) ?? 0 > (WallClock.now + Reading.futureMax) / 1000 else {
+        throw ambiguous
+      }
+      return moment
+    }
+    guard count != 10, !self.allowsEarly else { return nil }
+    if count == 8, text.hasPrefix("19") || text.hasPrefix("20") { return try self.written(text) }
+    let isDate = DateOrder.allCases.contains { order in
+      count != 15 && moment(order, yearDigits: 4) != nil
+        || isShort && moment(order, yearDigits: 2) != nil
+    }
+    // A damaged date is no count, either.
+    if isDate || count != 15 && (1970..<2100).contains(Int(text.prefix(4)) ?? 0) { throw ambiguous }
+    return nil
   }
 
   // MARK: Dates and times

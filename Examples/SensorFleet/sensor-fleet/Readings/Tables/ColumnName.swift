@@ -28,6 +28,21 @@ struct ColumnName: Equatable {
     return words.joined(separator: " ")
   }
 
+  /// Whether the column says what a row measured, as `metric` or `value_type` do.
+  var namesQuantity: Bool {
+    let words = self.common.split(separator: " ").map(String.init)
+    guard words.count == 2, ["type", "name", "id", "code"].contains(words[1]) else {
+      return Self.quantities.contains(self.common)
+    }
+    return Self.quantities.contains(words[0]) || Self.values.contains(words[0])
+  }
+
+  /// Whether the column has times.
+  var hasTimes: Bool {
+    let name = self.moment.name
+    return Self.moments.contains(name) || Self.dates.contains(name)
+  }
+
   // Names that programs and people give to these columns.
 
   static let devices: Set<String> = [
@@ -42,6 +57,11 @@ struct ColumnName: Equatable {
   ]
   static let dates: Set<String> = ["date", "datum", "fecha"]
   static let clocks: Set<String> = ["time", "time of day", "uhrzeit", "zeit", "heure", "hora"]
+  /// The parts of a time that has a column for each, from the year to the second.
+  static let timeParts: [Set<String>] = [
+    ["year", "yy", "yyyy", "yr"], ["month", "mm", "mo"], ["day", "dd", "dy"], ["hour", "hh", "hr"],
+    ["minute", "min", "mm", "mn"], ["second", "sec", "ss"],
+  ]
   /// In a long table, the column that says what a row measured.
   static let quantities: Set<String> = [
     "name", "field", "metric", "parameter", "measurement", "variable", "quantity", "key",
@@ -52,4 +72,28 @@ struct ColumnName: Equatable {
   static let influxColumns: Set<String> = [
     "", "result", "table", "_start", "_stop", "_measurement",
   ]
+}
+
+extension [ColumnName] {
+  /// The places of the columns that an option names, separated by commas; `nil` if one is missing.
+  func places(of option: String) -> [Int]? {
+    func place(of name: some StringProtocol) -> Int? {
+      self.firstIndex { $0.text == name || $0.name == name }
+        ?? self.firstIndex { $0.text.lowercased() == name.lowercased() }
+    }
+    // A name may have a comma, too.
+    if let place = place(of: option) { return [place] }
+    let places = option.split(separator: ",").map { place(of: $0) }
+    return places.isEmpty || places.contains(nil) ? nil : places.compactMap(\.self)
+  }
+
+  /// The same for an option whose columns must exist; empty if it is not given.
+  func required(_ option: String?) throws(FieldError) -> [Int] {
+    guard let option else { return [] }
+    guard let places = self.places(of: option) else {
+      throw FieldError(
+        option, "there is no such column among \(self.map(\.text).joined(separator: ", "))")
+    }
+    return places
+  }
 }

@@ -14,8 +14,20 @@ enum ExportTable {
     "\(time),\(Self.cell(device)),\(Self.cell(name)),\(Self.number(value))\n"
   }
 
-  /// The text as a cell; it has no line breaks.
-  private static func cell(_ text: String) -> String {
+  /// Whether a spreadsheet takes the text for a formula, or would without its leading apostrophes.
+  private static func isFormula(_ text: String) -> Bool {
+    text.utf8.first { $0 != UInt8(ascii: "'") }.map("=+-@".utf8.contains) == true
+  }
+
+  /// The name that was written as this cell.
+  static func name(in cell: String) -> String {
+    cell.utf8.first == UInt8(ascii: "'") && Self.isFormula(cell)
+      ? String(cell.unicodeScalars.dropFirst()) : cell
+  }
+
+  /// The name as a cell; it has no line breaks.
+  private static func cell(_ name: String) -> String {
+    let text = Self.isFormula(name) ? "'" + name : name
     guard text.utf8.contains(where: { ",\"".utf8.contains($0) }) else { return text }
     // By bytes: a quote and an accent behind it are one character.
     let quote = UInt8(ascii: "\"")

@@ -20,6 +20,8 @@ struct LeftOut: Equatable, Sendable {
 
   /// Counts a cell that is no number.
   mutating func count(cell: String, of column: String, in row: Int) {
+    // JSON can have any number of columns.
+    let column = self.words.count < 1000 || self.words[column] != nil ? column : "further columns"
     self.words[column, default: Words(example: Self.inLine(cell), row: row)].count += 1
   }
 

@@ -3,7 +3,7 @@ extension TableForm {
   func summary(_ encoding: String, _ options: ReadingOptions) -> [String] {
     let separators: [UInt8: String] = [
       UInt8(ascii: ","): "commas", UInt8(ascii: ";"): "semicolons", UInt8(ascii: "\t"): "tabs",
-      UInt8(ascii: "|"): "bars",
+      UInt8(ascii: "|"): "bars", UInt8(ascii: " "): "spaces",
     ]
     let cells = self.head.cells
     let zone =
@@ -12,16 +12,17 @@ extension TableForm {
       case .offset(let seconds): "UTC\(seconds < 0 ? "" : "+")\(Double(seconds) / 3600) hours"
       case .place(let name): name
       }
-    let times = self.head.time.places.map { cells[$0] }.joined(separator: " and ")
-    let naming = self.head.quantity.map { ", named by \(cells[$0])" } ?? ""
+    func names(_ places: [Int]) -> String { places.map { cells[$0] }.joined(separator: " and ") }
+    let times = names(self.head.time.places)
+    let naming = self.head.quantity.isEmpty ? "" : ", named by \(names(self.head.quantity))"
     let values = self.head.values.map { column in
-      (column.name ?? cells[column.place] + naming)
+      (column.name ?? cells[column.place]) + naming
         + (self.truths.contains(column.place) ? " (true is 1, false is 0)" : "")
     }
     return [
       "text: \(encoding), separated by \(separators[self.separator] ?? ""), with the head in row "
         + "\(self.headRow)",
-      "device: \(self.head.device.map { "column \(cells[$0])" } ?? options.device ?? "")",
+      "device: \(self.head.device.isEmpty ? options.device ?? "" : "column \(names(self.head.device))")",
       "time: column \(times); without an offset it is in \(zone)",
       "values: \(values.joined(separator: ", "))",
     ]

@@ -4,7 +4,7 @@ import RaftCommandLine
 struct TableForm: Sendable {
   /// How many rows may stand above the first reading.
   private static let rowsMax = 60
-  private static let separators = ",;\t|".utf8
+  private static let separators = ",;\t| ".utf8
 
   let separator: UInt8
   let head: TableHead
@@ -39,9 +39,20 @@ struct TableForm: Sendable {
     let first = Self.rows(path, sample, isWhole: text.isShort, comma).first
     let isExport = first?.cells == ExportTable.head
     for separator in isExport ? [comma] : Array(Self.separators) {
+      // Spaces are also in titles and names, so they separate only what nothing else does.
+      let isSpace = separator == 0x20
+      if isSpace, best != nil || problem != nil || unproven != nil { break }
       let rows = Self.rows(path, sample, isWhole: text.isShort, separator)
       for (place, row) in rows.enumerated()
       where row.cells.count > max(1, best?.head.cells.count ?? 0) {
+        let below = rows[(place + 1)...].prefix(4)
+        if isSpace, !below.contains(where: { $0.cells.count >= row.cells.count }) { continue }
+        // The units of an unclear head do not take its place.
+        if let above = problem?.row, place > 0, above == rows[place - 1],
+          TableHead.isDescribed(above.cells, by: row.cells)
+        {
+          continue
+        }
         do throws(FieldError) {
           guard let head = try TableHead(row.cells, options) else { continue }
           guard Self.hasTimes(rows[(place + 1)...], of: head) else {
@@ -60,18 +71,7 @@ struct TableForm: Sendable {
       if let (row, error) = problem {
         throw Failure(.unusable, "\(path), row \(row.number), \(error)")
       }
-      // Text that cannot be read has no head, either.
-      var rows = Self.reader(path, sample, Self.separators.first ?? 0)
-      let first = try rows.next()
-      guard let first else {
-        throw Failure(.unusable, "\(path) is empty: a head is expected in its first row")
-      }
-      while rows.count < Self.rowsMax, try rows.next() != nil {}
-      throw Failure(
-        .unusable,
-        "\(path) has no head with a column for the time, such as \"device,time,temperature\"; the "
-          + "option time-column names it. Its first row is: "
-          + first.cells.joined(separator: ",").prefix(100))
+      throw try Self.missingHead(path, sample)
     }
     if !Self.isText(sample) {
       // This names the place. A text in another encoding may look right in its first rows.
@@ -79,7 +79,7 @@ struct TableForm: Sendable {
       while try rows.next() != nil {}
     }
     var options = options
-    if let place = best.head.quantity, !isExport {
+    if let place = best.head.quantity.first, !isExport {
       // A column such as `field` has numbers of its own where it names no others.
       let names = best.rows[(best.place + 1)...].compactMap { row in
         place < row.cells.count ? row.cells[place].withPlainSpaces : nil
@@ -112,6 +112,20 @@ struct TableForm: Sendable {
     self.numbers = numbers
     self.words = words
     self.truths = truths
+  }
+
+  /// Why no row is a head; text that cannot be read has none, either.
+  private static func missingHead(_ path: String, _ sample: [UInt8]) throws(Failure) -> Failure {
+    var rows = Self.reader(path, sample, Self.separators.first ?? 0)
+    guard let first = try rows.next() else {
+      return Failure(.unusable, "\(path) is empty: a head is expected in its first row")
+    }
+    while rows.count < Self.rowsMax, try rows.next() != nil {}
+    return Failure(
+      .unusable,
+      "\(path) has no head with a column for the time, such as \"device,time,temperature\"; the "
+        + "option time-column names it. Its first row is: "
+        + first.cells.joined(separator: ",").prefix(100))
   }
 
   /// Whether the bytes are UTF-8, but for a character that the end may have cut off.

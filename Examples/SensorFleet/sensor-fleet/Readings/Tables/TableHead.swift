@@ -9,11 +9,11 @@ struct TableHead: Equatable, Sendable {
 
   /// The cells of the head.
   let cells: [String]
-  /// Where the device's name is; `nil` if an option gives it.
-  let device: Int?
+  /// Where the parts of the device's name are; empty if an option gives it.
+  let device: [Int]
   let time: TimeColumns
-  /// In a long table, the column that says what a row measured; `nil` in a wide one.
-  let quantity: Int?
+  /// In a long table, the column that says what a row measured; empty in a wide one.
+  let quantity: [Int]
   let values: [ValueColumn]
   /// The names of the other columns.
   let ignored: [String]
@@ -50,30 +50,30 @@ struct TableHead: Equatable, Sendable {
     }
     let device = try Self.device(columns, free, options)
     self.device = device
-    free.removeAll { $0 == device }
-    let quantities = free.filter { ColumnName.quantities.contains(columns[$0].common) }
+    let named = try columns.required(options.nameColumn)
+    free.removeAll { device.contains($0) || named.contains($0) }
+    var quantities = free.filter { columns[$0].namesQuantity }
+    if quantities.count > 1 {
+      quantities.removeAll { !ColumnName.quantities.contains(columns[$0].common) }
+    }
     let values = free.filter { ColumnName.values.contains(columns[$0].common) }
-    if !options.isWide, quantities.count == 1, values.count == 1 {
-      self.quantity = quantities[0]
+    if values.count == 1, !named.isEmpty || !options.isWide && quantities.count == 1 {
+      self.quantity = named.isEmpty ? quantities : named
       self.values = [ValueColumn(place: values[0], name: nil)]
     } else {
-      self.quantity = nil
+      self.quantity = named
       // Further columns with times are no values.
-      free.removeAll { place in
-        let name = columns[place].moment.name
-        return ColumnName.moments.contains(name) || ColumnName.dates.contains(name)
-      }
+      free.removeAll { columns[$0].hasTimes }
       self.values = free.map { place in
         let name = columns[place].name
         let isUnique = free.allSatisfy { $0 == place || columns[$0].name != name }
         return ValueColumn(place: place, name: isUnique ? name : columns[place].text)
       }
     }
-    let others = [self.device, self.quantity].compactMap(\.self)
-    let used = Set(time.places + self.values.map(\.place) + others)
+    let used = Set(time.places + self.values.map(\.place) + self.device + self.quantity)
     let ignored = columns.indices.filter { !used.contains($0) && !columns[$0].text.isEmpty }
     self.ignored = ignored.map { columns[$0].text }
-    let isLongInflux = isInflux && self.quantity != nil
+    let isLongInflux = isInflux && !self.quantity.isEmpty
     self.tags = ignored.filter { place in
       isLongInflux && !isSkipped[place]
         && (!ColumnName.influxColumns.contains(columns[place].text)
@@ -84,17 +84,22 @@ struct TableHead: Equatable, Sendable {
     }
   }
 
-  /// The column with the device; `nil` if an option names the device.
+  /// Whether a row directly below a head describes its columns, although it may look like a head.
+  static func isDescribed(_ head: [String], by row: [String]) -> Bool {
+    let own = head.map(\.withPlainSpaces)
+    let names = row.map(\.withPlainSpaces)
+    // A title such as `Date,2026-11-21` looks like a head, too, and so does that of an empty table.
+    return names.indices.allSatisfy { names[$0].isEmpty || $0 < own.count && !own[$0].isEmpty }
+      && !own.contains { (try? MomentReader().milliseconds($0, of: "")) != nil }
+      && Set(own).intersection(names).subtracting([""]).count < 2
+  }
+
+  /// The columns with the device; empty if an option names the device.
   private static func device(
     _ columns: [ColumnName], _ free: [Int], _ options: ReadingOptions
-  ) throws(FieldError) -> Int? {
+  ) throws(FieldError) -> [Int] {
     let all = columns.map(\.text).joined(separator: ", ")
-    if let name = options.deviceColumn {
-      guard let place = columns.firstIndex(where: { $0.text == name || $0.name == name }) else {
-        throw FieldError(name, "the head has no such column; it has \(all)")
-      }
-      return place
-    }
+    guard options.deviceColumn == nil else { return try columns.required(options.deviceColumn) }
     let exact = free.filter { columns[$0].text == "device" }
     let candidates =
       exact.isEmpty ? free.filter { ColumnName.devices.contains(columns[$0].common) } : exact
@@ -103,7 +108,7 @@ struct TableHead: Equatable, Sendable {
       guard candidates.isEmpty else {
         throw FieldError(names, "the table has a column for the device; skip leaves it out")
       }
-      return nil
+      return []
     }
     guard candidates.count == 1 else {
       throw FieldError(
@@ -113,6 +118,6 @@ struct TableHead: Equatable, Sendable {
             + "among \(all)"
           : "several columns may have it: \(names); device-column names it")
     }
-    return candidates[0]
+    return candidates
   }
 }

@@ -5,6 +5,7 @@ final class TableReader: ReadingsFile {
   private static let influxAnnotations: Set<String> = ["#group", "#datatype", "#default"]
 
   private(set) var leftOut = LeftOut()
+  private(set) var replacements: Replacements
 
   private let form: TableForm
   private let options: ReadingOptions
@@ -19,6 +20,7 @@ final class TableReader: ReadingsFile {
   private var words: Set<Int>
   /// The places of columns with truth values.
   private var truths: Set<Int>
+  /// Whether a reading has followed the latest head.
   private var hasReadings = false
   private var expectsHead = false
   /// Why the rest cannot be read.
@@ -30,6 +32,7 @@ final class TableReader: ReadingsFile {
   init(_ text: TextPieces, _ options: ReadingOptions) throws(Failure) {
     self.form = try TableForm(text, options)
     self.options = self.form.options
+    self.replacements = Replacements(skipping: options.skipped)
     self.text = text
     self.head = self.form.head
     self.numbers = self.form.numbers
@@ -89,11 +92,18 @@ final class TableReader: ReadingsFile {
       self.leftOut.count(row: "of annotations")
       return false
     }
+    let isBelowHead = !self.hasReadings && !self.expectsHead && !self.hasNumber(row)
     if !self.expectsHead, self.head.time.canBeTime(row.cells) {
-      self.hasReadings = true
-      return true
+      // A unit of times may have digits, as `ISO 8601` has.
+      let isUnit =
+        isBelowHead && row.cells[self.head.time.places[0]].first?.isLetter == true
+        && (try? self.head.time.milliseconds(row.cells, of: "")) == nil
+      if !isUnit {
+        self.hasReadings = true
+        return true
+      }
     }
-    if try self.isHead(row) { return false }
+    if !(isBelowHead && TableHead.isDescribed(self.head.cells, by: row.cells)), try self.isHead(row) { return false }
     if isRemark {
       self.leftOut.count(row: "of remarks")
       return false
@@ -118,7 +128,7 @@ final class TableReader: ReadingsFile {
       }
       if head != self.head { (self.words, self.truths) = ([], []) }
       self.head = head
-      self.expectsHead = false
+      (self.expectsHead, self.hasReadings) = (false, false)
       self.leftOut.count(row: "with a further head")
       return true
     } catch {
@@ -130,8 +140,9 @@ final class TableReader: ReadingsFile {
   /// Whether a value begins as a number does; units below the head do not.
   private func hasNumber(_ row: TableRow) -> Bool {
     self.head.values.contains { column in
-      column.place < row.cells.count
-        && row.cells[column.place].utf8.first.map { (48...57).contains($0) } == true
+      guard column.place < row.cells.count else { return false }
+      let cell = row.cells[column.place].utf8.drop(while: " +-".utf8.contains)
+      return cell.first.map { (48...57).contains($0) } == true && !cell.starts(with: "1/".utf8)
     }
   }
 
@@ -142,20 +153,32 @@ final class TableReader: ReadingsFile {
     else {
       throw FieldError("row", "it has \(counted(cells.count, "cell")), and the head has \(count)")
     }
-    let device = self.head.device.map { cells[$0].withPlainSpaces } ?? self.options.device ?? ""
+    func text(at places: [Int]) -> String? {
+      let text = places.map { cells[$0].withPlainSpaces }.joined(separator: "/")
+      return places.isEmpty
+        ? nil : self.head.cells == ExportTable.head ? ExportTable.name(in: text) : text
+    }
+    let device = text(at: self.head.device) ?? self.options.device ?? ""
+    if zip(self.head.cells, cells).contains(where: { $0.isEmpty && Double($1) != nil }) {
+      self.leftOut.count(row: "with a number in a column without a name, which is not stored")
+    }
+    let quantity = text(at: self.head.quantity)
     let time = try self.head.time.milliseconds(
       cells, of: self.head.cells[self.head.time.places[0]])
     var values: [Reading.Value] = []
+    var measured: [Int] = []
     for column in self.head.values {
-      let name = column.name ?? self.head.quantity.map { cells[$0].withPlainSpaces } ?? ""
+      let name = quantity.map { $0 + (column.name.map { ".\($0)" } ?? "") } ?? column.name ?? ""
       let cell = cells[column.place]
       switch try self.content(of: cell, in: column.place, named: name) {
       case .empty: break
+      case .number(let number, _) where self.options.missing.contains(number): fallthrough
       case .text: self.leftOut.count(cell: cell, of: self.head.cells[column.place], in: row.number)
       case .number(let number, let unit):
         try self.check(unit, of: name, cell)
         try self.tags.check(cells, self.head, device: device, name: name)
         values.append(.init(name: name, value: number))
+        measured.append(column.place)
       }
     }
     guard !values.isEmpty else {
@@ -163,12 +186,11 @@ final class TableReader: ReadingsFile {
       self.leftOut.count(row: "without a value")
       return []
     }
-    return try stride(from: 0, to: values.count, by: Reading.valuesMax).map {
-      start throws(FieldError) in
-      try Reading(
-        device: device, time: time,
-        values: Array(values[start..<min(start + Reading.valuesMax, values.count)]), now: now)
-    }
+    let reading = try Reading(device: device, time: time, values: values, now: now, valuesMax: .max)
+    self.replacements.take(
+      reading,
+      from: .init(number: row.number, columns: self.head.cells, cells: cells, measured: measured))
+    return reading.parts
   }
 
   /// Reads a cell: a text with digits is a damaged number among numbers, and a remark among words.

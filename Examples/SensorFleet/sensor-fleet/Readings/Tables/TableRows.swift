@@ -94,6 +94,10 @@ private struct RowParser {
   mutating func row(at position: (path: String, row: Int)) throws(Failure) -> [String]? {
     var cells: [String] = []
     while true {
+      // A run of spaces is one separator.
+      while self.separator == 0x20, self.place < self.bytes.count, self.bytes[self.place] == 0x20 {
+        self.place += 1
+      }
       guard let bytes = try self.cell(position) else { return nil }
       // The cell may go on, and end within a character here.
       guard self.place < self.bytes.count || self.isEnd else { return nil }

@@ -1,6 +1,6 @@
 /// The columns that together tell the moment of a row.
 struct TimeColumns: Equatable, Sendable {
-  /// Their places: one, or first that of the date and then that of the time of day.
+  /// Their places: one, those of the date and the time of day, or those of year, month, day and so on.
   let places: [Int]
   /// How their cells are understood; the head may say more than the options.
   private(set) var moments: MomentReader
@@ -11,14 +11,8 @@ struct TimeColumns: Equatable, Sendable {
   init?(_ columns: [ColumnName], _ options: ReadingOptions) throws(FieldError) {
     self.moments = options.moments
     if let option = options.timeColumn {
-      func place(of name: some StringProtocol) -> Int? {
-        columns.firstIndex { $0.text == name || $0.name == name }
-      }
-      // A name may have a comma, too.
-      let names = option.split(separator: ",")
-      self.places = place(of: option).map { [$0] } ?? names.compactMap { place(of: $0) }
-      guard self.places.count == names.count || self.places.count == 1 && place(of: option) != nil
-      else { return nil }
+      guard let places = columns.places(of: option) else { return nil }
+      self.places = places
     } else {
       func all(_ names: Set<String>) -> [Int] {
         columns.indices.filter { names.contains(columns[$0].moment.name) }
@@ -26,7 +20,14 @@ struct TimeColumns: Equatable, Sendable {
       let dates = all(ColumnName.dates)
       let clocks = all(ColumnName.clocks)
       let moments = all(ColumnName.moments)
-      if let exact = columns.firstIndex(where: { $0.text == "time" }), dates.isEmpty {
+      let parts = all(ColumnName.timeParts[0]).first.map { year in
+        zip(columns.indices[year...], ColumnName.timeParts).prefix {
+          $1.contains(columns[$0].common)
+        }
+      }
+      if let parts, parts.count >= 3, (dates + clocks + moments).isEmpty {
+        self.places = parts.map(\.0)
+      } else if let exact = columns.firstIndex(where: { $0.text == "time" }), dates.isEmpty {
         self.places = [exact]
       } else if dates.count == 1, clocks.count == 1 {
         self.places = dates + clocks
@@ -58,6 +59,14 @@ struct TimeColumns: Equatable, Sendable {
   func milliseconds(_ cells: [String], of field: String) throws(FieldError) -> Int64 {
     guard self.places.count > 1 else {
       return try self.moments.milliseconds(cells[self.places[0]], of: field)
+    }
+    let parts = self.places.compactMap { UInt16(cells[$0].withPlainSigns) }
+    if parts.count >= 3, parts.count == self.places.count {
+      let two = (parts + [0, 0, 0]).map { $0 < 10 ? "0\($0)" : "\($0)" }
+      var moments = self.moments
+      moments.order = moments.order ?? .ymd
+      return try moments.milliseconds(
+        two[..<3].joined(separator: "-") + " " + two[3..<6].joined(separator: ":"), of: field)
     }
     var date = cells[self.places[0]].withPlainSigns
     let clock = self.places.dropFirst().map { cells[$0].withPlainSigns }.joined(separator: " ")

@@ -1,0 +1,85 @@
+import RaftCommandLine
+import SensorFleetModel
+
+/// Finds the rows of a file that overwrite values of earlier rows, in bounded memory.
+struct Replacements {
+  /// A row as it is written.
+  struct Row {
+    let number: Int
+    let columns: [String]
+    let cells: [String]
+    /// The places of the cells that are stored as values.
+    let measured: [Int]
+  }
+
+  /// How many of the latest values are remembered at least.
+  private static let valuesMax = 750_000
+  /// How many bytes of rows are kept, to find the columns in which they differ.
+  private static let sampleBytes = 8 << 20
+
+  private let skipped: Set<String>
+  /// Hashes of the device, time and name of values, in two generations.
+  private var newer: Set<UInt64> = []
+  private var older: Set<UInt64> = []
+  private var hasForgotten = false
+  /// The first rows of the file by the hashes of their values, and the latest row.
+  private var samples: [UInt64: Row] = [:]
+  private var sampled = 0
+  private var previous: (keys: [UInt64], row: Row)?
+  /// The first example of each difference.
+  private var examples: [(difference: String, rows: String)] = []
+  /// How many rows overwrite a value.
+  private(set) var count = 0
+  /// Whether a different value was overwritten by a row that a column without values tells apart.
+  private(set) var mergesSeries = false
+
+  init(skipping skipped: Set<String>) { self.skipped = skipped }
+
+  mutating func take(_ reading: Reading, from row: Row) {
+    let moment = StableHash.of(StableHash.of(reading.device), UInt64(reading.time))
+    let keys = reading.values.map { StableHash.of(moment, StableHash.of($0.name)) }
+    if self.newer.count >= Self.valuesMax {
+      self.hasForgotten = !self.older.isEmpty
+      (self.older, self.newer) = (self.newer, [])
+    }
+    if let key = keys.filter({ !self.newer.insert($0).inserted || self.older.contains($0) }).first {
+      self.count += 1
+      self.compare(
+        self.previous?.keys.contains(key) == true ? self.previous?.row : self.samples[key], row)
+    }
+    self.previous = (keys, row)
+    guard self.sampled < Self.sampleBytes else { return }
+    self.sampled += (row.cells + row.columns).reduce(100 * keys.count) { $0 + 16 + $1.utf8.count }
+    for key in keys { self.samples[key] = row }
+  }
+
+  private mutating func compare(_ old: Row?, _ new: Row) {
+    var (labels, values): ([String], [String]) = ([], [])
+    for (place, column) in new.columns.enumerated() where !self.skipped.contains(column) {
+      guard let old, let other = old.columns.firstIndex(of: column),
+        old.cells[other] != new.cells[place]
+      else { continue }
+      let isValue = new.measured.contains(place) || old.measured.contains(other)
+      if isValue { values.append(column) } else { labels.append(column) }
+    }
+    self.mergesSeries = self.mergesSeries || !labels.isEmpty && !values.isEmpty
+    let columns = labels.isEmpty ? values : labels
+    let difference = columns.isEmpty ? "" : "; they differ in \(columns.joined(separator: ", "))"
+    guard self.examples.count < 10, !self.examples.contains(where: { $0.difference == difference })
+    else { return }
+    let earlier = old.map { "row \($0.number)" } ?? "an earlier row"
+    self.examples.append((difference, "row \(new.number) replaces \(earlier)"))
+  }
+
+  /// Lines for a report; empty if no row was replaced, and all were compared.
+  var text: String {
+    let limit =
+      self.hasForgotten ? "rows over \(Self.valuesMax) values apart were not compared\n" : ""
+    guard self.count > 0 else { return limit }
+    let hasDifference = self.examples.contains { !$0.difference.isEmpty }
+    return "\(counted(self.count, "row")) replaced values of the same device, time and name:\n"
+      + self.examples.map { "  \($0.rows)\($0.difference)\n" }.joined()
+      + (hasDifference ? "  --device-column or --name-column with such a column keeps both\n" : "")
+      + limit
+  }
+}
