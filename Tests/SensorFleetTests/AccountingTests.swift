@@ -42,6 +42,9 @@ struct AccountingTests {
     ("device,time,kind,value\na,$,p,1\n", "name-column=kind", "a p=1.0@0"),
     ("device,time,depth,t,s\na,$,5,1,2\n", "name-column=depth", "a 5.t=1.0@0; a 5.s=2.0@0"),
     ("site,id,time,t\nx,7,$,1\n", "device-column=site,id", "x/7 t=1.0@0"),
+    ("ID,At,t\n7,$,1\n", "device-column=id time-column=at", "7 t=1.0@0"),
+    ("ID,id,time\n7,8,$\n", "device-column=id", "8 ID=7.0@0"),
+    ("date,time,t\n5,$,1\n", "device=a", "a t=1.0@0"),
   ]
 
   private static let json: [(String, String, String)] = [
@@ -59,8 +62,9 @@ struct AccountingTests {
     ),
     (
       #"{"ts":$,"fw":"1.2.3","ip":"192.168.100.200","n":9007199254740993,"t":1}"#, "device=a",
-      "a t=1.0@0"
+      "a n=9007199254740992.0@0; a t=1.0@0"
     ),
+    (#"{"time":$,"date":5} {"date":null,"time":$,"t":1}"#, "device=a", "a date=5.0@0; a t=1.0@0"),
     (#"{"ts":$,"t":1}"#, "device-column=id", "row 1"),
     (
       #"{"ts":$,"t":\#n{"ts":$,"u":2}\#n{"ts\#n{\#n{"ts":$,"v":3}"#, "device=a",
@@ -126,12 +130,35 @@ struct AccountingTests {
       ("a,x s=\"\nb t=9 $\n\"\n", "row 1"),
       (#"g,k=a\,l\=b t=1 $\#ng,l=b,k=a t=2 $"#, #"g,k=a\,l\=b t=1.0@0; g,k=a,l=b t=2.0@0"#),
       (#"g\,k=a t=1 $\#ng,k=a\\,l=b\=c t=2 $"#, #"g\,k\=a t=1.0@0; g,k=a\\,l=b=c t=2.0@0"#),
+      (#"g\,h,k=a\,b t=1 $\#ng,h\,k=a\,b t=2 $"#, #"g,h,k=a,b t=1.0@0; g,h\,k=a,b t=2.0@0"#),
       ("a t=9007199254740993i $\na t=5u $", "a t=5.0@0; row 1"),
     ])
   func lines(text: String, expected: String) {
     let rows = LineProtocol.parse(
       text.replacing("$", with: "1795246200"), now: 1_800_000_000_000, isInflux: true)
     #expect(Self.brief(rows.readings.map(\.reading), rows.rejected.map(\.description)) == expected)
+  }
+
+  @Test(
+    "The fleet's own route rounds large integers, and an open quote costs only its line",
+    arguments: [
+      ("a t=9007199254740993i $", "a t=9007199254740992.0@0"),
+      ("a s=\"x $\nb t=2 $\nc\n", "b t=2.0@0; row 1; row 3"),
+      ("a s=\"x $\nb t=2 $\nc t=3,s=\"y\" $", "b t=2.0@0; c t=3.0@0; row 1"),
+      ("a s=\"x\nb t=9 $\n\",t=1 $", "a t=1.0@0"),
+    ])
+  func ownLines(text: String, expected: String) {
+    let rows = LineProtocol.parse(text.replacing("$", with: "1795246200"), now: 1_800_000_000_000)
+    #expect(Self.brief(rows.readings.map(\.reading), rows.rejected.map(\.description)) == expected)
+  }
+
+  @Test("Numbers that are not stored are reported as numbers")
+  func unusedNumbers() throws {
+    #expect(
+      try Self.read("time,,u\n$,5,1\n", "device=a").leftOut
+        == ["1 row with a number in a column without a name, which is not stored"])
+    let error = ParsedRows.TextField(field: "n", text: "3").error
+    #expect(error == FieldError("n", "3 is not taken as a value"))
   }
 
   @Test("Reports have no escape codes of the input, and merged series change the status")

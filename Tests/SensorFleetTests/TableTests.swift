@@ -272,6 +272,7 @@ struct TableTests {
         "device,created_at,recorded_at,t\na,2026-11-21,2026-11-21,1\n",
         "several columns may have it: created_at"
       ),
+      ("Timestamp,sensor,host,u\nts,device,,V\n2026-11-21,a,b,1\n", "may have it: sensor, host"),
       ("device,time (CET),t\na,2026-11-21,1\n", "time-zone names it"),
       ("device,time,t\na,2026-11-21,\"1\n", "row 2: a quote is not closed"),
       ("device,time\na,2026-11-21\n", "no column is left for them"),

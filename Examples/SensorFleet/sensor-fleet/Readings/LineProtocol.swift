@@ -6,6 +6,7 @@
 /// time, the reading is of the present. Empty lines and lines that begin with `#` are ignored.
 struct LineProtocol {
   private let bytes: UnsafeRawBufferPointer
+  private let isInflux: Bool
   private var place: Int
   /// The first thing that is wrong; the line is still read to its end.
   private var fault: FieldError?
@@ -29,16 +30,17 @@ struct LineProtocol {
   /// Parses the line with this number, unless it is empty or a remark; returns where it ends.
   ///
   /// - Parameter isInflux: Whether a word without tags is a measurement. Otherwise it is the whole
-  ///   name of a device, which is how the fleet's own clients send any name.
+  ///   name of a device, which is how the fleet's own clients send any name; large integers are
+  ///   then rounded, and a quote that is not closed costs only its line.
   static func take(
     _ text: UnsafeRawBufferPointer, from start: Int, _ number: Int, now: Int64,
     _ moments: MomentReader, _ isInflux: Bool, into rows: inout ParsedRows
   ) -> Int {
-    var line = LineProtocol(bytes: text, place: start)
+    var line = LineProtocol(bytes: text, isInflux: isInflux, place: start)
     while line.take(" \t\r") {}
     if !line.isAtEnd, !line.take("#") {
       rows.take(number) { leftOut throws(FieldError) in
-        let device = line.device(isInflux)
+        let device = line.device()
         let values = line.values(&leftOut)
         let (time, rest) = (line.word(upTo: " "), line.word(upTo: " "))
         if let fault = line.fault { throw fault }
@@ -82,10 +84,11 @@ struct LineProtocol {
   }
 
   /// The name of a device; tags are sorted, so that their order makes no second device.
-  private mutating func device(_ isInflux: Bool) -> String {
+  private mutating func device() -> String {
     /// A part keeps its backslashes if it could be taken for several parts without them.
     func distinct(_ part: String, _ separators: String) -> String {
-      part.utf8.contains(where: separators.utf8.contains) || part.utf8.last == UInt8(ascii: "\\")
+      part.utf8.contains(where: separators.utf8.contains)
+        && part.utf8.contains(where: "=\\".utf8.contains) || part.utf8.last == UInt8(ascii: "\\")
         ? Self.escaped(part, ",=\\") : part
     }
     let name = self.word(upTo: ", ")
@@ -99,9 +102,11 @@ struct LineProtocol {
       }
       // More tags than this make the name too long anyway.
       guard tags.count < Reading.nameMax else { continue }
-      tags.append("\(distinct(key, ",="))=\(distinct(value ?? "", ","))")
+      let isPlain = !key.utf8.contains(UInt8(ascii: ","))
+      let name = isPlain ? distinct(key, "=") : Self.escaped(key, ",=\\")
+      tags.append("\(name)=\(distinct(value ?? "", ","))")
     }
-    guard isInflux || !tags.isEmpty else { return name }
+    guard self.isInflux || !tags.isEmpty else { return name }
     return ([distinct(name, ",")] + tags.sorted()).joined(separator: ",")
   }
 
@@ -139,7 +144,10 @@ struct LineProtocol {
     let isClosed = self.take("\"")
     let text = String(decoding: self.bytes[start..<self.place], as: UTF8.self)
     if !isClosed || !self.word(upTo: ", ").isEmpty {
-      let lines = text.utf8.split(separator: UInt8(ascii: "\n")).count
+      var lines = text.utf8.split(separator: UInt8(ascii: "\n")).count
+      if !self.isInflux, let end = self.bytes[start..<self.place].firstIndex(of: 0x0A) {
+        (self.place, lines) = (end, 1)
+      }
       self.fault = FieldError(
         name, "its quote is not closed" + (lines > 1 ? ", so \(lines) lines are not read" : ""))
     }
@@ -153,7 +161,7 @@ struct LineProtocol {
     if ["t", "T", "true", "True", "TRUE"].contains(text) { return 1 }
     if ["f", "F", "false", "False", "FALSE"].contains(text) { return 0 }
     let whole = text.hasSuffix("i") || text.hasSuffix("u") ? Int128(text.dropLast()) : nil
-    if let whole, let value = Double(exactly: whole) { return value }
+    if let whole, !self.isInflux || Double(exactly: whole) != nil { return Double(whole) }
     self.fail(
       name.isEmpty ? "values" : name,
       "'\(text)' \(whole == nil ? "is no number" : "has more digits than can be stored")")

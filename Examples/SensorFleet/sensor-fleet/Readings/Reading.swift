@@ -136,7 +136,10 @@ struct ParsedRows: Equatable, Sendable {
     let text: String
 
     /// The field as an error, for a row that has nothing else.
-    var error: FieldError { FieldError(self.field, "\(self.text) is no number") }
+    var error: FieldError {
+      let problem = Double(self.text) == nil ? "is no number" : "is not taken as a value"
+      return FieldError(self.field, "\(self.text) \(problem)")
+    }
   }
 
   static func == (left: ParsedRows, right: ParsedRows) -> Bool {

@@ -91,7 +91,7 @@ struct JSONReading {
       throw FieldError(
         "device", "it is missing; the option device gives it, or device-column names its member")
     }
-    let times = try Self.times(columns, options)
+    let times = try Self.times(columns, cells, options)
     let named = try columns.required(options.nameColumn)
     var free = members.indices.filter { !(devices + named + (times?.places ?? [])).contains($0) }
     let hasValues = (try? self.node.member("values")?.kind) == .object
@@ -156,12 +156,18 @@ struct JSONReading {
   }
 
   /// The members with the time; of several candidates, the first one counts.
-  private static func times(_ columns: [ColumnName], _ options: ReadingOptions) throws(FieldError)
-    -> TimeColumns?
-  {
+  private static func times(
+    _ columns: [ColumnName], _ cells: [String], _ options: ReadingOptions
+  ) throws(FieldError) -> TimeColumns? {
     _ = try columns.required(options.timeColumn)
-    if let times = try? TimeColumns(columns, options) { return times }
     var options = options
+    if let times = try? TimeColumns(columns, options) {
+      // Beside a complete time, a date is a member like any other.
+      guard options.timeColumn == nil, times.places.count == 2,
+        (try? times.moments.milliseconds(cells[times.places[1]], of: "time")) ?? 0 > 0
+      else { return times }
+      options.timeColumn = columns[times.places[1]].text
+    }
     options.timeColumn = options.timeColumn ?? columns.first(where: \.hasTimes)?.text
     return try TimeColumns(columns, options)
   }
@@ -178,9 +184,6 @@ struct JSONReading {
   ) throws(FieldError) -> Double? {
     switch node.kind {
     case .number:
-      if text.utf8.count > 15, let whole = Int128(text), Double(exactly: whole) == nil {
-        return nil
-      }
       return try JSONReadings.field(name) { () throws(JSONError) in try node.double() }
     case .string:
       var numbers = NumberReader()

@@ -73,7 +73,7 @@ struct TimeColumns: Equatable, Sendable {
     if let days = Double(date), date.utf8.count < 8 {
       // The date is a number of days, and the time can be a part of one.
       if let part = Double(clock) {
-        return try self.moments.milliseconds("\(days + part)", of: field)
+        return try self.moments.milliseconds(part < 1 ? "\(days + part)" : clock, of: field)
       }
       var moments = self.moments
       moments.zone = nil
