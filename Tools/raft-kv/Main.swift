@@ -62,8 +62,10 @@ enum Main {
       }
     case .leave(let id, let options):
       return try await options.withClient { client in
+        let isListed = try? await client.members().contains { $0.id == id }
         try await client.leave(id)
-        return Report(output: "server \(id) is removed\n")
+        let result = isListed == false ? "is not a member" : "is removed"
+        return Report(output: "server \(id) \(result)\n")
       }
     case .transfer(let target, let options):
       return try await options.withClient { client in

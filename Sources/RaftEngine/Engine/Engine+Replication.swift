@@ -71,6 +71,7 @@ extension Engine {
   /// Without quorum contact, a leader sends heartbeats only, since its followers must be free to
   /// elect another (openraft#2080).
   private mutating func send(to place: Int, _ lead: inout Leadership, parcel: Parcel? = nil) {
+    guard lead.progress[place].next < self.log.last.nextIndex else { return }
     guard self.hasContact(since: lead.contact) else { return }
     while self.canSend(to: place, &lead), let last = self.sendable(to: place, &lead),
       lead.progress[place].next <= last
