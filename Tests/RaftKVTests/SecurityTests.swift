@@ -36,6 +36,7 @@ struct SecurityTests {
         #expect(tooLittle.ending == .exited(1))
         #expect(tooLittle.errors.contains("your right is 'read', and this needs 'write'"))
         #expect(try await run("leave", "2", as: "change").errors.contains("needs 'operate'"))
+        #expect(try await run("leave", "9", as: "rule").output == "server 9 is not a member\n")
         #expect(try await run("get", "k", as: nil).errors.contains("say who you are"))
       }
     }

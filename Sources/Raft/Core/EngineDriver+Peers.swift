@@ -65,9 +65,10 @@ extension EngineDriver {
       return
     }
     let role = self.role(of: link)
+    let bytesMax =
+      isSized ? self.core.configuration.appendBytesMax : self.engine.appendBytesMax(to: id)
     var entries = self.tail.slices(
-      from: header.previous.nextIndex, through: last,
-      bytesMax: self.core.configuration.appendBytesMax)
+      from: header.previous.nextIndex, through: last, bytesMax: bytesMax)
     if role == .witness { entries = entries.map { $0.form(for: role) } }
     if self.isMeasuring {
       let end = entries.last?.last ?? last
@@ -77,7 +78,7 @@ extension EngineDriver {
     if entries.isEmpty || link.stream == nil {
       let append = PeerLink.Outgoing(
         contact: contact, header: header, through: last, sent: sent, role: role,
-        entries: entries)
+        entries: entries, bytesMax: bytesMax)
       guard link.stream == nil else {
         let core = self.core
         self.spawn { await link.deliver(append, core) }

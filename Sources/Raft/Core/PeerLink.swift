@@ -13,6 +13,8 @@ final class PeerLink: Sendable {
     let role: Member.Role
     /// The entries; empty if they must be read from the store.
     let entries: [EntrySlice]
+    /// How many bytes to read from the store.
+    let bytesMax: Int
   }
 
   /// A heartbeat that waits to be sent; a newer one replaces it.
@@ -81,7 +83,7 @@ final class PeerLink: Sendable {
       do throws(StorageError) {
         entries = try await core.logStore.entries(
           from: append.header.previous.nextIndex, through: append.through,
-          byteLimit: core.configuration.appendBytesMax
+          byteLimit: append.bytesMax
         ).map { $0.form(for: append.role) }
       } catch {
         // Purged entries mean that the peer needs a snapshot; after any other error the node stops.

@@ -28,7 +28,8 @@ package struct PieceSize {
 
   package init(atMost limit: Int) {
     self.limit = min(limit, Self.bounds.upperBound)
-    self.byteCount = min(limit, Self.usual)
+    // The first piece must arrive in time over a slow link, too.
+    self.byteCount = min(limit, 2 * Self.bounds.lowerBound)
   }
 
   /// Notes how long a piece of the present size took.

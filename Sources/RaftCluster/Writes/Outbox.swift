@@ -243,7 +243,9 @@ final class Outbox: Sendable {
           continue
         }
         bytes += write.isAlone ? Self.batchBytesMax : write.bytes.count
-        guard serials.isEmpty || bytes <= Self.batchBytesMax else { break }
+        guard serials.isEmpty || bytes <= min(Self.batchBytesMax, state.path.byteLimit) else {
+          break
+        }
         state.queue[serial] = nil
         state.writes[serial]?.batch = (number, leadership)
         serials.append(serial)
@@ -282,6 +284,7 @@ final class Outbox: Sendable {
     self.state.withLock { state in
       guard state.inFlight.contains(where: { $0.number == number }) else { return false }
       state.obstacle = obstacle
+      state.path.lost()
       return serials.contains { state.writes[$0]?.batch?.number == number }
     }
   }
@@ -294,7 +297,8 @@ final class Outbox: Sendable {
         case let flight = state.inFlight.remove(at: place), rejection == nil
       {
         state.path.responded(to: flight.sentAt, at: now)
-        state.path.delivered(flight.bytesAhead + flight.bytes, since: flight.sentAt, at: now)
+        state.path.delivered(
+          flight.bytesAhead + flight.bytes, since: flight.sentAt, at: now, slack: 250_000_000)
       }
       state.obstacle = rejection?.message
       guard let rejection else { return }

@@ -89,7 +89,9 @@ extension Engine {
       // The engine knows the size of new entries only. Witnesses get them without payloads.
       var byteCount: Int?
       if let parcel, parcel.first == next, parcel.last == through,
-        lead.progress[place].role == .replica
+        lead.progress[place].role == .replica,
+        self.configuration.appendWindow > 0
+          || parcel.byteCount <= lead.progress[place].path.byteLimit
       {
         byteCount = parcel.byteCount
       }
@@ -133,6 +135,15 @@ extension Engine {
       if !self.leaderships[0].progress[place].inflight.isEmpty { isFull = true }
     }
     return isFull
+  }
+
+  /// How many bytes fill an append to this peer, if the engine does not know its size.
+  package mutating func appendBytesMax(to id: NodeID) -> Int {
+    guard self.configuration.appendWindow == 0, !self.leaderships.isEmpty,
+      let place = self.leaderships[0].place(of: id)
+    else { return self.configuration.appendBytesMax }
+    return min(
+      self.configuration.appendBytesMax, self.leaderships[0].progress[place].path.byteLimit)
   }
 
   /// Notes how many bytes an append has; there may be room for the next one.
@@ -232,7 +243,10 @@ extension Engine {
     _ outcome: AppendOutcome, _ sent: Sent, _ place: Int, _ lead: inout Leadership
   ) {
     lead.progress[place].acknowledged(sent)
-    if self.configuration.appendWindow == 0 { lead.progress[place].measure(sent, at: self.now) }
+    if self.configuration.appendWindow == 0 {
+      lead.progress[place].measure(
+        sent, at: self.now, slack: self.configuration.appendLostAfter / 4)
+    }
     switch outcome {
     case .matched(let logID):
       // The two logs cannot agree at a position that this log does not have.

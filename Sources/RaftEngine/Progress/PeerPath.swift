@@ -1,8 +1,8 @@
 /// What a sender has measured of the path to one peer, and how much it may have in flight there.
 ///
 /// A near peer gets one message at a time, so that waiting writes form large batches. A far peer gets
-/// as many as keep the path busy, and as many bytes as it has been seen to take within two round
-/// trips. No rule of safety depends on these numbers.
+/// as many as keep the path busy, and as many bytes as it has been seen to take well within a
+/// timeout. No rule of safety depends on these numbers.
 package struct PeerPath: Hashable, Sendable {
   /// The largest ``window``.
   package static let windowMax = 512
@@ -12,8 +12,6 @@ package struct PeerPath: Hashable, Sendable {
   private static let messageInterval: Int64 = 100_000
   /// How long a shortest round trip counts: once or twice this time.
   private static let period: Int64 = 5_000_000_000
-  /// The delay that is tolerated beyond two round trips, for the peer's disk and scheduler.
-  private static let slack: Int64 = 20_000_000
   private static let bytesMin = 64 << 10
   private static let bytesFirst = 512 << 10
 
@@ -21,7 +19,7 @@ package struct PeerPath: Hashable, Sendable {
   package private(set) var roundTrip: Int64 = 0
   /// How many messages may be in flight.
   package private(set) var window = 1
-  /// No further message is sent while this many bytes are in flight.
+  /// No further message is sent while this many bytes are in flight, and none is made longer.
   package private(set) var byteLimit = Self.bytesFirst
   private var shortestOfPeriod = Int64.max
   private var periodEnd = Instant(nanoseconds: .min)
@@ -50,9 +48,13 @@ package struct PeerPath: Hashable, Sendable {
   }
 
   /// Notes that the peer took `byteCount` bytes, all that were in flight at `start`, until now.
-  package mutating func delivered(_ byteCount: Int, since start: Instant, at now: Instant) {
+  ///
+  /// - Parameter slack: The tolerated delay beyond two round trips, for the disk and for queues.
+  package mutating func delivered(
+    _ byteCount: Int, since start: Instant, at now: Instant, slack: Int64
+  ) {
     let elapsed = Double(max(1, now.nanoseconds - start.nanoseconds))
-    let tolerated = 2 * Double(self.roundTrip) + Double(Self.slack)
+    let tolerated = 2 * Double(self.roundTrip) + Double(slack)
     let possible = Int(min(Double(byteCount) * tolerated / elapsed, 0x1p40))
     if elapsed <= tolerated {
       self.byteLimit = max(self.byteLimit, possible)

@@ -248,11 +248,11 @@ package struct Progress: Hashable, Sendable {
   }
 
   /// Measures the path by an answer; call it before the answer ends the append.
-  mutating func measure(_ sent: Sent, at now: Instant) {
+  mutating func measure(_ sent: Sent, at now: Instant, slack: Int64) {
     self.path.responded(to: sent.at, at: now, overlaps: sent.overlaps)
-    guard self.path.isFar, let place = self.place(of: sent.message) else { return }
+    guard let place = self.place(of: sent.message) else { return }
     let byteCount = self.inflight[place].bytesAhead + (self.inflight[place].byteCount ?? 0)
-    self.path.delivered(byteCount, since: sent.at, at: now)
+    self.path.delivered(byteCount, since: sent.at, at: now, slack: slack)
   }
 
   /// Notes until when the peer's promise lasts, by this leader's clock.
@@ -306,8 +306,8 @@ package struct Progress: Hashable, Sendable {
   mutating func restart() {
     if case .replicating = self.state {
       self.next = self.matched.nextIndex
-      self.path.lost()
     }
+    self.path.lost()
     self.inflight.removeAll(keepingCapacity: true)
     self.state = .probing
     self.endSearch()

@@ -87,13 +87,34 @@ struct DistanceTests {
       }
       let flight = flights.removeFirst()
       now = flight.answered
-      path.delivered(flight.bytes, since: flight.sent, at: now)
+      path.delivered(flight.bytes, since: flight.sent, at: now, slack: 20 * milliseconds)
       guard now.nanoseconds > 3000 * milliseconds else { continue }
       delivered += Int64(size)
       longest = max(longest, flight.sent.nanoseconds(to: now))
     }
     #expect(delivered >= 900 * bytesPerMillisecond)
     #expect(longest <= (2 * roundTrip + 20) * milliseconds + 2 * passage)
+  }
+
+  @Test("Appends shrink while they time out, and grow again although the peer's disk is slow")
+  func lengths() throws {
+    var leader = try Self.leader(roundTrip: 2)
+    func propose() { _ = leader.step(.proposed(count: 100, byteCount: 1 << 20, timestamp: .epoch)) }
+    propose()
+    var lengths = [leader.engine.appendBytesMax(to: 2)]
+    for _ in 0..<4 {
+      leader.time += 1000
+      _ = leader.step(.elapsed)
+      lengths.append(leader.engine.appendBytesMax(to: 2))
+      _ = leader.acknowledge(2, through: Self.own.at(1))
+    }
+    #expect(lengths == [512, 256, 128, 64, 64].map { $0 << 10 })
+    var path = PeerPath()
+    path.lost()
+    path.responded(to: leader.now, at: leader.now)
+    let synced = leader.now.advanced(byNanoseconds: 50 * milliseconds)
+    path.delivered(path.byteLimit, since: leader.now, at: synced, slack: 250 * milliseconds)
+    #expect(path.byteLimit > 1 << 20)
   }
 
   @Test("A round trip that has grown counts after two periods, and one late response does not")
