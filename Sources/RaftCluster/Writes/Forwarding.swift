@@ -187,11 +187,14 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     (batch.cluster, batch.sender) = (metrics.cluster ?? batch.cluster, self.node.id)
     let body = batch.bytes
     var (isFirst, obstacle) = (true, "")
+    // Batches share the path with each other and with their copies, which must not crowd them out.
+    var patience = 2 + min(body.count >> 15, 8) + body.count >> 20
+    let patienceMax = 4 * patience
     repeat {
       do throws(TransportError) {
         let reply = try await self.caller.call(
           ForwardedBatch.call, body, at: address, member: leader,
-          within: self.node.configuration.appendTimeout * (2 + body.count >> 20))
+          within: self.node.configuration.appendTimeout * patience)
         switch ForwardedBatch.Reply(reply) {
         case .accepted: return nil
         case .rejected(let error): return error
@@ -203,6 +206,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         case .unreachable where isFirst: return ClusterError(.unavailable, obstacle)
         case .tooLarge where isFirst: return ClusterError(.tooLarge, obstacle)
         case .unsupported where isFirst: return .olderRelease([leader])
+        case .timedOut: patience = min(2 * patience, patienceMax)
         default: break
         }
       }
