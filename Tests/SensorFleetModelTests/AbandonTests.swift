@@ -23,6 +23,8 @@ struct AbandonTests {
       #expect(new.tenure == old.epoch.next && new.inSync.count == 2 && new.primary != nil)
     }
     #expect(fleet.abandoned.map(\.assignment.shard) == before.shards(lostWith: last))
+    let texts = [before, fleet].map { String(decoding: $0.bytes, as: UTF8.self) }
+    #expect(texts.map { $0.contains(#""abandoned":[{"#) } == [false, true])
     #expect(try FleetConfiguration(json: JSONDocument(fleet.bytes).root) == fleet)
     try fleet.apply(.leave(last), at: 105)
   }
