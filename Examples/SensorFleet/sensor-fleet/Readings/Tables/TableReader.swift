@@ -103,7 +103,10 @@ final class TableReader: ReadingsFile {
         return true
       }
     }
-    if !(isBelowHead && TableHead.isDescribed(self.head.cells, by: row.cells)), try self.isHead(row) { return false }
+    if !(isBelowHead && TableHead.isDescribed(self.head.cells, by: row.cells)), try self.isHead(row)
+    {
+      return false
+    }
     if isRemark {
       self.leftOut.count(row: "of remarks")
       return false
