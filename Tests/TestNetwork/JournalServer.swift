@@ -34,6 +34,12 @@ extension JournalServer {
   /// The nodes' clock; it waits while the machine is busy with other tests.
   package static var clock: PatientClock { sharedClock }
 
+  /// Waits for the node's recovery, during which it rejects messages as busy.
+  package func waitUntilServing() async {
+    // This request has no effect, and waits for the core's first turn.
+    try? await self.node.allowLogReversion(of: self.node.id)
+  }
+
   /// Waits until this server has applied the leader's whole log, and returns its lines.
   package func lines(caughtUpWith leader: RaftNode<Journal>) async throws -> [String] {
     let last = try #require(leader.metrics.lastLogID)

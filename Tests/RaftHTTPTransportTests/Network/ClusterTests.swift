@@ -44,7 +44,7 @@ struct ClusterTests {
       _ = try await leader.write("1")
       await servers[2].stop()
       _ = try await leader.write("2")
-      try servers[2].start()
+      try await servers[2].start()
       #expect(try await servers[2].lines(caughtUpWith: leader) == ["1", "2"])
     }
   }

@@ -56,7 +56,7 @@ final class RaftServer: JournalServer {
   }
 
   /// Starts a node with what the stores hold.
-  func start() throws {
+  func start() async throws {
     let node = try RaftNode(
       id: self.id, machine: Journal(), logStore: self.log, snapshotStore: self.snapshots,
       transport: self.transport, configuration: self.configuration, clock: Self.clock,
@@ -70,6 +70,7 @@ final class RaftServer: JournalServer {
     }
     let life = Life(node: node, handler: RaftHTTPHandler(node), run: run)
     self.life.withLock { $0 = life }
+    await self.waitUntilServing()
   }
 
   /// Stops the node; the port stays open and answers for a node that does not run.
@@ -97,7 +98,7 @@ func withServers(
       servers.append(try await RaftServer(NodeID(number), on: loop, configuration))
     }
     try await withCleanup {
-      for server in servers { try server.start() }
+      for server in servers { try await server.start() }
       try await body(servers)
     } cleanup: {
       for server in servers { await server.close() }

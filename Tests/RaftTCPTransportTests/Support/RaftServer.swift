@@ -63,6 +63,7 @@ final class RaftServer: JournalServer {
     }
     let life = Life(node: node, transport: transport, port: port, run: run)
     self.life.withLock { $0 = life }
+    await self.waitUntilServing()
   }
 
   private func open(
