@@ -9,6 +9,7 @@ protocol KeyedCollection<Key, Value>: Collection {
   ///
   /// An iterator makes tuples, for each of which generic code looks up metadata several times.
   func visit(from index: inout Index, while body: (Key, Value) throws -> Bool) rethrows -> Bool
+  subscript(key: Key) -> Value? { get }
   mutating func updateValue(_ value: Value, forKey key: Key) -> Value?
 }
 

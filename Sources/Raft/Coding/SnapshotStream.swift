@@ -70,16 +70,17 @@ package struct SnapshotStream {
     return bytes
   }
 
-  private func readBack(_ type: (some Decodable).Type, _ bytes: [UInt8], _ parts: DeferredParts)
-    throws(Unsuitable)
-  {
+  private func readBack<Value: Decodable>(
+    _ type: Value.Type, _ bytes: [UInt8], _ parts: DeferredParts,
+    isFaithful: (Value) -> Bool = { _ in true }
+  ) throws(Unsuitable) {
     do {
       try CodingStack.run(CodingStack.writing) {
         var reader = PayloadReader(bytes, bytes.indices, isReadingBack: true)
           .rejectingUnknownFields(of: self.machine)
         let items = try reader.item()
         items.parts = parts
-        _ = try reader.decode(type, from: items)
+        guard isFaithful(try reader.decode(type, from: items)) else { throw Unsuitable() }
       }
     } catch {
       throw Unsuitable()
@@ -138,7 +139,12 @@ package struct SnapshotStream {
         throw Unsuitable()
       }
       try await self.write(item, 2..<(item.count - 1), parts)
-      if !Elements.isPlain { try self.readBack(Elements.self, item, parts) }
+      if Elements.isPlain { continue }
+      // The `init(from:)` around the collection is lent the original, so its verdict counts only
+      // if coding loses nothing.
+      try self.readBack(Elements.self, item, parts) {
+        batch.start == batch.rest || $0.hasKept(first: collection[batch.start])
+      }
     } while batch.isFull
     try await self.add([ItemLayout.end])
   }

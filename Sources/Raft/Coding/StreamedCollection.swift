@@ -15,6 +15,22 @@ protocol StreamedCollection: Collection, Codable {
   func encode(from index: inout Index, to encoder: ItemEncoder, until isFull: () -> Bool) throws
     -> Bool
   mutating func decodeElement(from cursor: inout ElementCursor) throws
+  /// Whether this decoded batch has its first element as it was before encoding.
+  func hasKept(first element: Element) -> Bool
+}
+
+/// Compares by `==`, or else by the first stored properties and elements.
+private func isSame(_ old: Any, _ new: Any?, depth: Int = 8) -> Bool {
+  guard let new else { return false }
+  func isEqual<Value: Equatable>(_ old: Value) -> Bool { old == new as? Value }
+  if let old = old as? any Equatable { return isEqual(old) }
+  let (before, after) = (Mirror(reflecting: old), Mirror(reflecting: new))
+  let isArray = before.displayStyle == .collection
+  // Equal maps can differ in their order and layout.
+  if depth == 0 || !isArray && old is any Collection { return true }
+  guard before.children.count == after.children.count else { return false }
+  return zip(before.children, after.children).prefix(isArray ? 1 : .max)
+    .allSatisfy { isSame($0.value, $1.value, depth: depth - 1) }
 }
 
 extension StreamedCollection {
@@ -202,6 +218,8 @@ extension Array: StreamedCollection where Element: Codable {
   mutating func decodeElement(from cursor: inout ElementCursor) throws {
     self.append(try cursor.value())
   }
+
+  func hasKept(first element: Element) -> Bool { isSame(element, self.first.map { $0 as Any }) }
 }
 
 extension Set: StreamedCollection where Element: Codable {
@@ -210,6 +228,8 @@ extension Set: StreamedCollection where Element: Codable {
   mutating func decodeElement(from cursor: inout ElementCursor) throws {
     self.insert(try cursor.value() as Element)
   }
+
+  func hasKept(first element: Element) -> Bool { self.contains(element) }
 }
 
 extension StreamedCollection where Self: KeyedCollection, Key: Codable, Value: Codable {
@@ -229,6 +249,12 @@ extension StreamedCollection where Self: KeyedCollection, Key: Codable, Value: C
   mutating func decodeElement(from cursor: inout ElementCursor) throws {
     let key: Key = try cursor.key()
     guard self.updateValue(try cursor.value(), forKey: key) == nil else { throw cursor.reject() }
+  }
+}
+
+extension KeyedCollection {
+  func hasKept(first element: (key: Key, value: Value)) -> Bool {
+    isSame(element.value, self[element.key].map { $0 as Any })
   }
 }
 

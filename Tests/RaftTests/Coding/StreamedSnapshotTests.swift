@@ -268,6 +268,33 @@ struct StreamedSnapshotTests {
     }
   }
 
+  @Test("A state that rejects what the coding of its elements loses abandons the snapshot")
+  func lossyElements() async throws {
+    struct Lossy: Codable {
+      enum CodingKeys: CodingKey { case shown }
+      var shown = 1
+      var hidden = 0
+    }
+    struct Checked<Elements: Codable & Collection & Sendable>: Codable {
+      let elements: Elements
+      init(_ elements: Elements) { self.elements = elements }
+      init(from decoder: any Decoder) throws {
+        self.elements = try decoder.container(keyedBy: CodingKeys.self)
+          .decode(Elements.self, forKey: .elements)
+        if "\(self.elements)".contains("hidden: 0") { throw Counted.Failure() }
+      }
+    }
+    let list = [Lossy](repeating: Lossy(hidden: 1), count: 300)
+    let map = Dictionary(uniqueKeysWithValues: zip(0..., list))
+    let values: [any Codable & Sendable] = [
+      Checked(list), Checked(map), Checked(SortedMap(map)), Checked(list.map { [$0] }),
+    ]
+    for value in values {
+      await #expect(throws: EncodingError.self) { try await self.written(value) }
+    }
+    #expect(try await self.written(list) == CodingTrial.bytes(Register(value: list)))
+  }
+
   @Test("The depth that the releases read counts from the state, not from a piece")
   func depth() async throws {
     struct Nest: Codable {
