@@ -12,6 +12,7 @@ builder:
         - RaftMemoryStore
         - RaftFileStore
         - RaftRocksDBStore
+        - RaftSQLite
         - RaftFiles
         - RaftStoreCoding
         - RaftTCPTransport

@@ -53,6 +53,10 @@ extension Target.Dependency {
     .target(name: name, condition: .when(traits: ["RocksDB"]))
   }
 
+  static func sqlite(_ name: String) -> Self {
+    .target(name: name, condition: .when(traits: ["SQLite"]))
+  }
+
   static func tls(_ name: String) -> Self {
     .target(name: name, condition: .when(traits: ["TLS"]))
   }
@@ -82,6 +86,7 @@ let package = Package(
     .library(name: "RaftMemoryStore", targets: ["RaftMemoryStore"]),
     .library(name: "RaftFileStore", targets: ["RaftFileStore"]),
     .library(name: "RaftRocksDBStore", targets: ["RaftRocksDBStore"]),
+    .library(name: "RaftSQLite", targets: ["RaftSQLite"]),
     .library(name: "RaftTCPTransport", targets: ["RaftTCPTransport"]),
     .library(name: "RaftHTTPTransport", targets: ["RaftHTTPTransport"]),
     .library(name: "RaftHTTP", targets: ["RaftHTTP"]),
@@ -104,6 +109,9 @@ let package = Package(
       name: "RocksDB",
       description: "Stores in RocksDB: RaftRocksDBStore has content. Needs the system's librocksdb."
     ),
+    .trait(
+      name: "SQLite",
+      description: "State in SQLite: RaftSQLite has content. Needs the system's libsqlite3."),
     .trait(
       name: "TLS",
       description: "Encrypted connections: RaftTLS has content. Needs the system's OpenSSL 3."),
@@ -133,6 +141,7 @@ let package = Package(
     .systemLibrary(
       name: "COpenSSL", pkgConfig: "openssl",
       providers: [.apt(["libssl-dev"]), .brew(["openssl@3"])]),
+    .systemLibrary(name: "CSQLite", providers: [.apt(["libsqlite3-dev"])]),
     module("RaftPlatform", on: ["CRaftPlatform"]),
     module("RaftConcurrency", on: ["RaftPlatform"]),
     module("RaftEngine"),
@@ -141,7 +150,8 @@ let package = Package(
     module("RaftJSON"),
     module("RaftSockets", on: ["RaftCollections", "RaftPlatform", "RaftConcurrency"]),
     // The runtime and the public API; HTTP.
-    module("Raft", on: ["RaftCollections", "RaftPlatform", "RaftEngine", "RaftConcurrency"]),
+    module(
+      "Raft", on: ["RaftCollections", "RaftPlatform", "RaftEngine", "RaftConcurrency", "RaftCodec"]),
     module("RaftHTTP", on: ["RaftCollections", "RaftPlatform", "RaftSockets"]),
     // Empty unless the trait is on.
     module(
@@ -181,6 +191,13 @@ let package = Package(
         "RaftConcurrency", "RaftFiles", "RaftCluster", "RaftCoordination", "RaftSessions",
         "RaftCodec", "RaftHTTPTransport",
       ] + ecosystem),
+    // Empty unless the trait is on.
+    module(
+      "RaftSQLite",
+      on: [
+        "RaftPlatform", "Raft", "RaftService", "RaftCluster", "RaftCodec", "RaftCollections",
+        "RaftFiles", "RaftConcurrency", .sqlite("CSQLite"),
+      ]),
     // Products for tests.
     module(
       "RaftStoreTesting",
@@ -220,7 +237,7 @@ let package = Package(
         "RaftCollections", "Raft", "RaftMemoryStore", "RaftFileStore", "RaftHTTP",
         "RaftHTTPTransport", "RaftTCPTransport", "RaftJSON", "RaftConcurrency", "RaftCommandLine",
         "RaftServing", "RaftService", "RaftSessions", "RaftFiles", "CRaftMemory",
-        .rocksDB("RaftRocksDBStore"),
+        .rocksDB("RaftRocksDBStore"), .sqlite("RaftSQLite"),
       ]),
     program(
       "raft-bench",
@@ -257,6 +274,13 @@ let package = Package(
       "TestNetwork", on: ["Raft", "RaftCodec", "RaftSockets", "RaftStoreTesting", "TestPace"],
       in: "Tests"),
     module("TestNodes", on: ["Raft", "RaftMemoryStore", "RaftStoreTesting"], in: "Tests"),
+    module(
+      "TestServers",
+      on: [
+        "RaftCommandLine", "RaftConcurrency", "RaftFileStore", "RaftFiles", "RaftService",
+        "RaftServing", "TestPace",
+      ],
+      in: "Tests"),
     .target(name: "CTestLimits", dependencies: ["CRaftPlatform"], path: "Tests/CTestLimits"),
     module("TestPace", on: ["RaftPlatform", "RaftConcurrency", "CTestLimits"], in: "Tests"),
     tests(of: "RaftPlatform", with: ["RaftConcurrency"]),
@@ -293,6 +317,14 @@ let package = Package(
         "Raft", "RaftFiles", "RaftStoreTesting", .rocksDB("CRocksDB"),
       ],
       besides: ["Fixtures"]),
+    // Empty unless the trait is on.
+    tests(
+      of: "RaftSQLite",
+      with: [
+        "Raft", "RaftService", "RaftSessions", "RaftFiles", "RaftStoreTesting", "RaftCommandLine",
+        "RaftConcurrency", "TestServers",
+      ],
+      besides: ["Fixtures"]),
     tests(of: "RaftHTTPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork"]),
     tests(of: "RaftTCPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork"]),
     tests(
@@ -303,11 +335,12 @@ let package = Package(
       ]),
     tests(
       of: "RaftService",
-      with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing"] + ecosystem + [
-        .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
-        .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
-        .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),
-      ]),
+      with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestServers"]
+        + ecosystem + [
+          .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
+          .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
+          .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),
+        ]),
     tests(
       of: "RaftSimulator",
       with: [
@@ -351,6 +384,7 @@ let package = Package(
         "RaftFileStore",
         "RaftHTTP",
         "RaftJSON", "RaftConcurrency", "RaftSessions", "TestPace", .rocksDB("RaftRocksDBStore"),
+        .sqlite("RaftSQLite"),
       ],
       swiftSettings: strict),
   ],

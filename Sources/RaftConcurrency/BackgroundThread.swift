@@ -1,6 +1,6 @@
 import RaftPlatform
 
-/// Runs tasks on a thread with low priority.
+/// Runs tasks on a thread of its own, with low priority unless it is urgent.
 ///
 /// For long calculations that must not delay other work. The thread ends with the last reference to
 /// this object; running tasks hold one.
@@ -10,9 +10,9 @@ package final class BackgroundThread: TaskExecutor {
   /// Starts a thread with this name.
   ///
   /// - Throws: ``ThreadRefusal`` if the system provides no thread.
-  package init(named name: String) throws(ThreadRefusal) {
+  package init(named name: String, isUrgent: Bool = false) throws(ThreadRefusal) {
     self.worker = try WorkerThread(named: name)
-    _ = self.worker.submit { raft_lower_priority() }
+    if !isUrgent { _ = self.worker.submit { raft_lower_priority() } }
   }
 
   package func enqueue(_ job: consuming ExecutorJob) {

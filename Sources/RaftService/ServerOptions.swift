@@ -25,7 +25,7 @@ public struct ServerOptions: Sendable {
   public var keyLifetime: Duration = .seconds(600)
   /// Declares that the machine stores nothing itself although it implements `recover()`.
   ///
-  /// Locks and idempotency keys need a machine whose state is in memory.
+  /// Locks and idempotency keys need a machine in memory, or a `DurableStateMachine`.
   public var isStateInMemory = false
   /// How long a server that shuts down keeps working after it reports that it is not ready, so that
   /// load balancers notice.

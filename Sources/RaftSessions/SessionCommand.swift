@@ -139,7 +139,7 @@ extension SessionMachine {
   ///
   /// Its own commands are written as they are, so that a log from before the sessions stays readable,
   /// also by earlier versions.
-  @inlinable static var mark: UInt64 { 0x4E_4F_49_53_53_45_53_F5 }
+  @inlinable static var mark: UInt64 { sessionMark }
 
   @usableFromInline
   enum Kind {
@@ -281,3 +281,6 @@ package enum Fingerprint {
     hash = high ^ low
   }
 }
+
+/// The first bytes of commands and snapshots with sessions.
+@inlinable var sessionMark: UInt64 { 0x4E_4F_49_53_53_45_53_F5 }

@@ -2,7 +2,7 @@ public import Raft
 
 /// Applies each command of a client session once, however often it arrives.
 ///
-/// It wraps any state machine whose state is in memory and whose responses are `Codable`. Commands
+/// It wraps a state machine in memory or a `DurableStateMachine`, with `Codable` responses. Commands
 /// without a session go on as before, and so do a log and snapshots that the machine wrote without
 /// sessions.
 public struct SessionMachine<Machine: StateMachine>: StateMachine
@@ -17,6 +17,8 @@ where Machine.Response: Codable {
   public var hasSessions: Bool { self.wasOpened }
   @usableFromInline var wasOpened = false
   private var isDeclaredInMemory = false
+  /// Where responses are kept with a durable machine's batches.
+  @usableFromInline var journal: ResponseJournal?
 
   /// Wraps a machine in its first state.
   public init(_ machine: Machine) {
@@ -70,12 +72,16 @@ where Machine.Response: Codable {
     }
   }
 
-  /// Returns `nil`.
+  /// Returns the position of a `DurableStateMachine`, and `nil` for a machine in memory.
   ///
-  /// - Throws: ``PersistentMachineError`` if the machine keeps its state itself: the sessions would not
+  /// - Throws: ``PersistentMachineError`` if any other machine keeps its state itself: the sessions would not
   ///   be kept together with it. On a node with an empty log, a machine that implements `recover()`
   ///   counts as such, unless it was wrapped by ``init(inMemory:)``.
   public mutating func recover() async throws -> LogID? {
+    if let journal = ResponseJournal.current.get() {
+      self.journal = journal
+      return try await self.wrapped.recover()
+    }
     if !self.isDeclaredInMemory {
       try await VolatileRecovery.require(of: &self.wrapped, else: PersistentMachineError())
     } else if try await self.wrapped.recover() != nil {
@@ -93,7 +99,7 @@ where Machine.Response: Codable {
     switch self.prepare(command, in: context) {
     case .respond(let response): return response
     case .apply(let command, let place):
-      return self.finish(try await self.wrapped.apply(command, in: context), place)
+      return self.finish(try await self.wrapped.apply(command, in: context), place, context)
     }
   }
 
@@ -141,10 +147,20 @@ where Machine.Response: Codable {
 
   @inlinable
   mutating func finish(
-    _ response: Machine.Response, _ place: Place?
+    _ response: Machine.Response, _ place: Place?, _ context: ApplyContext
   ) -> SessionResponse<Machine.Response> {
-    if let place { self.table.keep(response, at: place) }
+    if let place {
+      self.table.keep(.some(response), at: place)
+      if self.journal != nil { self.note(response, at: context.logID.index) }
+    }
     return .done(response)
+  }
+
+  @usableFromInline
+  func note(_ response: Machine.Response, at index: LogIndex) {
+    var writer = PayloadWriter()
+    writer.encode(response)
+    if let bytes = try? writer.checked() { self.journal?.add(bytes, of: .session, at: index) }
   }
 
   // MARK: Snapshots
@@ -152,10 +168,14 @@ where Machine.Response: Codable {
   /// Returns the machine's state and the sessions.
   public mutating func freeze() async throws -> any FrozenState {
     let machine = try await self.wrapped.freeze()
+    return self.freezeMemory(before: machine)
+  }
+
+  package func freezeMemory(before machine: any FrozenState) -> any FrozenState {
     guard self.hasSessions else { return machine }
     var head = PayloadWriter()
     head.write(Self.mark)
-    head.write(Self.snapshotVersion)
+    head.write(PiecewiseReader.sessionsVersion)
     return FrozenSessions(head: head.bytes, table: self.table, machine: machine)
   }
 
@@ -163,27 +183,39 @@ where Machine.Response: Codable {
   public mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
-    let reader = PiecewiseReader(content)
-    var table = SessionTable<Machine.Response>()
-    let hasSessions = try await reader.peek(8).map(Self.isMark) ?? false
-    if hasSessions {
-      let version = try await reader.read(9)[8]
-      guard version == Self.snapshotVersion else {
-        throw StorageError(
-          .foreign, "the snapshot has sessions of version \(version): update this server")
-      }
-      while let piece = try await reader.nextPiece() { try table.read(piece) }
-    }
-    try await self.wrapped.restore(from: snapshot, reading: reader)
-    self.table = table
-    self.wasOpened = hasSessions
+    let rest = try await self.restoreMemory(reading: content)
+    try await self.wrapped.restore(from: snapshot, reading: rest)
   }
 
-  private static var snapshotVersion: UInt8 { 1 }
+  package mutating func restoreMemory(reading content: any SnapshotReader) async throws
+    -> any SnapshotReader
+  {
+    let reader = PiecewiseReader(content)
+    var table = SessionTable<Machine.Response>()
+    let hasSessions = try await reader.readSessions { try table.read($0) }
+    self.table = table
+    self.wasOpened = hasSessions
+    return reader
+  }
+}
 
-  private static func isMark(_ bytes: [UInt8]) throws -> Bool {
-    var reader = PayloadReader(bytes)
-    return try reader.read(UInt64.self) == self.mark
+extension PiecewiseReader {
+  fileprivate static var sessionsVersion: UInt8 { 1 }
+
+  /// Passes on the pieces of the sessions with which a snapshot begins; `false` if it has none.
+  @discardableResult
+  package func readSessions(_ read: (PayloadReader) throws -> Void = { _ in }) async throws -> Bool
+  {
+    guard var head = try await self.peek(8).map({ PayloadReader($0) }),
+      try head.read(UInt64.self) == sessionMark
+    else { return false }
+    let version = try await self.read(9)[8]
+    guard version == Self.sessionsVersion else {
+      throw StorageError(
+        .foreign, "the snapshot has sessions of version \(version): update this server")
+    }
+    while let piece = try await self.nextPiece() { try read(piece) }
+    return true
   }
 }
 
@@ -196,8 +228,25 @@ extension SessionMachine: SynchronousStateMachine where Machine: SynchronousStat
     switch self.prepare(command, in: context) {
     case .respond(let response): return response
     case .apply(let command, let place):
-      return self.finish(try self.wrapped.apply(command, in: context), place)
+      return self.finish(try self.wrapped.apply(command, in: context), place, context)
     }
+  }
+}
+
+extension SessionMachine: DurableStateMachine where Machine: DurableStateMachine {
+  /// The machine's database.
+  public var durableStore: (any DurableStore)? { self.wrapped.durableStore }
+
+  /// Lets the machine finish its batch.
+  public mutating func finishBatch() throws { try self.wrapped.finishBatch() }
+}
+
+extension SessionMachine: PartlyDurableMachine where Machine: DurableStateMachine {
+  package mutating func replay(_ command: SessionCommand<Machine.Command>, in context: ApplyContext)
+  {
+    guard case .apply(_, let place?) = self.prepare(command, in: context) else { return }
+    var reader = self.journal?.take(of: .session, at: context.logID.index).map { PayloadReader($0) }
+    self.table.keep((try? reader?.decode(Machine.Response.self)) ?? nil, at: place)
   }
 }
 
@@ -206,12 +255,15 @@ extension ApplyContext {
   @usableFromInline package var hasByteLimits: Bool { self.featureLevel >= 3 }
 }
 
-/// The machine keeps its state on disk, so it cannot be wrapped in a ``SessionMachine``.
+/// The machine keeps its state on disk, and the sessions of a ``SessionMachine`` cannot be kept with it.
+///
+/// That needs a `DurableStateMachine`, and no further wrapper around the session machine.
 public struct PersistentMachineError: Error, CustomStringConvertible {
   /// The reason.
   public var description: String {
     "a machine that keeps its state itself cannot be wrapped: the sessions would not be kept with it"
-      + "; if it implements recover() but stores nothing, wrap it by SessionMachine(inMemory:)"
+      + "; make it a DurableStateMachine, or if it implements recover() but stores nothing, wrap it by "
+      + "SessionMachine(inMemory:)"
   }
 }
 
@@ -219,6 +271,8 @@ private struct FrozenSessions<Response: Codable & Sendable>: FrozenState {
   let head: [UInt8]
   let table: SessionTable<Response>
   let machine: any FrozenState
+
+  var form: SnapshotMeta.Form { self.machine.form }
 
   func write(to sink: SnapshotSink) async throws {
     try await sink.write(self.head)

@@ -172,11 +172,11 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     return earlier.fingerprint == place.fingerprint ? earlier.judgement : .compare(earlier)
   }
 
-  /// Keeps the response to a command that was applied.
+  /// Keeps the response to a command that was applied; `nil` if it is lost.
   @inlinable
-  mutating func keep<Command>(_ response: Response, at place: SessionCommand<Command>.Place) {
+  mutating func keep<Command>(_ response: Response?, at place: SessionCommand<Command>.Place) {
     let id = place.session.rawValue
-    let answer = self.answer(place.serial, fingerprint: place.fingerprint, .some(response))
+    let answer = self.answer(place.serial, fingerprint: place.fingerprint, response)
     self.parts[Self.part(of: id)][id]?.answers.append(answer)
     self.note(answer, of: id)
   }

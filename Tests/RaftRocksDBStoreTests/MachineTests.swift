@@ -42,6 +42,27 @@ struct MachineTests {
     try removeTemporaryDirectory(directory)
   }
 
+  @Test("Notes are kept beside the rows until they are discarded")
+  func notes() async throws {
+    let place = PassingDirectory()
+    var store = try await RocksDBStore.open(directory: place.path, node: 1)
+    let position = { (index: LogIndex) in LogID(term: 1, node: 1, index: index) }
+    try store.machine.apply([.put([7], under: [])], at: position(1))
+    for index in 1...3 as ClosedRange<UInt8> {
+      try store.machine.commit(through: position(LogIndex(UInt64(index))), notes: [index])
+    }
+    try store.machine.commit(through: position(4), notes: [])
+    try store.machine.sync(discardingNotesThrough: 1)
+    await store.log.close()
+    store = try await RocksDBStore.open(directory: place.path, node: 1)
+    #expect(try store.machine.recover() == position(4))
+    #expect(try store.machine.notes() == [[2], [3]])
+    #expect(try await KeptMap(store: store).rows() == [MachineRow(key: [], value: [7])])
+    try store.machine.clear()
+    #expect(try store.machine.notes().isEmpty)
+    await store.log.close()
+  }
+
   @Test("A restoration that was interrupted leaves a machine that holds nothing")
   func interruptedRestoration() async throws {
     let directory = makeTemporaryDirectory()

@@ -1,5 +1,6 @@
 import RaftCodec
 import RaftConcurrency
+import TestServers
 import Testing
 
 @testable import RaftService

@@ -3,6 +3,7 @@ import RaftFiles
 import RaftService
 import RaftSessions
 import TestPace
+import TestServers
 import Testing
 
 @Suite("Restoring backups", .realTime, .timeLimit(.minutes(5)))

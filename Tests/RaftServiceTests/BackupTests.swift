@@ -2,6 +2,7 @@ import RaftConcurrency
 import RaftFiles
 import RaftService
 import TestPace
+import TestServers
 import Testing
 
 @Suite("Taking backups", .realTime, .timeLimit(.minutes(5)))

@@ -62,6 +62,8 @@ extension EngineDriver {
     case .snapshotFailed(let error):
       self.core.logSnapshotFailure(error)
       self.step(.snapshotBuildFailed)
+    case .marked(let size, let stateSize):
+      self.engine.noteMark(size: size, stateSize: stateSize)
     case .watched:
       break
     }

@@ -165,12 +165,20 @@ extension EngineDriver {
     let contact = self.engine.contactNow(to: id)
     let role = self.role(of: link)
     let core = self.core
+    let isResponsive = self.engine.isResponsive(id)
     self.spawn {
+      var frozen: FrozenSnapshot?
       do {
-        guard let snapshot = try await core.snapshotStore.latest() else {
+        guard let stored = try await core.snapshotStore.latest() else {
           throw StorageError(.missing, "there is no snapshot to send")
         }
-        let request =
+        if role == .replica, core.worker.isMark(stored.meta) {
+          // Each attempt would read the whole database.
+          guard isResponsive else { return core.post(.input(.peerFailed(.unreachable, sent))) }
+          frozen = try await core.sharedSnapshot()
+        }
+        let snapshot = frozen ?? stored
+        var request =
           switch role {
           case .replica:
             SnapshotRequest(
@@ -179,8 +187,13 @@ extension EngineDriver {
           case .witness:
             SnapshotRequest(contact: contact, vote: vote, withheld: snapshot.meta)
           }
-        let response = try await link.connection.installSnapshot(
-          request, within: core.configuration.snapshotTimeout)
+        var limit = core.configuration.snapshotTimeout
+        if frozen != nil {
+          // Each piece has its own timeout.
+          request.installTimeout = limit * (1 + snapshot.meta.byteCount >> 30)
+          limit = max(limit, .seconds(30 * 86_400))
+        }
+        let response = try await link.connection.installSnapshot(request, within: limit)
         core.post(
           .input(
             .snapshotAnswered(
@@ -190,6 +203,10 @@ extension EngineDriver {
         core.note(error, of: id)
         let failure = (error as? TransportError)?.peerFailure ?? .unreadable
         core.post(.input(.peerFailed(failure, sent)))
+        // The next attempt resumes the transfer if it finds the same content.
+        guard let frozen else { return }
+        await core.clock.sleep(for: core.configuration.snapshotPauseMax)
+        withExtendedLifetime(frozen) {}
       }
     }
   }

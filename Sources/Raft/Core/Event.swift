@@ -15,6 +15,8 @@ enum Event: Sendable {
   case receptionFailed(Ticket, StorageError)
   /// A snapshot could not be built.
   case snapshotFailed(any Error)
+  /// A mark of this size is stored in place of a snapshot of the whole state.
+  case marked(size: UInt64, stateSize: UInt64)
   /// The node has failed, or shall stop.
   case stop(NodeFailure)
   /// The machine applies no more entries.
@@ -56,7 +58,7 @@ extension Event {
     case .append(_, let reply): reply(.failure(.stopped(failure)))
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .worked, .snapshotReceived, .receptionFailed, .stop, .watched, .appendAnswered,
-      .refused, .digested, .paused, .versionAssumed, .snapshotFailed:
+      .refused, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }
   }

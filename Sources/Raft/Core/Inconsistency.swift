@@ -16,6 +16,7 @@ enum Inconsistency {
   case committedBeyondEnd(LogID, last: LogID?)
   case committedContradicted(LogID, found: LogID?)
   case machineContradicted(LogID, found: LogID?)
+  case machineBehind(LogID?, mark: LogID)
 
   /// The error with which the node refuses to start.
   var error: StorageError { StorageError(.corrupted, "\(self.finding): \(self.advice)") }
@@ -49,6 +50,8 @@ enum Inconsistency {
       "\(committed) is noted as committed, but the log has \(Self.text(found)) at this index"
     case .machineContradicted(let kept, let found):
       "the state machine has applied \(kept), but the log has \(Self.text(found)) at this index"
+    case .machineBehind(let kept, let mark):
+      "the state machine's database has applied \(Self.text(kept)), but was synced through \(mark)"
     }
   }
 
@@ -71,7 +74,7 @@ enum Inconsistency {
       together, or remove this node and add it again with an empty directory
       """
     case .endsBeforeStart, .gap, .disorder, .endDiffers, .voteMissing, .voteTooOld,
-      .membershipMissing, .committedBeyondEnd:
+      .membershipMissing, .committedBeyondEnd, .machineBehind:
       """
       part of the written data is missing, perhaps with votes or entries that this node \
       acknowledged; keep the directory for examination, remove this node and add it again with an \

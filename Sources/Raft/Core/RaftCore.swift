@@ -12,6 +12,8 @@ final class RaftCore: Sendable {
   let configuration: Configuration
   let logStore: any LogStore
   let snapshotStore: any SnapshotStore
+  /// The frozen state that is being sent to peers.
+  let shared = Guarded(FrozenSnapshot.Shared())
   let transport: any Transport
   let clock: any NodeClock
   let seed: UInt64
@@ -84,7 +86,8 @@ final class RaftCore: Sendable {
     self.switches = Guarded(configuration.engine.switches)
     self.worker = MachineWorker(
       machine: self.machine, applying: isWitness ? WitnessMachine.applying : applying,
-      logStore: logStore, snapshotStore: snapshotStore, clock: clock,
+      durability: self.machine.makeDurablePart(), logStore: logStore, snapshotStore: snapshotStore,
+      clock: clock,
       instruments: self.instruments, digestInterval: configuration.digestInterval,
       versionMax: isWitness ? .max : version)
     self.mailbox = Mailbox(
@@ -210,8 +213,17 @@ final class RaftCore: Sendable {
     } catch {
       return await self.refuseToRun(.storage(error))
     }
-    let machine = Task { await self.worker.run(from: position) { self.post($0) } }
     // A task without an executor preference is cheaper than one whose preference is `nil`.
+    let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in
+      await self.worker.run(from: position, after: snapshot) { self.post($0) }
+    }
+    let thread =
+      self.worker.durability == nil
+      ? nil : self.worker.backgroundThread(named: "raft-machine", isUrgent: true)
+    let machine: Task<Void, Never> =
+      if let thread { Task(executorPreference: thread) { await work() } } else {
+        Task { await work() }
+      }
     let driver =
       executor.map { executor in Task(executorPreference: executor) { await self.run(opened) } }
       ?? Task { await self.run(opened) }
@@ -231,6 +243,7 @@ final class RaftCore: Sendable {
   private func refuseToRun(_ failure: NodeFailure) async -> NodeFailure {
     self.finish(failure)
     self.worker.abandon()
+    self.worker.durability?.store.close()
     await self.logStore.close()
     return failure
   }

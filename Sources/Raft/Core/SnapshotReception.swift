@@ -31,7 +31,11 @@ final class SnapshotReception: Sendable {
   /// Waits until the transfer has exceeded a time limit, and returns the reason.
   private func stall() async -> StorageError {
     let configuration = self.core.configuration
-    let end = self.start.advanced(byNanoseconds: configuration.snapshotTimeout.nanoseconds)
+    // A database can be of any size.
+    let end =
+      self.core.worker.durability == nil
+      ? self.start.advanced(byNanoseconds: configuration.snapshotTimeout.nanoseconds)
+      : .distantFuture
     while !Task.isCancelled {
       let now = self.core.clock.now()
       let pause = Instant(nanoseconds: self.heard.load(ordering: .relaxed))

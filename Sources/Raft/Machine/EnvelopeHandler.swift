@@ -6,10 +6,14 @@
 package protocol EnvelopeHandler: AnyObject, Sendable {
   /// Notes whether the machine left `recover()` to the library; called before all other methods.
   func machineRecovered(isInMemory: Bool)
+  /// Notes that the machine is durable: the responses of keys are kept with its batches.
+  func keepResponses(in journal: ResponseJournal)
   /// Reads an envelope up to its command, and says what to do with that.
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction
   /// Takes the response to the command of the last envelope.
   func finish(with response: any Sendable)
+  /// Ends the last envelope, whose command a durable machine had applied before the start.
+  func finishReplay()
   /// Notes that all entries of earlier leaderships are applied.
   func reach(_ leadership: LeaderID)
   /// Returns the handler's state, followed by the machine's.

@@ -37,6 +37,9 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   }
 
   @usableFromInline
+  func makeDurablePart() -> DurablePart? { DurablePart.of(self) }
+
+  @usableFromInline
   func adopt(_ terms: Membership.Terms) {
     self.levels = (terms.machineVersion, terms.libraryLevel)
     self.checksFields = terms.checksFields

@@ -47,9 +47,9 @@ extension MachineWorker {
   }
 
   /// Lets the calling thread read the machine until it leaves the queue; `false` unless the worker
-  /// is idle.
+  /// is idle, and the machine in memory.
   func enterForReading() -> Bool {
-    guard self.queue.enter() else { return false }
+    guard self.durability == nil, self.queue.enter() else { return false }
     guard self.standing.failure == nil else {
       self.queue.leave()
       return false

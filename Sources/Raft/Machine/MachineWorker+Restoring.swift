@@ -6,14 +6,17 @@ extension MachineWorker {
     let objection = Guarded<(any Error)?>(nil)
     do {
       let kept = try await VolatileRecovery.objection.withValue(objection) {
-        try await self.initialStates.run { try await self.machine.recover() }
+        try await self.initialStates.run {
+          guard let durability else { return try await self.machine.recover() }
+          return try await durability.recover(self.machine)
+        }
       }
       self.comparison = StateComparison(
         of: self.machine, initialStates: self.initialStates, clock: self.clock,
         aligningTo: kept == nil ? self.digestInterval : 0)
       return (kept, objection.withLock { $0 })
     } catch {
-      throw .stateMachine("recover threw: \(error)")
+      throw self.failure(of: "recover", error)
     }
   }
 
@@ -26,18 +29,27 @@ extension MachineWorker {
     let meta = snapshot.meta
     try self.adopt(meta.membership.membership, at: meta.lastLogID.index)
     guard let kept = position.kept, kept.index >= meta.lastLogID.index else {
-      return try await self.restore(snapshot)
+      guard !self.isMark(meta) else {
+        throw .storage(Inconsistency.machineBehind(position.kept, mark: meta.lastLogID).error)
+      }
+      try await self.restore(snapshot, by: self.machine.restore)
+      return Position(
+        applied: meta.lastLogID, membership: meta.membership, timestamp: meta.timestamp)
     }
     guard kept.index > meta.lastLogID.index || kept == meta.lastLogID else {
       throw .storage(Inconsistency.machineContradicted(kept, found: meta.lastLogID).error)
     }
+    if let durability { try await self.restore(snapshot, by: durability.restoreMemory) }
     return Position(
       applied: meta.lastLogID, membership: meta.membership, timestamp: meta.timestamp,
       kept: kept == meta.lastLogID ? nil : kept)
   }
 
-  /// Replaces the machine's state by a stored snapshot.
-  private func restore(_ snapshot: any StoredSnapshot) async throws(NodeFailure) -> Position {
+  /// Replaces the machine's state, or a part of it, by a stored snapshot.
+  private func restore(
+    _ snapshot: any StoredSnapshot,
+    by restore: (SnapshotMeta, any SnapshotReader) async throws -> Void
+  ) async throws(NodeFailure) {
     let content: any SnapshotReader
     do {
       content = try await snapshot.read()
@@ -49,7 +61,7 @@ extension MachineWorker {
         try await RereadableSnapshot.current.withValue(
           RereadableSnapshot(snapshot, reader: content)
         ) {
-          try await self.machine.restore(from: snapshot.meta, reading: content)
+          try await restore(snapshot.meta, content)
         }
       }
     } catch let error as StorageError {
@@ -61,9 +73,6 @@ extension MachineWorker {
     } catch {
       throw .stateMachine("restore from a snapshot threw: \(error)")
     }
-    return Position(
-      applied: snapshot.meta.lastLogID, membership: snapshot.meta.membership,
-      timestamp: snapshot.meta.timestamp)
   }
 }
 
@@ -111,12 +120,21 @@ extension MachineWorker {
       throw self.pause(
         ApplyPause(at: index, reason: "the cluster forwards writes, which needs a RaftServer"))
     }
+    if let durability, let cluster = terms.cluster {
+      do { try durability.adopt(cluster) } catch { throw .storage(error) }
+    }
     self.machine.adopt(terms)
   }
 
   /// The machine could not apply these entries.
   func failure(applying slice: EntrySlice, _ error: any Error) -> NodeFailure {
-    (error as? ApplyPause).map(self.pause) ?? .stateMachine("apply of \(slice) threw: \(error)")
+    (error as? ApplyPause).map(self.pause) ?? self.failure(of: "apply of \(slice)", error)
+  }
+
+  /// A call of the machine has thrown; a durable machine's database counts as storage.
+  func failure(of call: String, _ error: any Error) -> NodeFailure {
+    if self.durability != nil, let error = error as? StorageError { return .storage(error) }
+    return .stateMachine("\(call) threw: \(error)")
   }
 
   /// Ends the use of the machine, but not the node.

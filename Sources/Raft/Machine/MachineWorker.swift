@@ -52,8 +52,10 @@ final class MachineWorker: Sendable {
 
   let machine: any UntypedMachine
   let applying: EntryApplying
+  /// `nil` unless the machine is a ``DurableStateMachine`` with a store.
+  let durability: DurablePart?
   private let logStore: any LogStore
-  private let snapshotStore: any SnapshotStore
+  let snapshotStore: any SnapshotStore
   let clock: any NodeClock
   let instruments: Instruments
   /// A digest is taken after each entry whose index is a multiple of this; 0 for never.
@@ -74,8 +76,8 @@ final class MachineWorker: Sendable {
   private let purged = Atomic<UInt64>(0)
 
   init(
-    machine: any UntypedMachine, applying: EntryApplying, logStore: any LogStore,
-    snapshotStore: any SnapshotStore,
+    machine: any UntypedMachine, applying: EntryApplying, durability: DurablePart?,
+    logStore: any LogStore, snapshotStore: any SnapshotStore,
     clock: any NodeClock, instruments: Instruments, digestInterval: Int, versionMax: Int
   ) {
     self.versionMax = versionMax
@@ -83,7 +85,10 @@ final class MachineWorker: Sendable {
     self.clock = clock
     self.instruments = instruments
     self.machine = machine
-    self.applying = applying
+    // A database blocks, which the core must not.
+    self.applying =
+      durability == nil ? applying : EntryApplying(waiting: applying.waiting, inline: nil)
+    self.durability = durability
     self.logStore = logStore
     self.snapshotStore = snapshotStore
   }
@@ -95,8 +100,17 @@ final class MachineWorker: Sendable {
     if case .apply(let items) = job {
       let bytes = items.reduce(0) { $0 + $1.slice.memoryByteCount }
       self.backlog.wrappingAdd(bytes, ordering: .relaxed)
+      if self.durability != nil { return self.queue.add(job) { Self.merge($0, items) } }
     }
     return self.queue.add(job)
+  }
+
+  /// Adds entries to a waiting batch, since each costs a durable machine a commit.
+  private static func merge(_ last: Job, _ items: [LogTail.Item]) -> Job? {
+    guard case .apply(let waiting) = last, waiting.count < 64,
+      waiting.reduce(0, { $0 + $1.slice.memoryByteCount }) < 1 << 20
+    else { return nil }
+    return .apply(waiting + items)
   }
 
   /// Adds entries that must be read from the log store.
@@ -127,7 +141,20 @@ final class MachineWorker: Sendable {
   }
 
   /// Does the jobs until the queue is closed; after a failure it refuses them.
-  func run(from start: Position, report: @escaping @Sendable (Event) -> Void) async {
+  ///
+  /// - Parameter snapshot: The snapshot that the machine has taken at the start.
+  func run(
+    from start: Position, after snapshot: SnapshotMeta? = nil,
+    report: @escaping @Sendable (Event) -> Void
+  ) async {
+    defer { self.durability?.store.close() }
+    self.durability?.store.observeFailures { report(.stop(.storage($0))) }
+    do {
+      if let snapshot, self.standing.failure == nil { try await self.settle(on: snapshot, report) }
+    } catch {
+      self.standing.failure = error
+      report(.stop(error))
+    }
     await withDiscardingTaskGroup { group in
       self.standing.position = start
       if self.standing.failure == nil { self.tellDigest(start, report) }
@@ -190,6 +217,7 @@ final class MachineWorker: Sendable {
       try await self.buildSnapshot(position, &group, report)
     case .install(let snapshot):
       position = try await self.take(snapshot, position)
+      try await self.settle(on: snapshot.meta, report)
       self.standing.installs += 1
       report(.worked(.snapshotInstalled(through: snapshot.meta.lastLogID)))
       self.tellDigest(position, report)
@@ -222,11 +250,19 @@ final class MachineWorker: Sendable {
       }
       self.forget(item)
     }
-    self.tell(position, items.reduce(0) { $0 + $1.slice.byteCount }, report)
+    try self.tell(position, items.reduce(0) { $0 + $1.slice.byteCount }, report)
   }
 
-  private func tell(_ position: Position, _ byteCount: Int, _ report: (Event) -> Void) {
+  /// Ends a batch, whose entries count as applied from now on.
+  private func tell(_ position: Position, _ byteCount: Int, _ report: (Event) -> Void)
+    throws(NodeFailure)
+  {
     guard let applied = position.applied else { return }
+    if let durability, position.kept == nil {
+      do { try durability.commit(through: applied) } catch {
+        throw self.failure(of: "the end of the batch at \(applied)", error)
+      }
+    }
     self.standing.byteCount += UInt64(byteCount)
     report(.worked(.applied(through: applied, byteCount: byteCount)))
   }
@@ -260,12 +296,12 @@ final class MachineWorker: Sendable {
   private func apply(_ slice: EntrySlice, _ position: inout Position) async throws(NodeFailure) {
     position.expect(slice)
     try self.adopt(slice.chunk.run.membership, at: slice.first)
-    if let news = try position.news(in: slice) {
-      do {
-        try await self.applying.waiting(news)
-      } catch {
-        throw self.failure(applying: news, error)
-      }
+    let news = try position.news(in: slice)
+    do {
+      if let kept = position.kept { try self.durability?.replay(slice, through: kept.index) }
+      if let news { try await self.applying.waiting(news) }
+    } catch {
+      throw self.failure(applying: news ?? slice, error)
     }
     position.passed(slice)
   }
@@ -292,7 +328,7 @@ final class MachineWorker: Sendable {
       // The store reads the next entries while the machine applies these.
       async let following = self.storedEntries(from: last.next, through: range.upperBound)
       for slice in slices { try await self.apply(slice, &position, report) }
-      self.tell(position, slices.reduce(0) { $0 + $1.byteCount }, report)
+      try self.tell(position, slices.reduce(0) { $0 + $1.byteCount }, report)
       found = await following
     }
   }
@@ -308,66 +344,5 @@ final class MachineWorker: Sendable {
     } catch {
       return .failure(error)
     }
-  }
-
-  /// Freezes the state; the returned function stores it, unless a value cannot be read back.
-  func freeze(as meta: SnapshotMeta) async throws -> @Sendable () async throws -> any StoredSnapshot
-  {
-    let isReleasedForm = meta.membership.membership?.terms.needsReleasedForms ?? true
-    let frozen = try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
-      try await self.initialStates.run { try await self.machine.freeze() }
-    }
-    return { [snapshotStore] in
-      var meta = meta
-      meta.form = frozen.form
-      let writer = try await snapshotStore.begin(meta)
-      do {
-        var sink = SnapshotSink(writer)
-        sink.writesReleasedForm = isReleasedForm
-        try await SnapshotEncoding.checking(writesReleasedForm: isReleasedForm) {
-          try await frozen.write(to: sink)
-        }
-        return try await writer.commit()
-      } catch {
-        await writer.abandon()
-        throw error
-      }
-    }
-  }
-
-  private func buildSnapshot(
-    _ position: Position, _ group: inout DiscardingTaskGroup,
-    _ report: @escaping @Sendable (Event) -> Void
-  ) async throws(NodeFailure) {
-    // The position of a machine that is ahead of the applied entries is not known exactly.
-    guard let applied = position.applied, position.kept == nil else {
-      report(.input(.snapshotBuildFailed))
-      return
-    }
-    let write: @Sendable () async throws -> any StoredSnapshot
-    do {
-      write = try await self.freeze(
-        as: SnapshotMeta(
-          lastLogID: applied, membership: position.membership, timestamp: position.timestamp))
-    } catch {
-      report(.snapshotFailed(error))
-      return
-    }
-    group.addTask(executorPreference: self.backgroundThread(named: "raft-freeze")) {
-      do {
-        report(.input(.snapshotBuilt(try await write().meta)))
-      } catch {
-        // The node continues: the log still has all entries, and the next threshold tries again.
-        report(.snapshotFailed(error))
-      }
-    }
-  }
-
-  /// A thread for a long calculation.
-  ///
-  /// Simulators control all tasks, so they get none. If no thread can be created, the task runs in
-  /// the global pool.
-  func backgroundThread(named name: String) -> BackgroundThread? {
-    self.clock is SystemClock ? try? BackgroundThread(named: name) : nil
   }
 }

@@ -7,6 +7,8 @@ protocol UntypedMachine: AnyObject, Sendable {
   var hasCostlyCoding: Bool { get }
   /// Whether the node can apply a log with envelopes.
   var acceptsEnvelopes: Bool { get }
+  /// Creates what a durable machine needs; `nil` for any other.
+  func makeDurablePart() -> DurablePart?
   /// Applies the following entries under the versions of this membership.
   func adopt(_ terms: Membership.Terms)
   /// Names each entry there while it is applied.

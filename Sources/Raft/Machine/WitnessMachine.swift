@@ -13,6 +13,7 @@ final class WitnessMachine: UntypedMachine {
   var version: Int { self.writers.version }
   var acceptsEnvelopes: Bool { true }
   var hasCostlyCoding: Bool { self.writers.hasCostlyCoding }
+  func makeDurablePart() -> DurablePart? { nil }
   func adopt(_ terms: Membership.Terms) {}
   func markEntries(in marker: ApplyMarker) {}
   func recover() -> LogID? { nil }

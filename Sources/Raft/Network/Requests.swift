@@ -25,6 +25,8 @@ public struct SnapshotRequest: Sendable {
   public var snapshot: SnapshotMeta
   /// The content.
   public var content: any SnapshotReader
+  /// How long the response to the last piece may take, if less than the whole transfer.
+  package var installTimeout: Duration?
 
   /// Makes a request with a snapshot's content.
   public init(

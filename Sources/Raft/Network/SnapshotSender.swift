@@ -87,7 +87,8 @@ package struct SnapshotSender: Sendable {
       try await self.pace.wait(for: piece.content.count, until: deadline)
       let start = ContinuousClock.now
       defer { size.took(.now - start) }
-      switch try await self.deliver(piece, deadline, exchange) {
+      let end = request.installTimeout.map { min(deadline, start + $0) } ?? deadline
+      switch try await self.deliver(piece, end, exchange) {
       case .done(let response):
         return response
       case .awaiting(let awaited) where awaited >= piece.end:

@@ -90,6 +90,8 @@ public struct Configuration: Hashable, Sendable {
   /// The timeout of an append or heartbeat; default 500 ms.
   public var appendTimeout: Duration = .milliseconds(500)
   /// The timeout of a whole snapshot, sent or received; default 5 minutes.
+  ///
+  /// For a ``DurableStateMachine`` it limits only the restore after the transfer, for each GiB.
   public var snapshotTimeout: Duration = .seconds(300)
   /// The longest pause between two pieces of a snapshot that is being received; default 10 s.
   ///
@@ -160,12 +162,14 @@ public struct Configuration: Hashable, Sendable {
   /// How many applied entries before a snapshot stay in the log; default 1000.
   ///
   /// Unless this or ``entriesKeptForPeers`` is above its default, the kept entries have at most about
-  /// 64 MiB, or twice the length of the snapshot if that is more.
+  /// 64 MiB, or twice the length of the snapshot if that is more. With the default, a
+  /// ``DurableStateMachine`` also keeps about 32 MiB and a tenth of its size.
   public var entriesKept = 1000
   /// How many more entries stay in a leader's log while a peer that responds needs them; default
   /// 10,000.
   ///
-  /// Without them, such a peer could need one snapshot after the other.
+  /// Without them, such a peer could need one snapshot after the other. Unless this is 0, a
+  /// ``DurableStateMachine`` keeps up to 256 MiB and twice its size for them.
   public var entriesKeptForPeers = 10_000
   /// How many snapshots a leader sends at the same time; default 2.
   ///
@@ -295,6 +299,7 @@ public struct Configuration: Hashable, Sendable {
     {
       engine.keptBytesMax = 64 << 20
     }
+    engine.keepsEntriesBySize = self.entriesKept == defaults.entriesKept
     engine.snapshotsSentMax = self.snapshotsSentMax
     engine.logReversion = self.logReversion
     engine.purgeBatch = self.purgeBatch

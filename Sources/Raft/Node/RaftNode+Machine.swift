@@ -57,10 +57,12 @@ extension RaftNode {
 
   /// The newest complete snapshot in this node's store; `nil` if there is none.
   ///
-  /// It stays readable while the returned object exists.
+  /// It stays readable while the returned object exists. In place of a mark, a
+  /// ``DurableStateMachine`` is frozen where it is now, and read once.
   ///
   /// - Throws: ``StorageError`` of the snapshot store.
   public func latestSnapshot() async throws(StorageError) -> (any StoredSnapshot)? {
-    try await self.core.snapshotStore.latest()
+    guard let stored = try await self.core.snapshotStore.latest() else { return nil }
+    return self.core.worker.isMark(stored.meta) ? try await self.core.frozenSnapshot() : stored
   }
 }

@@ -108,7 +108,7 @@ extension RaftCore {
     _ meta: SnapshotMeta
   ) async throws(NodeFailure) -> (any StoredSnapshot)? {
     do {
-      return try await self.worker.freeze(as: meta)()
+      return try await self.worker.freeze(as: meta).store(in: self.snapshotStore)
     } catch {
       if let error = error as? StorageError { throw .storage(error) }
       self.warnOfReusedIndexes("\(error)")

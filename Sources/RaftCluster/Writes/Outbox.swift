@@ -350,6 +350,6 @@ final class Outbox: Sendable {
 extension ClusterError {
   static let durableMachine = ClusterError(
     .unsupported,
-    "locks and idempotency keys need a state machine in memory; if this one implements recover() "
-      + "but stores nothing, set ServerOptions.isStateInMemory")
+    "locks and idempotency keys need a state machine in memory or a DurableStateMachine; if this "
+      + "one implements recover() but stores nothing, set ServerOptions.isStateInMemory")
 }

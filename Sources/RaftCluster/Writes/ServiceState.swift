@@ -62,6 +62,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private var current: (envelope: WriteEnvelope, context: ApplyContext)?
   /// Its serial instead, if it is this server's and has no other parts.
   private var plain: UInt64?
+  private var journal: ResponseJournal?
 
   init(_ outbox: Outbox) {
     self.outbox = outbox
@@ -69,6 +70,11 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
 
   func machineRecovered(isInMemory: Bool) {
     if isInMemory { self.outbox.allowState() }
+  }
+
+  func keepResponses(in journal: ResponseJournal) {
+    self.journal = journal
+    self.outbox.allowState()
   }
 
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
@@ -119,16 +125,26 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     if let key = envelope.key {
       var writer = PayloadWriter()
       if let response = response as? any Encodable { writer.encode(response) }
-      let now = context.timestamp.nanoseconds
-      let expiry = KeyTable.Expiry(
-        time: now + min(key.lifetime, .max - now), index: context.logID.index.rawValue)
-      self.state.keys.add(
-        .init(
-          expiry: expiry, fingerprint: key.fingerprint, response: (try? writer.checked()) ?? []),
-        for: key.text)
+      let bytes = (try? writer.checked()) ?? []
+      self.journal?.add(bytes, of: .key, at: context.logID.index)
+      self.keep(bytes, for: key, in: context)
     }
     guard envelope.origin == self.outbox.origin else { return }
     self.outbox.complete(envelope.serial, with: .applied(response))
+  }
+
+  func finishReplay() {
+    self.plain = nil
+    guard let (envelope, context) = self.current.take(), let key = envelope.key else { return }
+    self.keep(self.journal?.take(of: .key, at: context.logID.index) ?? [], for: key, in: context)
+  }
+
+  private func keep(_ response: [UInt8], for key: WriteEnvelope.Key, in context: ApplyContext) {
+    let now = context.timestamp.nanoseconds
+    let expiry = KeyTable.Expiry(
+      time: now + min(key.lifetime, .max - now), index: context.logID.index.rawValue)
+    self.state.keys.add(
+      .init(expiry: expiry, fingerprint: key.fingerprint, response: response), for: key.text)
   }
 
   func reach(_ leadership: LeaderID) { self.outbox.reach(leadership) }

@@ -67,12 +67,19 @@ extension Engine {
     // A snapshot from a peer may be newer than this one; the next is due all the same
     // (openraft#1829).
     if meta.lastLogID.isNewer(than: self.snapshot) {
+      self.growth.measure(
+        entryCount: self.snapshot.nextIndex.distance(to: meta.lastLogID.index.next))
       self.snapshot = meta.lastLogID
       self.growth.succeed(snapshotSize: meta.byteCount)
       self.purge()
       self.purgeLongEntries(before: meta)
     }
     self.snapshotAttempted()
+  }
+
+  /// Notes that a durable machine has stored a mark in place of a snapshot.
+  package mutating func noteMark(size: UInt64, stateSize: UInt64) {
+    self.growth.mark(size: size, stateSize: stateSize)
   }
 
   /// Purges entries that a snapshot contains, except those that are kept for slow peers.
@@ -82,12 +89,15 @@ extension Engine {
   mutating func purge() {
     self.isPurgeHeld = false
     guard let snapshot = self.snapshot else { return }
-    let kept = UInt64(max(0, self.configuration.entriesKept))
+    let bytes = self.growth.keptBytes
+    let bySize = self.configuration.keepsEntriesBySize ? bytes?.always : nil
+    let kept = UInt64(max(self.growth.entryCount(of: bySize), self.configuration.entriesKept))
     guard snapshot.index.rawValue >= kept else { return }
     var through = LogIndex(snapshot.index.rawValue - kept)
     if let needed = self.firstNeeded, needed <= through {
       self.isPurgeHeld = true
-      let extra = UInt64(max(0, self.configuration.entriesKeptForPeers))
+      let count = self.configuration.entriesKeptForPeers
+      let extra = UInt64(count > 0 ? max(count, self.growth.entryCount(of: bytes?.forPeers)) : 0)
       let limit = through.rawValue >= extra ? LogIndex(through.rawValue - extra) : nil
       guard let last = [needed.previous, limit].compactMap(\.self).max() else { return }
       through = last
@@ -104,7 +114,9 @@ extension Engine {
   /// snapshot.
   private mutating func purgeLongEntries(before snapshot: SnapshotMeta) {
     guard let bytesMax = self.configuration.keptBytesMax else { return }
-    let limit = SnapshotGrowth(byteCountMin: bytesMax).limit(after: snapshot.byteCount)
+    let limit =
+      self.growth.keptBytes.map { self.firstNeeded == nil ? 2 * $0.always : $0.forPeers }
+      ?? SnapshotGrowth(byteCountMin: bytesMax).limit(after: snapshot.byteCount)
     guard let index = self.growth.sizes.index(limit, before: snapshot.lastLogID.index) else {
       return
     }
@@ -263,13 +275,25 @@ extension Engine {
   /// snapshot at once.
   private var firstNeeded: LogIndex? {
     self.lead?.progress.compactMap { progress -> LogIndex? in
-      guard !progress.hasLostData, progress.farewell == nil, let heard = progress.acknowledgedAt,
-        self.now < heard.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
+      // The transfer of a database outlasts a short silence, and ends by its own timeout.
+      guard !progress.hasLostData, progress.farewell == nil,
+        self.isResponsive(progress) || progress.isGettingSnapshot && self.growth.stateSize != nil
       else { return nil }
       if case .snapshotting = progress.state { return progress.afterSnapshot }
       let first = progress.matched == nil ? progress.next : progress.matched.nextIndex
       return first >= self.log.first ? first : nil
     }.min()
+  }
+
+  private func isResponsive(_ progress: Progress) -> Bool {
+    progress.acknowledgedAt.map {
+      self.now < $0.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
+    } ?? false
+  }
+
+  /// Whether a peer of this leader has responded lately.
+  package func isResponsive(_ id: NodeID) -> Bool {
+    self.lead?.progress.contains { $0.id == id && self.isResponsive($0) } ?? false
   }
 
   /// Begins to send snapshots to the waiting peers, in their order, up to
@@ -289,7 +313,9 @@ extension Engine {
       }
       underWay += 1
       let message = self.nextMessage()
-      lead.progress[place].beginSnapshot(message: message, after: self.snapshot.nextIndex)
+      // In place of a mark, the peer may get any state after which the log continues.
+      let after = self.growth.stateSize == nil ? self.snapshot.nextIndex : self.log.first
+      lead.progress[place].beginSnapshot(message: message, after: after)
       self.instructions.append(
         .sendSnapshot(
           to: id, self.vote, session: lead.progress[place].session, message: message))

@@ -74,6 +74,8 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var entriesKeptForPeers = 10_000
   /// About how many bytes the kept entries may have, unless twice the snapshot is more; `nil` for any.
   package var keptBytesMax: Int?
+  /// Whether more than `entriesKept` stay before a mark, by the size of the state.
+  package var keepsEntriesBySize = false
   /// How many snapshots are sent at once.
   package var snapshotsSentMax = 2
   /// What the leader does with a peer that lost confirmed entries.

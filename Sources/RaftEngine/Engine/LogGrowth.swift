@@ -34,6 +34,10 @@ struct LogGrowth: Hashable {
   private var limit = Int.max
   /// The sizes of entries before and after the snapshot.
   var sizes = LogSizes()
+  /// The size of the state if snapshots are marks, which do not contain it.
+  private(set) var stateSize: Int?
+  /// The mean size of the entries before the last snapshot that was built.
+  private var entrySize = 1
 
   /// Starts to count after a snapshot of this size.
   init(_ rule: SnapshotGrowth?, snapshotSize: UInt64) {
@@ -66,6 +70,27 @@ struct LogGrowth: Hashable {
     self.tried = 0
     if let rule = self.rule { self.limit = rule.limit(after: snapshotSize) }
   }
+
+  /// Notes how many entries the last attempt covers, before it succeeds.
+  mutating func measure(entryCount: Int) {
+    self.entrySize = max(1, self.tried / max(1, entryCount))
+  }
+
+  /// Notes that the newest snapshot is a mark.
+  mutating func mark(size: UInt64, stateSize: UInt64) {
+    self.stateSize = Int(min(stateSize, 1 << 60))
+    if let rule = self.rule { self.limit = rule.limit(after: size) }
+  }
+
+  /// How many bytes of log stay before a mark, and how many for a peer that needs them.
+  ///
+  /// A transfer of the state costs far more than these, and takes long enough for the latter.
+  var keptBytes: (always: Int, forPeers: Int)? {
+    self.stateSize.map { (32 << 20 + $0 / 10, 256 << 20 + 2 * $0) }
+  }
+
+  /// About how many entries have so many bytes.
+  func entryCount(of byteCount: Int?) -> Int { (byteCount ?? 0) / self.entrySize }
 
   /// Notes that a received snapshot of this size replaced the state.
   mutating func restart(snapshotSize: UInt64) {

@@ -43,8 +43,9 @@ struct SnapshotShelf: Sendable {
   ///
   /// Unreadable ones are kept as evidence until there are enough readable ones.
   mutating func retire(keeping count: Int) -> [String] {
-    guard self.snapshots.count >= count else { return [] }
-    let superseded = self.snapshots.prefix(self.snapshots.count - count).map(\.path)
+    let outdated = self.snapshots.map(\.meta).outdatedCount(keeping: count)
+    guard self.snapshots.count >= count || outdated > 0 else { return [] }
+    let superseded = self.snapshots.prefix(outdated).map(\.path)
     self.snapshots.removeFirst(superseded.count)
     defer { self.unreadable = [] }
     return superseded + self.unreadable

@@ -163,6 +163,16 @@ final class Database: Sendable {
     }
   }
 
+  /// About how many bytes a table takes on the disk.
+  func byteCount(of table: Table) -> UInt64 {
+    var count: UInt64 = 0
+    try? self.use { (handles) throws(StorageError) in
+      _ = rocksdb_property_int_cf(
+        handles.database, handles[table], "rocksdb.live-sst-files-size", &count)
+    }
+    return count
+  }
+
   /// Creates a view of all tables in their present state.
   func makeView() throws(StorageError) -> View {
     try self.use { (handles) throws(StorageError) in

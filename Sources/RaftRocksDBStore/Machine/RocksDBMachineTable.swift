@@ -6,8 +6,9 @@ internal import RaftConcurrency
 /// The rows in which a state machine keeps its state on the disk, and how far that reaches.
 ///
 /// ```swift
-/// struct KeptMap: StateMachine {
+/// struct KeptMap: DurableStateMachine {
 ///   let table: RocksDBMachineTable
+///   var durableStore: (any DurableStore)? { self.table }
 ///
 ///   func recover() throws -> LogID? { try self.table.recover() }
 ///
@@ -67,9 +68,7 @@ public final class RocksDBMachineTable: Sendable {
   public func apply(_ changes: [RowChange], at position: LogID) throws(StorageError) {
     try self.database.write(.buffered) { rows in
       rows.change(changes)
-      var writer = ByteWriter()
-      writer.write(position)
-      rows.put(writer.takeBytes(), under: MachineKey.position, in: .machine)
+      rows.put(position)
     }
   }
 
@@ -133,7 +132,50 @@ public final class RocksDBMachineTable: Sendable {
   }
 }
 
+extension RocksDBMachineTable: DurableStore {
+  /// The size of the table's files.
+  public var byteCount: UInt64 { self.database.byteCount(of: .machine) }
+
+  /// Stores the position and the notes; the effects of the commands are written already.
+  public func commit(through position: LogID, notes: [UInt8]) throws(StorageError) {
+    try self.database.write(.buffered) { rows in
+      if !notes.isEmpty {
+        rows.put(notes, under: MachineKey.notes(position.index.rawValue), in: .machine)
+      }
+      rows.put(position)
+    }
+  }
+
+  /// Syncs RocksDB's log.
+  public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
+    try self.database.write(.synced) { rows in
+      guard let index else { return }
+      rows.remove(
+        from: MachineKey.notes(0), upTo: MachineKey.notes(index.next.rawValue), in: .machine)
+    }
+  }
+
+  /// The notes of each batch.
+  public func notes() throws(StorageError) -> [[UInt8]] {
+    try self.database.scan(.machine) { (cursor) throws(StorageError) in
+      var notes: [[UInt8]] = []
+      var isAtRow = try cursor.seek(to: MachineKey.notes(0))
+      while isAtRow, cursor.key.starts(with: MachineKey.position) {
+        notes.append(try cursor.value())
+        isAtRow = try cursor.advance()
+      }
+      return notes
+    }
+  }
+}
+
 extension WriteBatch {
+  fileprivate mutating func put(_ position: LogID) {
+    var writer = ByteWriter()
+    writer.write(position)
+    self.put(writer.takeBytes(), under: MachineKey.position, in: .machine)
+  }
+
   /// Adds changes of the machine's table.
   fileprivate mutating func change(_ changes: [RowChange]) {
     for change in changes {

@@ -33,7 +33,8 @@ struct SnapshotShelf: Sendable {
   /// Drops all but the newest snapshots; their rows are removed when the returned references are
   /// released.
   mutating func retire(keeping count: Int) -> [RocksDBSnapshot] {
-    let superseded = Array(self.snapshots.dropLast(count))
+    let superseded = Array(
+      self.snapshots.prefix(self.snapshots.map(\.meta).outdatedCount(keeping: count)))
     self.snapshots.removeFirst(superseded.count)
     for snapshot in superseded { snapshot.supersede() }
     return superseded

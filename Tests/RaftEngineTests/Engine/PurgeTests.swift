@@ -87,6 +87,43 @@ struct PurgeTests {
     #expect(kept == [] && leader.engine.log.first == 12)
   }
 
+  @Test("Before a mark, it keeps entries by the size of the state", arguments: [true, false])
+  func marks(isPeerSilent: Bool) {
+    var configuration = Self.configuration(extra: 1)
+    configuration.keepsEntriesBySize = true
+    var leader = Fixture.leader(configuration: configuration)
+    _ = leader.propose(98)
+    _ = leader.flush()
+    if isPeerSilent { leader.time += 400 }
+    _ = leader.step(.elapsed)
+    _ = leader.acknowledge(3)
+    // A hundred entries of 8 MiB; 32 + 8 MiB always stay, and 256 + 160 more for a peer.
+    _ = leader.step(.applied(through: Self.own.at(99), byteCount: 800 << 20 - 100_000))
+    _ = leader.step(.snapshotRequested)
+    leader.engine.noteMark(size: 5, stateSize: 80 << 20)
+    let kept = self.built(&leader, at: 99)
+    #expect(kept == [.purge(through: Self.own.at(isPeerSilent ? 94 : 42))])
+  }
+
+  @Test("The transfer of a database keeps the log while its receiver is silent")
+  func silentReceiver() {
+    var leader = Self.behind(extra: 4)
+    leader.engine.noteMark(size: 5, stateSize: 1 << 30)
+    leader.time += 400
+    _ = leader.step(.elapsed)
+    _ = leader.acknowledge(3)
+    _ = self.built(&leader, at: 11)
+    _ = leader.step(.peerFailed(.lost, leader.sentAppends[2]!))
+    leader.time += 60
+    #expect(self.receivers(leader.step(.elapsed)) == [2] && !leader.engine.isResponsive(2))
+    _ = leader.propose(30)
+    _ = leader.flush()
+    _ = leader.acknowledge(3)
+    _ = leader.step(.applied(through: Self.own.at(41)))
+    _ = leader.step(.snapshotRequested)
+    #expect(self.built(&leader, at: 41) == [] && leader.engine.log.first == 12)
+  }
+
   // MARK: Triggers
 
   @Test("A snapshot that is asked for while one is being built is built next (openraft#1828)")

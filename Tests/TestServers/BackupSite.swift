@@ -2,40 +2,28 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFileStore
 import RaftFiles
-import RaftService
+package import RaftService
 import RaftServing
 import TestPace
-import Testing
-
-/// The numbers that were written, and the log time of each.
-struct Journal: SynchronousStateMachine, Codable {
-  private(set) var numbers: [Int] = []
-  private(set) var times: [Timestamp] = []
-
-  mutating func apply(_ number: Int, in context: ApplyContext) -> Int {
-    self.numbers.append(number)
-    self.times.append(context.timestamp)
-    return self.numbers.count
-  }
-}
+package import Testing
 
 /// A directory and addresses for servers of any machine, all of which are stopped afterwards.
-final class BackupSite: Sendable {
-  static let limit = Duration.seconds(30).patient
+package final class BackupSite: Sendable {
+  package static let limit = Duration.seconds(30).patient
 
-  let directory: String
-  let addresses: [String]
+  package let directory: String
+  package let addresses: [String]
   private let running = Guarded<[@Sendable () async -> Void]>([])
   private let records = Guarded<[NodeLogger.Record]>([])
 
-  var file: String { "\(self.directory)/state.backup" }
+  package var file: String { "\(self.directory)/state.backup" }
 
   private init(in directory: String) throws {
     self.directory = directory
     self.addresses = try (0..<3).map { _ in "\(try ServerPlace(data: "").raft)" }
   }
 
-  static func with(_ body: (BackupSite) async throws -> Void) async throws {
+  package static func with(_ body: (BackupSite) async throws -> Void) async throws {
     let directory = try TemporaryFolder(prefix: "raft-backup-tests-")
     defer { directory.remove() }
     let site = try BackupSite(in: directory.path)
@@ -45,8 +33,13 @@ final class BackupSite: Sendable {
     await site.stopAll()
   }
 
+  /// The directory of the server at a place.
+  package func directory(_ name: String, at place: Int = 0) -> String {
+    "\(self.directory)/\(name)-\(place + 1)"
+  }
+
   /// Starts the server at a place, among so many peers.
-  func start<Machine: StateMachine>(
+  package func start<Machine: StateMachine>(
     _ machine: Machine, in name: String, at place: Int = 0, of count: Int = 1,
     _ configure: (inout ServerOptions) -> Void = { _ in },
     snapshots: (any SnapshotStore) -> any SnapshotStore = { $0 }
@@ -56,7 +49,7 @@ final class BackupSite: Sendable {
     options.logger = NodeLogger { record in self.records.withLock { $0.append(record) } }
     configure(&options)
     let id = NodeID(UInt64(place + 1))
-    let store = try await FileStore.open(directory: "\(self.directory)/\(name)-\(id)", node: id)
+    let store = try await FileStore.open(directory: self.directory(name, at: place), node: id)
     let server = try await RaftServer(
       id: id, machine: machine, logStore: store.log, snapshotStore: snapshots(store.snapshots),
       options: options)
@@ -71,7 +64,7 @@ final class BackupSite: Sendable {
   }
 
   /// Starts servers, and waits until they are ready.
-  func cluster<Machine: StateMachine>(
+  package func cluster<Machine: StateMachine>(
     _ machine: Machine, in name: String, of count: Int = 3,
     _ configure: (inout ServerOptions) -> Void = { _ in }
   ) async throws -> [RaftServer<Machine>] {
@@ -84,20 +77,20 @@ final class BackupSite: Sendable {
     return servers
   }
 
-  func stopAll() async {
+  package func stopAll() async {
     for stop in self.running.withLock({ exchange(&$0, with: []) }) { await stop() }
   }
 
-  func count(ofMessage message: String) -> Int {
+  package func count(ofMessage message: String) -> Int {
     self.records.withLock { $0.count { $0.message == message } }
   }
 
   /// The names of backups and of their unfinished files.
-  func backups() throws -> [String] {
+  package func backups() throws -> [String] {
     try SystemFileSystem().names(in: self.directory).filter { $0.contains("backup") }
   }
 
-  static func until(
+  package static func until(
     sourceLocation: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool
   ) async throws {
     let deadline = ContinuousClock.now + Self.limit

@@ -1,0 +1,123 @@
+import RaftCodec
+import RaftConcurrency
+
+/// A snapshot of a durable machine that is in no store: each reader writes the frozen state anew.
+final class FrozenSnapshot: StoredSnapshot {
+  /// The newest one that is still in use.
+  struct Shared {
+    weak var snapshot: FrozenSnapshot?
+  }
+
+  /// Passes content to a function.
+  private final class Relay: SnapshotWriter {
+    private let take: @Sendable ([UInt8]) async throws(StorageError) -> Void
+
+    init(to take: @escaping @Sendable ([UInt8]) async throws(StorageError) -> Void) {
+      self.take = take
+    }
+
+    func write(_ bytes: [UInt8]) async throws(StorageError) { try await self.take(bytes) }
+    func commit() throws(StorageError) -> any StoredSnapshot { throw .storeClosed }
+    func abandon() {}
+  }
+
+  /// Takes the pieces from a task that is a few of them ahead, and ends that task with itself.
+  private final class Reader: SnapshotReader {
+    private let pieces = AsyncStream.makeStream(of: Result<[UInt8]?, StorageError>.self)
+    private let room = AsyncStream.makeStream(of: Void.self)
+    /// It stays frozen, and shared, while it is read.
+    private let snapshot: FrozenSnapshot
+
+    init(_ snapshot: FrozenSnapshot) {
+      self.snapshot = snapshot
+      let (pieces, room) = (self.pieces.continuation, self.room.stream)
+      for _ in 0..<4 { self.room.continuation.yield() }
+      Task(executorPreference: snapshot.thread) { [frozen = snapshot.frozen] in
+        do throws(StorageError) {
+          try await FrozenSnapshot.write(frozen) { (bytes) throws(StorageError) in
+            guard await room.first(where: { true }) != nil else { throw .storeClosed }
+            pieces.yield(.success(bytes))
+          }
+          pieces.yield(.success(nil))
+        } catch {
+          pieces.yield(.failure(error))
+        }
+      }
+    }
+
+    deinit { self.room.continuation.finish() }
+
+    func next() async throws(StorageError) -> [UInt8]? {
+      guard let result = await self.pieces.stream.first(where: { _ in true }) else {
+        throw StorageError(.closed, "the task was cancelled")
+      }
+      guard case .success(let piece?) = result else {
+        // Further calls get the same end.
+        self.pieces.continuation.yield(result)
+        return try result.get()
+      }
+      self.room.continuation.yield()
+      return piece
+    }
+  }
+
+  let meta: SnapshotMeta
+  private let frozen: MachineWorker.Frozen
+  private let thread: BackgroundThread?
+
+  /// Writes the state once, since a transfer begins with its length and hash.
+  init(_ frozen: MachineWorker.Frozen, on thread: BackgroundThread?) async throws(StorageError) {
+    let hash = Monitor(ContentHash())
+    try await withTaskExecutorPreference(thread) { () throws(StorageError) in
+      try await Self.write(frozen) { bytes in hash.withLock { $0.update(with: bytes) } }
+    }
+    var meta = frozen.meta
+    (meta.byteCount, meta.contentHash) = hash.withLock { ($0.byteCount, $0.value) }
+    (self.meta, self.frozen, self.thread) = (meta, frozen, thread)
+  }
+
+  func read() -> any SnapshotReader { Reader(self) }
+
+  private static func write(
+    _ frozen: MachineWorker.Frozen,
+    to take: @escaping @Sendable ([UInt8]) async throws(StorageError) -> Void
+  ) async throws(StorageError) {
+    do { try await frozen.write(to: Relay(to: take)) } catch {
+      throw error as? StorageError ?? StorageError(.application, "\(error)")
+    }
+  }
+}
+
+extension RaftCore {
+  /// Freezes a durable machine where it is now; corruption that this finds stops the node.
+  func frozenSnapshot() async throws(StorageError) -> FrozenSnapshot {
+    let worker = self.worker
+    let result = try await self.withMachine { () -> Result<MachineWorker.Frozen, StorageError> in
+      guard let meta = worker.standing.position.snapshotMeta else {
+        return .failure(StorageError(.missing, "this server has not applied its log yet"))
+      }
+      do { return .success(try await worker.freeze(as: meta)) } catch {
+        return .failure(error as? StorageError ?? StorageError(.application, "\(error)"))
+      }
+    }
+    do {
+      return try await FrozenSnapshot(
+        result.get(), on: worker.backgroundThread(named: "raft-content", isUrgent: true))
+    } catch {
+      if error.kind == .corrupted { self.post(.stop(.storage(error))) }
+      throw error
+    }
+  }
+
+  /// A frozen state for a peer: that of another transfer or attempt if the log continues after it.
+  func sharedSnapshot() async throws(StorageError) -> FrozenSnapshot {
+    if let shared = self.shared.withLock({ $0.snapshot }),
+      !self.worker.isSuperseded(shared.meta.lastLogID)
+    {
+      return shared
+    }
+    let snapshot = try await self.frozenSnapshot()
+    self.shared.withLock { $0.snapshot = snapshot }
+    return snapshot
+  }
+}

@@ -1,0 +1,119 @@
+import RaftConcurrency
+
+// Builds snapshots, and the marks that take their place for a durable machine.
+extension MachineWorker {
+  /// A frozen state with its description.
+  struct Frozen: Sendable {
+    let meta: SnapshotMeta
+    private let state: any FrozenState
+
+    init(_ state: any FrozenState, as meta: SnapshotMeta) {
+      var meta = meta
+      meta.form = state.form
+      (self.meta, self.state) = (meta, state)
+    }
+
+    /// Writes the content, unless a value cannot be read back.
+    func write(to writer: any SnapshotWriter) async throws {
+      var sink = SnapshotSink(writer)
+      sink.writesReleasedForm = self.meta.needsReleasedForms
+      try await SnapshotEncoding.checking(writesReleasedForm: sink.writesReleasedForm) {
+        try await self.state.write(to: sink)
+      }
+    }
+
+    func store(in store: any SnapshotStore) async throws -> any StoredSnapshot {
+      let writer = try await store.begin(self.meta)
+      do {
+        try await self.write(to: writer)
+        return try await writer.commit()
+      } catch {
+        await writer.abandon()
+        throw error
+      }
+    }
+  }
+
+  /// Freezes the whole state.
+  func freeze(as meta: SnapshotMeta) async throws -> Frozen {
+    let state = try await SnapshotEncoding.checking(writesReleasedForm: meta.needsReleasedForms) {
+      try await self.initialStates.run { try await self.machine.freeze() }
+    }
+    return Frozen(state, as: meta)
+  }
+
+  /// Whether a stored snapshot has no state, which the machine's database has instead.
+  func isMark(_ meta: SnapshotMeta) -> Bool { self.durability != nil && meta.form == .handle }
+
+  /// Syncs a durable machine, and returns its mark; `nil` if a whole snapshot is needed.
+  private func mark(as meta: SnapshotMeta) throws(NodeFailure) -> Frozen? {
+    guard let durability else { return nil }
+    do { try durability.sync() } catch { throw .storage(error) }
+    // After a rollback, a release would send a mark to its peers as if it were the state.
+    return meta.needsReleasedForms ? nil : Frozen(durability.freezeMemory(), as: meta)
+  }
+
+  func buildSnapshot(
+    _ position: Position, _ group: inout DiscardingTaskGroup,
+    _ report: @escaping @Sendable (Event) -> Void
+  ) async throws(NodeFailure) {
+    guard let meta = position.snapshotMeta else { return report(.input(.snapshotBuildFailed)) }
+    let frozen: Frozen
+    if let mark = try self.mark(as: meta) {
+      frozen = mark
+    } else {
+      do { frozen = try await self.freeze(as: meta) } catch {
+        return report(.snapshotFailed(error))
+      }
+    }
+    let stateSize = self.durability?.store.byteCount ?? 0
+    group.addTask(executorPreference: self.backgroundThread(named: "raft-freeze")) {
+      do {
+        let meta = try await frozen.store(in: self.snapshotStore).meta
+        self.noteStored(meta, stateSize: stateSize, report)
+        report(.input(.snapshotBuilt(meta)))
+      } catch {
+        // The node continues: the log still has all entries, and the next threshold tries again.
+        report(.snapshotFailed(error))
+      }
+    }
+  }
+
+  /// Replaces the snapshot that a durable machine has just taken by a mark, which frees its space.
+  func settle(on snapshot: SnapshotMeta, _ report: (Event) -> Void) async throws(NodeFailure) {
+    guard let durability else { return }
+    var meta = snapshot
+    (meta.byteCount, meta.contentHash) = (0, 0)
+    let mark = self.isMark(meta) ? nil : try self.mark(as: meta)
+    // After a failure, the next mark replaces the snapshot.
+    let stored = try? await mark?.store(in: self.snapshotStore).meta
+    self.noteStored(stored ?? snapshot, stateSize: durability.store.byteCount, report)
+  }
+
+  private func noteStored(_ meta: SnapshotMeta, stateSize: UInt64, _ report: (Event) -> Void) {
+    self.durability?.snapshot.withLock { $0 = max($0 ?? 0, meta.lastLogID.index) }
+    if self.isMark(meta) { report(.marked(size: meta.byteCount, stateSize: stateSize)) }
+  }
+
+  /// A thread for a long calculation, or for calls that block.
+  ///
+  /// Simulators control all tasks, so they get none. If no thread can be created, the task runs in
+  /// the global pool.
+  func backgroundThread(named name: String, isUrgent: Bool = false) -> BackgroundThread? {
+    self.clock is SystemClock ? try? BackgroundThread(named: name, isUrgent: isUrgent) : nil
+  }
+}
+
+extension MachineWorker.Position {
+  /// The description of a snapshot here; `nil` while the machine is ahead of the applied entries.
+  var snapshotMeta: SnapshotMeta? {
+    guard let applied = self.applied, self.kept == nil else { return nil }
+    return SnapshotMeta(lastLogID: applied, membership: self.membership, timestamp: self.timestamp)
+  }
+}
+
+extension SnapshotMeta {
+  fileprivate var needsReleasedForms: Bool {
+    self.membership.membership?.terms.needsReleasedForms ?? true
+  }
+}

@@ -1,0 +1,65 @@
+/// The responses that idempotency keys and sessions keep, for commands that a durable machine has.
+///
+/// After a restart, keys and sessions are rebuilt from the last mark and the log, but the machine
+/// does not apply those commands again. So their responses are stored with each batch, as its notes.
+/// Only whoever has the node's machine may use it.
+@usableFromInline
+package final class ResponseJournal: @unchecked Sendable {
+  /// Who keeps a response; an entry can have one of each.
+  package enum Keeper: UInt8 {
+    case key = 1
+    case session = 2
+    /// No response, but the cluster whose entries the database has; its index is 0.
+    case cluster = 3
+  }
+
+  private struct Place: Hashable {
+    let keeper: UInt8
+    let index: UInt64
+  }
+
+  /// Set while a ``PartlyDurableMachine`` recovers.
+  package static let current = TaskLocal<ResponseJournal?>(wrappedValue: nil)
+  /// Between two marks, responses beyond this many bytes are left out unless they are short.
+  private static let bytesMax = 32 << 20
+
+  private var batch = PayloadWriter()
+  private var bytesSinceMark = 0
+  private var stored: [Place: [UInt8]] = [:]
+
+  /// Adds an encoded response to the notes of the present batch.
+  package func add(_ response: [UInt8], of keeper: Keeper, at index: LogIndex) {
+    guard response.count <= max(128, Self.bytesMax - self.bytesSinceMark) else { return }
+    self.bytesSinceMark += response.count
+    self.batch.write(keeper.rawValue)
+    self.batch.write(index.rawValue)
+    self.batch.write(UInt32(response.count))
+    self.batch.write(response)
+  }
+
+  /// The stored response of an entry that is replayed; `nil` if it was not kept.
+  package func take(of keeper: Keeper, at index: LogIndex) -> [UInt8]? {
+    self.stored.removeValue(forKey: Place(keeper: keeper.rawValue, index: index.rawValue))
+  }
+
+  /// Ends the batch, before which all entries are replayed, and returns its notes.
+  func takeNotes() -> [UInt8] {
+    if !self.stored.isEmpty { self.stored = [:] }
+    return exchange(&self.batch, with: PayloadWriter()).bytes
+  }
+
+  func noteMark() { self.bytesSinceMark = 0 }
+
+  /// Reads the notes of a batch.
+  func load(_ notes: [UInt8]) throws(StorageError) {
+    var reader = PayloadReader(notes)
+    do {
+      while !reader.isAtEnd {
+        let place = try Place(keeper: reader.read(), index: reader.read())
+        self.stored[place] = try reader.read(count: Int(reader.read(UInt32.self)))
+      }
+    } catch {
+      throw StorageError(.corrupted, "the state machine's notes of responses are corrupt: \(error)")
+    }
+  }
+}

@@ -1,0 +1,355 @@
+#if SQLite
+import CSQLite
+import Raft
+
+/// Watches the statements of an application on a connection.
+protocol StatementRules: AnyObject {
+  /// Judges an action of a statement that is being compiled, with a result of SQLite's authorizer.
+  func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32
+  /// Called before a statement runs.
+  func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws
+  /// Called after it has run, with its number of instructions.
+  func end(_ traits: Connection.Traits, steps: Int, changes: Int?)
+  /// Called after each ``Connection/progressSteps`` instructions; `false` interrupts the statement.
+  func proceed() -> Bool
+  /// Called for the memory of each row that is collected.
+  func collect(_ byteCount: Int)
+  /// Why no statement may go on.
+  var verdict: SQLiteError? { get }
+}
+
+/// A connection to SQLite, for one thread at a time.
+///
+/// Calls throw ``SQLiteError`` for what the SQL causes, and `StorageError` for what the disk does.
+final class Connection {
+  /// What a statement would do.
+  struct Action {
+    let code: Int32
+    let first: String
+    let second: String
+    let isInTrigger: Bool
+  }
+
+  /// What the rules found out while a statement was compiled.
+  struct Traits {
+    var changesSchema = false
+    var isRecursive = false
+    var createsTable = false
+    var altersTable = false
+    /// Why it is not allowed.
+    var objection: String?
+  }
+
+  private struct Statement {
+    let pointer: OpaquePointer
+    let traits: Traits
+  }
+
+  /// A text by its bytes, since equal strings can differ in them.
+  private struct Key: Hashable {
+    var text: String
+    let isChecked: Bool
+
+    static func == (left: Key, right: Key) -> Bool {
+      left.isChecked == right.isChecked && left.text.utf8.elementsEqual(right.text.utf8)
+    }
+
+    func hash(into hasher: inout Hasher) {
+      var text = self.text
+      text.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
+    }
+  }
+
+  static let progressSteps = 1000
+  /// The longest text, blob or row.
+  static let lengthMax: Int32 = 64 << 20
+
+  let handle: OpaquePointer
+  /// The first error of the disk; the application may have caught it.
+  private(set) var failure: StorageError?
+  /// Whether SQLite has found a contradiction during a statement of the application.
+  ///
+  /// The pages have their checksums, so the SQL is the likely cause, on every replica.
+  var isInDoubt = false
+  /// The rules of the running statement; `nil` for the library's own.
+  private(set) var rules: (any StatementRules)?
+  private let path: String
+  private var traits = Traits()
+  private var isCompiling = false
+  private var cache: [Key: Statement] = [:]
+  /// Counts how often the cache was emptied.
+  private var generation = 0
+
+  init(_ path: String, vfs: String, isReadOnly: Bool = false) throws(StorageError) {
+    let mode = isReadOnly ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE
+    var opened: OpaquePointer?
+    let code = sqlite3_open_v2(path, &opened, mode | SQLITE_OPEN_NOMUTEX, vfs)
+    guard code == SQLITE_OK, let handle = opened else {
+      sqlite3_close(opened)
+      throw StorageError(.io, "cannot open \(path): \(String(cString: sqlite3_errstr(code)))")
+    }
+    (self.handle, self.path) = (handle, path)
+    sqlite3_extended_result_codes(handle, 1)
+    sqlite3_busy_timeout(handle, 2000)
+    // These defaults depend on how the library was built.
+    for (option, value) in [
+      (SQLITE_DBCONFIG_DEFENSIVE, 1), (SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1),
+      (SQLITE_DBCONFIG_ENABLE_FKEY, 1), (SQLITE_DBCONFIG_ENABLE_QPSG, 1),
+      (SQLITE_DBCONFIG_TRUSTED_SCHEMA, 1), (SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0),
+      (SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0), (SQLITE_DBCONFIG_DQS_DML, 0),
+      (SQLITE_DBCONFIG_DQS_DDL, 0),
+    ] as [(Int32, Int32)] {
+      _ = raft_sqlite_configure(handle, option, value)
+    }
+    sqlite3_limit(handle, SQLITE_LIMIT_LENGTH, Self.lengthMax)
+    sqlite3_limit(handle, SQLITE_LIMIT_ATTACHED, 0)
+    sqlite3_limit(handle, SQLITE_LIMIT_WORKER_THREADS, 0)
+    sqlite3_limit(handle, SQLITE_LIMIT_FUNCTION_ARG, 127)
+    sqlite3_limit(handle, SQLITE_LIMIT_VARIABLE_NUMBER, 32_766)
+    self.watchStatements()
+  }
+
+  deinit {
+    self.clearCache()
+    sqlite3_close(self.handle)
+  }
+
+  private func watchStatements() {
+    let context = Unmanaged.passUnretained(self).toOpaque()
+    sqlite3_set_authorizer(
+      self.handle,
+      { context, code, first, second, _, trigger in
+        let connection: Connection = unretained(context)
+        guard let rules = connection.rules else { return SQLITE_OK }
+        let action = Action(
+          code: code, first: first.map { String(cString: $0).lowercased() } ?? "",
+          second: second.map { String(cString: $0).lowercased() } ?? "", isInTrigger: trigger != nil
+        )
+        return rules.authorize(action, &connection.traits)
+      }, context)
+    sqlite3_progress_handler(
+      self.handle, Int32(Self.progressSteps),
+      { context in
+        let connection: Connection = unretained(context)
+        return connection.isCompiling || connection.rules?.proceed() != false ? 0 : 1
+      }, context)
+  }
+
+  var isInTransaction: Bool { sqlite3_get_autocommit(self.handle) == 0 }
+
+  /// Drops the compiled statements.
+  func clearCache() {
+    for statement in self.cache.values { sqlite3_finalize(statement.pointer) }
+    self.cache = [:]
+    self.generation += 1
+  }
+
+  /// Unlike the pragma, this works within a transaction.
+  func enforceForeignKeys(_ isEnforced: Bool) {
+    _ = raft_sqlite_configure(self.handle, SQLITE_DBCONFIG_ENABLE_FKEY, isEnforced ? 1 : 0)
+    self.clearCache()
+  }
+
+  // MARK: Statements
+
+  /// Runs SQL of the library, and returns its rows.
+  @discardableResult
+  func own(_ sql: SQL) throws(StorageError) -> [[SQLValue]] {
+    var rows: [[SQLValue]] = []
+    do {
+      _ = try self.run(sql, under: nil) { _, row in rows.append(row) }
+    } catch {
+      throw error as? StorageError
+        ?? StorageError(.io, "\(self.path): '\(sql.text)' failed: \(error)")
+    }
+    return rows
+  }
+
+  /// Runs each statement, and passes on the names of its columns with each row.
+  ///
+  /// - Parameter willRun: Called before each statement.
+  func run(
+    _ sql: SQL, under rules: (any StatementRules)?, willRun: () -> Void = {},
+    row: ([String], [SQLValue]) throws -> Void
+  ) throws -> SQLResult {
+    if let failure { throw failure }
+    let outer = (self.rules, self.traits)
+    defer { (self.rules, self.traits) = outer }
+    self.rules = rules
+    var key = Key(text: sql.text, isChecked: rules != nil)
+    var (offset, parameters, result) = (0, sql.parameters[...], SQLResult())
+    let (length, generation) = (sql.text.utf8.count, self.generation)
+    while offset < length {
+      if let verdict = rules?.verdict { throw verdict }
+      let isFirst = offset == 0
+      // It leaves the cache while it runs, since a row's handler may run the same text.
+      var found = isFirst ? self.cache.removeValue(forKey: key) : nil
+      if found != nil { offset = length } else { found = try self.compile(&key.text, &offset) }
+      guard let statement = found else { continue }
+      let isKept = isFirst && offset == length && length <= 4096
+      defer { self.release(statement, as: isKept && generation == self.generation ? key : nil) }
+      try self.bind(&parameters, to: statement.pointer, isLast: offset == length)
+      willRun()
+      result = try self.run(statement, row: row)
+    }
+    guard parameters.isEmpty else { throw Self.wrongParameterCount }
+    return result
+  }
+
+  /// Compiles the statement at an offset, and advances that; `nil` for white space and comments.
+  private func compile(_ text: inout String, _ offset: inout Int) throws -> Statement? {
+    var pointer: OpaquePointer?
+    (self.traits, self.isCompiling) = (Traits(), true)
+    defer { self.isCompiling = false }
+    let code = try text.withCString { start in
+      guard start[offset] != 0 else { throw SQLiteError(.invalid, "the SQL has a zero byte") }
+      var tail: UnsafePointer<CChar>?
+      defer { offset = tail.map { $0 - start } ?? .max }
+      return sqlite3_prepare_v2(self.handle, start + offset, -1, &pointer, &tail)
+    }
+    guard code == SQLITE_OK else { throw self.error(code) }
+    return pointer.map { Statement(pointer: $0, traits: self.traits) }
+  }
+
+  private func release(_ statement: Statement, as key: Key?) {
+    if statement.traits.changesSchema { self.clearCache() }
+    guard let key, !statement.traits.changesSchema else {
+      sqlite3_finalize(statement.pointer)
+      return
+    }
+    sqlite3_clear_bindings(statement.pointer)
+    if self.cache.count >= 256 { self.clearCache() }
+    if let other = self.cache.updateValue(statement, forKey: key) {
+      sqlite3_finalize(other.pointer)
+    }
+  }
+
+  private static let wrongParameterCount = SQLiteError(
+    .invalid,
+    "the number of parameters is not that of the placeholders; a value can be interpolated only "
+      + "where SQL allows a parameter, and not within quotes")
+
+  private func bind(_ values: inout ArraySlice<SQLValue>, to statement: OpaquePointer, isLast: Bool)
+    throws
+  {
+    let count = Int(sqlite3_bind_parameter_count(statement))
+    guard isLast ? values.count == count : values.count >= count else {
+      throw Self.wrongParameterCount
+    }
+    for (place, value) in zip(Int32(1)..., values.prefix(count)) {
+      let code = value.bind(to: statement, at: place)
+      guard code == SQLITE_OK else { throw self.error(code) }
+    }
+    values = values.dropFirst(count)
+  }
+
+  private func run(_ statement: Statement, row: ([String], [SQLValue]) throws -> Void) throws
+    -> SQLResult
+  {
+    let (pointer, rules) = (statement.pointer, self.rules)
+    self.traits = statement.traits
+    try rules?.begin(pointer, statement.traits)
+    var (result, changes) = (SQLResult(), Int?.none)
+    let total = sqlite3_total_changes(self.handle)
+    do {
+      defer {
+        sqlite3_reset(pointer)
+        let steps = UInt32(bitPattern: sqlite3_stmt_status(pointer, SQLITE_STMTSTATUS_VM_STEP, 1))
+        rules?.end(statement.traits, steps: Int(steps), changes: changes)
+      }
+      var code = sqlite3_step(pointer)
+      let places = 0..<sqlite3_column_count(pointer)
+      // Nothing of the library reads names.
+      if rules != nil {
+        result.columns = places.map { sqlite3_column_name(pointer, $0).map(String.init) ?? "" }
+      }
+      while code == SQLITE_ROW {
+        try row(result.columns, places.map { SQLValue(sqlite3_column_value(pointer, $0)) })
+        if let error = self.failure ?? rules?.verdict as (any Error)? { throw error }
+        code = sqlite3_step(pointer)
+      }
+      guard code == SQLITE_DONE else { throw self.error(code) }
+      if sqlite3_total_changes(self.handle) != total, sqlite3_stmt_readonly(pointer) == 0 {
+        changes = Int(sqlite3_changes(self.handle))
+      }
+    }
+    if let verdict = rules?.verdict { throw verdict }
+    result.changes = changes ?? 0
+    result.lastInsertedRowID = sqlite3_last_insert_rowid(self.handle)
+    return result
+  }
+
+  // MARK: Errors
+
+  /// Throws for the result of a call that is no statement.
+  func check(_ code: Int32) throws(StorageError) {
+    guard code != SQLITE_OK else { return }
+    throw self.storageError(code, String(cString: sqlite3_errstr(code)))
+  }
+
+  /// Says why the running statement is about to fail.
+  func object(_ reason: String) { self.traits.objection = reason }
+
+  private func error(_ code: Int32) -> any Error {
+    let message = String(cString: sqlite3_errmsg(self.handle))
+    let verdict = self.rules?.verdict
+    switch code & 0xFF {
+    case SQLITE_CONSTRAINT: return verdict ?? SQLiteError(.constraint, message)
+    case SQLITE_TOOBIG: return verdict ?? SQLiteError(.limit, message + self.lengthHint)
+    case SQLITE_ERROR, SQLITE_AUTH, SQLITE_MISMATCH, SQLITE_RANGE, SQLITE_LOCKED, SQLITE_INTERRUPT,
+      SQLITE_ABORT, SQLITE_SCHEMA:
+      return verdict ?? self.traits.objection.map { SQLiteError(.rejected, $0) }
+        ?? SQLiteError(.invalid, message)
+    case SQLITE_CORRUPT where self.rules != nil:
+      self.isInDoubt = true
+      return SQLiteError.contradiction
+    // SQLite also says "full" when rowids run out, or the rules allow no more temporary space.
+    case SQLITE_FULL: return verdict ?? self.storageError(code, message)
+    default: return self.storageError(code, message)
+    }
+  }
+
+  private var lengthHint: String {
+    ": the limit here is \(sqlite3_limit(self.handle, SQLITE_LIMIT_LENGTH, -1) >> 10) KiB"
+  }
+
+  private func storageError(_ code: Int32, _ message: String) -> StorageError {
+    let error =
+      switch code & 0xFF {
+      case SQLITE_CORRUPT, SQLITE_NOTADB: StorageError.corruption(self.path, message)
+      case _ where code == raft_sqlite_bad_checksum:
+        StorageError.corruption(self.path, "a page has a wrong checksum")
+      case SQLITE_FULL:
+        StorageError(.full, "the disk of \(self.path) or of SQLITE_TMPDIR is full: free some space")
+      case SQLITE_BUSY: StorageError(.locked, "another process has locked \(self.path)")
+      default: StorageError(.io, "\(self.path): \(message) (SQLite error \(code))")
+      }
+    self.failure = self.failure ?? error
+    return error
+  }
+}
+
+/// The object behind the context of a callback.
+func unretained<Object: AnyObject>(_ context: UnsafeMutableRawPointer?) -> Object {
+  guard let context else { preconditionFailure("a callback of SQLite has no context") }
+  return Unmanaged<Object>.fromOpaque(context).takeUnretainedValue()
+}
+
+extension StorageError {
+  static func corruption(_ path: String, _ what: String) -> StorageError {
+    StorageError(
+      .corrupted,
+      "\(path) is corrupt: \(what); move the directory aside, and the server refills from its peers"
+    )
+  }
+}
+
+extension SQLiteError {
+  static let contradiction = SQLiteError(
+    .invalid,
+    "SQLite found a contradiction in the database: a command may have changed rows that it was "
+      + "still reading, or an index may need REINDEX")
+  static let rowIDsExhausted = SQLiteError(
+    .rejected, "the rowid \(Int64.max) is not allowed: SQLite would choose the next ones at random")
+}
+#endif

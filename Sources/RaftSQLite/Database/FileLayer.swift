@@ -1,0 +1,233 @@
+#if SQLite
+import CSQLite
+import RaftCodec
+import RaftConcurrency
+
+/// Lies between SQLite and the system's files, as two of its *virtual file systems*.
+///
+/// It checks each page that is read, lets frozen states save a page before it is overwritten, and
+/// gives the writing connection the time of the log and a limit for temporary files. It must outlive
+/// the connections.
+final class FileLayer: @unchecked Sendable {
+  private struct Observer {
+    weak var file: FrozenFile?
+  }
+
+  /// The files whose functions are replaced.
+  private enum Kind: Int, CaseIterable {
+    case database, log, temporary
+  }
+
+  static let pageSize = 4096
+  /// The end of each page, which SQLite leaves alone.
+  static let reservedSize = 8
+
+  /// The names of the file systems.
+  private(set) var names = (writer: "", reader: "")
+  /// The time of the writing connection, in milliseconds since 1970; only its thread uses this.
+  var now: Int64 = 0
+  /// Is told by how much a temporary file of the writing connection grows; `false` forbids it.
+  var admitsGrowth: (Int) -> Bool = { _ in true }
+  /// The checksums of the pages in the write-ahead log by their offsets, as far as this process wrote
+  /// them.
+  ///
+  /// SQLite checks the log only when it opens it.
+  private let logChecksums = Guarded<[Int64: UInt32]>([:])
+  private let systems = UnsafeMutablePointer<raft_sqlite_vfs>.allocate(capacity: 2)
+  private let methods = UnsafeMutablePointer<raft_sqlite_methods>.allocate(
+    capacity: Kind.allCases.count)
+  /// The page that the writing connection is writing.
+  private let page = UnsafeMutableRawBufferPointer.allocate(byteCount: pageSize, alignment: 8)
+  private let observers = Monitor<[Observer]>([])
+
+  init() {
+    guard let system = sqlite3_vfs_find(nil) else { preconditionFailure("SQLite cannot start") }
+    let owner = Unmanaged.passUnretained(self).toOpaque()
+    self.names = ("raft-writer-\(owner)", "raft-reader-\(owner)")
+    self.methods.initialize(repeating: raft_sqlite_methods(), count: Kind.allCases.count)
+    for (place, name) in [self.names.writer, self.names.reader].enumerated() {
+      var vfs = raft_sqlite_vfs(base: system.pointee, system: system, owner: owner)
+      let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: name.utf8CString.count)
+      _ = copy.initialize(from: name.utf8CString)
+      (vfs.base.zName, vfs.base.pNext) = (UnsafePointer(copy.baseAddress), nil)
+      vfs.base.xOpen = { FileLayer.open($0, $1, $2, $3, $4) }
+      if place == 0 {
+        vfs.base.xCurrentTimeInt64 = { vfs, time in
+          let layer: FileLayer = unretained(FileLayer.extended(vfs).owner)
+          // SQLite counts from the beginning of the Julian period.
+          time?.pointee = layer.now + 210_866_760_000_000
+          return SQLITE_OK
+        }
+      }
+      (self.systems + place).initialize(to: vfs)
+      sqlite3_vfs_register(self.base(place), 0)
+    }
+  }
+
+  deinit {
+    for place in 0..<2 {
+      sqlite3_vfs_unregister(self.base(place))
+      self.systems[place].base.zName.deallocate()
+    }
+    self.systems.deallocate()
+    self.methods.deallocate()
+    self.page.deallocate()
+  }
+
+  private func base(_ place: Int) -> UnsafeMutablePointer<sqlite3_vfs> {
+    UnsafeMutableRawPointer(self.systems + place).assumingMemoryBound(to: sqlite3_vfs.self)
+  }
+
+  // MARK: Checksums
+
+  /// The last bytes of a page: a checksum of its content and place, and a bit that makes them not 0.
+  private static func seal(of page: UnsafeRawBufferPointer, at offset: Int) -> UInt64 {
+    let content = UnsafeRawBufferPointer(rebasing: page.dropLast(Self.reservedSize))
+    let number = UInt32(truncatingIfNeeded: offset / Self.pageSize)
+    return (1 << 32 | UInt64(CRC32C.checksum(of: content, after: number))).littleEndian
+  }
+
+  /// Whether a page has its checksum, or has none and is not all zeros.
+  ///
+  /// Pages in the write-ahead log have none, and `sqlite3` copies them to the file as they are.
+  static func isIntact(_ page: UnsafeRawBufferPointer, at offset: Int) -> Bool {
+    let seal = page.loadUnaligned(fromByteOffset: page.count - Self.reservedSize, as: UInt64.self)
+    guard seal == 0 else { return seal == Self.seal(of: page, at: offset) }
+    // SQLite never writes the page at 1 GiB, where it puts its locks.
+    return offset == 1 << 30 || page.contains { $0 != 0 }
+  }
+
+  // MARK: Frozen states
+
+  /// Tells a frozen file of each page before it changes, as long as the object exists.
+  func add(_ file: FrozenFile) {
+    self.observers.withLock { $0 = $0.filter { $0.file != nil } + [Observer(file: file)] }
+  }
+
+  /// Ends all frozen files, because the database file is closed.
+  func closeFrozenFiles() {
+    for observer in self.observers.withLock({ exchange(&$0, with: []) }) { observer.file?.close() }
+  }
+
+  // MARK: Calls of SQLite
+
+  private typealias File = UnsafeMutablePointer<sqlite3_file>?
+
+  private static func extended(_ vfs: UnsafeMutablePointer<sqlite3_vfs>?) -> raft_sqlite_vfs {
+    UnsafeRawPointer(vfs)?.load(as: raft_sqlite_vfs.self) ?? raft_sqlite_vfs()
+  }
+
+  private static func extended(_ file: File) -> raft_sqlite_methods {
+    UnsafeRawPointer(file?.pointee.pMethods)?.load(as: raft_sqlite_methods.self) ?? .init()
+  }
+
+  private static func open(
+    _ vfs: UnsafeMutablePointer<sqlite3_vfs>?, _ name: UnsafePointer<CChar>?, _ file: File,
+    _ flags: Int32, _ result: UnsafeMutablePointer<Int32>?
+  ) -> Int32 {
+    let own = Self.extended(vfs)
+    let layer: FileLayer = unretained(own.owner)
+    let code = own.system.pointee.xOpen(own.system, name, file, flags, result)
+    // Journals of savepoints are left out: their size depends on the batch.
+    let temporary = SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_TRANSIENT_DB
+    let kind: Kind? =
+      switch flags {
+      case _ where flags & SQLITE_OPEN_MAIN_DB != 0: .database
+      case _ where flags & SQLITE_OPEN_WAL != 0: .log
+      default: flags & temporary != 0 && vfs == layer.base(0) ? .temporary : nil
+      }
+    guard code == SQLITE_OK, let kind, let system = file?.pointee.pMethods else { return code }
+    let methods = layer.methods + kind.rawValue
+    // The writing connection is the first.
+    if methods.pointee.system == nil {
+      methods.pointee = raft_sqlite_methods(base: system.pointee, system: system, owner: own.owner)
+      // Version 3 could map the file into memory.
+      methods.pointee.base.iVersion = min(2, system.pointee.iVersion)
+      switch kind {
+      case .database:
+        methods.pointee.base.xRead = { FileLayer.read($0, $1, $2, $3) }
+        methods.pointee.base.xWrite = { FileLayer.write($0, $1, $2, $3) }
+      case .log:
+        methods.pointee.base.xRead = { FileLayer.readLog($0, $1, $2, $3) }
+        methods.pointee.base.xWrite = { FileLayer.writeLog($0, $1, $2, $3) }
+      case .temporary: methods.pointee.base.xWrite = { FileLayer.writeTemporary($0, $1, $2, $3) }
+      }
+    }
+    file?.pointee.pMethods = UnsafeRawPointer(methods).assumingMemoryBound(
+      to: sqlite3_io_methods.self)
+    return code
+  }
+
+  private static func read(
+    _ file: File, _ bytes: UnsafeMutableRawPointer?, _ count: Int32, _ offset: Int64
+  ) -> Int32 {
+    let code = Self.extended(file).system.pointee.xRead(file, bytes, count, offset)
+    guard code == SQLITE_OK else { return code }
+    guard count == Self.pageSize else {
+      // The header is read before the log is recovered; newer versions read long values in parts.
+      guard offset >= Self.pageSize else { return code }
+      return withUnsafeTemporaryAllocation(byteCount: Self.pageSize, alignment: 8) {
+        Self.read(file, $0.baseAddress, Int32($0.count), offset - offset % Int64($0.count))
+      }
+    }
+    let page = UnsafeMutableRawBufferPointer(start: bytes, count: Self.pageSize)
+    guard Self.isIntact(UnsafeRawBufferPointer(page), at: Int(offset)) else {
+      return raft_sqlite_bad_checksum
+    }
+    page.storeBytes(of: 0, toByteOffset: page.count - Self.reservedSize, as: UInt64.self)
+    return code
+  }
+
+  private static func write(
+    _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
+  )
+    -> Int32
+  {
+    let methods = Self.extended(file)
+    guard count == Self.pageSize else { return SQLITE_IOERR }
+    let layer: FileLayer = unretained(methods.owner)
+    for observer in layer.observers.withLock({ $0 }) { observer.file?.save(pageAt: Int(offset)) }
+    let page = layer.page
+    page.copyMemory(from: UnsafeRawBufferPointer(start: bytes, count: page.count))
+    page.storeBytes(
+      of: Self.seal(of: UnsafeRawBufferPointer(page), at: Int(offset)),
+      toByteOffset: page.count - Self.reservedSize, as: UInt64.self)
+    return methods.system.pointee.xWrite(file, page.baseAddress, count, offset)
+  }
+
+  private static func readLog(
+    _ file: File, _ bytes: UnsafeMutableRawPointer?, _ count: Int32, _ offset: Int64
+  ) -> Int32 {
+    let methods = Self.extended(file)
+    let code = methods.system.pointee.xRead(file, bytes, count, offset)
+    guard code == SQLITE_OK, count == Self.pageSize,
+      let checksum = (unretained(methods.owner) as FileLayer).logChecksums.withLock({ $0[offset] }),
+      checksum != CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
+    else { return code }
+    return raft_sqlite_bad_checksum
+  }
+
+  private static func writeLog(
+    _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
+  ) -> Int32 {
+    let methods = Self.extended(file)
+    if count == Self.pageSize {
+      let checksum = CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
+      (unretained(methods.owner) as FileLayer).logChecksums.withLock { $0[offset] = checksum }
+    }
+    return methods.system.pointee.xWrite(file, bytes, count, offset)
+  }
+
+  private static func writeTemporary(
+    _ file: File, _ bytes: UnsafeRawPointer?, _ count: Int32, _ offset: Int64
+  ) -> Int32 {
+    let (methods, end) = (Self.extended(file), offset + Int64(count))
+    var size: Int64 = 0
+    let code = methods.system.pointee.xFileSize(file, &size)
+    guard code == SQLITE_OK else { return code }
+    guard end <= size || (unretained(methods.owner) as FileLayer).admitsGrowth(Int(end - size))
+    else { return SQLITE_FULL }
+    return methods.system.pointee.xWrite(file, bytes, count, offset)
+  }
+}
+#endif

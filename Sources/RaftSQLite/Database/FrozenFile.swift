@@ -1,0 +1,121 @@
+#if SQLite
+import Raft
+import RaftConcurrency
+import RaftFiles
+
+/// The database file as it was after a complete checkpoint.
+///
+/// Later checkpoints go on: a page is copied to a temporary file before it is first overwritten. So
+/// the write-ahead log stays short, and a frozen state costs at most the pages that change.
+final class FrozenFile: FrozenState {
+  private struct State {
+    var copies: (any File)?
+    /// Where the copy of the page at an offset is.
+    var places: [Int: Int] = [:]
+    var failure: StorageError?
+  }
+
+  private static let pieceSize = 256 << 10
+
+  private let file: any File
+  private let path: String
+  private let size: Int
+  private let onCorruption: @Sendable (StorageError) -> Void
+  private let state = Monitor(State())
+
+  /// Freezes a file through a descriptor that stays open: closing it would release SQLite's locks.
+  init(_ file: any File, at path: String, onCorruption: @escaping @Sendable (StorageError) -> Void)
+    throws(StorageError)
+  {
+    (self.file, self.path, self.onCorruption) = (file, path, onCorruption)
+    self.size = try onDisk { try file.size() }
+  }
+
+  /// Copies a page that is about to change; a failure ends only this frozen state.
+  func save(pageAt offset: Int) {
+    guard offset < self.size else { return }
+    self.state.withLock { state in
+      guard state.failure == nil, state.places[offset] == nil else { return }
+      do throws(StorageError) {
+        try onDisk {
+          let copies = try state.copies ?? self.createTemporaryFile()
+          let place = state.places.count * FileLayer.pageSize
+          state.copies = copies
+          try copies.write(self.file.read(exactly: FileLayer.pageSize, at: offset), at: place)
+          state.places[offset] = place
+        }
+      } catch {
+        state = State(failure: error)
+      }
+    }
+  }
+
+  /// Creates a file without a name, which no crash leaves behind.
+  private func createTemporaryFile() throws -> any File {
+    let (files, path) = (SystemFileSystem(), self.path + "-frozen")
+    let file = try files.open(path, .createIfMissing)
+    try files.remove(path)
+    return file
+  }
+
+  func close() {
+    self.state.withLock { $0 = State(failure: StorageError(.closed, "the database was closed")) }
+  }
+
+  // With untyped errors, it crashes the optimizer of Swift 6.3.1.
+  func write(to sink: SnapshotSink) async throws(StorageError) {
+    for start in stride(from: 0, to: self.size, by: Self.pieceSize) {
+      try await sink.write(self.piece(at: start))
+    }
+  }
+
+  private func piece(at start: Int) throws(StorageError) -> [UInt8] {
+    let piece = try self.read(start..<min(start + Self.pieceSize, self.size))
+    do { try FileLayer.verify(piece, at: start, of: self.path) } catch {
+      self.onCorruption(error)
+      throw error
+    }
+    return piece
+  }
+
+  private func read(_ range: Range<Int>) throws(StorageError) -> [UInt8] {
+    try self.state.withLock { (state) throws(StorageError) in
+      if let failure = state.failure { throw failure }
+      return try onDisk {
+        var bytes = try self.file.read(exactly: range.count, at: range.lowerBound)
+        for start in stride(from: 0, to: range.count, by: FileLayer.pageSize) {
+          guard let place = state.places[range.lowerBound + start], let copies = state.copies else {
+            continue
+          }
+          let page = try copies.read(exactly: FileLayer.pageSize, at: place)
+          bytes.replaceSubrange(start..<start + page.count, with: page)
+        }
+        return bytes
+      }
+    }
+  }
+}
+
+extension FileLayer {
+  /// Checks whole pages of a file.
+  static func verify(_ pages: [UInt8], at offset: Int, of name: String) throws(StorageError) {
+    let wrong = pages.withUnsafeBytes { bytes in
+      stride(from: 0, to: bytes.count, by: Self.pageSize).first {
+        $0 + Self.pageSize > bytes.count
+          || !Self.isIntact(.init(rebasing: bytes[$0..<$0 + Self.pageSize]), at: offset + $0)
+      }
+    }
+    if let wrong {
+      throw .corruption(name, "the page at byte \(offset + wrong) has a wrong checksum")
+    }
+  }
+}
+
+/// Runs file operations, and turns their error into a `StorageError`.
+func onDisk<Value>(_ body: () throws -> Value) throws(StorageError) -> Value {
+  do { return try body() } catch {
+    throw error as? StorageError
+      ?? StorageError((error as? FileError)?.code == .noSpace ? .full : .io, "\(error)")
+  }
+}
+#endif

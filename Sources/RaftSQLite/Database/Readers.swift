@@ -1,0 +1,199 @@
+#if SQLite
+import CSQLite
+import Raft
+import RaftCollections
+import RaftConcurrency
+import Synchronization
+
+/// Runs queries on read-only connections, each with a thread, beside the writing connection.
+final class Readers: Sendable {
+  /// One query, and the rules of its statements.
+  private final class Job: StatementRules, @unchecked Sendable {
+    static let bytesMax = 64 << 20
+    private static let pragmas: Set<String> = [
+      "table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
+      "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check",
+    ]
+
+    /// Runs the query, and returns what gives its caller the result.
+    let run: @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void
+    let isAbandoned = Atomic(false)
+    let isInterrupted = Atomic(false)
+    var byteCount = 0
+
+    init(_ run: @escaping @Sendable (Result<SQLiteDatabase, StorageError>) -> () -> Void) {
+      self.run = run
+    }
+
+    var verdict: SQLiteError? {
+      if self.byteCount > Self.bytesMax {
+        return SQLiteError(.limit, "the rows exceed 64 MiB: add a LIMIT, or use forEach")
+      }
+      return self.proceed() ? nil : SQLiteError(.limit, "the query was interrupted")
+    }
+
+    func authorize(_ action: Connection.Action, _ traits: inout Connection.Traits) -> Int32 {
+      switch action.code {
+      case SQLITE_PRAGMA where Self.pragmas.contains(action.first): return SQLITE_OK
+      case SQLITE_PRAGMA, SQLITE_ATTACH, SQLITE_DETACH, SQLITE_TRANSACTION, SQLITE_SAVEPOINT:
+        traits.objection = "ATTACH, transactions and most pragmas are not allowed in a query"
+        return SQLITE_DENY
+      default: return SQLITE_OK
+      }
+    }
+
+    func begin(_ statement: OpaquePointer, _ traits: Connection.Traits) throws {
+      guard sqlite3_stmt_readonly(statement) != 0 || sqlite3_stmt_isexplain(statement) != 0 else {
+        throw SQLiteError.readOnly
+      }
+    }
+
+    func end(_ traits: Connection.Traits, steps: Int, changes: Int?) {}
+    func collect(_ byteCount: Int) { self.byteCount += byteCount }
+    func proceed() -> Bool {
+      !self.isAbandoned.load(ordering: .relaxed) && !self.isInterrupted.load(ordering: .relaxed)
+    }
+  }
+
+  /// A thread with its connection, which only that thread uses unless the reader is idle.
+  private final class Reader: @unchecked Sendable {
+    let thread: WorkerThread
+    var connection: Connection?
+
+    init() throws(StorageError) { self.thread = try WorkerThread(name: "raft-query") }
+  }
+
+  private struct State {
+    var waiting = Deque<Job>()
+    var running: [(job: Job, reader: Reader)] = []
+    var idle: [Reader] = []
+    var isPaused = true
+    var failure: StorageError?
+  }
+
+  private static let (countMax, waitingMax) = (8, 10_000)
+
+  private let path: String
+  private let layer: FileLayer
+  private let state = Monitor(State())
+
+  /// Creates readers that are paused.
+  init(of path: String, _ layer: FileLayer) { (self.path, self.layer) = (path, layer) }
+
+  /// Runs the body in a read transaction; again, if the writer has to interrupt it.
+  func query<Value: Sendable>(
+    within limit: Duration, _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+  ) async throws -> Value {
+    let promise = Promise<Result<Value, any Error>>()
+    let job = Job { database in
+      let result = Result { try body(database.get()) }
+      return { promise.keep(result) }
+    }
+    try self.state.withLock { state in
+      if let failure = state.failure { throw failure }
+      guard state.waiting.count < Self.waitingMax else {
+        throw SQLiteError(.limit, "\(Self.waitingMax) queries are waiting")
+      }
+      state.waiting.append(job)
+      self.dispatch(&state)
+    }
+    if let result = await promise.value(within: limit) { return try result.get() }
+    job.isAbandoned.store(true, ordering: .relaxed)
+    try Task.checkCancellation()
+    throw SQLiteError(.limit, "timeout: the query did not end within \(limit)")
+  }
+
+  private func dispatch(_ state: inout State) {
+    while !state.isPaused, state.running.count < Self.countMax, let job = state.waiting.popFirst() {
+      guard !job.isAbandoned.load(ordering: .relaxed) else { continue }
+      do throws(StorageError) {
+        let reader = if let idle = state.idle.popLast() { idle } else { try Reader() }
+        state.running.append((job, reader))
+        _ = reader.thread.submit { self.run(job, on: reader) }
+      } catch {
+        job.run(.failure(error))()
+      }
+    }
+  }
+
+  private func run(_ job: Job, on reader: Reader) {
+    job.byteCount = 0
+    var respond = job.run(Result { () throws(StorageError) in try self.begin(job, on: reader) })
+    // The body may have caught it.
+    if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
+    if reader.connection?.isInDoubt == true || (try? reader.connection?.own("ROLLBACK")) == nil {
+      reader.connection = nil
+    }
+    self.state.withLock { state in
+      state.running.removeAll { $0.job === job }
+      state.idle.append(reader)
+      if let failure = state.failure {
+        job.run(.failure(failure))()
+      } else if job.isInterrupted.exchange(false, ordering: .relaxed) {
+        state.waiting.append(job)
+      } else {
+        respond()
+      }
+      self.dispatch(&state)
+    }
+    self.state.wake()
+  }
+
+  private func begin(_ job: Job, on reader: Reader) throws(StorageError) -> SQLiteDatabase {
+    let connection =
+      if let open = reader.connection { open } else {
+        try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
+      }
+    reader.connection = connection
+    try connection.own("BEGIN")
+    return SQLiteDatabase(connection: connection, rules: job)
+  }
+
+  // MARK: For the writer
+
+  /// Starts no further query, and waits briefly for the running ones; `true` if they have ended.
+  ///
+  /// - Parameter isUrgent: Whether to interrupt those that remain, which then begin again.
+  func pause(isUrgent: Bool) -> Bool {
+    self.state.withLock { $0.isPaused = true }
+    if self.awaitIdle(atMost: 20_000_000) { return true }
+    guard isUrgent else { return false }
+    self.interrupt()
+    return self.awaitIdle(atMost: 1_000_000_000)
+  }
+
+  func resume() {
+    self.state.withLock { state in
+      state.isPaused = false
+      self.dispatch(&state)
+    }
+  }
+
+  /// Pauses, and closes the connections.
+  func disconnect() {
+    self.state.withLock { $0.isPaused = true }
+    self.interrupt()
+    _ = self.awaitIdle(atMost: nil)
+    self.state.withLock { for reader in $0.idle { reader.connection = nil } }
+  }
+
+  /// Fails all present and future queries; `nil` admits them again.
+  func reject(with failure: StorageError?) {
+    self.state.withLock { state in
+      state.failure = failure
+      guard let failure else { return }
+      while let job = state.waiting.popFirst() { job.run(.failure(failure))() }
+    }
+  }
+
+  private func interrupt() {
+    self.state.withLock { state in
+      for (job, _) in state.running { job.isInterrupted.store(true, ordering: .relaxed) }
+    }
+  }
+
+  private func awaitIdle(atMost nanoseconds: Int64?) -> Bool {
+    self.state.wait(atMost: nanoseconds) { $0.running.isEmpty ? true : nil } ?? false
+  }
+}
+#endif

@@ -1,0 +1,85 @@
+#if SQLite
+import Raft
+
+/// The database, as one command or one query sees it: within one transaction.
+///
+/// It is valid only during the call that it was passed to. Its methods throw ``SQLiteError``, and
+/// `StorageError` if the disk fails. If a command catches the error of a statement, the effects of
+/// its other statements remain, unless a limit is exceeded or the conflict resolution is `ROLLBACK`.
+public struct SQLiteDatabase {
+  let connection: Connection
+  let rules: (any StatementRules)?
+
+  /// Runs one or more statements, and returns the result of the last one.
+  @discardableResult
+  public func execute(_ sql: SQL) throws -> SQLResult {
+    var rows: [[SQLValue]] = []
+    var result = try self.connection.run(sql, under: self.rules) {
+      rows = []
+    } row: { _, row in
+      self.rules?.collect(row.reduce(0) { $0 + $1.byteCount })
+      rows.append(row)
+    }
+    result.rows = rows
+    return result
+  }
+
+  /// Runs a statement, and decodes its rows as ``SQLResult/decode(as:)`` does.
+  public func query<Row: Decodable>(_ sql: SQL, as type: Row.Type = Row.self) throws -> [Row] {
+    try self.execute(sql).decode(as: type)
+  }
+
+  /// Passes each row to the body, without keeping them in memory.
+  public func forEach<Row: Decodable>(
+    _ sql: SQL, as type: Row.Type = Row.self, _ body: (Row) throws -> Void
+  ) throws {
+    _ = try self.connection.run(sql, under: self.rules) {
+      try body(RowDecoder(columns: $0, values: $1).decode(type))
+    }
+  }
+
+  /// Passes each row to the body, for programs of this package.
+  package func scan(_ sql: SQL, _ body: ([SQLValue]) throws -> Void) throws {
+    _ = try self.connection.run(sql, under: self.rules) { try body($1) }
+  }
+
+  /// In a command, runs those of the migrations that have not run before; returns how many.
+  ///
+  /// Pass all migrations in their order, and only ever append. A shorter list does nothing. Foreign
+  /// keys have no actions during migrations, and are checked when the command ends.
+  ///
+  /// - Throws: ``SQLiteError`` also if a migration differs from the one that ran in its place.
+  @discardableResult
+  public func migrate(_ migrations: [String]) throws -> Int {
+    guard let rules = self.rules as? CommandRules else { throw SQLiteError.readOnly }
+    let done = try self.connection.own("SELECT sql FROM _raft_migrations ORDER BY number")
+    for (number, (old, new)) in zip(1..., zip(done, migrations))
+    where Self.words(old[0].text ?? "") != Self.words(new) {
+      throw SQLiteError(.rejected, "migration \(number) differs from the one that was applied")
+    }
+    guard migrations.count > done.count else { return 0 }
+    // Dropping a table in order to rebuild it would delete the rows that refer to it.
+    self.connection.enforceForeignKeys(false)
+    defer { self.connection.enforceForeignKeys(true) }
+    rules.needsKeyCheck = true
+    for (number, migration) in zip(1..., migrations).dropFirst(done.count) {
+      do { try self.execute(SQL(text: migration)) } catch let error as SQLiteError {
+        throw SQLiteError(error.kind, "migration \(number): \(error)")
+      }
+      _ = try self.connection.run(
+        "INSERT INTO _raft_migrations VALUES (\(number), \(migration))", under: nil
+      ) { _, _ in }
+    }
+    return migrations.count - done.count
+  }
+
+  /// Indentation and line ends do not count.
+  private static func words(_ text: String) -> [[UInt8]] {
+    text.utf8.split { $0 <= UInt8(ascii: " ") }.map(Array.init)
+  }
+}
+
+extension SQLiteError {
+  static let readOnly = SQLiteError(.rejected, "a query can only read: send changes as a command")
+}
+#endif

@@ -1,0 +1,247 @@
+#if SQLite
+import CSQLite
+import Raft
+
+/// The open database file with its only writing connection: a transaction for each batch, and a
+/// savepoint for each command.
+final class Writer {
+  static let format: UInt64 = 1
+  /// "Raft", as the `application_id` in the file's header.
+  static let applicationID: UInt64 = 0x5261_6674
+  /// After so many more pages in the write-ahead log, a checkpoint is tried.
+  private static let checkpointPages = 8192
+  /// With so many, queries that prevent it are interrupted.
+  private static let logPagesMax = 65_536
+
+  let connection: Connection
+  /// The position of the last command or batch, even if its transaction is still open.
+  var position: LogID?
+  /// The sum of a hash for each change that commands have made.
+  private(set) var digest: UInt64 = 0
+  private let path: String
+  private let layer: FileLayer
+  private let readers: Readers
+  private var rules: CommandRules?
+  /// Repeats the commands of the open transaction that had an effect; `false` if one fails now.
+  private var repeats: [() -> Bool] = []
+  private var committedDigest: UInt64 = 0
+  private var isChecked = false
+  private var logPages = 0
+  private var nextCheckpoint = Writer.checkpointPages
+
+  /// Opens the database, or creates it.
+  init(_ path: String, _ layer: FileLayer, _ readers: Readers) throws(StorageError) {
+    (self.path, self.layer, self.readers) = (path, layer, readers)
+    self.connection = try Connection(path, vfs: layer.names.writer)
+    var reserved = Int32(FileLayer.reservedSize)
+    try self.connection.own("PRAGMA page_size = \(SQL(text: "\(FileLayer.pageSize)"))")
+    sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved)
+    try self.connection.own(
+      """
+      PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA journal_mode = WAL;
+      PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 50000000; PRAGMA cache_size = -16384;
+      PRAGMA secure_delete = 0; PRAGMA recursive_triggers = 0; PRAGMA temp_store = FILE
+      """)
+    // This also ends automatic checkpoints.
+    sqlite3_wal_hook(
+      self.connection.handle,
+      { context, _, _, pages in
+        (unretained(context) as Writer).logPages = Int(pages)
+        return SQLITE_OK
+      }, Unmanaged.passUnretained(self).toOpaque())
+    if try self.connection.own("SELECT 1 FROM sqlite_master LIMIT 1").isEmpty { try self.create() }
+    try self.load()
+  }
+
+  private func create() throws(StorageError) {
+    try self.connection.own(
+      """
+      BEGIN; PRAGMA application_id = \(SQL(text: "\(Self.applicationID)"));
+      CREATE TABLE _raft_state (format INTEGER, term INTEGER, node INTEGER, log_index INTEGER, digest INTEGER);
+      CREATE TABLE _raft_notes (log_index INTEGER PRIMARY KEY, part BLOB);
+      CREATE TABLE _raft_migrations (number INTEGER PRIMARY KEY, sql TEXT);
+      INSERT INTO _raft_state VALUES (\(Self.format), NULL, NULL, NULL, 0); COMMIT
+      """)
+  }
+
+  private func load() throws(StorageError) {
+    guard try self.connection.own("PRAGMA application_id").first?[0].bits == Self.applicationID,
+      let state = try self.connection.own("SELECT * FROM _raft_state").first?.map(\.bits),
+      state[0] == Self.format
+    else {
+      throw StorageError(.foreign, "\(self.path) is of another application, or of a newer format")
+    }
+    if let term = state[1], let node = state[2], let index = state[3] {
+      self.position = LogID(
+        leader: LeaderID(term: Term(term), node: NodeID(node)), index: LogIndex(index))
+    }
+    self.digest = state[4] ?? 0
+    self.committedDigest = self.digest
+  }
+
+  // MARK: Commands
+
+  /// Opens the batch's transaction if it is not open.
+  func begin() throws(StorageError) {
+    if !self.connection.isInTransaction { try self.connection.own("BEGIN IMMEDIATE") }
+  }
+
+  /// Runs a command, which has no effect if it fails.
+  func perform<Output>(
+    _ context: ApplyContext, workLimit: Int, _ body: @escaping (SQLiteDatabase) throws -> Output
+  ) throws(StorageError) -> Result<Output, SQLiteError> {
+    let result = try self.attempt(context, workLimit, body)
+    self.position = context.logID
+    if case .success = result, self.rules?.needsKeyCheck == true {
+      // SQLite's count of violations may be negative now, and only a commit resets it.
+      try self.commit(notes: [])
+    } else if case .success = result {
+      self.repeats.append { [unowned self] in
+        (try? self.attempt(context, workLimit, body).get()) != nil
+      }
+    } else if !self.connection.isInTransaction {
+      // SQLite has rolled back the whole batch, which differs between replicas.
+      self.digest = self.committedDigest
+      try self.reloadSchema()
+      for again in self.repeats where !again() {
+        throw self.connection.failure
+          ?? StorageError(.application, "a command before \(context.logID) is not deterministic")
+      }
+      // Otherwise the next such command would repeat them once more.
+      try self.commit(notes: [])
+    }
+    return result
+  }
+
+  private func attempt<Output>(
+    _ context: ApplyContext, _ workLimit: Int, _ body: (SQLiteDatabase) throws -> Output
+  ) throws(StorageError) -> Result<Output, SQLiteError> {
+    let rules = if let rules = self.rules { rules } else { try self.makeRules() }
+    try self.begin()
+    try self.connection.own("SAVEPOINT command")
+    rules.begin(context, workLimit: workLimit)
+    var result = Result { try body(SQLiteDatabase(connection: self.connection, rules: rules)) }
+      .mapError { $0 as? SQLiteError ?? SQLiteError(.application, "\($0)") }
+    if let failure = self.connection.failure { throw failure }
+    if let verdict = rules.verdict { result = .failure(verdict) }
+    if exchange(&self.connection.isInDoubt, with: false) {
+      result = .failure(rules.verdict ?? .contradiction)
+      try self.checkStructure()
+    }
+    guard self.connection.isInTransaction else { return result }
+    if case .success = result, let flaw = try self.flaw(rules) { result = .failure(flaw) }
+    if case .success = result {
+      self.digest &+= rules.digest
+    } else {
+      try self.connection.own("ROLLBACK TO command")
+    }
+    try self.connection.own("RELEASE command")
+    if rules.hasChangedSchema { try self.reloadSchema() }
+    return result
+  }
+
+  /// Rolls the batch back, and throws if the file itself is the cause of a contradiction.
+  private func checkStructure() throws(StorageError) {
+    if self.connection.isInTransaction { try self.connection.own("ROLLBACK") }
+    guard !exchange(&self.isChecked, with: true) else { return }
+    // Rows that violate a constraint are reported too, and are the same on every replica.
+    for case .text(let finding) in try self.connection.own("PRAGMA quick_check").map({ $0[0] })
+    where finding.hasPrefix("***") {
+      throw .corruption(self.path, finding)
+    }
+  }
+
+  private func makeRules() throws(StorageError) -> CommandRules {
+    let rules = try CommandRules(self.connection, self.layer)
+    self.rules = rules
+    try self.reloadSchema()
+    return rules
+  }
+
+  /// What a command must not leave behind.
+  private func flaw(_ rules: CommandRules) throws(StorageError) -> SQLiteError? {
+    var (violations, unused) = (Int32(0), Int32(0))
+    sqlite3_db_status(self.connection.handle, SQLITE_DBSTATUS_DEFERRED_FKS, &violations, &unused, 0)
+    // SQLite would find it only at the end of the batch.
+    guard violations == 0 else { return SQLiteError(.constraint, "FOREIGN KEY constraint failed") }
+    // A later command that ends such a violation would make SQLite's count negative for the batch.
+    if rules.needsKeyCheck {
+      do {
+        _ = try self.connection.run("PRAGMA foreign_key_check", under: nil) { _, row in
+          throw SQLiteError(.constraint, "FOREIGN KEY constraint failed in \(row[0].text ?? "")")
+        }
+      } catch {
+        if let failure = self.connection.failure { throw failure }
+        return error as? SQLiteError
+      }
+    }
+    guard rules.hasChangedSchema,
+      try !self.connection.own("SELECT 1 FROM sqlite_temp_master").isEmpty
+    else { return nil }
+    return SQLiteError(.rejected, "temporary objects must be dropped before the command ends")
+  }
+
+  /// Gives the connection the schema and statistics that a new one would have.
+  private func reloadSchema() throws(StorageError) {
+    self.connection.clearCache()
+    try self.connection.own("PRAGMA writable_schema = RESET; SELECT 1 FROM _raft_state")
+  }
+
+  // MARK: Batches
+
+  /// Ends the batch, and makes a checkpoint if one is due.
+  func commit(notes: [UInt8]) throws(StorageError) {
+    try self.begin()
+    let (leader, index) = (self.position?.leader, self.position?.index.rawValue)
+    try self.connection.own(
+      """
+      UPDATE _raft_state SET term = \(SQLValue(bits: leader?.term.rawValue)),
+        node = \(SQLValue(bits: leader?.node.rawValue)), log_index = \(index),
+        digest = \(SQLValue(bits: self.digest))
+      """)
+    if !notes.isEmpty, notes.count < Connection.lengthMax - 64 {
+      try self.connection.own("REPLACE INTO _raft_notes VALUES (\(index), \(notes))")
+    }
+    try self.connection.own("COMMIT")
+    (self.repeats, self.committedDigest) = ([], self.digest)
+    guard self.logPages >= self.nextCheckpoint else { return }
+    _ = try self.checkpoint(isUrgent: self.logPages >= Self.logPagesMax)
+  }
+
+  /// Syncs the write-ahead log, which makes all committed batches durable.
+  func sync() throws(StorageError) {
+    if self.connection.isInTransaction { try self.commit(notes: []) }
+    var log: UnsafeMutablePointer<sqlite3_file>?
+    try self.connection.check(
+      sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log))
+    try self.connection.check(
+      log?.pointee.pMethods?.pointee.xSync(log, SQLITE_SYNC_FULL) ?? SQLITE_IOERR)
+  }
+
+  /// Copies the write-ahead log into the file; `true` if all of it, so that the log begins anew.
+  ///
+  /// No other connection does this: beside a write, it can corrupt the database before SQLite 3.51.3.
+  func checkpoint(isUrgent: Bool) throws(StorageError) -> Bool {
+    if self.connection.isInTransaction { try self.commit(notes: []) }
+    // Most pages are copied while queries go on. The log restarts only if none still reads from it.
+    _ = try self.copyLog()
+    let isAlone = self.readers.pause(isUrgent: isUrgent)
+    defer { self.readers.resume() }
+    let isComplete = try self.copyLog()
+    if isComplete, isAlone { self.logPages = 0 }
+    self.nextCheckpoint = self.logPages + Self.checkpointPages
+    return isComplete
+  }
+
+  /// Returns whether all of the log is in the file; with `TRUNCATE`, it is then empty.
+  func copyLog(_ mode: Int32 = SQLITE_CHECKPOINT_PASSIVE) throws(StorageError) -> Bool {
+    var (pages, copied) = (Int32(0), Int32(0))
+    let code = sqlite3_wal_checkpoint_v2(
+      self.connection.handle, "main", mode, &pages, &copied)
+    guard code != SQLITE_BUSY else { return false }
+    try self.connection.check(code)
+    // Beside an older reader, it succeeds without being complete.
+    return pages == copied
+  }
+}
+#endif

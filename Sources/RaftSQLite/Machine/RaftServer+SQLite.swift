@@ -1,0 +1,82 @@
+#if SQLite
+public import Raft
+import RaftCluster
+public import RaftService
+
+/// The ready command for SQL that clients send: statements in one transaction, or migrations.
+public struct SQLCommand: SQLiteCommand, Hashable {
+  /// All migrations of the schema; see ``SQLiteDatabase/migrate(_:)``.
+  public var migrations: [String]?
+  /// The statements, which run after the migrations.
+  public var statements: [SQL]
+  /// How much work the command may do.
+  public var workLimit: Int
+
+  /// Creates a command.
+  public init(_ statements: [SQL], migrations: [String]? = nil, workLimit: Int = 100_000_000) {
+    (self.statements, self.migrations, self.workLimit) = (statements, migrations, workLimit)
+  }
+
+  /// Runs the migrations and statements, and returns a result for each statement.
+  public func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> [SQLResult] {
+    if let migrations { try database.migrate(migrations) }
+    return try self.statements.map(database.execute)
+  }
+}
+
+/// The machine for SQL statements.
+public typealias SQLMachine = SQLiteMachine<SQLCommand>
+
+extension RaftServer {
+  /// Replicates a command from any server as `write(_:key:within:)` does, and returns its output.
+  ///
+  /// - Throws: ``SQLiteError`` if the command failed; `ClusterError`.
+  @discardableResult
+  public func execute<Command>(
+    _ command: Command, key: String? = nil, within limit: Duration = .seconds(10)
+  ) async throws -> Command.Output where Machine == SQLiteMachine<Command> {
+    try await self.write(command, key: key, within: limit).get()
+  }
+
+  /// Runs the body on this server's database, beside writes; see ``SQLiteStore/query(within:_:)``.
+  ///
+  /// By default it sees every write that any server has acknowledged. The limit applies once to the
+  /// wait for that state, and once to the body.
+  public func query<Command, Value: Sendable>(
+    _ consistency: ReadConsistency = .linearizable, within limit: Duration = .seconds(10),
+    _ body: @escaping @Sendable (SQLiteDatabase) throws -> Value
+  ) async throws -> Value where Machine == SQLiteMachine<Command> {
+    try await self.read(consistency, within: limit) { $0.store }.query(within: limit, body)
+  }
+
+  /// Runs a statement as ``query(_:within:_:)`` does, and decodes its rows.
+  public func query<Command, Row: Decodable & Sendable>(
+    _ sql: SQL, as type: Row.Type = Row.self, consistency: ReadConsistency = .linearizable,
+    within limit: Duration = .seconds(10)
+  ) async throws -> [Row] where Machine == SQLiteMachine<Command> {
+    try await self.query(consistency, within: limit) { try $0.query(sql, as: type) }
+  }
+}
+
+extension RaftServer where Machine == SQLMachine {
+  /// Replicates SQL as one transaction, and returns the result of its last statement.
+  ///
+  /// - Throws: ``SQLiteError`` if the SQL failed; `ClusterError`.
+  @discardableResult
+  public func execute(_ sql: SQL, key: String? = nil, within limit: Duration = .seconds(10))
+    async throws -> SQLResult
+  {
+    try await self.execute(SQLCommand([sql]), key: key, within: limit)[0]
+  }
+
+  /// Runs the migrations that the cluster has not run yet; every server can call it at each start.
+  ///
+  /// Raise `workLimit` for a migration that reads more than a few million rows.
+  public func migrate(
+    _ migrations: [String], workLimit: Int = 100_000_000, within limit: Duration = .seconds(60)
+  ) async throws {
+    try await self.execute(
+      SQLCommand([], migrations: migrations, workLimit: workLimit), within: limit)
+  }
+}
+#endif

@@ -1,0 +1,168 @@
+#if SQLite
+import CSQLite
+public import Raft
+import RaftConcurrency
+
+/// A command of a ``SQLiteMachine``: one transaction, which every replica runs.
+public protocol SQLiteCommand: Codable, Sendable {
+  /// What the command returns.
+  associatedtype Output: Codable & Sendable
+
+  /// The newest version of these commands, as `StateMachine.version`; 1 by default.
+  static var version: Int { get }
+
+  /// The fields that earlier versions wrote, as `StateMachine.retiredFields`; none by default.
+  static var retiredFields: Set<String> { get }
+
+  /// The lowest version that understands this command; 1 by default.
+  var requiredVersion: Int { get }
+
+  /// How much work the command may do; 100 million by default, which takes a few seconds.
+  ///
+  /// An instruction of SQLite counts 1, as does a byte that is written, and a byte that is returned 4.
+  /// Like the effect, it must not change for commands that are in a log.
+  var workLimit: Int { get }
+
+  /// Checks the command before it enters the log; the default accepts it.
+  func validate() throws
+
+  /// Reads and changes the database; it must depend on nothing else, and change nothing else.
+  ///
+  /// It may run more than once. If it throws, it has no effect, and the writer gets the error as a
+  /// ``SQLiteError``.
+  func apply(to database: SQLiteDatabase, in context: ApplyContext) throws -> Output
+}
+
+extension SQLiteCommand {
+  /// The first version.
+  public static var version: Int { 1 }
+  /// No field was removed.
+  public static var retiredFields: Set<String> { [] }
+  /// Every version understands the command.
+  public var requiredVersion: Int { 1 }
+  /// A hundred million.
+  public var workLimit: Int { 100_000_000 }
+  /// Accepts the command.
+  public func validate() throws {}
+}
+
+/// The response to a ``SQLiteCommand``.
+public enum SQLiteResponse<Output: Codable & Sendable>: Codable, Sendable {
+  /// The command took effect.
+  case success(Output)
+  /// The command had no effect.
+  case failure(SQLiteError)
+
+  /// Returns the output, or throws the error.
+  public func get() throws(SQLiteError) -> Output {
+    switch self {
+    case .success(let output): return output
+    case .failure(let error): throw error
+    }
+  }
+}
+
+extension SQLiteResponse: Equatable where Output: Equatable {}
+
+/// A state machine whose state is a SQLite database in the server's directory.
+public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
+  /// The database, for queries.
+  public let store: SQLiteStore
+  private let logger: NodeLogger
+  private let reportedVersions = Guarded(0)
+
+  /// Creates a machine; its node opens the database.
+  ///
+  /// - Parameters:
+  ///   - directory: The server's directory, so that the database moves with its log.
+  ///   - logger: Is told of servers with another version of SQLite.
+  public init(in directory: String, logger: NodeLogger = .standardError()) {
+    self.store = SQLiteStore(in: directory)
+    self.logger = logger
+  }
+
+  /// The database.
+  public var durableStore: (any DurableStore)? { self.store }
+  /// The sum of a hash for each row that commands have ever changed.
+  public var digest: UInt64? { self.store.digest }
+  /// The version of the commands.
+  public static var version: Int { Command.version }
+
+  /// The version that the command requires.
+  public static func version(of command: Command) -> Int { command.requiredVersion }
+
+  /// Lets the command check itself.
+  public static func validate(_ command: Command) throws { try command.validate() }
+
+  /// Writes this server's version of SQLite, and the command.
+  public static func encode(_ command: Command, into writer: inout PayloadWriter) {
+    // A retry at another server must be recognized as the same command.
+    writer.write(writer.isCanonical ? 0 : SQLiteVersions.own)
+    Coding.encode(command, into: &writer)
+  }
+
+  /// Reads a command.
+  public static func decode(_ payload: PayloadReader) throws -> Command {
+    var payload = payload
+    SQLiteVersions.note(try payload.read())
+    return try Coding.decode(payload)
+  }
+
+  /// Opens the database.
+  public func recover() throws -> LogID? { try self.store.open() }
+
+  /// Runs the command; only a failure of the database is thrown.
+  public func apply(_ command: Command, in context: ApplyContext) throws
+    -> SQLiteResponse<Command.Output>
+  {
+    self.reportedVersions.withLock { SQLiteVersions.report(after: &$0, to: self.logger) }
+    let result = try self.store.perform(context, workLimit: command.workLimit) {
+      try command.apply(to: $0, in: context)
+    }
+    return switch result {
+    case .success(let output): .success(output)
+    case .failure(let error): .failure(error)
+    }
+  }
+
+  /// Returns the database file as it is now.
+  public func freeze() throws -> any FrozenState { try self.store.freeze() }
+
+  /// Replaces the database file.
+  public func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
+  {
+    try await self.store.restore(at: snapshot.lastLogID, reading: content)
+  }
+
+  /// A machine with the default coding of commands.
+  private struct Coding: StateMachine, Codable {
+    static var retiredFields: Set<String> { Command.retiredFields }
+
+    func apply(_ command: Command, in context: ApplyContext) {}
+  }
+}
+
+/// The versions of SQLite at the servers that wrote commands; a process has one library.
+private enum SQLiteVersions {
+  static let own = UInt32(sqlite3_libversion_number())
+  private static let others = Guarded<[UInt32]>([])
+
+  static func note(_ version: UInt32) {
+    guard version != self.own, version != 0 else { return }
+    self.others.withLock { if $0.count < 64, !$0.contains(version) { $0.append(version) } }
+  }
+
+  /// Logs the versions after those that were reported, and counts them.
+  static func report(after reported: inout Int, to logger: NodeLogger) {
+    func text(_ number: UInt32) -> String {
+      "\(number / 1_000_000).\(number / 1000 % 1000).\(number % 1000)"
+    }
+    for version in self.others.withLock({ $0[reported...] }) {
+      reported += 1
+      logger.log(
+        .warning, "command from a server with another version of SQLite",
+        ["theirs": text(version), "ours": text(self.own), "risk": "replicas can differ"])
+    }
+  }
+}
+#endif

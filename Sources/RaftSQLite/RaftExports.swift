@@ -1,0 +1,4 @@
+#if SQLite
+// One import is enough for a program with a server.
+@_exported public import RaftService
+#endif

@@ -1,0 +1,86 @@
+#if SQLite
+import RaftCommandLine
+import RaftConcurrency
+import RaftSQLite
+
+/// A machine in a temporary directory, driven as a node would.
+final class Replica: @unchecked Sendable {
+  private final class Collector: SnapshotWriter {
+    let bytes = Guarded<[UInt8]>([])
+
+    func write(_ bytes: [UInt8]) { self.bytes.withLock { $0 += bytes } }
+    func commit() throws(StorageError) -> any StoredSnapshot { throw .storeClosed }
+    func abandon() {}
+  }
+
+  /// 2001-09-09 01:46:40 UTC.
+  static let time = Timestamp(nanoseconds: 1_000_000_000_000_000_000)
+
+  let folder: TemporaryFolder
+  private(set) var machine: SQLMachine
+  private(set) var index: UInt64 = 0
+  var position: LogID { LogID(term: 1, node: 1, index: LogIndex(self.index)) }
+
+  init() throws {
+    self.folder = try TemporaryFolder(prefix: "raft-sqlite-tests-")
+    self.machine = SQLMachine(in: self.folder.path)
+    _ = try self.machine.recover()
+  }
+
+  deinit {
+    self.machine.store.close()
+    self.folder.remove()
+  }
+
+  func apply(_ command: SQLCommand) throws -> SQLiteResponse<[SQLResult]> {
+    self.index += 1
+    var writer = PayloadWriter()
+    SQLMachine.encode(command, into: &writer)
+    return try self.machine.apply(
+      SQLMachine.decode(PayloadReader(writer.bytes)),
+      in: ApplyContext(logID: self.position, timestamp: Self.time))
+  }
+
+  @discardableResult
+  func run(_ sql: SQL, workLimit: Int = 100_000_000) throws -> SQLResult {
+    try self.apply(SQLCommand([sql], workLimit: workLimit)).get()[0]
+  }
+
+  /// The error of a command; `nil` if it succeeds.
+  func error(_ sql: SQL, workLimit: Int = 100_000_000) throws -> SQLiteError? {
+    guard case .failure(let error) = try self.apply(SQLCommand([sql], workLimit: workLimit)) else {
+      return nil
+    }
+    return error
+  }
+
+  func commit() throws { try self.machine.store.commit(through: self.position, notes: []) }
+
+  func query<Row: Decodable & Sendable>(_ sql: SQL, as type: Row.Type) async throws -> [Row] {
+    try self.commit()
+    return try await self.machine.store.query(within: .seconds(100)) { try $0.query(sql, as: type) }
+  }
+
+  /// Closes the database, and opens it again.
+  @discardableResult
+  func reopen(meanwhile: () throws -> Void = {}) throws -> LogID? {
+    self.machine.store.close()
+    try meanwhile()
+    self.machine = SQLMachine(in: self.folder.path)
+    return try self.machine.recover()
+  }
+
+  static func content(of state: any FrozenState) async throws -> [UInt8] {
+    let collector = Collector()
+    try await state.write(to: SnapshotSink(collector))
+    return collector.bytes.withLock { $0 }
+  }
+
+  func restore(_ content: [UInt8], at position: LogID) async throws {
+    try await self.machine.restore(
+      from: SnapshotMeta(lastLogID: position, membership: .none),
+      reading: PieceReader(content, size: 10_000))
+    self.index = position.index.rawValue
+  }
+}
+#endif
