@@ -153,7 +153,7 @@ struct RocksDBTests {
       #expect(restored.digest == memory.digest)
       #expect(try await Self.content(restored) == content)
       var again = KVReplica(keptIn: other.machine)
-      #expect(try Self.recovered(&again) == meta.lastLogID)
+      #expect(try await again.recover() == meta.lastLogID)
       #expect(again.digest == memory.digest)
 
       // What it does not know changes nothing, for the map would no longer be that of the others.
@@ -175,10 +175,6 @@ struct RocksDBTests {
   }
 
   /// What the machine says of itself; its own method, not the one that all machines have.
-  private static func recovered(_ machine: inout KVReplica) throws -> LogID? {
-    try machine.recover()
-  }
-
   private static func content(_ machine: KVReplica) async throws -> [UInt8] {
     var machine = machine
     let writer = try await MemorySnapshotStore().begin(

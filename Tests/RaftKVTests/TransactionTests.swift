@@ -180,7 +180,7 @@ struct TransactionTests {
         reading: PieceReader(content, size: size))
       #expect(copy.isExtended)
       #expect(copy.digest == replica.digest)
-      #expect(copy.map?.expiries.next == 7)
+      #expect(try copy.map?.nextExpiry() == 7)
       #expect(try await Self.text(&copy) == content)
       let again = try copy.apply(
         .once(.set(key: Key("c"), value: "3"), place),

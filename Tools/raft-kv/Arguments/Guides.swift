@@ -40,9 +40,10 @@ extension Guide {
       "Reject writes that make the map larger than this, counting keys, values and 64 bytes for "
         + "each key. Default: no limit."),
     Option(
-      "store", "file|memory|rocksdb",
-      "The store for log and snapshots; rocksdb also keeps the map. Default: file with "
-        + "--data, else memory."),
+      "store", "file|memory|sqlite|rocksdb",
+      "The store for log and snapshots. sqlite is the file store with the map in a database, and "
+        + "converts its directory; rocksdb also keeps the map. Default: file with --data, else memory."
+    ),
     Option("segment-size", "BYTES", "The size of a log segment, such as 64k. Default: 48 MiB."),
     Option("reserve-size", "BYTES", "Space reserved for a full disk; 0: none. Default: 8 MiB."),
     Option(

@@ -12,6 +12,10 @@ struct ServeOptions: Equatable, HostOptions {
     case file
     case memory
     case rocksdb
+    case sqlite
+
+    /// Whether the log is that of the file store.
+    var hasFiles: Bool { self == .file || self == .sqlite }
   }
 
   /// The server's number.
@@ -133,7 +137,8 @@ struct ServeOptions: Equatable, HostOptions {
       $0 > 0 ? $0 : nil
     }
     if self.quota != nil, self.store == .rocksdb {
-      throw arguments.error("--quota-size needs a map in memory: use --store file or memory")
+      throw arguments.error(
+        "--quota-size is not supported by RocksDB: use --store file, sqlite or memory")
     }
   }
 
@@ -144,7 +149,7 @@ struct ServeOptions: Equatable, HostOptions {
     while let path = data, path.count > 1, path.hasSuffix("/") { data?.removeLast() }
     let store = try arguments.choice("store", of: Store.self)
     switch store {
-    case .file where data == nil, .rocksdb where data == nil:
+    case .file where data == nil, .rocksdb where data == nil, .sqlite where data == nil:
       throw arguments.error("--store \(store?.rawValue ?? "") needs a directory: --data DIR")
     case .memory where data != nil:
       throw arguments.error("--store memory keeps nothing in a directory: leave out --data")
@@ -153,7 +158,7 @@ struct ServeOptions: Equatable, HostOptions {
       self.store = store ?? (data == nil ? .memory : .file)
     }
     let fileOptions = ["segment-size", "reserve-size", "scrub-rate", "rebuild-from"]
-    if self.store != .file, let option = fileOptions.first(where: arguments.has) {
+    if !self.store.hasFiles, let option = fileOptions.first(where: arguments.has) {
       throw arguments.error("--\(option) needs a file store: --data DIR --store file")
     }
     if let size = try arguments.magnitude("segment-size", in: 4096...(1 << 40)) {
@@ -166,8 +171,6 @@ struct ServeOptions: Equatable, HostOptions {
       self.files.scrubRate = rate > 0 ? rate : nil
     }
     self.rebuildFrom = try arguments.addresses("rebuild-from") ?? []
-    // A map on a disk may block while it applies entries; the protocol must not wait for it.
-    if self.store == .rocksdb { self.configuration.inlineApplyEntriesMax = 0 }
   }
 
   /// By default the recording lies in the data folder, so that it outlives the process.

@@ -7,7 +7,7 @@ import RaftRocksDBStore
 ///
 /// The effect of a command, the fingerprint and the command's position are written atomically.
 struct KeptMap: Sendable {
-  private let table: RocksDBMachineTable
+  let table: RocksDBMachineTable
   private var fingerprint = MapFingerprint()
 
   /// A map in this table.
@@ -96,6 +96,7 @@ struct KeptMap: Sendable {
       try self.table.fill(rows)
     }
     var next = try await content.next()
+    try KVMachine.rejectDatabase(beginning: next, at: snapshot.lastLogID)
     // An extended map, or sessions.
     if let first = next?.first, first == UInt8(ascii: "[") || first >= 0x80 {
       throw Self.pause(at: snapshot.lastLogID)

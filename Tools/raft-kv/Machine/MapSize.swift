@@ -45,12 +45,14 @@ extension KVCommand {
   }
 }
 
-extension KVMachine {
+extension KVMap {
   /// By how many bytes these commands make the map grow at most, whichever of their conditions hold.
   func growth(by commands: [KVCommand]) -> Int {
     /// The least that each key which an earlier command may have changed now takes.
     var least: [Key: Int] = [:]
-    func size(_ key: Key) -> Int { least[key] ?? MapSize.of(key, self.values[key]?.value) }
+    func size(_ key: Key) -> Int {
+      least[key] ?? MapSize.of(key, (try? self.value(of: key))?.value)
+    }
     return commands.reduce(0) { total, command in
       let outcomes = command.outcomes.map { changes in
         Dictionary(changes.map { ($0.key, MapSize.of($0.key, $0.value)) }) { $1 }

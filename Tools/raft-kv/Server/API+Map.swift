@@ -46,11 +46,15 @@ extension API {
       if !request.isLocal { try await self.node.linearizableRead(.readIndex) }
       let applied = self.appliedIndex
       let listing = try await self.node.read { replica in
-        replica.map?.list(
-          under: request.prefix, after: request.last, atMost: request.limit, applied: applied)
+        Result {
+          guard let map = replica.map else { throw Self.mapInDatabase }
+          return try map.list(
+            under: request.prefix, after: request.last, atMost: request.limit, applied: applied)
+        }
       }
-      guard let listing else { throw .stopped(.storage(Self.mapInDatabase)) }
-      return listing
+      return try listing.mapError {
+        ReadError.stopped(.storage($0 as? StorageError ?? StorageError(.io, "\($0)")))
+      }.get()
     } catch {
       throw self.refusal(error)
     }

@@ -45,7 +45,7 @@ extension API {
       page.counter("raft_api_refused_total", port.overloads, "Requests rejected for overload.")
       page.gauge("raft_api_connections", port.connectionsOpen, "Open connections of clients.")
     }
-    page.gauge("raft_kv_size_bytes", self.size.bytes, "The size of the map in memory.")
+    page.gauge("raft_kv_size_bytes", self.size.bytes, "The size of the map.")
     page.gauge("raft_kv_quota_bytes", self.quota, "The size beyond which growth is rejected.")
     return HTTPResponse(
       headers: ["Content-Type": PrometheusText.contentType],

@@ -18,7 +18,7 @@ struct KVServer: Sendable {
 
   /// `nil` if the server stops at corruption instead.
   private var rebuilder: Rebuilder? {
-    guard let data = self.options.data, self.options.store == .file,
+    guard let data = self.options.data, self.options.store.hasFiles,
       !self.options.rebuildFrom.isEmpty || self.options.peers.count > 1
     else { return nil }
     return Rebuilder(directory: data, logger: self.logger)

@@ -17,7 +17,7 @@ enum KeyExpiry {
     var obstacle: String?
     while !Task.isCancelled {
       if let now = node.clusterTime,
-        let next = try? await node.read({ $0.map?.expiries.next }),
+        let next = try? await node.read({ try? $0.map?.nextExpiry() }),
         next <= now.nanoseconds / 1_000_000
       {
         do throws(WriteError) {

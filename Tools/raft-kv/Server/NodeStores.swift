@@ -27,7 +27,9 @@ struct NodeStores: Sendable {
       self.init(log: MemoryLogStore(), snapshots: MemorySnapshotStore())
       return
     }
-    if let found = Self.kind(of: data), found != options.store {
+    if let found = Self.kind(of: data), found != options.store,
+      (found, options.store) != (.file, .sqlite)
+    {
       throw StorageError(
         .foreign,
         "it holds a \(found.rawValue) store: serve it with --store \(found.rawValue), or name "
@@ -38,7 +40,8 @@ struct NodeStores: Sendable {
 
   /// The kind of store in a folder; `nil` if there is none.
   static func kind(of folder: String) -> ServeOptions.Store? {
-    // Both kinds have a file IDENTITY; each of these names exists in one kind only.
+    // All kinds have a file IDENTITY.
+    if access("\(folder)/state.sqlite", F_OK) == 0 { return .sqlite }
     if access("\(folder)/CURRENT", F_OK) == 0 { return .rocksdb }
     return access("\(folder)/log", F_OK) == 0 ? .file : nil
   }
@@ -49,19 +52,32 @@ struct NodeStores: Sendable {
     files: FileStoreConfiguration = FileStoreConfiguration()
   ) async throws(StorageError) -> NodeStores {
     guard kind == .rocksdb else {
+      let machine = kind == .sqlite ? try Self.sqlite(in: folder) : KVReplica()
       let store = try await FileStore.open(
         directory: folder, node: id, configuration: files)
-      return NodeStores(log: store.log, snapshots: store.snapshots)
+      return NodeStores(log: store.log, snapshots: store.snapshots, machine: machine)
     }
     #if RocksDB
     let store = try await RocksDBStore.open(directory: folder, node: id)
     return NodeStores(
       log: store.log, snapshots: store.snapshots, machine: KVReplica(keptIn: store.machine))
     #else
-    throw StorageError(
-      .foreign,
-      "this raft-kv was built without RocksDB: install librocksdb-dev, and build it with 'swift "
-        + "build --traits RocksDB --product raft-kv'")
+    throw Self.missing("RocksDB", library: "librocksdb-dev")
     #endif
+  }
+
+  private static func sqlite(in folder: String) throws(StorageError) -> KVReplica {
+    #if SQLite
+    KVReplica(storedIn: folder)
+    #else
+    throw Self.missing("SQLite", library: "libsqlite3-dev")
+    #endif
+  }
+
+  private static func missing(_ trait: String, library: String) -> StorageError {
+    StorageError(
+      .foreign,
+      "this raft-kv was built without \(trait): install \(library), and build it with 'swift "
+        + "build --traits \(trait) --product raft-kv'")
   }
 }
