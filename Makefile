@@ -47,7 +47,7 @@ help:
 	@echo "  make bench-check  instructions, allocations and memory of fixed workloads; installs valgrind"
 	@echo "  make kqueue    the event loop with kqueue instead of epoll, as on macOS"
 	@echo "  make cross     what has changed, or TARGETS, type-checks for macOS and musl; installs their headers"
-	@echo "  make traits    RocksDB and TLS, with their package traits; installs librocksdb and libssl"
+	@echo "  make traits    RocksDB, SQLite and TLS, with their package traits; installs their libraries"
 	@echo "  make memory    the servers under 512 MiB, with the largest requests"
 	@echo "make dist      stripped programs with a static Swift runtime, and TRAITS such as TLS: .build/dist"
 	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"

@@ -90,6 +90,15 @@ int ftruncate(int descriptor, off_t size) {
   return result;
 }
 
+#ifdef __GLIBC__
+// The names that SQLite calls.
+ssize_t pwrite64(int descriptor, const void *bytes, size_t count, off64_t offset) {
+  return pwrite(descriptor, bytes, count, offset);
+}
+
+int ftruncate64(int descriptor, off64_t size) { return ftruncate(descriptor, size); }
+#endif
+
 int posix_fallocate(int descriptor, off_t offset, off_t length) {
   off_t size;
   if (medium_is_file(descriptor, &size)) {

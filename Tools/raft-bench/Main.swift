@@ -42,6 +42,10 @@ enum Main {
       ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
         try await ClusterBench(options: options).run(until: stop)
       }
+    case .state(let bench):
+      ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
+        try await bench.run(until: stop)
+      }
     case .engine(let options):
       let report = try EngineBench(options: options).run()
       Output.write(options.format == .json ? report.json + "\n" : report.text)

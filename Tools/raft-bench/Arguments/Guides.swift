@@ -45,6 +45,23 @@ extension Guide {
       """,
     examples: ["raft-bench in-process --clients 64 --operations 200k --executor loop"])
 
+  static let state = Guide(
+    summary: "Measures three servers of raft-kv with a large state in SQLite.",
+    options: [
+      Option("sizes", "LIST", "The sizes of the database in bytes. Default: 500m,5000m."),
+      Option("seconds", "N", "How long rates of inserts are measured. Default: 10."),
+      Option("server", "PATH", "The server program, built with the trait SQLite."),
+      Option("directory", "DIR", "Where the data is put: six times the last size. Default: ."),
+      .format,
+    ],
+    text: """
+      64 clients insert rows of 256 bytes under random keys; so does dqlite-benchmark, if it is
+      installed. Rows of 2000 bytes then fill the database. At each size it reports disk, memory, and
+      the medians of five snapshots and of five restarts after SIGKILL. Last, a new member joins under
+      load.
+      """,
+    examples: ["raft-bench state --sizes 500m,5000m --directory /var/tmp"])
+
   static let cluster = Guide(
     summary: "Measures real servers: raft-kv, and etcd where it is installed.",
     options: [

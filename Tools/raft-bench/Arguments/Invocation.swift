@@ -4,6 +4,7 @@ import RaftCommandLine
 enum Invocation: Command {
   case inProcess(InProcessOptions)
   case cluster(ClusterOptions)
+  case state(StateBench)
   case curves(CurvesOptions)
   case engine(EngineOptions)
   case encoding
@@ -15,6 +16,7 @@ enum Invocation: Command {
   static let subcommands: [Subcommand<Self>] = [
     .init("in-process", .inProcess) { try .inProcess(InProcessOptions($0)) },
     .init("cluster", .cluster) { try .cluster(ClusterOptions($0)) },
+    .init("state", .state) { try .state(StateBench($0)) },
     .init("curves", .curves) { try .curves(CurvesOptions($0)) },
     .init("engine", .engine) { try .engine(EngineOptions($0)) },
     .init("encoding", .encoding) { _ in .encoding },

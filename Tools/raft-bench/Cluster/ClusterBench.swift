@@ -15,20 +15,7 @@ struct ClusterBench: Sendable {
 
   /// Measures, and reports; no process and no file is left, whatever happens.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    let folder: TemporaryFolder
-    do {
-      folder = TemporaryFolder(existing: try BenchDirectory.make(in: self.options.directory))
-    } catch {
-      throw Failure(.unusable, "\(error)")
-    }
-    defer { folder.remove() }
-    let result = try await EventLoop.with { loop in
-      await stop.race { await outcome { try await self.measure(in: folder.path, on: loop) } }
-    }
-    guard let result else {
-      throw Failure(stop.current ?? .interrupted, "interrupted: all servers were stopped")
-    }
-    return try result.get()
+    try await self.options.inFolder(until: stop, self.measure)
   }
 
   private func measure(in folder: String, on loop: EventLoop) async throws(Failure) -> Report {
@@ -148,5 +135,28 @@ struct ClusterBench: Sendable {
       outcome.errors += missing
     }
     return outcome
+  }
+}
+
+extension ClusterOptions {
+  /// Runs a measurement in a temporary directory, until it ends or `stop` is kept.
+  func inFolder(
+    until stop: Promise<ExitCode>,
+    _ measure: @escaping @Sendable (String, EventLoop) async throws(Failure) -> Report
+  ) async throws(Failure) -> Report {
+    let folder: TemporaryFolder
+    do {
+      folder = TemporaryFolder(existing: try BenchDirectory.make(in: self.directory))
+    } catch {
+      throw Failure(.unusable, "\(error)")
+    }
+    defer { folder.remove() }
+    let result = try await EventLoop.with { loop in
+      await stop.race { await outcome { try await measure(folder.path, loop) } }
+    }
+    guard let result else {
+      throw Failure(stop.current ?? .interrupted, "interrupted: all servers were stopped")
+    }
+    return try result.get()
   }
 }

@@ -79,7 +79,7 @@ struct ClusterOptions: Sendable {
     }
   }
 
-  private static func list(
+  static func list(
     _ name: String, of arguments: Arguments, in range: ClosedRange<Int>
   ) throws -> [Int]? {
     try arguments.value(name)?.split(separator: ",", omittingEmptySubsequences: false).map {

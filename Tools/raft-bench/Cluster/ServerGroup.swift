@@ -14,7 +14,7 @@ struct ServerGroup: Sendable {
   /// How connections to the servers are encrypted; `nil` for plain ones.
   let security: ConnectionSecurity?
   private let http: HTTPClient
-  private let servers = ServerList<Int>()
+  let servers = ServerList<Int>()
 
   /// A group whose servers are not started yet; with a relay, all their traffic goes through it.
   init(
@@ -52,7 +52,7 @@ struct ServerGroup: Sendable {
     for server in self.servers.all { try await server.launch() }
     if let (path, body) = self.system.founding(self.places, peers: self.peers) {
       try await self.find("the bootstrap") {
-        await self.ask(self.places[0], path, body)?.starts(with: self.system.success) == true
+        await self.ask(self.places[0].api, path, body)?.starts(with: self.system.success) == true
           ? () : nil
       }
     }
@@ -64,7 +64,7 @@ struct ServerGroup: Sendable {
     let (path, body) = self.system.leaderQuestion
     return try await self.find("a leader") {
       for place in self.places {
-        guard let response = await self.ask(place, path, body) else { continue }
+        guard let response = await self.ask(place.api, path, body) else { continue }
         if self.system.isLeader(response) { return place.api }
       }
       return nil
@@ -76,7 +76,7 @@ struct ServerGroup: Sendable {
     let (path, body) = self.system.leaderQuestion
     return try await self.find("the leader's status") {
       for place in self.places {
-        guard let response = await self.ask(place, path, body), self.system.isLeader(response),
+        guard let response = await self.ask(place.api, path, body), self.system.isLeader(response),
           let status = try? JSONDocument(response),
           let version = try? status.root["version"].string(),
           let revision = try? Int(status.root["header"]["revision"].string())
@@ -95,7 +95,7 @@ struct ServerGroup: Sendable {
     let (path, body) = ServerSystem.raftKV.leaderQuestion
     for place in followers {
       try await self.find("a forwarded write") {
-        await self.ask(place, path, body)?.starts(with: self.system.success) == true ? () : nil
+        await self.ask(place.api, path, body)?.starts(with: self.system.success) == true ? () : nil
       }
     }
     return followers.map(\.api)
@@ -108,7 +108,7 @@ struct ServerGroup: Sendable {
     return try await self.find("sessions") {
       for place in self.places {
         while sessions.count < count,
-          let answer = await self.ask(place, "/write", #"{"OpenSession":{}}"#),
+          let answer = await self.ask(place.api, "/write", #"{"OpenSession":{}}"#),
           let document = try? JSONDocument(answer),
           let session = try? document.root["Ok"]["data"]["session"].uint64()
         {
@@ -146,10 +146,12 @@ struct ServerGroup: Sendable {
 
   // MARK: Means
 
-  private func ask(_ place: ServerPlace, _ path: String, _ body: String) async -> [UInt8]? {
+  /// Posts a body, or gets the path without one.
+  func ask(_ address: SocketAddress, _ path: String, _ body: String?) async -> [UInt8]? {
     let request = HTTPRequest(
-      .post, path, headers: ["Content-Type": "application/json"], body: Array(body.utf8))
-    return try? await self.http.send(request, to: place.api, within: .seconds(5)).body
+      body == nil ? .get : .post, path, headers: ["Content-Type": "application/json"],
+      body: Array((body ?? "").utf8))
+    return try? await self.http.send(request, to: address, within: .seconds(5)).body
   }
 
   private func find<Value>(_ what: String, _ find: () async -> Value?) async throws(Failure)

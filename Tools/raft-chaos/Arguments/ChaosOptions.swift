@@ -11,6 +11,13 @@ struct ChaosOptions: Equatable, Sendable {
     case relays
   }
 
+  /// Where the servers keep their map.
+  enum Store: String, CaseIterable, Sendable {
+    case file
+    case sqlite
+  }
+
+  var store = Store.file
   /// The server program; `nil` for the one beside this program.
   var server: String?
   var network = NetworkChoice.auto
@@ -37,6 +44,7 @@ struct ChaosOptions: Equatable, Sendable {
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.server = arguments.value("server")
+    self.store = try arguments.choice("store") ?? .file
     self.network = try arguments.choice("network") ?? .auto
     let jitter = try LinkDelay.jitter(in: arguments)
     if let roundTrip = try arguments.number("round-trip", in: LinkDelay.roundTrips) {

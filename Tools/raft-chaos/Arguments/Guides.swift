@@ -6,7 +6,7 @@ extension Guide {
     summary: "Injects faults into real raft-kv servers, and checks that no acknowledged write is "
       + "lost and that the history is linearizable.",
     text: """
-      The servers are the built program, started with '--store file'. A preloaded library
+      The servers are the built program, with the file store. A preloaded library
       (libraft-faults.so, LD_PRELOAD) separates synced from unsynced data, so that a kill can be a
       power cut. It also makes the disk fill up, fail or hang, and shifts the wall clock. Monotonic
       clocks and kernel timers are not shifted.
@@ -23,6 +23,10 @@ extension Guide {
   private static let shared: [Option] = [
     Option("seed", "N", "The seed for faults and requests. Default: 1."),
     Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
+    Option(
+      "store", "file|sqlite",
+      "sqlite keeps the map in SQLite, throttles transfers so that kills hit them, and checks the "
+        + "databases after each round. Needs the trait SQLite and sqlite3. Default: file."),
     Option(
       "network", "auto|namespaces|relays",
       "How servers are connected. Default: auto, namespaces where they are allowed."),

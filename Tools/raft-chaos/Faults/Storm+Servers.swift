@@ -49,6 +49,33 @@ extension Storm {
       try await self.trouble(server, kind, &chance)
     }
     try await self.cluster.start(server)
+    if kind == .killed || kind == .powerCut || kind == .diskEmptied {
+      try await self.interruptTransfer(to: server, &chance)
+    }
+  }
+
+  /// Kills a server, or cuts its power, if it soon receives or restores a snapshot.
+  private func interruptTransfer(to server: ChaosServer, _ chance: inout SeededGenerator)
+    async throws(Failure)
+  {
+    guard self.cluster.launch.arguments.contains("sqlite") else {
+      return
+    }
+    let (files, deadline) = (SystemFileSystem(), ContinuousClock.now + .seconds(2))
+    let isRestoreMeant = Bool.random(using: &chance)
+    func isInTransfer() -> Bool {
+      let names = try? files.names(in: server.data + (isRestoreMeant ? "" : "/snapshots"))
+      return names?.contains { $0.hasSuffix(isRestoreMeant ? "-new" : ".new") } ?? false
+    }
+    while !isInTransfer() {
+      guard .now < deadline, !Task.isCancelled else { return }
+      try? await ContinuousClock().sleep(for: .microseconds(500))
+    }
+    await server.process.kill()
+    if Bool.random(using: &chance) { try self.cutPower(server, &chance) }
+    let phase = isRestoreMeant ? "restored a snapshot" : "received a snapshot or stored a mark"
+    self.tally.withLock { $0.count("servers killed while they \(phase)") }
+    try await self.cluster.start(server)
   }
 
   /// Whether a majority keeps its data if this server loses it too.

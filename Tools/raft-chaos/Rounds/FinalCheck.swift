@@ -124,6 +124,26 @@ struct FinalCheck: Sendable {
     }
   }
 
+  /// Lets SQLite check the database of each server.
+  func databases(_ tally: Guarded<Tally>) async -> [String] {
+    var findings: [String] = []
+    for server in self.cluster.servers {
+      let child = try? await ChildProcess.start(
+        SystemTool.path(of: "sqlite3") ?? "",
+        [
+          "-readonly", "-cmd", ".timeout 5000", server.data + "/state.sqlite",
+          "PRAGMA integrity_check",
+        ],
+        standardError: server.folder + "/sqlite-log")
+      let verdict = await child?.line(within: ChaosCluster.stepTimeout)
+      tally.withLock { $0.count("databases checked") }
+      if verdict != "ok" {
+        findings.append("integrity_check at server \(server.id): \(verdict ?? "failed")")
+      }
+    }
+    return findings
+  }
+
   private func hasSettledAgain() async -> Bool {
     do throws(Failure) {
       try await self.cluster.wait(for: "all members to be alike") { await self.isSettled() }

@@ -77,6 +77,7 @@ struct Round: Sendable {
     if findings.isEmpty { findings += await check.compare(tally) }
     findings += repeaters.findings
     if findings.isEmpty { findings += await watcher.finish() }
+    if findings.isEmpty, self.options.store == .sqlite { findings += await check.databases(tally) }
     if findings.isEmpty { findings += await backups?.restore() ?? [] }
     for (effect, count) in repeaters.counts + watcher.counts {
       tally.withLock { $0.count(effect, count) }
@@ -121,6 +122,8 @@ struct Round: Sendable {
     tally.acknowledged = ledger.acknowledged.count
     for server in cluster.everyone {
       tally.count("servers rebuilt for damaged data", server.rebuildCount)
+      tally.count(
+        "snapshots installed", server.process.logLines.count { $0.contains("snapshot installed") })
       tally.count("syncs of servers", Int(server.control[.seenSyncs]))
       tally.count("readings of a clock that is off", Int(server.control[.seenShifted]))
     }

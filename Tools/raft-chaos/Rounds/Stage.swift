@@ -8,7 +8,7 @@ import RaftServing
 struct Stage: Sendable {
   /// What all servers are told: short timeouts, and files so small that much of the log is sealed.
   private static let serverArguments = [
-    "--store", "file", "--heartbeat-interval", "100", "--election-timeout-min", "500",
+    "--heartbeat-interval", "100", "--election-timeout-min", "500",
     "--election-timeout-max", "900", "--snapshot-after", "400", "--entries-kept", "200",
     "--purge-batch", "50", "--segment-size", "16384", "--scrub-rate", "2m",
     "--flight-records", "8192", "--invariant-checks", "always",
@@ -60,8 +60,15 @@ struct Stage: Sendable {
       throw Failure(
         .unusable, "\(library) is missing: build it with 'swift build --product raft-faults'")
     }
+    var arguments = Self.serverArguments + ["--store", options.store.rawValue]
+    if options.store == .sqlite {
+      arguments += ["--snapshot-rate", "1m"]
+      guard SystemTool.path(of: "sqlite3") != nil else {
+        throw Failure(.unusable, "--store sqlite needs the program sqlite3")
+      }
+    }
     return ChaosServer.Launch(
-      program: server, library: library, arguments: Self.serverArguments,
+      program: server, library: library, arguments: arguments,
       syncsLie: options.syncsLie, isSelfHealing: options.isSelfHealing)
   }
 

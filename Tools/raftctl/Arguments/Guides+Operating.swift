@@ -62,6 +62,12 @@ extension Guide {
       """,
     examples: ["raftctl backup orders.backup 10.0.0.2:7000"])
 
+  static let extractBackup = Guide(
+    summary: "Checks a backup, and writes the state machine's own bytes in it to a new file.",
+    operands: ["FILE", "OUTPUT"], options: [tableFormat],
+    text: "For a state in SQLite, OUTPUT is a database that sqlite3 opens.",
+    examples: ["raftctl backup extract orders.backup orders.sqlite"])
+
   static let verifyBackup = Guide(
     summary: "Reads a whole backup, checks it, and describes it.",
     operands: ["FILE"], options: [tableFormat],

@@ -14,6 +14,7 @@ enum Invocation: Command, Equatable {
   case remove(NodeID, OperatorOptions)
   case backUp(BackupVerb, OperatorOptions)
   case verifyBackup(BackupVerb)
+  case extractBackup(BackupVerb, to: String)
 
   static let program = "raftctl"
   static let guide = Guide.program
@@ -29,6 +30,9 @@ enum Invocation: Command, Equatable {
       return try .remove(NodeID(id), OperatorOptions($0))
     },
     .init("backup verify", .verifyBackup) { try .verifyBackup(BackupVerb($0)) },
+    .init("backup extract", .extractBackup) {
+      try .extractBackup(BackupVerb($0), to: $0.operands[1])
+    },
     .init("backup", .backUp) { try .backUp(BackupVerb($0), OperatorOptions($0)) },
     .init("log inspect", .inspectLog) { try .inspectLog(FolderOptions($0)) },
     .init("log verify", .verifyLog) { try .verifyLog(FolderOptions($0)) },
@@ -53,6 +57,7 @@ enum Invocation: Command, Equatable {
     case .remove(let id, let options): try await MemberVerbs(options: options).remove(id)
     case .backUp(let verb, let options): try await verb.take(options, until: stop)
     case .verifyBackup(let verb): try await verb.verify()
+    case .extractBackup(let verb, let output): try await verb.verify(extractingTo: output)
     }
   }
 }

@@ -39,9 +39,10 @@ struct BackupVerb: Equatable, Sendable {
     }
   }
 
-  func verify() async throws(Failure) -> Report {
+  func verify(extractingTo output: String? = nil) async throws(Failure) -> Report {
     do {
-      return self.report(try await BackupInfo.verify(self.path))
+      guard let output else { return self.report(try await BackupInfo.verify(self.path)) }
+      return self.report(try await BackupInfo.extractState(of: self.path, to: output))
     } catch {
       throw Failure([.missing, .foreign].contains(error.kind) ? .unusable : .failed, error.message)
     }
