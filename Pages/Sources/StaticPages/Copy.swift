@@ -13,6 +13,9 @@ package struct Copy {
     self.pageCount = sites.reduce(0) { $0 + $1.pages.count }
     var anchors: [String: Set<String>] = [:]
     for site in sites {
+      for (name, text) in site.images {
+        (self.files["\(site.name)/\(name)"], anchors["\(site.name)/\(name)"]) = (text, [])
+      }
       for page in site.pages {
         let file = Place.file(of: page.address, in: site.name)
         precondition(anchors[file] == nil, "two pages would be \(file)")

@@ -198,6 +198,12 @@ extension Markup {
     case "emphasis": return "<em>\(self.inline(part["inlineContent"].list))</em>"
     case "strong": return "<strong>\(self.inline(part["inlineContent"].list))</strong>"
     case "reference": return self.link(to: part["identifier"].text)
+    case "image":
+      let name = part["identifier"].text
+      let text = Self.escaped(self.page.content["references"][name]["alt"].text)
+      self.links.append(("\(self.site)/\(name)", ""))
+      let path = Place.path(from: self.file, to: "\(self.site)/\(name)")
+      return "<img src=\"\(Self.escaped(path))\" alt=\"\(text)\" style=\"max-width: 100%\">"
     case let kind: preconditionFailure("\(self.page.address): no markup for \(kind) in a line")
     }
   }

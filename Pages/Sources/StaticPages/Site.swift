@@ -4,6 +4,8 @@ package import FoundationEssentials
 package struct Site {
   package let name: String
   package let pages: [Page]
+  /// The text of each SVG image, by its name.
+  private(set) var images: [String: String] = [:]
 
   package init(_ name: String, pages: [Page]) {
     self.name = name
@@ -27,6 +29,12 @@ package struct Site {
     }
     try look(in: "/documentation")
     self.init(name, pages: pages)
+    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: folder + "/images")) ?? []
+    for path in paths where path.hasSuffix(".svg") {
+      let url = URL(filePath: "\(folder)/images/\(path)")
+      self.images[url.lastPathComponent] = String(
+        decoding: try Data(contentsOf: url), as: UTF8.self)
+    }
   }
 }
 
