@@ -105,16 +105,16 @@ struct ArgumentsTests {
     #expect(error.problem == "--transport must be tcp or http, not 'udp'")
   }
 
-  @Test("With a map on the disk nothing is applied where the protocol would wait for it")
+  @Test("A map in RocksDB supports only the first version")
   func rocksDB() throws {
     let options = try #require(
       try self.options("serve --id 1 --api-addr a:1 --raft-addr a:2 --data d --store rocksdb"))
     #expect(options.store == .rocksdb)
-    #expect(options.configuration.inlineApplyEntriesMax == 0)
+    #expect(options.configuration.machineVersionMax == 1)
     let files = try #require(
       try self.options("serve --id 1 --api-addr a:1 --raft-addr a:2 --data d"))
     #expect(files.store == .file)
-    #expect(files.configuration.inlineApplyEntriesMax > 0)
+    #expect(files.configuration.machineVersionMax == nil)
   }
 
   @Test("The last steps are recorded beside the data, in a named file, or in memory alone")

@@ -13,11 +13,20 @@ struct InlineApplyTests {
     case worker
   }
 
+  private final class EmptyStore: DurableStore {
+    var byteCount: UInt64 { 0 }
+
+    func commit(through position: LogID, notes: [UInt8]) {}
+    func sync(discardingNotesThrough index: LogIndex?) {}
+    func notes() -> [[UInt8]] { [] }
+  }
+
   /// A machine that says where it was applied.
-  private struct Prompt: SynchronousStateMachine, Unkept {
+  private struct Prompt: SynchronousStateMachine, DurableStateMachine, Unkept {
     struct Failure: Error {}
 
     let clock: HeldClock
+    var durableStore: (any DurableStore)?
     var count = 0
 
     static func encode(_ command: [UInt8], into writer: inout PayloadWriter) {
@@ -52,12 +61,12 @@ struct InlineApplyTests {
   }
 
   private static func node(
-    on clock: HeldClock, entriesMax: Int = 1024
+    on clock: HeldClock, entriesMax: Int = 1024, store: EmptyStore? = nil
   ) throws -> RaftNode<Prompt> {
     var configuration = TestCluster.configuration
     configuration.inlineApplyEntriesMax = entriesMax
     return try RaftNode(
-      id: 1, machine: Prompt(clock: clock), logStore: MemoryLogStore(),
+      id: 1, machine: Prompt(clock: clock, durableStore: store), logStore: MemoryLogStore(),
       snapshotStore: MemorySnapshotStore(), transport: InProcessNetwork().transport(for: 1),
       configuration: configuration, clock: clock, seed: 1)
   }
@@ -67,13 +76,20 @@ struct InlineApplyTests {
     _ node: RaftNode<Prompt>, holding clock: HeldClock,
     _ body: (RaftNode<Prompt>) async throws -> Void
   ) async throws -> Result<Void, NodeFailure> {
+    // In real time, the first entries could count as late on a busy host.
+    clock.hold()
     let run = outcome { () async throws(NodeFailure) in try await node.run() }
     try await node.bootstrap(with: [TestCluster.member(1)])
     try await node.wait(for: .servingLeader, within: TestCluster.limit)
-    clock.hold()
+    await Self.waitForIdleWorker(of: node)
     try await body(node)
     await node.shutdown()
     return await run.value
+  }
+
+  private static func waitForIdleWorker(of node: RaftNode<Prompt>) async {
+    while !node.core.worker.queue.enter() { await Task.yield() }
+    node.core.worker.queue.leave()
   }
 
   @Test("Few commands are applied by the core itself, more of them by the worker, all in order")
@@ -93,12 +109,13 @@ struct InlineApplyTests {
     #expect(end.failure == nil)
   }
 
-  @Test("With a limit of none, and where its type is not known, the worker applies all")
+  @Test("The worker applies all with a limit of none, an unknown type, or a database")
   func none() async throws {
-    let clocks = [HeldClock(), HeldClock()]
+    let clocks = [HeldClock(), HeldClock(), HeldClock()]
     let nodes = [
       try Self.node(on: clocks[0], entriesMax: 0),
       try Self.node(anyOf: Prompt(clock: clocks[1]), on: clocks[1]),
+      try Self.node(on: clocks[2], store: EmptyStore()),
     ]
     for (node, clock) in zip(nodes, clocks) {
       _ = try await Self.serve(node, holding: clock) { node in
@@ -141,6 +158,7 @@ struct InlineApplyTests {
       #expect(later == .worker)
       // The writer has its answer before the core hears that the worker is done.
       try await node.wait(for: .applied(atLeast: 3), within: TestCluster.limit)
+      await Self.waitForIdleWorker(of: node)
       clock.advance(by: 200_000_000)
       let last = try await node.write([3])
       #expect(last == .core)
