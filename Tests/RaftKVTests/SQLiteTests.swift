@@ -46,7 +46,7 @@ struct SQLiteTests {
     let folder = try TemporaryFolder(prefix: "raft-kv-sqlite-")
     defer { folder.remove() }
     var (dice, memory, stored) = (SeededGenerator(seed: 1), KVMachine(), SQLiteMap(in: folder.path))
-    #expect(try stored.recover() == nil)
+    #expect(try await stored.recover() == nil)
     for index in 1...600 as ClosedRange<UInt64> {
       let position = LogID(term: 1, node: 1, index: LogIndex(index))
       let context = ApplyContext(
@@ -58,11 +58,11 @@ struct SQLiteTests {
       if index % 200 == 50 { try await Self.copy(memory.freeze(), at: position, to: &stored) }
       if index % 200 == 150 {
         var other = SQLiteMap(in: folder.path + "/\(index)")
-        _ = try other.recover()
+        _ = try await other.recover()
         try await Self.copy(stored.freeze(), at: position, to: &other)
         other.durableStore?.close()
         stored = SQLiteMap(in: folder.path + "/\(index)")
-        #expect(try stored.recover() == position)
+        #expect(try await stored.recover() == position)
       }
       let lists = try [stored, memory as any KVMap].map {
         try $0.list(under: Key(index % 2 == 0 ? "" : "a"), after: nil, atMost: 6).entries

@@ -115,7 +115,7 @@ struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
 
   // MARK: The whole map
 
-  mutating func recover() throws -> LogID? {
+  mutating func recover() async throws -> LogID? {
     let position = try self.store.open()
     if position == nil { try self.create() }
     try self.load(at: position)
