@@ -189,7 +189,7 @@ let package = Package(
       on: [
         "RaftPlatform", "Raft", "RaftFileStore", "RaftTCPTransport", "RaftSockets",
         "RaftConcurrency", "RaftFiles", "RaftCluster", "RaftCoordination", "RaftSessions",
-        "RaftCodec", "RaftHTTPTransport",
+        "RaftCodec", "RaftHTTPTransport", "RaftCollections",
       ] + ecosystem),
     // Empty unless the trait is on.
     module(
@@ -225,7 +225,7 @@ let package = Package(
       on: [
         "RaftPlatform", "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
         "RaftSockets", "RaftTLS", "RaftCommandLine", "RaftConcurrency", "RaftService",
-        "RaftTCPTransport", "RaftCollections",
+        "RaftTCPTransport", "RaftCollections", "RaftFileStore",
       ],
       in: "Tools"),
     program(

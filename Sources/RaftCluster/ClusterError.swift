@@ -25,6 +25,10 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
     case outcomeUnknown
     /// An earlier write with this idempotency key took effect, but its response was not kept.
     case responseDiscarded
+    /// There is no group with this name.
+    case notFound
+    /// This server has no replica of the group; ask one that has.
+    case misdirected
   }
 
   /// The cause.
@@ -47,9 +51,11 @@ public struct ClusterError: Error, Hashable, Sendable, Codable, CustomStringConv
   public var httpStatus: Int {
     switch self.kind {
     case .invalid: 400
+    case .notFound: 404
     case .lockLost: 409
     case .responseDiscarded: 410
     case .tooLarge: 413
+    case .misdirected: 421
     case .keyReused: 422
     case .overloaded: 429
     case .unsupported: 501

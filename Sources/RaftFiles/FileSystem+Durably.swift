@@ -48,6 +48,20 @@ extension FileSystem {
     try self.syncDirectory(FilePath.parent(of: path))
   }
 
+  /// Removes a directory and its contents, if it exists.
+  package func removeAll(_ path: String) throws(FileError) {
+    guard try self.status(of: path) != nil else { return }
+    for name in try self.names(in: path) {
+      let inner = FilePath.joining(path, name)
+      if try self.status(of: inner)?.kind == .directory {
+        try self.removeAll(inner)
+      } else {
+        try self.remove(inner)
+      }
+    }
+    try self.removeDirectory(path)
+  }
+
   /// Reads a whole file.
   public func readFile(at path: String) throws(FileError) -> [UInt8] {
     let file = try self.open(path, .readOnly)

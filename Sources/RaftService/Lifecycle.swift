@@ -29,6 +29,9 @@ final class Lifecycle: Sendable {
   /// It is no closure, since each access to one under a generic lock would wrap it once more.
   let responder = Guarded<(any ServiceResponder)?>(nil)
 
+  /// The host that this server belongs to, while it runs.
+  let host = Guarded<(any ServiceResponder)?>(nil)
+
   func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     guard let responder = self.responder.withLock({ $0 }) else {
       throw ClusterError(.unavailable, "the server is not running")

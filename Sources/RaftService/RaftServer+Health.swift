@@ -57,9 +57,9 @@ extension RaftServer {
     guard let membership = metrics.effectiveMembership.membership, metrics.removedAt == nil,
       let member = membership.member(metrics.id),
       membership.names(identity.incarnation, as: metrics.id)
-    else { return self.formation.obstacle ?? "the server is not a member of a cluster" }
+    else { return self.formation?.obstacle ?? "the server is not a member of a cluster" }
     guard standing.hasLeaderContact else {
-      return self.formation.obstacle ?? "the server has no contact with a leader"
+      return self.formation?.obstacle ?? "the server has no contact with a leader"
     }
     let lag = metrics.applied.nextIndex.distance(to: metrics.clusterCommitted.nextIndex)
     let isJoining = member.isPromotedWhenCaughtUp && !membership.isVoter(metrics.id)

@@ -48,7 +48,7 @@ extension RaftServer {
   /// Names the lasting cause of a timeout, if the server knows one.
   private func explained(_ error: ClusterError) -> ClusterError {
     guard error.kind == .unavailable || error.kind == .outcomeUnknown,
-      let cause = self.node.metrics.pause?.description ?? self.formation.obstacle
+      let cause = self.node.metrics.pause?.description ?? self.formation?.obstacle
     else { return error }
     return ClusterError(error.kind, cause)
   }
@@ -60,6 +60,9 @@ extension RaftServer {
   public func removeMember(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
+    guard self.formation != nil else {
+      throw ClusterError(.invalid, "the host decides on the members of a group: call moveGroup")
+    }
     try await self.administration.perform(.remove(id), within: limit)
   }
 
@@ -76,12 +79,12 @@ extension RaftServer {
   /// - Returns: `false` if no majority of them agrees yet; the server then keeps trying while it runs.
   /// - Throws: `BootstrapError.notAllowed` also if another member responds that the cluster exists.
   package func bootstrap(with members: [Member]) async throws(BootstrapError) -> Bool {
-    try await self.formation.bootstrap(with: members)
+    try await self.formation?.bootstrap(with: members) ?? false
   }
 
   /// Whether this server has applied a write with this idempotency key, which has not expired.
   package func remembers(key: String) async -> Bool { await self.forwarding.remembers(key: key) }
 
   /// Adds to the metadata with which the server joins; call it before the server runs.
-  package func describe(_ metadata: [String: String]) { self.formation.describe(metadata) }
+  package func describe(_ metadata: [String: String]) { self.formation?.describe(metadata) }
 }

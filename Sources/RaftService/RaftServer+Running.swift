@@ -51,13 +51,14 @@ extension RaftServer: ServiceResponder {
   /// returns.
   ///
   /// Called by the server's own work, it does not wait. It closes the stores and the port of a server
-  /// that never ran.
+  /// that never ran. The replica of a group stays stopped until its host starts again.
   public func shutdown() async {
     let neverRan = self.lifecycle.phase.withLock { phase in
       defer { if phase == .created { phase = .closed } }
       return phase == .created
     }
     self.lifecycle.stopping.keep(())
+    guard self.node.hosting == nil else { return await self.stopNode() }
     if neverRan {
       await self.stopNode()
       await self.close()
@@ -153,7 +154,7 @@ extension RaftServer: ServiceResponder {
       group.addTask(executorPreference: self.executor) { await self.forwarding.run() }
       group.addTask {
         do throws(StorageError) {
-          await self.formation.run(seed: try await self.seed())
+          await self.formation?.run(seed: try await self.seed(from: self.options.restore))
         } catch {
           if !Task.isCancelled { fail(error) }
         }
@@ -172,7 +173,7 @@ extension RaftServer: ServiceResponder {
       return try await self.respond(toOperator: request)
     }
     if let response = try await self.forwarding.respond(to: request) { return response }
-    if let response = try await self.formation.respond(to: request) { return response }
+    if let response = try await self.formation?.respond(to: request) { return response }
     return try await self.administration.respond(to: request)
   }
 

@@ -27,12 +27,14 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
 
   let port: RaftPort
   let transport: TCPTransport
-  let options: ServerOptions
+  /// The options; the replicas of a host share them.
+  let settings: Settings
   let logger: NodeLogger
   let forwarding: Forwarding<Machine>
-  let formation: Formation<Machine>
+  /// `nil` for the replica of a group, whose members the host decides on.
+  let formation: Formation<Machine>?
   let administration: Administration<Machine>
-  let measures = MeasureBoard()
+  let measures: MeasureBoard?
   let lifecycle = Lifecycle()
   let transfers = BackupTransfers()
   let corruption = Promise<StorageError>()
@@ -188,7 +190,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       } services: { [lifecycle] request in
         try await lifecycle.respond(to: request)
       }
-      (self.node, self.port, self.transport, self.options) = (node, port, transport, options)
+      (self.node, self.port, self.transport) = (node, port, transport)
+      self.settings = Settings(options)
       self.member = Member(
         id: id, address: "\(address.port == 0 ? address.withPort(port.port) : address)",
         metadata: options.metadata, role: options.configuration.role)
@@ -207,12 +210,32 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       self.node, caller: self.transport, keyLifetime: options.keyLifetime,
       isStateInMemory: options.isStateInMemory)
     self.administration = Administration(self.node, caller: self.transport)
-    self.node.setServerRecorder(self.measures)
+    let measures = MeasureBoard()
+    self.measures = measures
+    self.node.setServerRecorder(measures)
     (logStore as? FileLogStore)?.reportDamage { [corruption] error in
       logger.log(.error, "corruption found", ["reason": error])
       if options.stopsOnCorruption { corruption.keep(error) }
     }
   }
+
+  /// Creates the replica of a group, which shares the port and the options of the host's own server.
+  init(
+    _ node: RaftNode<Machine>, beside host: RaftServer<GroupDirectory>, caller: any ServiceCaller,
+    logger: NodeLogger
+  ) {
+    (self.node, self.member, self.logger) = (node, host.member, logger)
+    (self.port, self.transport, self.settings) = (host.port, host.transport, host.settings)
+    (self.formation, self.measures) = (nil, nil)
+    self.forwarding = Forwarding(
+      node, caller: caller, keyLifetime: host.options.keyLifetime,
+      isStateInMemory: host.options.isStateInMemory)
+    self.administration = Administration(node, caller: caller)
+    self.lifecycle.phase.withLock { $0 = .running }
+    node.reportWarnings(to: logger)
+  }
+
+  var options: ServerOptions { self.settings.options }
 
   /// The `host:port` at which the server listens, with the host resolved.
   public var listeningAddress: String { self.port.address }
@@ -223,4 +246,13 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   /// block or compute for long, since heartbeats wait meanwhile. Start such tasks in
   /// ``run(alongside:)``. The executor is an `EventLoop`, on which `RaftHTTP` can open a port.
   public var executor: any TaskExecutor { self.transport.executor }
+}
+
+/// Options behind a reference.
+final class Settings: Sendable {
+  let options: ServerOptions
+
+  init(_ options: ServerOptions) {
+    self.options = options
+  }
 }

@@ -100,7 +100,7 @@ public struct ServerOptions: Sendable {
     self.complete(for: directory)
   }
 
-  private mutating func complete(for directory: String) {
+  mutating func complete(for directory: String) {
     self.configuration.applyMarker = self.configuration.applyMarker ?? "\(directory)/APPLYING"
     // Room for long commands in Base64, but for none whose frame a server with the default limit
     // would reject.

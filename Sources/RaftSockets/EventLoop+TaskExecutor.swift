@@ -18,6 +18,10 @@ extension EventLoop: TaskExecutor {
 }
 
 extension EventLoop: TimingExecutor {
+  package func run(after nanoseconds: Int64, _ job: @escaping @Sendable () -> Void) {
+    LoopConfined(self, to: self).run { _ = $0.schedule(after: .nanoseconds(nanoseconds), job) }
+  }
+
   package func sleep(nanoseconds: Int64) async {
     let sleeper = LoopConfined(Sleeper(on: self), to: self)
     let limit = Duration.nanoseconds(nanoseconds)

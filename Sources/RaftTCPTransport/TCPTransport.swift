@@ -1,4 +1,5 @@
 public import Raft
+internal import RaftConcurrency
 internal import RaftHTTP
 internal import RaftHTTPTransport
 public import RaftSockets
@@ -62,6 +63,8 @@ public final class TCPTransport: Transport {
   private let http: HTTPClient
   private let json: HTTPTransport
   private let pace: SnapshotPace
+  /// The further groups of the port, if it is a host's.
+  let groups = Guarded<GroupNetwork?>(nil)
 
   /// Creates a transport and starts its thread.
   ///
@@ -114,12 +117,17 @@ public final class TCPTransport: Transport {
 
   /// Makes a connection to a member; it connects when the first message is sent.
   public func connection(to member: Member) -> any PeerConnection {
-    let json = self.json.connection(to: member)
     // The JSON connection reports an invalid address.
-    guard let address = try? SocketAddress(parsing: member.address) else { return json }
+    self.frameConnection(to: member, isShared: false) ?? self.json.connection(to: member)
+  }
+
+  func frameConnection(to member: Member, isShared: Bool) -> FramePeerConnection? {
+    guard let address = try? SocketAddress(parsing: member.address) else { return nil }
+    let json = self.json.connection(to: member)
     let peer = PeerFacts(
       member.id, at: address, on: self.loop, self.shared,
       offersFrames: self.configuration.usesFrames, self.configuration.security)
+    peer.isShared = isShared
     return FramePeerConnection(
       LoopConfined(PeerLanes(to: peer, or: json), to: self.loop), json: json, pace: self.pace)
   }
@@ -129,7 +137,7 @@ public final class TCPTransport: Transport {
   /// - Parameters:
   ///   - address: `host:port`; with port 0 the system chooses one.
   ///   - node: The node that handles the messages.
-  ///   - group: The group of the node, if this process has several.
+  ///   - group: The group that the messages to and from the node name; the same on all its servers.
   /// - Throws: ``TCPTransportError`` if the port cannot be opened.
   public func open<Machine>(
     _ address: String, for node: RaftNode<Machine>, group: UInt64 = 0
@@ -157,7 +165,7 @@ public final class TCPTransport: Transport {
     if self.configuration.usesFrames {
       let port = PortFacts(
         NodeDoor(of: node), group: group, frameBytesMax: self.configuration.messageBytesMax,
-        idleTimeout: self.configuration.idleTimeout, self.log)
+        idleTimeout: self.configuration.idleTimeout, self.log, groups: self.groups)
       configuration.upgrade = FrameUpgrade.offer(at: port)
     }
     let watch = self.configuration.security.map { security in

@@ -142,6 +142,8 @@ extension RandomVocabulary {
     case .readIndex: .readIndex(ReadIndexRequest(policy: self.chance() ? .readIndex : .lease))
     case .readIndexReply: .readIndexReply(self.readIndexReply())
     case .snapshotPiece: .snapshotPiece(self.snapshotPiece())
+    case .call: .call(self.text(), self.bytes(30))
+    case .callReply: .callReply(self.bytes(30))
     case .snapshotProgress: .snapshotProgress(self.number())
     case .snapshotReply:
       .snapshotReply(

@@ -46,6 +46,12 @@ enum Main {
       ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
         try await bench.run(until: stop)
       }
+    case .groups(let bench):
+      ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
+        try await bench.run(until: stop)
+      }
+    case .serve(let server):
+      server.run(as: Invocation.program)
     case .engine(let options):
       let report = try EngineBench(options: options).run()
       Output.write(options.format == .json ? report.json + "\n" : report.text)

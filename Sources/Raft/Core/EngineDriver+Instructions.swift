@@ -1,3 +1,5 @@
+import RaftConcurrency
+
 extension EngineDriver {
   /// Whether instructions are measured or reported to watchers.
   var isWatched: Bool { self.isMeasuring || self.core.events.isWatched }
@@ -127,7 +129,8 @@ extension EngineDriver {
     let items = self.tail.handOver(through: last)
     guard !items.isEmpty else { return }
     for place in items.indices { self.tellCommitted(items[place], through: last) }
-    if self.core.worker.backlogBytes >= self.core.configuration.pendingBytesMax,
+    let free = self.core.hosting?.host.memory.free ?? .max
+    if self.core.worker.backlogBytes >= min(self.core.configuration.pendingBytesMax, free),
       items.allSatisfy({ $0.writers.isEmpty })
     {
       // The machine lags too far behind: it reads these entries from the log store later.

@@ -26,6 +26,9 @@ extension EngineDriver {
       core.mailbox.adopt(terms)
       self.clocks.reviewDue = self.now
     }
+    if self.isHosted, !changed.isDisjoint(with: [.vote, .leader]) || self.engine.isPaused {
+      core.hosting?.note(self.engine.vote, isLeader: self.engine.isLeader, pause: self.pause)
+    }
     if isNews, core.events.isWatched { self.tell([.storage(trouble)]) }
     guard self.isMeasuring || core.events.isWatched else { return }
     let metrics = core.board.latest

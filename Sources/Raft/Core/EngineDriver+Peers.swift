@@ -1,4 +1,15 @@
+import RaftConcurrency
+import Synchronization
+
 extension EngineDriver {
+  /// The header of a message to a peer.
+  @inline(__always)
+  mutating func contact(to id: NodeID) -> Contact {
+    var contact = self.engine.contactNow(to: id)
+    contact.group = self.core.group.load(ordering: .relaxed)
+    return contact
+  }
+
   /// The link to a member, created if it is new or has moved; `nil` if the node is no member.
   mutating func link(to id: NodeID) -> PeerLink? {
     self.closeOutdatedLinks()
@@ -74,7 +85,7 @@ extension EngineDriver {
       let end = entries.last?.last ?? last
       self.note(header.previous.nextIndex.distance(to: end.next), in: .replicationBatch)
     }
-    let contact = self.engine.contactNow(to: id)
+    let contact = self.contact(to: id)
     if entries.isEmpty || link.stream == nil {
       let append = PeerLink.Outgoing(
         contact: contact, header: header, through: last, sent: sent, role: role,
@@ -100,7 +111,7 @@ extension EngineDriver {
     guard let link = self.link(to: id) else { return }
     let sent = Sent(
       peer: id, session: header.session, message: message, at: self.now, promise: header.promise)
-    let contact = self.engine.contactNow(to: id)
+    let contact = self.contact(to: id)
     if let stream = link.stream {
       stream(
         AppendRequest(contact: contact, header: header, entries: []),
@@ -112,7 +123,7 @@ extension EngineDriver {
 
   mutating func requestVote(of id: NodeID, _ request: VoteRequest) {
     guard let link = self.link(to: id) else { return }
-    let contact = self.engine.contactNow(to: id)
+    let contact = self.contact(to: id)
     let core = self.core
     self.spawn {
       // Without an answer, the next election timeout asks again.
@@ -126,7 +137,7 @@ extension EngineDriver {
 
   mutating func requestPreVote(of id: NodeID, _ request: VoteRequest) {
     guard let link = self.link(to: id) else { return }
-    let contact = self.engine.contactNow(to: id)
+    let contact = self.contact(to: id)
     let core = self.core
     self.spawn {
       let response: VoteResponse
@@ -147,7 +158,7 @@ extension EngineDriver {
 
   mutating func sendTransfer(to id: NodeID, _ request: TransferRequest) {
     guard let link = self.link(to: id) else { return }
-    let contact = self.engine.contactNow(to: id)
+    let contact = self.contact(to: id)
     let core = self.core
     self.spawn {
       let response = try? await link.connection.transferLeadership(
@@ -162,13 +173,15 @@ extension EngineDriver {
       self.core.post(.input(.peerFailed(.unreachable, sent)))
       return
     }
-    let contact = self.engine.contactNow(to: id)
+    let contact = self.contact(to: id)
     let role = self.role(of: link)
     let core = self.core
     let isResponsive = self.engine.isResponsive(id)
     self.spawn {
       var frozen: FrozenSnapshot?
       do {
+        let permit = try await core.hosting?.host.permitToSendSnapshot(to: id)
+        defer { permit?.release() }
         guard let stored = try await core.snapshotStore.latest() else {
           throw StorageError(.missing, "there is no snapshot to send")
         }

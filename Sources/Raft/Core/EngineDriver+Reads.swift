@@ -56,7 +56,7 @@ extension EngineDriver {
   }
 
   private mutating func ask(_ question: WaitingReads.Question, over link: PeerLink) {
-    let contact = self.engine.contactNow(to: link.id)
+    let contact = self.contact(to: link.id)
     let core = self.core
     self.spawn {
       let result: Result<ReadBarrierResponse, TransportError>
@@ -86,7 +86,7 @@ extension EngineDriver {
       for read in question.reads { read.fail(error) }
       return
     case .success(.unconfirmed): unconfirmed = question.leadership.node
-    case .success(.notLeader), .failure: break
+    case .success(.notLeader), .failure: if self.isHosted { self.step(.woken) }
     }
     let pause = self.core.configuration.heartbeatInterval.nanoseconds
     self.reads.repeatLater(

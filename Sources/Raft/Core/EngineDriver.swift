@@ -77,14 +77,17 @@ struct EngineDriver {
   var batch = Mailbox.Batch()
   /// An empty array whose memory the writers of the next batch use.
   var spareWriters: [Writer] = []
-  private var instructions: [Instruction] = []
+  var instructions: [Instruction] = []
   private var tickets: UInt64 = 0
   /// Tasks that the core's task starts after the turn.
   private var tasks: [@Sendable () async -> Void] = []
   /// How many writers got a response from the machine in this turn, or will soon.
   var answeredCount = 0
   /// The moment for which the last timer was set.
-  private var alarm: Instant
+  var alarm: Instant
+  let isHosted: Bool
+  /// The version of the host's present servers that the engine knows.
+  var presenceVersion: UInt64 = 0
   var now: Instant
   /// When the clock was last read: at the start of the turn, or after the core applied entries.
   var clockRead: Instant
@@ -109,6 +112,8 @@ struct EngineDriver {
     self.clocks = ClockLedger(of: core.id)
     var configuration = core.configuration.engine
     configuration.machineVersion = core.machineVersion
+    self.isHosted = core.hosting != nil
+    configuration.allowsSilence = self.isHosted
     self.engine = Engine(
       id: core.id, configuration: configuration, recovered: recovery.engine,
       seed: core.seed, at: self.now)
@@ -118,13 +123,14 @@ struct EngineDriver {
       bytesMax: core.configuration.tailBytesMax)
     self.recorder = try FlightRecorder.start(
       for: core, self.engine, recovery.incarnation, at: self.now, time)
-    let mapping = self.recorder?.mapping
+    let mapping = self.recorder?.mapping ?? core.hosting?.host.flight
     core.flight.withLock { $0 = mapping }
   }
 
   /// The first turn: it has no events, but time may have passed.
   mutating func begin() {
     if let pause = self.pause { self.note(pause) }
+    if self.isHosted { self.notePresence() }
     self.step(.elapsed)
     self.execute()
     self.settle()
@@ -191,24 +197,8 @@ struct EngineDriver {
     for link in self.links { link.close() }
   }
 
-  /// Sets the deadline of the ticker, and a timer if the deadline is shorter than the tick
-  /// interval.
-  private mutating func setDeadline() {
-    let deadline = min(self.engine.deadlineNow(), self.reads.deadline)
-    self.core.setDeadline(deadline)
-    guard deadline < self.now.advanced(byNanoseconds: self.core.tickInterval),
-      deadline < self.alarm || self.alarm <= self.now
-    else { return }
-    self.alarm = deadline
-    let core = self.core
-    self.spawn {
-      await core.sleep(until: deadline)
-      core.post(.input(.elapsed))
-    }
-  }
-
   /// Bytes of writes that are not both applied and durable, and of notices that wait.
-  private mutating func pendingBytes(of core: RaftCore) -> Int {
+  mutating func pendingBytes(of core: RaftCore) -> Int {
     max(self.tail.unappliedBytes + core.worker.backlogBytes, self.unflushed.byteCount)
       + core.notices.byteCount
   }
@@ -218,6 +208,7 @@ struct EngineDriver {
     if core.instruments.hasChanged(since: self.planVersion) { self.planMeasuring() }
     if self.isMeasuring { self.noteTurn(events: self.batch.events.count) }
     if self.notesShortage(of: core) { self.execute() }
+    if self.isHosted { self.notePresence() }
     // Reversed, so that each event is moved out from the end and not copied.
     self.batch.events.reverseByMoving()
     while let event = self.batch.events.popLast() {
@@ -268,7 +259,7 @@ struct EngineDriver {
   /// Whether a step needs more than the engine and the recorder.
   private var isObserved: Bool {
     self.isMeasuring || self.observer != nil || self.core.configuration.invariantChecks.areOn
-      || self.core.events.isWatched
+      || self.core.events.isWatched || self.isHosted
   }
 
   private mutating func stepObserved(_ input: Input) {
@@ -282,6 +273,7 @@ struct EngineDriver {
     } else {
       self.engine.take(input, at: self.now)
     }
+    if self.isHosted { self.core.hosting?.record(input, &self.engine, at: self.now) }
     if self.isMeasuring { self.measure(after: input) }
     self.recorder?.end(&self.engine)
     guard let evidence else { return }

@@ -10,7 +10,7 @@ struct LogTail {
   }
 
   private var items = Deque<Item>()
-  private var bytes = 0
+  private(set) var bytes = 0
   private let bytesMax: Int
   /// The last search, and its result unless that is empty: a leader sends the same entries to each
   /// of its followers.
@@ -187,6 +187,12 @@ struct LogTail {
     {
       self.releaseFirst()
     }
+  }
+
+  /// Removes all entries that the machine has.
+  mutating func shrink() {
+    while !self.items.isEmpty, self.items[0].slice.last < self.unapplied { self.releaseFirst() }
+    if self.items.isEmpty { self.items = Deque() }
   }
 
   private mutating func releaseFirst() {

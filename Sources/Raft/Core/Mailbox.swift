@@ -70,6 +70,8 @@ final class Mailbox: Sendable {
     var isServing = false
     /// Why the mailbox is closed; set once.
     var closed: NodeFailure?
+    /// The memory that the node shares with the others of its host.
+    var budget: Budget?
 
     /// Whether there is something that the core would take now.
     var hasNews: Bool {
@@ -221,6 +223,12 @@ final class Mailbox: Sendable {
     return writes
   }
 
+  /// Limits the writes by the memory of a host.
+  func share(_ budget: Budget) { self.state.withLock { $0.budget = budget } }
+
+  /// Frees the memory of the open batch if it is empty.
+  func shrink() { self.state.withLock { if $0.batch.isEmpty { $0.batch = Batch() } } }
+
   /// Notes the terms of a newly committed membership.
   func adopt(_ terms: Membership.Terms) {
     self.state.withLock { state in
@@ -251,9 +259,9 @@ final class Mailbox: Sendable {
   /// How many more bytes of writes are accepted.
   private func room(_ state: inout State) throws(WriteError) -> Int {
     if let closed = state.closed { throw .stopped(closed) }
+    let limit = min(self.pendingBytesMax, state.budget?.free ?? .max)
     let room =
-      min(self.pendingBytesMax - state.pendingBytes, Int(UInt32.max))
-      - state.batch.writes.memoryByteCount
+      min(limit - state.pendingBytes, Int(UInt32.max)) - state.batch.writes.memoryByteCount
     guard room > 0 else { throw .overloaded }
     return room
   }

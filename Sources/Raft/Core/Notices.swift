@@ -1,3 +1,4 @@
+import RaftConcurrency
 import Synchronization
 
 /// Calls the responders of submitted commands, in order, in a task of its own, so that the
@@ -6,6 +7,9 @@ import Synchronization
 final class Notices: Sendable {
   private let queue = JobQueue<@Sendable () -> Void>()
   private let count = Atomic<Int>(0)
+  /// The task, from the first notice on.
+  private let messenger = Guarded<Task<Void, Never>?>(nil)
+  private let hasMessenger = Atomic(false)
 
   @usableFromInline
   init() {}
@@ -17,13 +21,17 @@ final class Notices: Sendable {
   @usableFromInline
   func add(_ notice: @escaping @Sendable () -> Void) {
     self.count.wrappingAdd(1, ordering: .relaxed)
+    if !self.hasMessenger.load(ordering: .relaxed) {
+      self.messenger.withLock { $0 = $0 ?? Task.detached { await self.deliver() } }
+      self.hasMessenger.store(true, ordering: .relaxed)
+    }
     if self.queue.add(notice) { return }
     self.count.wrappingSubtract(1, ordering: .relaxed)
     notice()
   }
 
   /// Calls the notices until the queue is closed and empty.
-  func deliver() async {
+  private func deliver() async {
     while let notice = await self.queue.next() {
       notice()
       self.count.wrappingSubtract(1, ordering: .relaxed)
@@ -31,7 +39,11 @@ final class Notices: Sendable {
   }
 
   /// Closes the queue; later notices are called by the thread that adds them.
-  func close() {
+  ///
+  /// - Returns: The task that calls the earlier ones.
+  @discardableResult
+  func close() -> Task<Void, Never>? {
     self.queue.close()
+    return self.messenger.withLock { $0 }
   }
 }

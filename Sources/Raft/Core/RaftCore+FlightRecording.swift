@@ -6,7 +6,7 @@ extension RaftCore {
   func flightRecording() throws(FlightRecorderError) -> [UInt8] {
     guard self.configuration.flightRecords > 0 else { throw .switchedOff }
     guard let mapping = self.flight.withLock({ $0 }) else { throw .notStarted }
-    return mapping.bytes()
+    return mapping.bytes(of: self.hosting?.group ?? 0)
   }
 
   /// Writes the recording to a file, which gets its name only when it is complete.

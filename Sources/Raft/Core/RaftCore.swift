@@ -32,6 +32,10 @@ final class RaftCore: Sendable {
   let worker: MachineWorker
   let notices: Notices
   let extensions = Extensions()
+  /// The group that the node's messages name.
+  let group = Atomic<UInt64>(0)
+  /// The node's part in a host; `nil` for a node on its own.
+  var hosting: HostedNode? { self.worker.hosting }
   /// The description of each server in the newest call of `addVoter`.
   let joining = Guarded<[NodeID: Member]>([:])
   /// `nil` before the stores are read.
@@ -180,6 +184,12 @@ final class RaftCore: Sendable {
   /// Runs the node until it stops, and returns the reason; the core runs on this executor if there
   /// is one.
   func run(on executor: (any TaskExecutor)? = nil) async -> NodeFailure {
+    guard let tasks = await self.launch(on: executor) else { return await self.ended.wait() }
+    return await self.join(tasks)
+  }
+
+  /// Reads the stores and starts the node's tasks; `nil` if the node was stopped before.
+  func launch(on executor: (any TaskExecutor)?) async -> [Task<Void, Never>]? {
     let before = self.life.withLock { life in
       defer { if life == .made { life = .run } }
       return life
@@ -187,31 +197,23 @@ final class RaftCore: Sendable {
     guard before == .made else {
       precondition(
         before == .stopped, "node \(self.id) is running or has run before: create a new one")
-      return await self.ended.wait()
+      return nil
     }
     // Timers of the executor follow the system's clock; another clock has to do the waiting itself.
     if self.clock is SystemClock { self.timer.withLock { $0 = executor as? any TimingExecutor } }
-    let messenger = Task { await self.notices.deliver() }
-    let failure = await self.runToEnd(on: executor)
-    self.notices.close()
-    if !(await self.hasJoined([messenger])) { messenger.cancel() }
-    return failure
-  }
-
-  private func runToEnd(on executor: (any TaskExecutor)?) async -> NodeFailure {
     let start: (Recovery, MachineWorker.Position)
     do throws(NodeFailure) {
       start = try await self.completeUnsafeRecovery(self.recover())
     } catch {
-      return await self.refuseToRun(error)
+      return self.refuseToRun(error)
     }
     let (recovery, position) = start
     self.identity.withLock { $0 = NodeIdentity(of: self.id, recovery) }
-    let opened: EngineDriver
+    let runner: TurnRunner
     do throws(StorageError) {
-      opened = try EngineDriver(self, recovery)
+      runner = TurnRunner(try EngineDriver(self, recovery))
     } catch {
-      return await self.refuseToRun(.storage(error))
+      return self.refuseToRun(.storage(error))
     }
     // A task without an executor preference is cheaper than one whose preference is `nil`.
     let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in
@@ -225,34 +227,39 @@ final class RaftCore: Sendable {
         Task { await work() }
       }
     let driver =
-      executor.map { executor in Task(executorPreference: executor) { await self.run(opened) } }
-      ?? Task { await self.run(opened) }
+      executor.map { executor in Task(executorPreference: executor) { await self.run(runner) } }
+      ?? Task { await self.run(runner) }
+    return [driver, machine]
+  }
+
+  /// Waits until the node stops, then for its tasks, and closes the log store.
+  func join(_ tasks: [Task<Void, Never>]) async -> NodeFailure {
     let failure = await self.ended.wait()
-    if await self.hasJoined([driver, machine]) {
+    if await self.hasJoined(tasks) {
       self.flight.withLock { $0 }?.release()
     } else {
-      driver.cancel()
-      machine.cancel()
+      for task in tasks { task.cancel() }
       self.worker.abandon()
     }
     await self.logStore.close()
+    if let messenger = self.notices.close(), !(await self.hasJoined([messenger])) {
+      messenger.cancel()
+    }
     return failure
   }
 
   /// Ends a node whose stores or flight recording cannot be used.
-  private func refuseToRun(_ failure: NodeFailure) async -> NodeFailure {
+  private func refuseToRun(_ failure: NodeFailure) -> [Task<Void, Never>] {
     self.finish(failure)
     self.worker.abandon()
     self.worker.durability?.store.close()
-    await self.logStore.close()
-    return failure
+    return []
   }
 
   /// Runs the core's own task, and those of the links to peers.
-  private func run(_ opened: EngineDriver) async {
+  private func run(_ runner: TurnRunner) async {
     await withDiscardingTaskGroup { group in
-      group.addTask { await self.tick() }
-      let runner = TurnRunner(opened)
+      if self.hosting == nil { group.addTask { await self.tick() } }
       let failure = await runner.run(in: &group)
       runner.withDriver { self.finish(failure, &$0) }
       group.cancelAll()
@@ -322,6 +329,7 @@ final class RaftCore: Sendable {
     self.instruments.end()
     self.events.end(metrics, failure, at: self.timestamp(of: self.clock.now()))
     self.ended.keep(failure)
+    self.hosting?.nodeStopped()
   }
 
   /// Sends the core `.elapsed` when its deadline has passed.

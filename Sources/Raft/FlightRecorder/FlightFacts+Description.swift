@@ -20,8 +20,9 @@ extension FlightFacts: CustomStringConvertible {
         + (self.flag(2) ? " within \(self.words[2]) ns" : "") + ", request \(self.words[0])"
     case .transferAnswered: "from n\(self.peer), \(self.takeover)"
     case .electionRequested, .campaignRequested, .heartbeatRequested, .barrierProposed,
-      .snapshotRequested, .snapshotBuildFailed, .applyingPaused, .envelopesWanted, .elapsed:
+      .snapshotRequested, .snapshotBuildFailed, .applyingPaused, .envelopesWanted, .woken, .elapsed:
       ""
+    case .presenceChanged: "\(self.words[0]) servers"
     case .purgeRequested: "through \(self.words[0])"
     case .versionWanted, .supportLearned: "version \(self.words[0])\(self.flag() ? ", paused" : "")"
     case .shortageChanged: self.flag() ? "nearly full" : "there is space"

@@ -117,6 +117,10 @@ extension FlightFacts {
     case .shortageChanged(let isShort):
       self.init(.shortageChanged)
       self.setFlag(isShort)
+    case .presenceChanged(let servers):
+      self.init(.presenceChanged)
+      self.words[0] = UInt64(servers.count)
+    case .woken: self.init(.woken)
     case .elapsed: self.init(.elapsed)
     }
   }

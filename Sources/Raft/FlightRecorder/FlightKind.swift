@@ -42,4 +42,6 @@ package enum FlightKind: UInt8, Hashable, Sendable, CaseIterable {
   case supportLearned = 39
   case applyingPaused = 40
   case envelopesWanted = 41
+  case presenceChanged = 42
+  case woken = 43
 }

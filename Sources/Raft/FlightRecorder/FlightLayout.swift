@@ -43,6 +43,8 @@ package enum FlightLayout {
     static let moment = 1
     /// The kind, and above it the flags.
     static let kind = 2
+    /// In the same word, the group is above this bit.
+    static let groupShift: UInt64 = 24
     static let peer = 3
     static let facts = 4
     static let toldCheck = 10

@@ -7,7 +7,7 @@ extension FlightRecorder {
     _ time: Timestamp
   ) throws(StorageError) -> FlightRecorder? {
     let capacity = core.configuration.flightRecords
-    guard capacity > 0 else { return nil }
+    guard capacity > 0, core.hosting == nil else { return nil }
     let opened: FlightFile.Opened
     if let path = core.configuration.flightRecording {
       opened = try FlightFile.open(path, capacity: capacity, node: core.id)
@@ -24,9 +24,9 @@ extension FlightRecorder {
 }
 
 extension FlightMapping {
-  /// The current recording, oldest record first, without a step that has not ended and without
+  /// A group's recording, oldest record first, without a step that has not ended and without
   /// records that are replaced meanwhile.
-  func bytes() -> [UInt8] {
+  func bytes(of group: UInt64 = 0) -> [UInt8] {
     var slots: [(sequence: UInt64, slot: Int)] = []
     for slot in 0..<self.capacity {
       let sequence = self.word(at: self.place(ofSlot: slot))
@@ -40,6 +40,7 @@ extension FlightMapping {
       let words = self.words(
         from: self.place(ofSlot: slot), count: FlightLayout.recordWords)
       guard words[FlightLayout.Record.sequence] == sequence,
+        words[FlightLayout.Record.kind] >> FlightLayout.Record.groupShift == group,
         let record = FlightRecord(words[...]),
         record.state != nil || sequence != slots.last?.sequence
       else { continue }

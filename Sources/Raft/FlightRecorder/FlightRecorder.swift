@@ -38,6 +38,21 @@ struct FlightRecorder {
     self.end(&engine)
   }
 
+  /// Begins the recording that the nodes of a host share.
+  init(_ mapping: FlightMapping, header: FlightHeader) {
+    (self.mapping, self.capacity) = (mapping, mapping.capacity)
+    self.records = mapping.words + mapping.place(ofSlot: 0)
+    (self.sequence, self.slot, self.isClusterKnown) = (0, 0, true)
+    header.write(to: mapping)
+  }
+
+  /// Records a whole step of a group.
+  mutating func record(_ input: Input, _ engine: inout Engine, of group: UInt64, at moment: Instant)
+  {
+    self.begin(FlightFacts(of: input), of: group, at: moment)
+    self.end(&engine)
+  }
+
   /// The first word of the current record.
   @inline(__always)
   private var record: UnsafeMutablePointer<Atomic<UInt64>> {
@@ -49,12 +64,12 @@ struct FlightRecorder {
     self.begin(FlightFacts(of: input), at: moment)
   }
 
-  private mutating func begin(_ facts: FlightFacts, at moment: Instant) {
+  private mutating func begin(_ facts: FlightFacts, of group: UInt64 = 0, at moment: Instant) {
     self.sequence += 1
     var half = Half(self.record, salt: FlightLayout.toldSalt)
     half.add(self.sequence)
     half.add(UInt64(bitPattern: moment.nanoseconds))
-    half.add(facts.head)
+    half.add(facts.head | group << FlightLayout.Record.groupShift)
     half.add(facts.peer)
     for number in 0..<FlightFacts.wordCount { half.add(facts.words[number]) }
     half.seal()

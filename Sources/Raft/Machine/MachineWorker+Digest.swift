@@ -58,9 +58,12 @@ extension MachineWorker {
     in group: inout DiscardingTaskGroup, _ report: @escaping @Sendable (Event) -> Void
   ) {
     guard let comparison = self.comparison else { return }
-    group.addTask(executorPreference: self.backgroundThread(named: "raft-digest")) {
-      await comparison.run { report(.digested($0)) }
+    let thread = self.backgroundThread(named: "raft-digest")
+    // A silent group sends no responses that could carry the digest of an idle log.
+    guard self.hosting == nil else {
+      return comparison.runOnDemand(on: thread) { report(.digested($0)) }
     }
+    group.addTask(executorPreference: thread) { await comparison.run { report(.digested($0)) } }
     group.addTask {
       repeat {
         await self.clock.sleep(for: .milliseconds(1100))

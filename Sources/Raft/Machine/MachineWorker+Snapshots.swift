@@ -69,6 +69,8 @@ extension MachineWorker {
     let stateSize = self.durability?.store.byteCount ?? 0
     group.addTask(executorPreference: self.backgroundThread(named: "raft-freeze")) {
       do {
+        let permit = try await self.hosting?.host.snapshotBuilds.take()
+        defer { permit?.release() }
         let meta = try await frozen.store(in: self.snapshotStore).meta
         self.noteStored(meta, stateSize: stateSize, report)
         report(.input(.snapshotBuilt(meta)))
@@ -100,7 +102,9 @@ extension MachineWorker {
   /// Simulators control all tasks, so they get none. If no thread can be created, the task runs in
   /// the global pool.
   func backgroundThread(named name: String, isUrgent: Bool = false) -> BackgroundThread? {
-    self.clock is SystemClock ? try? BackgroundThread(named: name, isUrgent: isUrgent) : nil
+    guard self.clock is SystemClock else { return nil }
+    if let hosting { return hosting.host.thread(named: name, isUrgent: isUrgent) }
+    return try? BackgroundThread(named: name, isUrgent: isUrgent)
   }
 }
 

@@ -66,6 +66,8 @@ final class MachineWorker: Sendable {
   let initialStates = InitialStates()
   /// Takes the digests of a `Codable` machine that has none; set before the node runs.
   @exclusivity(unchecked) nonisolated(unsafe) var comparison: StateComparison?
+  /// Set before the node runs.
+  @exclusivity(unchecked) nonisolated(unsafe) var hosting: HostedNode?
   /// Used by the worker from taking a job until it asks for the next, and by guests between
   /// ``JobQueue/enter()`` and ``JobQueue/leave()``: never by both.
   @exclusivity(unchecked) nonisolated(unsafe) var standing = Standing(

@@ -20,12 +20,21 @@ final class StateComparison: Sendable {
     var idle: (index: LogIndex, since: Instant)?
     /// Whether objects were found in the encoded state.
     var encodesObjects = false
+    /// Set if each copy is hashed in a task of its own.
+    var demand: Demand?
+  }
+
+  private struct Demand {
+    let thread: BackgroundThread?
+    let report: @Sendable (StateDigest) -> Void
   }
 
   /// How much longer than a digest the rest after it takes, which bounds its share of a core.
   static let restFactor: Int64 = 100
   /// The shortest period, about a second, as a power of two in nanoseconds.
   static let periodShiftMin = 30
+  /// The same on a host, about a minute, since its groups share one thread for digests.
+  private static let hostedPeriodShiftMin = 36
   /// How many values are hashed at most while commands wait.
   static let inlineWorkMax = 1 << 15
   /// The most that one value is taken to cost, in nanoseconds; more is a delay of the thread.
@@ -100,8 +109,22 @@ final class StateComparison: Sendable {
       let hasher = StateHasher(readsObjects: true, workMax: Self.inlineWorkMax)
       return self.digest(of: capture, at: index, with: hasher)
     }
-    self.copies.add((index, capture))
+    guard let demand = state.demand else {
+      self.copies.add((index, capture))
+      return nil
+    }
+    Task.detached(executorPreference: demand.thread) {
+      let hasher = StateHasher(readsObjects: false)
+      self.digest(of: capture, at: index, with: hasher).map(demand.report)
+    }
     return nil
+  }
+
+  /// Hashes copies until ``close()``, without a task that waits for them.
+  func runOnDemand(on thread: BackgroundThread?, report: @escaping @Sendable (StateDigest) -> Void)
+  {
+    self.state.withLock { $0.demand = Demand(thread: thread, report: report) }
+    self.periodShift.store(Self.hostedPeriodShiftMin, ordering: .relaxed)
   }
 
   /// Hashes copies until ``close()``.
@@ -112,7 +135,10 @@ final class StateComparison: Sendable {
     }
   }
 
-  func close() { self.copies.close() }
+  func close() {
+    self.copies.close()
+    self.state.withLock { $0.demand = nil }
+  }
 
   /// Computes a digest, and begins the rest after it; `nil` if the state cannot be hashed.
   private func digest(of capture: StateCapture, at index: LogIndex, with hasher: StateHasher)
@@ -122,8 +148,10 @@ final class StateComparison: Sendable {
     let hash = try? capture.hash(with: hasher)
     let end = self.clock.now()
     let cost = max(0, min(start.nanoseconds(to: end), Int64(hasher.work) * Self.valueCostMax))
-    self.periodShift.store(Self.periodShift(afterNanoseconds: cost), ordering: .relaxed)
     self.state.withLock { state in
+      let least = state.demand == nil ? 0 : Self.hostedPeriodShiftMin
+      let shift = max(least, Self.periodShift(afterNanoseconds: cost))
+      self.periodShift.store(shift, ordering: .relaxed)
       state.restEnd = end.advanced(byNanoseconds: cost * Self.restFactor)
       if hasher.interruption == .object { (state.encodesObjects, state.taken) = (true, nil) }
     }

@@ -11,17 +11,18 @@ package final class IncomingSnapshots: Sendable {
 
   /// How many snapshots are received at once.
   ///
-  /// The node installs one at a time and refuses the others.
-  private static let countMax = 4
+  /// A node installs one at a time and refuses the others.
+  private let countMax: Int
 
   private let install: @Sendable (SnapshotRequest) async throws(RequestError) -> SnapshotResponse
   private let snapshots = Guarded<[Key: IncomingSnapshot]>([:])
 
   /// Hands each snapshot to `install` while it arrives.
   package init(
+    countMax: Int = 4,
     install: @escaping @Sendable (SnapshotRequest) async throws(RequestError) -> SnapshotResponse
   ) {
-    self.install = install
+    (self.countMax, self.install) = (countMax, install)
   }
 
   /// Accepts a piece; returns the answer for the sender.
@@ -56,7 +57,7 @@ package final class IncomingSnapshots: Sendable {
       if let known = snapshots[key], piece.offset > 0 || !known.isOver { return (known, false) }
       guard piece.offset == 0 else { return (nil, false) }
       snapshots = snapshots.filter { !$0.value.isOver }
-      guard snapshots.count < Self.countMax else { throw .busy }
+      guard snapshots.count < self.countMax else { throw .busy }
       let incoming = IncomingSnapshot(piece.snapshot)
       snapshots[key] = incoming
       return (incoming, true)

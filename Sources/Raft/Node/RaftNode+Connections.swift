@@ -1,4 +1,9 @@
+import Synchronization
+
 extension RaftNode {
+  /// Sets the group that the node's messages name.
+  package func setGroup(_ group: UInt64) { self.core.group.store(group, ordering: .relaxed) }
+
   /// Tells the node that a connection from this peer ended although this side did not close it; for
   /// transports.
   ///

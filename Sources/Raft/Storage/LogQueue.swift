@@ -152,7 +152,8 @@ package struct LogQueue: Sendable {
     return self.take().completion
   }
 
-  private mutating func take() -> LogBatch {
+  /// Takes all waiting writes and commit marks, for a store that decides itself when to wake.
+  package mutating func take() -> LogBatch {
     self.isIdle = true
     self.takenEnd = self.cache.last.nextIndex
     return exchange(&self.batch, with: LogBatch())

@@ -5,7 +5,7 @@ import RaftConcurrency
 package struct ClusterSeed: Sendable {
   /// Equal for equal states.
   let checksum: UInt64
-  let bootstrap: @Sendable ([Member]) async throws -> Void
+  package let bootstrap: @Sendable ([Member]) async throws -> Void
 
   /// Creates a seed, whose function makes this node the first server of a cluster of these voters.
   package init(checksum: UInt64, bootstrap: @escaping @Sendable ([Member]) async throws -> Void) {

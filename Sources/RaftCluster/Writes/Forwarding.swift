@@ -14,8 +14,18 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private let outbox: Outbox
   private let applier: EnvelopeApplier
   private let ledger = Guarded(BatchLedger())
+  /// Has an element whenever there may be something to send; `nil` on a host.
+  private let wakeups: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation)?
+
+  /// Leads the outbox of a group back to its sender.
+  private final class Sender: @unchecked Sendable {
+    /// Set once, before the first write.
+    weak var forwarding: Forwarding?
+  }
 
   /// Creates it before the node runs; the seed must differ between all servers and starts.
+  ///
+  /// On a host it needs no ``run()``, and so no tasks while it is idle.
   package init(
     _ node: RaftNode<Machine>, caller: any ServiceCaller,
     seed: UInt64 = .random(in: .min ... .max), keyLifetime: Duration = .seconds(600),
@@ -23,12 +33,29 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   ) {
     (self.node, self.caller) = (node, caller)
     self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
+    let (host, sender) = (node.hosting?.host, Sender())
+    self.wakeups = host == nil ? AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1)) : nil
     self.outbox = Outbox(
-      origin: seed, clock: node.clock, bytesMax: node.configuration.pendingBytesMax)
+      origin: seed, clock: node.clock, bytesMax: node.configuration.pendingBytesMax, host: host
+    ) { [continuation = self.wakeups?.continuation] in
+      continuation?.yield()
+      guard let forwarding = sender.forwarding else { return }
+      forwarding.takeJobs { job in Task.detached(executorPreference: host?.executor) { await job() }
+      }
+    }
     self.applier = EnvelopeApplier(self.outbox)
     node.handleEnvelopes(with: self.applier)
     if isStateInMemory { self.outbox.allowState() }
-    if node.configuration.role == .witness { self.outbox.close("a witness takes no writes") }
+    if node.configuration.role == .witness { self.close("a witness takes no writes") }
+    guard let hosting = node.hosting else { return }
+    sender.forwarding = self
+    hosting.observe { [outbox] vote, pause in
+      if let pause {
+        outbox.close("\(pause)")
+      } else {
+        outbox.follow(vote.isCommitted ? vote.leader : nil)
+      }
+    }
   }
 
   /// Whether no write waits.
@@ -38,10 +65,16 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package func beginShutdown() { self.outbox.reject("this server is shutting down") }
 
   /// Fails all present and future writes.
-  package func close() { self.outbox.close("this server has stopped") }
+  package func close() { self.close("this server has stopped") }
+
+  private func close(_ reason: String) {
+    self.outbox.close(reason)
+    self.wakeups?.continuation.finish()
+  }
 
   /// Sends writes until the node stops or the task is cancelled.
   package func run() async {
+    guard let wakeups = self.wakeups?.stream else { return }
     await withDiscardingTaskGroup { group in
       group.addTask {
         for await vote in self.node.watch(\.vote) {
@@ -50,18 +83,21 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         self.close()
       }
       group.addTask {
-        for await case let pause? in self.node.watch(\.pause) { self.outbox.close("\(pause)") }
+        for await case let pause? in self.node.watch(\.pause) { self.close("\(pause)") }
       }
-      for await _ in self.outbox.wakeups {
-        while let (batch, serials) = self.outbox.nextBatch() {
-          group.addTask {
-            self.outbox.settle(batch.number, serials, rejection: await self.send(batch, serials))
-          }
-        }
-        if let due = self.outbox.takeAlarm() { group.addTask { await self.outbox.ring(at: due) } }
-      }
+      for await _ in wakeups { self.takeJobs { job in group.addTask { await job() } } }
       group.cancelAll()
     }
+  }
+
+  /// Passes on the sending of all batches that are due, and the wait for the next one.
+  private func takeJobs(_ start: (@escaping @Sendable () async -> Void) -> Void) {
+    while let (batch, serials) = self.outbox.nextBatch() {
+      start {
+        self.outbox.settle(batch.number, serials, rejection: await self.send(batch, serials))
+      }
+    }
+    if let due = self.outbox.takeAlarm() { start { await self.outbox.ring(at: due) } }
   }
 
   // MARK: Writers
@@ -211,6 +247,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         }
       }
       isFirst = false
+      self.node.hosting?.wake()
       await self.node.clock.sleep(for: Outbox.tick)
     } while !Task.isCancelled && self.outbox.shouldResend(batch.number, serials, after: obstacle)
     return nil

@@ -60,6 +60,8 @@ final class Outbox: Sendable {
     var earliest = Instant(nanoseconds: .max)
     var allowsState = false
     var closed: String?
+    /// The memory of the host, in which ``bytes`` count.
+    var budget: Budget?
 
     var bytesInFlight: Int { self.inFlight.reduce(0) { $0 + $1.bytes } }
 
@@ -81,6 +83,7 @@ final class Outbox: Sendable {
       guard let write = self.writes.removeValue(forKey: serial) else { return }
       if write.batch == nil { self.queue[serial] = nil }
       self.bytes -= write.bytes.count
+      self.budget?.add(-write.bytes.count)
       write.writer.resume(returning: outcome)
     }
 
@@ -112,17 +115,21 @@ final class Outbox: Sendable {
   private static let batchBytesMax = 1 << 18
 
   let origin: UInt64
-  /// Has an element whenever ``nextBatch()`` may have one.
-  let wakeups: AsyncStream<Void>
-  private let waker: AsyncStream<Void>.Continuation
+  /// Called, outside of the lock, whenever ``nextBatch()`` may have one.
+  private let wake: @Sendable () -> Void
+  private let host: NodeHost?
   private let clock: any NodeClock
   private let bytesMax: Int
   private let serials = Atomic<UInt64>(0)
   private let state = Guarded(State())
 
-  init(origin: UInt64, clock: any NodeClock, bytesMax: Int) {
+  init(
+    origin: UInt64, clock: any NodeClock, bytesMax: Int, host: NodeHost? = nil,
+    wake: @escaping @Sendable () -> Void
+  ) {
     (self.origin, self.clock, self.bytesMax) = (origin, clock, bytesMax)
-    (self.wakeups, self.waker) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    (self.host, self.wake) = (host, wake)
+    self.state.withLock { $0.budget = host?.memory }
   }
 
   var isEmpty: Bool { self.state.withLock { $0.writes.isEmpty } }
@@ -163,18 +170,27 @@ final class Outbox: Sendable {
     let (isFirst, wasTicking) = try self.state.withLock { state throws(ClusterError) in
       if let reason = state.closed { throw ClusterError(.unavailable, reason) }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
-      guard state.writes.count < Self.writesMax, write.bytes.count <= self.bytesMax - state.bytes
+      let bytesMax = min(self.bytesMax, state.budget?.free ?? .max)
+      guard state.writes.count < Self.writesMax, write.bytes.count <= bytesMax - state.bytes
       else { throw ClusterError(WriteError.overloaded) }
       state.writes[serial] = write
       let neededSender = state.needsSender
       state.queue[serial] = ()
       state.bytes += write.bytes.count
+      state.budget?.add(write.bytes.count)
       state.earliest = min(state.earliest, write.deadline)
       return (!neededSender && state.needsSender, exchange(&state.isTicking, with: true))
     }
-    if isFirst { self.waker.yield() }
-    guard !wasTicking else { return }
-    Task { repeat { await self.clock.sleep(for: Self.tick) } while self.expire() }
+    if isFirst { self.wake() }
+    if !wasTicking { self.startTicking() }
+  }
+
+  private func startTicking() {
+    guard let host else {
+      Task { repeat { await self.clock.sleep(for: Self.tick) } while self.expire() }
+      return
+    }
+    host.run(after: Self.tick.nanoseconds) { if self.expire() { self.startTicking() } }
   }
 
   /// Ends a pause, and the writes that are overdue; returns whether any are left.
@@ -206,12 +222,11 @@ final class Outbox: Sendable {
       state.closed = state.closed ?? reason
       for (serial, _) in state.writes { state.giveUp(serial, reason) }
     }
-    self.waker.finish()
   }
 
   private func update<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
     let (value, hasQueued) = self.state.withLock { (body(&$0), $0.needsSender) }
-    if hasQueued { self.waker.yield() }
+    if hasQueued { self.wake() }
     return value
   }
 
@@ -220,6 +235,7 @@ final class Outbox: Sendable {
   /// Sends further batches to this leadership.
   func follow(_ leadership: LeaderID?) {
     self.update { state in
+      guard self.host == nil || state.leadership != leadership else { return }
       (state.leadership, state.inFlight, state.path) = (leadership, [], PeerPath())
       (state.obstacle, state.isBackingOff) = (nil, false)
     }

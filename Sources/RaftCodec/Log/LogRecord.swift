@@ -20,6 +20,8 @@ public enum LogRecord: Hashable, Sendable {
   case cluster(ClusterID)
   /// The segment is complete; this is its index.
   case index(SegmentIndex)
+  /// In a shared log: the group has this state from now on; `nil` if it is removed.
+  case replica(ReplicaState?)
 
   /// The numbers of the kinds in the format.
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
@@ -41,6 +43,8 @@ public enum LogRecord: Hashable, Sendable {
     case cluster = 8
     /// See ``LogRecord/index(_:)``.
     case index = 9
+    /// See ``LogRecord/replica(_:)``.
+    case replica = 10
   }
 
   /// The kind of the record.
@@ -55,6 +59,7 @@ public enum LogRecord: Hashable, Sendable {
     case .seal: .seal
     case .cluster: .cluster
     case .index: .index
+    case .replica: .replica
     }
   }
 }
@@ -74,6 +79,7 @@ extension ByteWriter {
     case .seal: break
     case .cluster(let cluster): self.write(cluster)
     case .index(let index): self.write(index)
+    case .replica(let state): self.write(state)
     }
   }
 }
@@ -94,6 +100,7 @@ extension ByteReader {
     case .seal: record = .seal
     case .cluster: record = .cluster(try self.readClusterID())
     case .index: record = .index(try self.readSegmentIndex())
+    case .replica: record = .replica(try self.readReplicaState())
     }
     try self.expectEnd(of: "a record's body")
     return record

@@ -80,6 +80,16 @@ public struct SegmentScanner: Sendable {
     if let end = self.window.fill(bytes) { self.length = end }
   }
 
+  /// Continues after a record whose body is corrupt; `false` unless this is its intact header.
+  public mutating func skip(_ header: RecordHeader) -> Bool {
+    guard header.offset == self.position.offset,
+      header.end.offset <= min(self.length, self.sealedEnd?.offset ?? .max), self.follows(header)
+    else { return false }
+    (self.position, self.phase) = (header.end, .records)
+    self.boundaries.append(header.end)
+    return true
+  }
+
   /// Reads one record, or changes the phase and returns `nil`.
   private mutating func nextRecord() -> Step? {
     let offset = self.position.offset

@@ -37,6 +37,10 @@ public enum WireMessage: Hashable, Sendable {
   case forward(ForwardRequest)
   /// The response to a forwarded command.
   case forwardReply(ForwardReply)
+  /// A service call between hosts, with its name and body.
+  case call(String, [UInt8])
+  /// The body of the response to a service call.
+  case callReply([UInt8])
 
   /// The numbers of the kinds in the format; 80 and 81 are reserved.
   @nonexhaustive
@@ -75,6 +79,10 @@ public enum WireMessage: Hashable, Sendable {
     case forward = 96
     /// See ``WireMessage/forwardReply(_:)``.
     case forwardReply = 97
+    /// See ``WireMessage/call(_:_:)``.
+    case call = 98
+    /// See ``WireMessage/callReply(_:)``.
+    case callReply = 99
     /// A ``WireMessage/appendReply(_:)`` with the member's status.
     case appendReplyWithStatus = 19
   }

@@ -22,6 +22,8 @@ extension WireMessage {
     case .snapshotReply: .snapshotReply
     case .forward: .forward
     case .forwardReply: .forwardReply
+    case .call: .call
+    case .callReply: .callReply
     }
   }
 }
@@ -44,6 +46,10 @@ extension ByteWriter {
     case .snapshotReply(let response): self.write(response)
     case .forward(let request): self.write(request)
     case .forwardReply(let reply): self.write(reply)
+    case .call(let name, let body):
+      self.write(text: name)
+      self.write(counted: body)
+    case .callReply(let body): self.write(counted: body)
     }
   }
 }
@@ -70,6 +76,8 @@ extension ByteReader {
     case .snapshotReply: .snapshotReply(try self.readSnapshotResponse())
     case .forward: .forward(try self.readForwardRequest())
     case .forwardReply: .forwardReply(try self.readForwardReply())
+    case .call: .call(try self.readText("a call's name"), try self.readCounted("a call"))
+    case .callReply: .callReply(try self.readCounted("the response to a call"))
     }
   }
 }

@@ -4,11 +4,13 @@ extension Engine {
   /// It must have a vote in the effective membership or in the last one known to be committed
   /// (openraft#2091), or be a learner whose log the voters need. It must not be a witness, be
   /// installing a snapshot, have a hanging disk, or have paused with nobody to hand over to.
+  /// On a host, the servers of a quorum must be present.
   ///
   /// It is mutating but changes nothing, as `EnginePicture.swift` explains.
   var canCampaign: Bool {
     mutating get {
       if self.isPaused, self.effective?.voters == [self.id] { return false }
+      if self.configuration.allowsSilence, !self.couldBeElected { return false }
       let mayCampaign =
         (self.hasVote || (self.isNeeded && self.isLearner)) && self.stalledSince == nil
       guard case .following(let following) = self.role else { return mayCampaign }
@@ -188,6 +190,7 @@ extension Engine {
       self.respond(ticket, .refused(.malformed))
       return
     }
+    self.woken()
     let isTransfer = request.transferredFrom == self.vote && self.vote.isCommitted
     let isFree = isTransfer || !self.isBound(against: sender.node)
     let isGranted = isFree && self.isEligible(request)

@@ -30,7 +30,9 @@ extension Engine {
 
   /// Whether another node should lead if it can.
   @inline(__always)
-  var isUnfit: Bool { self.isShort || self.isPaused || self.stalledSince != nil }
+  var isUnfit: Bool {
+    self.isShort || self.isPaused || self.stalledSince != nil || self.silence.isDiskHanging
+  }
 
   /// Notes that the disk became nearly full, or has space again.
   mutating func shortageChanged(_ isShort: Bool) {

@@ -27,6 +27,7 @@ extension Engine {
       self.stopForRole(ticket)
       return
     }
+    if self.silence.isSilent { self.endSilence() }
     self.give(promise: header.promise, to: sender.node)
     if let heard = header.committed { self.hear(committed: heard) }
     if let previous = header.previous {
@@ -53,6 +54,7 @@ extension Engine {
     self.respondToLeader(ticket, .matched(through: proven), relyingOn: proven)
     self.believe(header.committed, proven: proven)
     self.checkRole(after: header)
+    if header.promise == Silence.offer { self.acceptSilence(at: proven) }
   }
 
   /// Notes a commit position that a leader has named.

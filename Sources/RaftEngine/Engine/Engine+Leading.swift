@@ -97,12 +97,12 @@ extension Engine {
           byteCount: byteCount + count * self.configuration.entryOverhead) : nil)
   }
 
-  /// Whether this quorum contact is less than one election timeout old, or this node is the only
-  /// voter.
+  /// Whether this quorum contact is less than one election timeout old, this node is the only
+  /// voter, or a silence stands in for it.
   @inline(__always)
   func hasContact(since contact: Instant) -> Bool {
     self.now < contact.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
-      || self.isAlone
+      || self.isAlone || self.now < self.silence.trustedUntil
   }
 
   /// Whether this node is the only voter.

@@ -31,6 +31,8 @@ extension Engine {
     if self.configuration.machineVersion != nil {
       terms.featureLevel = Membership.Terms.initialFeatureLevel
     }
+    // No release without envelopes has hosts.
+    if self.configuration.allowsSilence { terms.allowEnvelopes() }
     terms.largestPromise = terms.largestPromise ?? self.configuration.promise
     if self.cluster == nil { self.adopt(cluster) }
     self.vote = Vote(leader: LeaderID(term: 0, node: self.id), isCommitted: true)

@@ -204,11 +204,12 @@ extension Engine {
   /// nothing unproven (transcript `commit-only-what-is-proven`).
   ///
   /// Without quorum contact it is a probe: it asks for no promise.
-  private mutating func sendHeartbeat(to place: Int, _ lead: inout Leadership) {
+  mutating func sendHeartbeat(to place: Int, _ lead: inout Leadership, promise: Int64? = nil) {
     let matched = lead.progress[place].matched.flatMap { self.log.logID(at: $0) }
     let header = AppendHeader(
       vote: self.vote, previous: matched, committed: self.committed,
-      promise: self.promiseAsked(since: lead.contact), session: lead.progress[place].session)
+      promise: promise ?? self.promiseAsked(since: lead.contact),
+      session: lead.progress[place].session)
     let message = self.nextMessage()
     lead.progress[place].told(
       committed: self.committed?.index, proving: matched?.index, message: message)

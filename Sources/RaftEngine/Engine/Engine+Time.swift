@@ -10,6 +10,7 @@ extension Engine {
     let deadline = min(self.snapshotDeadline, self.stallDeadline)
     switch self.role {
     case .leading:
+      if self.silence.isSilent { return deadline }
       return min(deadline, self.leaderships[0].deadline, self.noticeDue ?? .distantFuture)
     case .following, .campaigning:
       guard self.canCampaign else { return deadline }
@@ -93,7 +94,7 @@ extension Engine {
   }
 
   private mutating func leaderElapsed() {
-    guard var lead = self.takeLead() else { return }
+    guard !self.silence.isSilent, var lead = self.takeLead() else { return }
     if self.now >= lead.heartbeatDue {
       lead.heartbeatDue = self.now.advanced(byNanoseconds: self.configuration.heartbeatInterval)
       self.isHeartbeatDue = self.switches.areHeartbeatsOn
@@ -105,6 +106,7 @@ extension Engine {
         self.retryIfLost(place, &lead)
       }
       self.replicate(&lead)
+      if self.configuration.allowsSilence { self.offerSilence(&lead) }
     }
     if let due = self.noticeDue, due <= self.now { self.tellCommit(&lead) }
     if !lead.reads.isEmpty {

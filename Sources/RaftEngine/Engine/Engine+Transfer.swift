@@ -71,7 +71,8 @@ extension Engine {
     let since = self.now.advanced(byNanoseconds: -self.configuration.electionTimeoutMax)
     var best: Progress?
     for progress in lead.progress where self.effective?.canLead(progress.id) ?? false {
-      guard progress.replacedBy == nil, let heard = progress.acknowledgedAt, heard > since,
+      guard progress.replacedBy == nil, let heard = progress.acknowledgedAt,
+        heard > since || self.isTrusted(progress.id),
         !others.contains(progress.id), progress.support?.isPaused != true
       else { continue }
       if best.map({ $0.matched.nextIndex < progress.matched.nextIndex }) ?? true {

@@ -107,6 +107,7 @@ package struct Engine: Hashable, Sendable {
   var bytesApplied = 0
   /// The length of the log after the newest snapshot.
   var growth: LogGrowth
+  var silence = Silence()
 
   /// A promise given to a leader.
   struct Promise: Hashable {
@@ -146,6 +147,7 @@ package struct Engine: Hashable, Sendable {
     self.electionDue = now
     self.snapshotTriedAt = now
     self.startTimers()
+    if configuration.allowsSilence { self.startSilent() }
     self.applyReady()
   }
 
@@ -246,10 +248,13 @@ package struct Engine: Hashable, Sendable {
     case .envelopesWanted: self.envelopesWanted()
     case .supportLearned(let support, let peer): self.supportLearned(support, of: peer)
     case .applyingPaused: self.applyingPaused()
+    case .presenceChanged(let servers): self.presenceChanged(to: servers)
+    case .woken: self.woken()
     case .elapsed:
       self.elapsed()
     }
     self.settleHeartbeats()
+    if self.configuration.allowsSilence { self.settleSilence() }
   }
 }
 
@@ -367,34 +372,5 @@ extension Engine {
   mutating func nextMessage() -> UInt64 {
     self.messages += 1
     return self.messages
-  }
-
-  /// Answers when all writes so far are durable.
-  mutating func respondWhenFlushed(_ ticket: Ticket, _ response: Response) {
-    self.respond(ticket, response, afterWrite: self.io.submitted)
-  }
-
-  /// Answers a leader when the vote under which this node follows it is durable, and the log
-  /// through `proven`; later writes need not be.
-  mutating func respondToLeader(
-    _ ticket: Ticket, _ outcome: consuming AppendOutcome, relyingOn proven: LogID?
-  ) {
-    let isDurable = proven.nextIndex <= self.io.durable.nextIndex
-    self.respond(
-      ticket, .append(outcome), afterWrite: isDurable ? self.voteWrite : self.io.submitted)
-  }
-
-  private mutating func respond(
-    _ ticket: Ticket, _ response: consuming Response, afterWrite sequence: UInt64
-  ) {
-    if self.io.flushed < sequence {
-      self.instructions.hold(.respond(ticket, response), untilFlushed: sequence, under: self.vote)
-    } else {
-      self.instructions.append(.respond(ticket, response))
-    }
-  }
-
-  mutating func respond(_ ticket: Ticket, _ response: Response) {
-    self.instructions.append(.respond(ticket, response))
   }
 }

@@ -84,6 +84,8 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var purgeBatch = 1
   /// The newest version of the state machine that this node supports; `nil` to record no versions.
   package var machineVersion: UInt16?
+  /// Whether an idle group stops its timers; a host must then report which servers are present.
+  package var allowsSilence = false
 
   package init() {}
 

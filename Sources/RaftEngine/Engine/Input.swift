@@ -154,6 +154,10 @@ package enum Input: Hashable, Sendable {
   case shortageChanged(isShort: Bool)
   /// The machine does not understand the log, and applies no more entries.
   case applyingPaused
+  /// The host has contact with exactly these servers, and their disks work; its own can be missing.
+  case presenceChanged([NodeID])
+  /// The host or a request doubts that a silent group is in order.
+  case woken
   /// Time has passed.
   case elapsed
 }

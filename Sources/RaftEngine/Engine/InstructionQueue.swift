@@ -30,6 +30,11 @@ package struct InstructionQueue: Hashable, Sendable {
     self.summary = []
   }
 
+  /// Frees the memory of an empty queue.
+  package mutating func shrink() {
+    if self.ready.isEmpty, self.heldCount == 0 { self = InstructionQueue() }
+  }
+
   @inline(__always)
   mutating func append(_ instruction: consuming Instruction) {
     self.summary.formUnion(InstructionSummary(of: instruction))

@@ -76,7 +76,7 @@ public struct DirectorySnapshot: Sendable {
       guard try self.fileSystem.status(of: directory) == nil else {
         throw FileError(.createDirectory, directory, .alreadyExists)
       }
-      try self.removeAll(unfinished)
+      try self.fileSystem.removeAll(unfinished)
       try self.fileSystem.createDirectoryDurably(FilePath.parent(of: directory))
     }
     do throws(StorageError) {
@@ -87,7 +87,7 @@ public struct DirectorySnapshot: Sendable {
         try self.fileSystem.syncDirectory(FilePath.parent(of: directory))
       }
     } catch {
-      try? self.removeAll(unfinished)
+      try? self.fileSystem.removeAll(unfinished)
       throw error
     }
   }
@@ -114,20 +114,6 @@ public struct DirectorySnapshot: Sendable {
       }
     }
     return found.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
-  }
-
-  /// Removes a directory and its contents, if it exists.
-  private func removeAll(_ path: String) throws(FileError) {
-    guard try self.fileSystem.status(of: path) != nil else { return }
-    for name in try self.fileSystem.names(in: path) {
-      let inner = FilePath.joining(path, name)
-      if try self.fileSystem.status(of: inner)?.kind == .directory {
-        try self.removeAll(inner)
-      } else {
-        try self.fileSystem.remove(inner)
-      }
-    }
-    try self.fileSystem.removeDirectory(path)
   }
 
   /// The encoding of a hash, as it follows a file's bytes.

@@ -42,12 +42,12 @@ final class Folder: Sendable {
   /// Opens or creates the directory.
   static func open(
     _ directory: String, node: NodeID, cluster: ClusterID?, fileSystem: any FileSystem,
-    configuration: FileStoreConfiguration
+    configuration: FileStoreConfiguration, isShared: Bool = false
   ) async throws(StorageError) -> Folder {
     let layout = FolderLayout(root: directory)
     let opening = FolderOpening(
       layout: layout, fileSystem: fileSystem, node: node, cluster: cluster,
-      configuration: configuration)
+      configuration: configuration, isShared: isShared)
     let thread = try WorkerThread(name: "raft-snapshots")
     let opened = try await thread.run { () throws(StorageError) in try opening.open() }
     return Folder(opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread)

@@ -25,10 +25,12 @@ struct FolderIdentity: Hashable, Sendable {
   /// Writes are reported as durable only after their segment is named here. So a log whose last
   /// segment has a smaller number has lost files.
   var newestSegment: UInt64 = 0
+  /// Whether the groups of a host share the log; that is version 2, which earlier releases reject.
+  var isShared = false
 
   /// The byte 0xF5, which occurs in no text, then `NOD`.
   private static let magic: UInt32 = 0x444F_4EF5
-  private static let newestVersion: UInt32 = 1
+  private static let newestVersion: UInt32 = 2
   private static let size = 64
   private static let segmentOffset = 52
   private static let checksumOffset = 60
@@ -37,7 +39,7 @@ struct FolderIdentity: Hashable, Sendable {
   var encoded: [UInt8] {
     var writer = ByteWriter(reserving: Self.size)
     writer.write(Self.magic)
-    writer.write(Self.newestVersion)
+    writer.write(UInt32(self.isShared ? 2 : 1))
     writer.write(self.node)
     writer.write(self.incarnation)
     writer.write(self.stage.rawValue)
@@ -73,6 +75,7 @@ extension FolderIdentity {
     guard stated == computed else {
       throw CodecError(.wrongChecksum(stated: stated, computed: computed), in: what, at: 0)
     }
+    self.isShared = version == 2
     self.node = try reader.readNodeID()
     self.incarnation = try reader.readIncarnation()
     let stage = try reader.readUInt8(what)
@@ -99,19 +102,24 @@ extension FolderIdentity {
   /// Reads the identity file of a directory, and blocks; `nil` if there is none.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is damaged, and with
-  ///   kind `StorageError.Kind.foreign` if a newer build wrote it.
+  ///   kind `StorageError.Kind.foreign` if a newer build wrote it, or it is of the other kind.
   static func read(
-    in layout: FolderLayout, _ fileSystem: any FileSystem
+    in layout: FolderLayout, _ fileSystem: any FileSystem, isShared: Bool = false
   ) throws(StorageError) -> FolderIdentity? {
     let bytes: [UInt8]? = try onDisk { () throws(FileError) in
       guard try fileSystem.status(of: layout.identity) != nil else { return nil }
       return try fileSystem.readFile(at: layout.identity)
     }
     guard let bytes else { return nil }
+    let identity: FolderIdentity
     do throws(CodecError) {
-      return try FolderIdentity(decoding: bytes)
+      identity = try FolderIdentity(decoding: bytes)
     } catch {
       throw StorageError(error, in: layout.identity)
     }
+    guard identity.isShared != isShared else { return identity }
+    let content = isShared ? "a single group" : "all groups of a RaftHost"
+    throw StorageError(
+      .foreign, "\(layout.root) holds the log of \(content): correct the directory")
   }
 }

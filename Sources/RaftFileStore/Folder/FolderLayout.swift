@@ -16,6 +16,8 @@ internal import RaftFiles
 struct FolderLayout: Sendable {
   /// The store's directory.
   let root: String
+  /// In a shared store: the name of the replica whose snapshots are meant.
+  var replica: String?
 
   /// The lock file.
   var lock: String { FilePath.joining(self.root, "LOCK") }
@@ -26,7 +28,9 @@ struct FolderLayout: Sendable {
   /// The directory of the log.
   var log: String { FilePath.joining(self.root, "log") }
   /// The directory of the snapshots.
-  var snapshots: String { FilePath.joining(self.root, "snapshots") }
+  var snapshots: String {
+    FilePath.joining(self.root, self.replica.map { "snapshots/\($0)" } ?? "snapshots")
+  }
 
   /// The path of a segment of the log.
   func segment(_ number: UInt64) -> String {

@@ -15,6 +15,7 @@ struct FolderOpening: Sendable {
   let node: NodeID
   let cluster: ClusterID?
   let configuration: FileStoreConfiguration
+  var isShared = false
 
   /// Locks the directory, and creates the store if there is none or it is incomplete.
   func open() throws(StorageError) -> Opened {
@@ -22,7 +23,7 @@ struct FolderOpening: Sendable {
       try self.fileSystem.createDirectoryDurably(self.layout.root)
       return try self.fileSystem.lock(self.layout.lock)
     }
-    let found = try FolderIdentity.read(in: self.layout, self.fileSystem)
+    let found = try FolderIdentity.read(in: self.layout, self.fileSystem, isShared: self.isShared)
     if found == nil { try self.expectNoLog() }
     if let found { try self.check(found) }
     guard let found, found.stage == .ready else {
@@ -76,7 +77,8 @@ struct FolderOpening: Sendable {
     let incarnation =
       begun ?? self.configuration.newIncarnation ?? Incarnation(.random(in: .min ... .max))
     var identity = FolderIdentity(
-      node: self.node, incarnation: incarnation, cluster: nil, stage: .making)
+      node: self.node, incarnation: incarnation, cluster: nil, stage: .making,
+      isShared: self.isShared)
     var segments = SegmentFolder(
       layout: self.layout, fileSystem: self.fileSystem, node: self.node, incarnation: incarnation,
       allocation: self.configuration.segmentAllocation, segmentSize: self.configuration.segmentSize)

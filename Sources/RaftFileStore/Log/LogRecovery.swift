@@ -140,8 +140,12 @@ struct LogRecovery {
     _ segment: SegmentFile
   ) throws(StorageError) -> (tail: LogTailReading, SegmentVerdict) {
     var tail = LogTailReading(segment.header)
-    let verdict = try SegmentScan.run(segment, through: nil) { (scanned) throws(CodecError) in
-      try tail.take(scanned)
+    let isShared = self.identity.isShared
+    let verdict = try SegmentScan.run(segment, through: nil) {
+      isShared && $0.group != 0
+    } _: {
+      (scanned) throws(CodecError) in
+      try tail.take(scanned, isShared: isShared)
     }
     _ = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
     // The prelude was synced before the file got the name of a segment.

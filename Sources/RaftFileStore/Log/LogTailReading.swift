@@ -22,9 +22,12 @@ struct LogTailReading: Sendable {
   }
 
   /// Adds the next record.
-  mutating func take(_ scanned: ScannedRecord) throws(CodecError) {
+  ///
+  /// - Parameter isShared: Whether the records of groups are read elsewhere.
+  mutating func take(_ scanned: ScannedRecord, isShared: Bool = false) throws(CodecError) {
     self.syncedEnd = scanned.header.syncedEnd
     self.lastKind = scanned.kind
+    if isShared, scanned.header.group != 0 { return }
     try self.index.take(scanned)
     if scanned.kind == .entries {
       self.state.append(try scanned.entryRun())
@@ -58,7 +61,7 @@ extension SegmentIndex {
       case .purge(let logID): self.purge(through: logID)
       default: break
       }
-    case .vote, .commitWatermark, .snapshotInstalled, .seal, .cluster, .index: break
+    case .vote, .commitWatermark, .snapshotInstalled, .seal, .cluster, .index, .replica: break
     }
   }
 }

@@ -131,6 +131,25 @@ struct LogWriter: Sendable {
     return written
   }
 
+  /// Writes records of groups and makes them durable; returns their segment and their ranges in it.
+  mutating func commit(_ records: [GroupRecord], estimatedSize size: Int) throws(StorageError)
+    -> (segment: SegmentFile, ranges: [Range<Int>])
+  {
+    if self.room.isShort { try self.lookForRoom() }
+    let start = self.encoder.position.offset
+    if start > self.preludeEnd, start + size > self.segmentSize { _ = try self.beginSegment() }
+    try self.prepare(for: size)
+    var ranges: [Range<Int>] = []
+    for (group, record) in records {
+      let start = self.encoder.position.offset
+      try self.write(record, of: group)
+      ranges.append(start..<self.encoder.position.offset)
+    }
+    try self.sync()
+    try self.recordIdentity()
+    return (self.current, ranges)
+  }
+
   /// Removes surplus files while the log is idle.
   mutating func removeSurplus(while isIdle: () -> Bool) throws(StorageError) {
     while !self.folder.surplus.isEmpty, isIdle() {
@@ -171,6 +190,16 @@ struct LogWriter: Sendable {
   mutating func reclaim() throws(StorageError) {
     var gone: [SegmentFile] = []
     while self.freesSegment(self.state.purged) { gone.append(self.segments.removeFirst().file) }
+    try self.discard(&gone)
+  }
+
+  /// Removes the oldest segment of a shared log, which no group needs any more.
+  mutating func removeOldest() throws(StorageError) {
+    var gone = [self.segments.removeFirst().file]
+    try self.discard(&gone)
+  }
+
+  private mutating func discard(_ gone: inout [SegmentFile]) throws(StorageError) {
     guard !gone.isEmpty else { return }
     let folder = self.folder
     self.folder = try onDisk { () throws(FileError) in
@@ -231,12 +260,14 @@ struct LogWriter: Sendable {
   }
 
   /// Encodes one record.
-  mutating func write(_ record: LogRecord) throws(StorageError) {
+  mutating func write(_ record: LogRecord, of group: UInt64 = 0) throws(StorageError) {
     let start = self.encoder.position.offset
-    self.encoder.encode(record, into: &self.buffer)
-    self.state.apply(record)
-    self.index.apply(record, at: start)
-    if case .entries(let block) = record {
+    self.encoder.encode(record, group: group, into: &self.buffer)
+    if group == 0 {
+      self.state.apply(record)
+      self.index.apply(record, at: start)
+    }
+    if group == 0, case .entries(let block) = record {
       let segment = self.segments.count - 1
       self.segments[segment].highest = max(
         self.segments[segment].highest ?? 0, block.run.last)
@@ -324,7 +355,7 @@ extension SegmentIndex {
     case .entries(let block): self.append(block.run, at: offset)
     case .truncate(let last): self.truncate(after: last)
     case .purge(let logID): self.purge(through: logID)
-    case .vote, .commitWatermark, .snapshotInstalled, .seal, .cluster, .index: break
+    case .vote, .commitWatermark, .snapshotInstalled, .seal, .cluster, .index, .replica: break
     }
   }
 }

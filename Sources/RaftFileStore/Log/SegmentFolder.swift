@@ -38,6 +38,7 @@ struct SegmentFolder: Sendable {
   private(set) var spares: [String] = []
   /// The paths of former segments to be removed.
   var surplus: [String] = []
+  var spareLimit = Self.spareCountMax
 
   /// Creates the segment with this number, in place of an existing one, and makes it durable with
   /// its name.
@@ -93,7 +94,7 @@ struct SegmentFolder: Sendable {
       }
       let spare = self.layout.spare(segments[place].header.number)
       try self.fileSystem.rename(path, to: spare)
-      if self.allocation == .prewritten, self.spares.count < Self.spareCountMax {
+      if self.allocation == .prewritten, self.spares.count < self.spareLimit {
         self.spares.append(spare)
       } else {
         self.surplus.append(spare)

@@ -10,11 +10,13 @@ enum SegmentScan {
   ///   - segment: The segment.
   ///   - end: Where it ends, as its successor states; `nil` for the last one.
   ///   - stretch: About how many bytes are read at once.
+  ///   - skipping: Whether to continue after a synced record of which only this header is intact.
   ///   - read: Called before each read with its number of bytes. An error from it ends the scan.
   ///   - body: Takes a record.
   /// - Throws: `StorageError` if the file cannot be read, or if the body throws.
   static func run(
     _ segment: SegmentFile, through end: SegmentPosition?, stretch: Int = 1 << 20,
+    skipping: (RecordHeader) -> Bool = { _ in false },
     before read: (Int) throws(StorageError) -> Void = { (_) throws(StorageError) in },
     _ body: (ScannedRecord) throws(CodecError) -> Void
   ) throws(StorageError) -> SegmentVerdict {
@@ -38,7 +40,11 @@ enum SegmentScan {
           throw StorageError(error, in: segment.path)
         }
       case .end(let verdict):
-        return verdict
+        var reader = RecordReader(segment, lookahead: RecordHeader.size)
+        guard case .damaged(let place, _, _) = verdict,
+          let header = reader.header(at: place.offset),
+          skipping(header), scanner.skip(header)
+        else { return verdict }
       }
     }
   }

@@ -7,7 +7,8 @@ struct FileSnapshot: StoredSnapshot {
   let meta: SnapshotMeta
   /// The path of the file, which may have been removed.
   let path: String
-  private let file: any File
+  /// `nil` on the shelf of a group, since there may be more groups than descriptors.
+  private var file: (any File)?
   private let thread: WorkerThread
 
   init(_ meta: SnapshotMeta, file: any File, path: String, thread: WorkerThread) {
@@ -18,7 +19,15 @@ struct FileSnapshot: StoredSnapshot {
   }
 
   func read() async throws(StorageError) -> any SnapshotReader {
-    FileSnapshotReader(SnapshotScan(file: self.file, path: self.path), thread: self.thread)
+    guard let file else { throw .storeClosed }
+    return FileSnapshotReader(SnapshotScan(file: file, path: self.path), thread: self.thread)
+  }
+
+  /// The same without its reference to the file.
+  var closed: FileSnapshot {
+    var snapshot = self
+    snapshot.file = nil
+    return snapshot
   }
 
   /// Reads the whole snapshot from the device; blocks.
@@ -26,8 +35,9 @@ struct FileSnapshot: StoredSnapshot {
   /// - Parameter next: Called after each piece of the content, with its size.
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is damaged.
   func scrub(after next: (_ piece: Int) throws(StorageError) -> Void) throws(StorageError) {
-    self.file.dropCache()
-    var scan = SnapshotScan(file: self.file, path: self.path)
+    guard let file else { return }
+    file.dropCache()
+    var scan = SnapshotScan(file: file, path: self.path)
     while let piece = try scan.nextPiece() { try next(piece.count) }
   }
 }

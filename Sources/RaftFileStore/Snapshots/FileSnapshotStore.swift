@@ -15,8 +15,16 @@ public final class FileSnapshotStore: SnapshotStore {
   private let folder: Folder
   private let shelf: Monitor<SnapshotShelf>
   private let snapshotCount: Int
+  /// In a shared store: the replica, whose directory is created with its first snapshot.
+  private let replica: String?
 
-  init(_ folder: Folder, shelf: Monitor<SnapshotShelf>, snapshotCount: Int) {
+  private var layout: FolderLayout {
+    FolderLayout(root: self.folder.layout.root, replica: self.replica)
+  }
+
+  init(_ folder: Folder, shelf: Monitor<SnapshotShelf>, snapshotCount: Int, replica: String? = nil)
+  {
+    self.replica = replica
     self.folder = folder
     self.shelf = shelf
     self.snapshotCount = snapshotCount
@@ -27,6 +35,18 @@ public final class FileSnapshotStore: SnapshotStore {
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if there are snapshots, but
   ///   no description can be read.
   public func latest() async throws(StorageError) -> (any StoredSnapshot)? {
+    guard self.replica != nil, try self.newest() != nil else { return try self.newest() }
+    // Only this thread removes snapshots.
+    return try await self.folder.thread.run { () throws(StorageError) -> FileSnapshot? in
+      guard let path = try self.newest()?.path else { return nil }
+      return try FileSnapshot(openedAt: path, in: self.folder)
+    }
+  }
+
+  /// The length of the newest snapshot's content.
+  var byteCount: UInt64 { self.shelf.withLock { $0.newest?.meta.byteCount ?? 0 } }
+
+  private func newest() throws(StorageError) -> FileSnapshot? {
     try self.shelf.withLock { (shelf) throws(StorageError) in
       if let newest = shelf.newest { return newest }
       if let damage = shelf.damage { throw damage }
@@ -36,10 +56,15 @@ public final class FileSnapshotStore: SnapshotStore {
 
   /// Begins to write a snapshot.
   public func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter {
-    let path = self.folder.layout.snapshot(self.shelf.withLock { $0.takeNumber() })
+    let path = self.layout.snapshot(self.shelf.withLock { $0.takeNumber() })
     let folder = self.folder
     let draft = try await folder.thread.run { () throws(StorageError) in
-      try SnapshotDraft(meta, path: path, fileSystem: folder.fileSystem)
+      if self.replica != nil, (try? self.newest()) == nil {
+        try onDisk { () throws(FileError) in
+          try folder.fileSystem.createDirectoryDurably(self.layout.snapshots)
+        }
+      }
+      return try SnapshotDraft(meta, path: path, fileSystem: folder.fileSystem)
     }
     return DraftSnapshotWriter(draft, on: folder.thread) {
       (draft) throws(StorageError) in try self.keep(&draft)
@@ -57,7 +82,7 @@ public final class FileSnapshotStore: SnapshotStore {
   func prepare() async throws(StorageError) {
     let (folder, shelf, count) = (self.folder, self.shelf, self.snapshotCount)
     try await folder.thread.run { () throws(StorageError) in
-      let found = try SnapshotShelf(in: folder)
+      let found = try SnapshotShelf(in: folder, self.layout)
       let superseded = shelf.withLock { shelf in
         shelf = found
         return shelf.retire(keeping: count)
@@ -70,10 +95,10 @@ public final class FileSnapshotStore: SnapshotStore {
   func keep(_ draft: inout SnapshotDraft) throws(StorageError) -> FileSnapshot {
     let folder = self.folder
     let meta = try draft.finish()
-    let file = try draft.publish(in: folder.layout.snapshots)
+    let file = try draft.publish(in: self.layout.snapshots)
     let snapshot = FileSnapshot(meta, file: file, path: draft.path, thread: folder.thread)
     let superseded = self.shelf.withLock { shelf in
-      shelf.add(snapshot)
+      shelf.add(self.replica == nil ? snapshot : snapshot.closed)
       return shelf.retire(keeping: self.snapshotCount)
     }
     Self.remove(superseded, from: folder)

@@ -54,8 +54,8 @@ struct SnapshotShelf: Sendable {
 
 extension SnapshotShelf {
   /// Reads the snapshots in a directory, and removes unfinished ones; blocks.
-  init(in folder: Folder) throws(StorageError) {
-    let directory = folder.layout.snapshots
+  init(in folder: Folder, _ layout: FolderLayout) throws(StorageError) {
+    let directory = layout.snapshots
     let names = try onDisk { () throws(FileError) in
       // Renames of an earlier process may not be durable yet.
       try folder.fileSystem.syncDirectory(directory)
@@ -67,9 +67,10 @@ extension SnapshotShelf {
     }
     for number in names.compactMap(FolderLayout.snapshotNumber).sorted() {
       self.nextNumber = number + 1
-      let path = folder.layout.snapshot(number)
+      let path = layout.snapshot(number)
       do throws(StorageError) {
-        self.add(try FileSnapshot(openedAt: path, in: folder))
+        let snapshot = try FileSnapshot(openedAt: path, in: folder)
+        self.add(layout.replica == nil ? snapshot : snapshot.closed)
       } catch {
         guard error.kind == .corrupted else { throw error }
         self.unreadable.append(path)

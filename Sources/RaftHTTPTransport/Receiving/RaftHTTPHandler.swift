@@ -25,11 +25,12 @@ public struct RaftHTTPHandler: Sendable {
   ///
   /// - Parameters:
   ///   - node: The node that handles the messages.
-  ///   - group: The group of the node, if this process has several.
+  ///   - group: The group that the messages to and from the node name; the same on all its servers.
   public init<Machine>(_ node: RaftNode<Machine>, group: UInt64 = 0) {
     self.door = NodeDoor(of: node)
     self.incoming = IncomingSnapshots(install: self.door.snapshot)
     self.group = group
+    node.setGroup(group)
   }
 
   /// Handles a request; returns when the node has responded.

@@ -2,9 +2,9 @@ import Raft
 import RaftCluster
 
 extension RaftServer {
-  /// The state of ``ServerOptions/restore``, if this server is empty.
-  func seed() async throws(StorageError) -> ClusterSeed? {
-    guard let path = self.options.restore, let metrics = try? await self.node.withState({ $0 })
+  /// The state of a backup, if this server is empty.
+  func seed(from path: String?) async throws(StorageError) -> ClusterSeed? {
+    guard let path, let metrics = try? await self.node.withState({ $0 })
     else { return nil }
     guard metrics.lastLogID == nil, metrics.cluster == nil || metrics.vote.term == 0 else {
       self.logger.log(

@@ -3,7 +3,7 @@ package import RaftCluster
 
 /// The service calls of operators, after `ServiceRequest.operatorPrefix`.
 enum OperatorCall: String {
-  case status, transfer, remove, backup
+  case status, transfer, remove, backup, groups
 
   /// The body of `transfer` and of `remove`.
   struct Change: Hashable, Codable {
@@ -45,6 +45,11 @@ package struct OperatorClient: Sendable {
 
   package func status() async throws(ClusterError) -> ServerStatus {
     try self.decode(await self.call(.status, [], within: self.timeout))
+  }
+
+  /// What a host knows about its groups, problems first; `nil` if the server is no host.
+  package func groups(limit: Int) async throws(ClusterError) -> HostStatus? {
+    try self.decode(await self.call(.groups, [UInt8](encoding: limit), within: self.timeout))
   }
 
   /// Makes this voter the leader, or any other than the present one; returns the new leader.

@@ -1,5 +1,6 @@
 import Raft
 import RaftCluster
+import RaftConcurrency
 
 extension RaftServer {
   /// What this server knows about itself and its cluster; no other server is asked.
@@ -18,6 +19,9 @@ extension RaftServer {
     switch call {
     case .status:
       return [UInt8](encoding: await self.status)
+    case .groups:
+      return try await self.lifecycle.host.withLock { $0 }?.respond(to: request)
+        ?? [UInt8](encoding: HostStatus?.none)
     case .backup:
       return try await self.respondToBackup(request.body)
     case .transfer, .remove:

@@ -98,9 +98,9 @@ extension RaftServer {
   public var prometheusText: String {
     get async {
       let gauges = await StandingGauges(
-        standing: self.node.standing, stateAge: self.measures.stateAge,
+        standing: self.node.standing, stateAge: self.measures?.stateAge ?? .zero,
         isReady: self.readiness.passes)
-      return self.measures.text + gauges.text
+      return (self.measures?.text ?? "") + gauges.text
         + (self.options.transport.security?.prometheusText ?? "")
     }
   }

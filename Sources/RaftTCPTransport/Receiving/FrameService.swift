@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCodec
+internal import RaftConcurrency
 internal import RaftHTTP
 internal import RaftSockets
 
@@ -19,6 +20,10 @@ final class FrameService: UpgradedConnection {
   private var isFlushDue = false
   /// How many messages the node is handling, and the bytes of their bodies.
   private var underWay = (count: 0, bytes: 0)
+  /// The host, if the connection carries the messages of its groups.
+  private let network: GroupNetwork?
+  /// Then: how many messages each group is handling.
+  private var byGroup: [UInt64: Int] = [:]
   private var isPaused = false
   private var isDraining = false
   /// Whether the connection is closed or closing: further input is ignored.
@@ -28,12 +33,15 @@ final class FrameService: UpgradedConnection {
 
   /// From this load on, the connection stops reading.
   private static let underWayMax = (count: 1024, bytes: 64 << 20)
+  /// Among groups, only the slow one is refused from that number of messages on.
+  private var countMax: Int { self.network == nil ? Self.underWayMax.count : 1 << 17 }
   private static let linger = Duration.seconds(1)
 
   init(_ connection: Connection, from greeting: Contact, at port: PortFacts) {
     self.connection = connection
     self.greeting = greeting
     self.port = port
+    self.network = greeting.group == port.group ? nil : port.groups.withLock { $0 }
     self.reader = FrameReader(bodyBytesMax: port.frameBytesMax)
     connection.timeouts = ConnectionTimeouts(write: .seconds(10))
     connection.watchForDeadPeer()
@@ -81,8 +89,23 @@ final class FrameService: UpgradedConnection {
     guard contact.sender == self.greeting.sender else {
       return self.end(because: "it sent a message in the name of node \(contact.sender)")
     }
-    guard contact.group == self.port.group else {
-      return self.send(exchange, .refusal(.failed("there is no group \(contact.group) here")))
+    let group = contact.group
+    guard self.network == nil || self.byGroup[group] ?? 0 < Self.underWayMax.count else {
+      return self.send(exchange, .refusal(.overloaded))
+    }
+    if let network, case .call(let name, let body) = frame.message {
+      let request = ServiceRequest(name: name, body: body, sender: contact.sender)
+      return self.ask(exchange, of: group, holding: body.count) {
+        await network.respond(to: request, in: group)
+      }
+    }
+    guard let door = group == self.port.group ? self.port.door : self.network?.door(of: group)
+    else {
+      // The connection began before the host did.
+      if self.network == nil, self.port.groups.withLock({ $0 != nil }) {
+        return self.end(because: "it named group \(group) on the connection of another")
+      }
+      return self.send(exchange, .refusal(.failed("there is no group \(group) here")))
     }
     switch frame.message {
     case .append(let message):
@@ -90,29 +113,30 @@ final class FrameService: UpgradedConnection {
         EntrySlice(EntryChunk(run: $0.run, bytes: $0.bytes, ends: $0.ends))
       }
       self.append(
-        AppendRequest(contact: contact, header: message.header, entries: entries), exchange)
+        AppendRequest(contact: contact, header: message.header, entries: entries), exchange,
+        to: door)
     case .heartbeat(let header):
-      self.append(AppendRequest(contact: contact, header: header, entries: []), exchange)
+      self.append(AppendRequest(contact: contact, header: header, entries: []), exchange, to: door)
     case .vote(let request):
-      self.ask(exchange) { (door) async throws(RequestError) in
+      self.ask(exchange, of: group) { () async throws(RequestError) in
         .voteReply(try await door.vote(request, contact))
       }
     case .preVote(let request):
-      self.ask(exchange) { (door) async throws(RequestError) in
+      self.ask(exchange, of: group) { () async throws(RequestError) in
         .preVoteReply(try await door.preVote(request, contact))
       }
     case .transfer(let request):
-      self.ask(exchange) { (door) async throws(RequestError) in
+      self.ask(exchange, of: group) { () async throws(RequestError) in
         .transferReply(try await door.transfer(request, contact))
       }
     case .readIndex(let request):
-      self.ask(exchange) { (door) async throws(RequestError) in
+      self.ask(exchange, of: group) { () async throws(RequestError) in
         .readIndexReply(
           ReadIndexReply(try await door.readBarrier(ReadBarrierRequest(request), contact)))
       }
     case .snapshotPiece(let piece):
-      let snapshots = self.port.snapshots
-      self.ask(exchange, holding: piece.bytes.count) { (_) async throws(RequestError) in
+      let snapshots = self.network?.snapshots ?? self.port.snapshots
+      self.ask(exchange, of: group, holding: piece.bytes.count) { () async throws(RequestError) in
         let body = PieceBody(
           vote: piece.vote, snapshot: piece.meta, offset: piece.offset, content: piece.bytes)
         return switch try await snapshots.take(body, contact) {
@@ -132,12 +156,12 @@ final class FrameService: UpgradedConnection {
     return contact
   }
 
-  private func append(_ request: AppendRequest, _ exchange: UInt64) {
+  private func append(_ request: AppendRequest, _ exchange: UInt64, to door: NodeDoor) {
     let byteCount = request.entries.reduce(0) { $0 + $1.byteCount }
-    let session = request.header.session
-    self.hold(byteCount)
+    let (session, group) = (request.header.session, request.contact.group)
+    self.hold(byteCount, of: group)
     let service = LoopConfined(self, to: self.connection.loop)
-    self.port.door.append(request) { [sendsStatus] result in
+    door.append(request) { [sendsStatus] result in
       let message: WireMessage
       switch result {
       case .success(var response):
@@ -145,33 +169,33 @@ final class FrameService: UpgradedConnection {
         message = .appendReply(AppendReplyMessage(session: session, response: response))
       case .failure(let error): message = .refusal(error.refusal)
       }
-      service.run { $0.answer(exchange, message, releasing: byteCount) }
+      service.run { $0.answer(exchange, message, of: group, releasing: byteCount) }
     }
   }
 
   private func ask(
-    _ exchange: UInt64, holding byteCount: Int = 0,
-    _ question: @escaping @Sendable (NodeDoor) async throws(RequestError) -> WireMessage
+    _ exchange: UInt64, of group: UInt64, holding byteCount: Int = 0,
+    _ question: @escaping @Sendable () async throws(RequestError) -> WireMessage
   ) {
-    self.hold(byteCount)
+    self.hold(byteCount, of: group)
     let service = LoopConfined(self, to: self.connection.loop)
-    let door = self.port.door
     Task(executorPreference: self.connection.loop) {
       let message: WireMessage
       do throws(RequestError) {
-        message = try await question(door)
+        message = try await question()
       } catch {
         message = .refusal(error.refusal)
       }
-      service.run { $0.answer(exchange, message, releasing: byteCount) }
+      service.run { $0.answer(exchange, message, of: group, releasing: byteCount) }
     }
   }
 
-  private func hold(_ byteCount: Int) {
+  private func hold(_ byteCount: Int, of group: UInt64) {
+    if self.network != nil { self.byGroup[group, default: 0] += 1 }
     self.underWay.count += 1
     self.underWay.bytes += byteCount
     guard !self.isPaused,
-      self.underWay.count >= Self.underWayMax.count || self.underWay.bytes >= Self.underWayMax.bytes
+      self.underWay.count >= self.countMax || self.underWay.bytes >= Self.underWayMax.bytes
     else { return }
     self.isPaused = true
     self.connection.pauseReading()
@@ -179,10 +203,15 @@ final class FrameService: UpgradedConnection {
 
   // MARK: Answers
 
-  private func answer(_ exchange: UInt64, _ message: WireMessage, releasing byteCount: Int) {
+  private func answer(
+    _ exchange: UInt64, _ message: WireMessage, of group: UInt64, releasing byteCount: Int
+  ) {
+    if self.network != nil, let count = self.byGroup[group] {
+      self.byGroup[group] = count > 1 ? count - 1 : nil
+    }
     self.underWay.count -= 1
     self.underWay.bytes -= byteCount
-    if self.isPaused, self.underWay.count < Self.underWayMax.count / 2,
+    if self.isPaused, self.underWay.count < self.countMax / 2,
       self.underWay.bytes < Self.underWayMax.bytes / 2
     {
       self.isPaused = false
@@ -246,7 +275,11 @@ final class FrameService: UpgradedConnection {
     self.silence?.end()
     guard !self.isOver else { return }
     self.isOver = true
-    self.port.door.connectionEnded(self.greeting.sender)
+    if let network {
+      network.connectionEnded(with: self.greeting.sender)
+    } else {
+      self.port.door.connectionEnded(self.greeting.sender)
+    }
     switch reason {
     case .finished where !self.reader.isBetweenFrames: self.report("it ended within a message")
     case .finished, .loopStopped: break

@@ -1,4 +1,5 @@
 internal import Raft
+internal import RaftConcurrency
 internal import RaftSockets
 
 /// The state that all connections of a raft port share.
@@ -8,12 +9,15 @@ final class PortFacts: Sendable {
   let frameBytesMax: Int
   let idleTimeout: Duration
   let snapshots: IncomingSnapshots
+  /// The further groups, if the port is a host's.
+  let groups: Guarded<GroupNetwork?>
   private let log: ConnectionLog
 
   init(
     _ door: NodeDoor, group: UInt64, frameBytesMax: Int, idleTimeout: Duration,
-    _ log: ConnectionLog
+    _ log: ConnectionLog, groups: Guarded<GroupNetwork?> = Guarded(nil)
   ) {
+    self.groups = groups
     self.door = door
     self.group = group
     self.frameBytesMax = frameBytesMax

@@ -103,13 +103,31 @@ final class FramePeerConnection: AppendStreaming {
     return try ReadBarrierResponse(reply)
   }
 
+  /// Sends a service call of a host; those that name no group travel with the heartbeats.
+  func call(_ name: String, _ body: [UInt8], contact: Contact, within limit: Duration)
+    async throws(TransportError) -> [UInt8]
+  {
+    let isUrgent = contact.group == GroupNetwork.hostGroup
+    guard
+      let answer = try await self.lanes.ask(
+        .message(.call(name, body)), contact, { isUrgent ? $0.signals : $0.calls }, within: limit)
+    else { throw .unsupported("frames, which hosts need") }
+    guard case .callReply(let bytes) = answer else { throw answer.failure }
+    return bytes
+  }
+
   // MARK: Snapshots
 
   func installSnapshot(
     _ request: SnapshotRequest, within limit: Duration
   ) async throws(TransportError) -> SnapshotResponse {
+    try await self.installSnapshot(request, within: limit, until: self.closing)
+  }
+
+  func installSnapshot(
+    _ request: SnapshotRequest, within limit: Duration, until closing: Promise<Void>
+  ) async throws(TransportError) -> SnapshotResponse {
     let deadline = ContinuousClock.now + limit
-    let closing = self.closing
     let lanes = self.lanes
     // Connect before reading anything: the content can be read only once.
     guard try await lanes.ask(.nothing, request.contact, \.snapshots, within: limit) != nil,

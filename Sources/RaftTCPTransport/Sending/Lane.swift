@@ -36,9 +36,12 @@ final class Lane: ConnectionHandler, LoopResident {
   private var silence: MovingDeadline?
   private let silenceMax: Duration?
   private var isEnded = false
+  private let gatherer = FrameGatherer()
 
   /// The greatest number of messages that wait for answers, or for the connection.
-  private static let questionsMax = 4096
+  ///
+  /// All groups of a host may campaign at once.
+  private var questionsMax: Int { self.peer.isShared ? 1 << 17 : 4096 }
   /// How long a peer may take to accept the bytes of a message, and to answer any message.
   static let silenceMax = Duration.seconds(10)
   /// After how long without messages the connection is closed; shorter than the peer's own limit.
@@ -74,7 +77,7 @@ final class Lane: ConnectionHandler, LoopResident {
     } else if self.peer.speaksJSON {
       question.answer(.failure(.speaksJSON))
       if case .closed = self.stage, self.peer.isToBeAskedAgain() { self.dial() }
-    } else if self.waiting.count >= Self.questionsMax {
+    } else if self.waiting.count >= self.questionsMax {
       question.answer(.failure(.failed(.unreachable("too many messages wait for a connection"))))
     } else {
       self.waiting.append((exchange, question))
@@ -96,7 +99,9 @@ final class Lane: ConnectionHandler, LoopResident {
       }
       let head = Frame.head(
         of: request.header, contact: question.contact, exchange: exchange, before: blocks)
-      outcome = connection.write(head, blocks)
+      outcome =
+        self.peer.isShared
+        ? self.gatherer.write(head, blocks, to: connection) : connection.write(head, blocks)
     case .append(let request):
       outcome = self.write(.heartbeat(request.header), question, exchange, connection)
     case .message(let message):
@@ -109,7 +114,7 @@ final class Lane: ConnectionHandler, LoopResident {
     }
     if self.asked.isEmpty { self.silence?.move(to: self.silenceMax) }
     self.asked[exchange] = question
-    if self.asked.count > Self.questionsMax { self.end(because: "it does not respond") }
+    if self.asked.count > self.questionsMax { self.end(because: "it does not respond") }
   }
 
   private func write(
@@ -117,7 +122,8 @@ final class Lane: ConnectionHandler, LoopResident {
   ) -> WriteOutcome {
     var writer = ByteWriter(reserving: 256)
     Frame(contact: question.contact, exchange: exchange, message: message).encode(into: &writer)
-    return connection.write(writer.takeBytes())
+    guard self.peer.isShared else { return connection.write(writer.takeBytes()) }
+    return self.gatherer.write(writer.bytes, [], to: connection)
   }
 
   // MARK: Connecting
@@ -143,7 +149,8 @@ final class Lane: ConnectionHandler, LoopResident {
       return connection.close()
     }
     connection.handler = self
-    connection.writeLimit = 64 << 20
+    // Shared lanes have a budget instead.
+    connection.writeLimit = self.peer.isShared ? 1 << 40 : 64 << 20
     connection.timeouts = ConnectionTimeouts(write: Self.silenceMax)
     connection.watchForDeadPeer()
     self.reader = FrameReader(bodyBytesMax: Self.answerBytesMax)

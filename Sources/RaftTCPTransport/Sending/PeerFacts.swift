@@ -6,6 +6,8 @@ final class PeerFacts {
   let id: NodeID
   let address: SocketAddress
   let loop: EventLoop
+  /// Whether the groups of a host share the lanes.
+  var isShared = false
   let connectTimeout = Duration.seconds(3)
   /// The longest body of a frame that the peer accepts.
   private(set) var frameBytesMax = 1 << 20

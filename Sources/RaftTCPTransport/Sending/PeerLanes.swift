@@ -1,5 +1,6 @@
 internal import Raft
 internal import RaftCodec
+internal import RaftConcurrency
 internal import RaftSockets
 
 /// The connections to one peer; confined to their loop.
@@ -9,10 +10,15 @@ final class PeerLanes {
   let entries: Lane
   /// Connected only while a snapshot is being sent.
   let snapshots: Lane
+  /// For the service calls of a host's groups, whose responses wait for entries.
+  private(set) lazy var calls = Lane(to: self.peer, silenceMax: nil)
   /// The longest body of a frame that the peer accepts.
   var frameBytesMax: Int { self.peer.frameBytesMax }
   private let peer: PeerFacts
   private let json: JSONAppends
+  /// The bytes of long appends without a response, if groups share the lanes; in all, and by group.
+  private let budget = Budget(32 << 20)
+  private var held: [UInt64: Int] = [:]
 
   init(to peer: PeerFacts, or json: any PeerConnection) {
     self.peer = peer
@@ -27,13 +33,20 @@ final class PeerLanes {
     self.signals.close()
     self.entries.close()
     self.snapshots.close()
+    if self.peer.isShared { self.calls.close() }
   }
 
   /// Sends an append, as JSON if the peer does not support frames.
   func stream(_ request: AppendRequest, _ reply: AppendReply) {
     let lane = request.entries.isEmpty ? self.signals : self.entries
+    let size = self.peer.isShared ? request.entries.reduce(0) { $0 + $1.byteCount } & ~4095 : 0
+    guard size == 0 || self.held[request.contact.group] ?? 0 < self.budget.free else {
+      return reply(.failure(.remote("other entries take all bandwidth to the peer")))
+    }
+    self.hold(size, of: request.contact.group)
     lane.ask(
       Question(contact: request.contact, content: .append(request)) { result in
+        self.hold(-size, of: request.contact.group)
         switch result {
         case .success(.appendReply(let answer)): reply(.success(answer.response))
         case .success(.refusal(let refusal)): reply(.failure(TransportError(refusal)))
@@ -43,6 +56,14 @@ final class PeerLanes {
         case .failure(.speaksJSON): self.json.send(request, reply.withoutOverlap)
         }
       })
+  }
+
+  @inline(__always)
+  private func hold(_ size: Int, of group: UInt64) {
+    guard size != 0 else { return }
+    self.budget.add(size)
+    let held = (self.held[group] ?? 0) + size
+    self.held[group] = held == 0 ? nil : held
   }
 }
 

@@ -3,7 +3,7 @@ import RaftPlatform
 import RaftSockets
 
 /// Nonblocking loopback sockets that send without delay.
-enum LocalSocket {
+package enum LocalSocket {
   /// A socket that listens on a free port.
   static func listening() throws(Failure) -> (descriptor: Int32, port: UInt16) {
     var reason: Int32 = 0
@@ -30,7 +30,7 @@ enum LocalSocket {
   }
 
   /// A socket that is connecting to a port; `nil` if that has failed already.
-  static func connecting(to port: UInt16) -> Int32? {
+  package static func connecting(to port: UInt16) -> Int32? {
     let descriptor = raft_open_socket(AF_INET)
     guard descriptor >= 0 else { return nil }
     self.enable(TCP_NODELAY, at: Int32(IPPROTO_TCP), of: descriptor)

@@ -62,6 +62,24 @@ extension Guide {
       """,
     examples: ["raft-bench state --sizes 500m,5000m --directory /var/tmp"])
 
+  static let groups = Guide(
+    summary: "Measures three servers that each have a replica of many groups.",
+    options: [
+      Option("groups", "LIST", "The numbers of groups; each is one row. Default: 1000."),
+      Option("peer", nil, "Also measure the streams of nats-server, up to 1000."),
+      Option("seconds", "N", "How long idling and each rate are measured. Default: 10."),
+      Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
+      .format,
+    ],
+    text: """
+      The servers are processes with durable logs and default options. Each group gets one write, and
+      then idles: CPU, memory, threads and descriptors are those of the server that uses most. One
+      server is killed; the failover ends when every group has acknowledged a write. Its start ends
+      when it is ready. 64 clients then write at all servers, to 1000 groups and to one. Last, all
+      servers are killed; the start of the cluster ends when every group has acknowledged a write.
+      """,
+    examples: ["raft-bench groups --groups 100,1000,10000 --peer --format json"])
+
   static let cluster = Guide(
     summary: "Measures real servers: raft-kv, and etcd where it is installed.",
     options: [

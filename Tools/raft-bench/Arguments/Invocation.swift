@@ -1,10 +1,13 @@
 import RaftCommandLine
+import RaftServing
 
 /// A parsed command line.
 enum Invocation: Command {
   case inProcess(InProcessOptions)
   case cluster(ClusterOptions)
   case state(StateBench)
+  case groups(GroupsBench)
+  case serve(GroupServer)
   case curves(CurvesOptions)
   case engine(EngineOptions)
   case encoding
@@ -17,9 +20,11 @@ enum Invocation: Command {
     .init("in-process", .inProcess) { try .inProcess(InProcessOptions($0)) },
     .init("cluster", .cluster) { try .cluster(ClusterOptions($0)) },
     .init("state", .state) { try .state(StateBench($0)) },
+    .init("groups", .groups) { try .groups(GroupsBench($0)) },
     .init("curves", .curves) { try .curves(CurvesOptions($0)) },
     .init("engine", .engine) { try .engine(EngineOptions($0)) },
     .init("encoding", .encoding) { _ in .encoding },
     .init("log", .log) { try .log(LogOptions($0)) },
+    .init("serve", GroupServer.guide(of: "raft-bench")) { try .serve(GroupServer($0)) },
   ]
 }

@@ -8,8 +8,6 @@ import RaftServing
 
 /// What a large state costs three servers of `raft-kv --store sqlite`.
 struct StateBench: Sendable {
-  private typealias Figures = [(name: String, value: Double)]
-
   private static let writers = 64
   private static let rowBytes = 256
   /// The state is filled with longer values, which is quicker.
@@ -153,10 +151,7 @@ struct StateBench: Sendable {
   }
 
   private func report(_ rows: [Figures]) -> Report {
-    guard self.options.format == .json else {
-      let lines = rows.map { $0.map { "\($0) \(Figure($1))" }.joined(separator: ", ") + "\n" }
-      return Report(output: lines.joined())
-    }
+    guard self.options.format == .json else { return Report(output: rows.map(\.text).joined()) }
     var writer = JSONWriter()
     writer.array(rows) { writer, row in
       writer.object { for (name, value) in row { $0.member(name, Figure(value)) } }

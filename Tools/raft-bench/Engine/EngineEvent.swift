@@ -38,7 +38,8 @@ enum EngineEvent {
     case .snapshotReceptionFailed: "snapshot not received"
     case .snapshotInstalled: "snapshot installed"
     case .shortageChanged: "shortage of space, or its end"
-    case .versionWanted, .envelopesWanted, .supportLearned, .applyingPaused:
+    case .versionWanted, .envelopesWanted, .supportLearned, .applyingPaused, .presenceChanged,
+      .woken:
       "version of the machine"
     case .elapsed: Self.tick(commands)
     }

@@ -22,8 +22,11 @@ struct ProcessFigures {
   static var peakMemory: Int { Int(raft_peak_memory(getpid())) }
 
   /// The memory that the process has now, in bytes; 0 where the system does not tell.
-  static var memory: Int {
-    guard let file = fopen("/proc/self/statm", "r") else { return 0 }
+  static var memory: Int { Self.memory(of: "self") }
+
+  /// The same of the process with this ID.
+  static func memory(of process: String) -> Int {
+    guard let file = fopen("/proc/\(process)/statm", "r") else { return 0 }
     defer { fclose(file) }
     var text = [CChar](repeating: 0, count: 256)
     guard fgets(&text, Int32(text.count), file) != nil else { return 0 }

@@ -23,3 +23,11 @@ struct Figure: CustomStringConvertible, JSONWritable {
     writer.write(number)
   }
 }
+
+/// The measured numbers of one row, with their names.
+typealias Figures = [(name: String, value: Double)]
+
+extension Figures {
+  /// One line.
+  var text: String { self.map { "\($0) \(Figure($1))" }.joined(separator: ", ") + "\n" }
+}

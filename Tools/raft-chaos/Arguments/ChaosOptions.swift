@@ -33,6 +33,8 @@ struct ChaosOptions: Equatable, Sendable {
   var isEncrypted = false
   /// Whether servers form and heal the cluster by themselves, and all take writes.
   var isSelfHealing = false
+  /// How many groups the servers run; `nil` for servers of raft-kv.
+  var groups: Int?
   /// A planted mistake: servers whose syncs do nothing.
   var syncsLie = false
   /// A planted mistake: clients take what any server has for what is.

@@ -51,6 +51,7 @@ extension Guide {
     options: [
       Option("rounds", "N", "How many rounds, each with its own seed. Default: 5."),
       Option("seconds", "N", "How long the faults of each round last. Default: 12."),
+      Option("groups", "N", "Run so many groups on five hosts, in place of raft-kv."),
       Option(
         "only", "WORDS",
         "Families of faults, separated by commas: processes, disks, network, clocks, "
@@ -70,11 +71,15 @@ extension Guide {
       of a majority, and a further server joins by the peer list. Backups are taken under load, and
       each is restored into a new cluster and compared with what clients were told.
 
+      With --groups the keys are spread over groups of three replicas, which are also moved. In the
+      end all groups must be without problems, and silent.
+
       The seed determines the faults and their targets, but not the timing of the processes.
       """,
     examples: [
       "raft-chaos run --rounds 50 --seconds 15",
       "raft-chaos run --self-healing --rounds 30",
+      "raft-chaos run --groups 100 --rounds 10",
       "raft-chaos run --only disks,processes --seed 7 --format json",
     ])
 

@@ -1,15 +1,18 @@
 import RaftCommandLine
+import RaftServing
 
 /// What the command line asks for.
 enum Invocation: Command {
   case run(RunOptions)
   case flips(FlipsOptions)
+  case serve(GroupServer)
 
   static let program = "raft-chaos"
   static let guide = Guide.program
   static let subcommands: [Subcommand<Self>] = [
     .init("run", .run) { try .run(RunOptions($0)) },
     .init("flips", .flips) { try .flips(FlipsOptions($0)) },
+    .init("serve", GroupServer.guide(of: "raft-chaos")) { try .serve(GroupServer($0)) },
   ]
 }
 
@@ -18,7 +21,8 @@ struct RunOptions: Equatable, Sendable {
   var rounds = 5
   var duration: Duration = .seconds(12)
   /// Certificates exist only with `--tls`.
-  var kinds = Set(FaultKind.allCases).subtracting([.certificatesReplaced] + FaultKind.selfHealing)
+  var kinds = Set(FaultKind.allCases).subtracting(
+    [.certificatesReplaced] + FaultKind.selfHealing + FaultKind.placement)
   var shared = ChaosOptions()
 
   init() {}
@@ -30,6 +34,14 @@ struct RunOptions: Equatable, Sendable {
     if self.shared.isEncrypted { self.kinds.insert(.certificatesReplaced) }
     if self.shared.isSelfHealing {
       self.kinds = self.kinds.union(FaultKind.selfHealing).subtracting(FaultKind.operated)
+    }
+    if let groups = try arguments.number("groups", in: 1...100_000) {
+      guard self.shared.store == .file, !self.shared.isEncrypted, self.shared.server == nil else {
+        throw arguments.error("--groups takes neither --store, --tls nor --server")
+      }
+      (self.shared.groups, self.shared.isSelfHealing) = (groups, true)
+      self.kinds = self.kinds.filter { $0.family != "membership" && $0 != .bytesFlipped }
+        .union(FaultKind.placement + [.diskEmptied])
     }
     guard let words = arguments.value("only")?.split(separator: ",") else { return }
     let families = Set(FaultKind.allCases.map(\.family))
@@ -48,7 +60,10 @@ struct RunOptions: Equatable, Sendable {
           ? "--only names no family of faults"
           : words.contains { $0.hasPrefix("certificates") }
             ? "--only certificates needs --tls"
-            : "these faults occur only \(self.shared.isSelfHealing ? "without" : "with") --self-healing"
+            : self.shared.groups != nil
+              || FaultKind.placement.contains(where: { words.contains("\($0)"[...]) })
+              ? "these faults occur only \(self.shared.groups != nil ? "without" : "with") --groups"
+              : "these faults occur only \(self.shared.isSelfHealing ? "without" : "with") --self-healing"
       )
     }
   }

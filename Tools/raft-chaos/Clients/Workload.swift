@@ -16,6 +16,7 @@ struct Workload: Sendable {
   var restMax = 12
   /// A planted mistake: reads at any server take what it has.
   var readsAreStale = false
+  var usesTransactions = true
 
   let client: ServerClient
   let history: HistoryLog
@@ -85,7 +86,7 @@ struct Workload: Sendable {
       self.ledger.begin(line)
       // A plain write that is applied twice shows in its version, but only if it is acknowledged.
       let outcome =
-        await self.client.writesAnywhere && count % 2 == 0
+        await self.client.writesAnywhere && self.usesTransactions && count % 2 == 0
         ? self.client.perform(line.transaction, at: self.client.writer).map(\.version)
         : self.client.set(line.key, line.value, at: self.client.writer)
       self.ledger.note(line, outcome)

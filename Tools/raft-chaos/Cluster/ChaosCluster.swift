@@ -112,6 +112,16 @@ final class ChaosCluster: Sendable {
       peers: self.state.withLock { $0.peers })
   }
 
+  /// Repairs network, disks and clocks, and starts all servers.
+  func endFaults() async throws(Failure) {
+    try await self.network.cut([])
+    for server in self.servers {
+      server.control.repairDisk()
+      server.control[.clockOffset] = 0
+      try await self.start(server)
+    }
+  }
+
   // MARK: Who may be disturbed
 
   /// Takes a server of these for one who disturbs it, so that nobody else does; the leader in half
@@ -161,6 +171,9 @@ final class ChaosCluster: Sendable {
 
   /// Whether the server, with its present data, is a voter by a committed membership.
   func isVoter(_ server: ChaosServer) async -> Bool {
+    guard self.launch.groups == nil else {
+      return await self.client.status(of: server.place.api).map { $0.problem == nil } ?? false
+    }
     guard await self.client.isReady(server.place.api),
       let report = await self.client.metrics(of: server.place.api),
       report.committedMembership == report.effectiveMembership,

@@ -20,6 +20,8 @@ final class ChaosServer: Sendable {
     /// A planted mistake: syncs that do nothing.
     let syncsLie: Bool
     let isSelfHealing: Bool
+    /// How many groups the servers run; `nil` for servers of raft-kv.
+    var groups: Int?
   }
 
   private struct State {
@@ -100,8 +102,11 @@ final class ChaosServer: Sendable {
       try self.renewCertificate()
       words += ["--tls", certificates.folder(ofMember: self.id.rawValue)]
     }
-    if self.launch.isSelfHealing {
-      words += ["--forward-writes", "--peers", peers.map(\.description).joined(separator: ",")]
+    let list = ["--peers", peers.map(\.description).joined(separator: ",")]
+    if let groups = self.launch.groups {
+      words = ["--groups", "\(groups)", "--small"] + list
+    } else if self.launch.isSelfHealing {
+      words += ["--forward-writes"] + list
     } else if !others.isEmpty {
       words += ["--rebuild-from", others.map(\.description).joined(separator: ",")]
     }

@@ -28,11 +28,15 @@ enum FaultKind: String, CaseIterable, Sendable {
   case memberReplaced = "member replaced by another server"
   case serverJoined = "further server started with the peer list"
   case leaderTransferred = "leadership handed over"
+  case groupMoved = "group moved to other servers"
+  case serverDrained = "server drained of its groups"
   // Certificates.
   case certificatesReplaced = "certificates of all servers replaced"
 
   /// The faults that need servers with peers.
   static let selfHealing: [FaultKind] = [.diskEmptied, .serverJoined]
+  /// The faults that need hosts of groups.
+  static let placement: [FaultKind] = [.groupMoved, .serverDrained]
   /// The changes that an operator makes in a cluster without peers.
   static let operated: [FaultKind] = [
     .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced,
@@ -48,7 +52,7 @@ enum FaultKind: String, CaseIterable, Sendable {
     case .split, .leaderIsolated, .oneWay, .partial: "network"
     case .clockJumped: "clocks"
     case .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced, .serverJoined,
-      .leaderTransferred:
+      .leaderTransferred, .groupMoved, .serverDrained:
       "membership"
     case .certificatesReplaced: "certificates"
     }

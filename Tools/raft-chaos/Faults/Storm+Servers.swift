@@ -87,7 +87,7 @@ extension Storm {
     }
     var lost = self.emptied.withLock { $0 }.union([server.id])
     if let damaged = self.damaged.withLock({ $0 }) { lost.insert(damaged) }
-    return lost.count <= Round.voters / 2
+    return lost.count <= (self.cluster.launch.groups == nil ? Round.voters / 2 : 1)
   }
 
   /// Kills all of these at once, or cuts their power, and starts them again.

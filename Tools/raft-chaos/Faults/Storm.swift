@@ -83,6 +83,8 @@ struct Storm: Sendable {
     case .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced, .serverJoined,
       .leaderTransferred:
       try await self.change(kind, &chance)
+    case .groupMoved, .serverDrained:
+      await self.place(kind, &chance)
     }
   }
 

@@ -24,12 +24,7 @@ struct FinalCheck: Sendable {
   /// Ends all faults, and waits until all members have the same log; returns what is wrong.
   func recover() async -> [String] {
     do throws(Failure) {
-      try await self.cluster.network.cut([])
-      for server in self.cluster.servers {
-        server.control.repairDisk()
-        server.control[.clockOffset] = 0
-        try await self.cluster.start(server)
-      }
+      try await self.cluster.endFaults()
       let start = ContinuousClock.now
       try await self.cluster.wait(for: "all members to be alike") { await self.isSettled() }
       self.timeline.tell(

@@ -12,11 +12,13 @@ struct RunVerb: Sendable {
     let seeds = (0..<UInt64(self.options.rounds)).map { first + $0 }
     let (options, timeline) = (self.options, stage.timeline)
     return try await stage.play(seeds, until: stop) { cluster, seed, folder throws(Failure) in
-      try await Round(
+      let round = Round(
         cluster: cluster, seed: seed, kinds: options.kinds, duration: options.duration,
         options: options.shared,
         timeline: timeline, folder: folder
-      ).play()
+      )
+      guard let groups = options.shared.groups else { return try await round.play() }
+      return try await GroupsRound(round: round, groups: groups).play()
     }
   }
 }

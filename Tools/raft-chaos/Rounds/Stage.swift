@@ -48,7 +48,7 @@ struct Stage: Sendable {
 
   private static func launch(_ options: ChaosOptions) throws(Failure) -> ChaosServer.Launch {
     let sibling = try OwnProgram.sibling("raft-kv")
-    let server = options.server ?? sibling
+    let server = try options.groups == nil ? options.server ?? sibling : OwnProgram.path()
     guard access(server, X_OK) == 0 else {
       throw Failure(
         .unusable,
@@ -68,8 +68,8 @@ struct Stage: Sendable {
       }
     }
     return ChaosServer.Launch(
-      program: server, library: library, arguments: arguments,
-      syncsLie: options.syncsLie, isSelfHealing: options.isSelfHealing)
+      program: server, library: library, arguments: options.groups == nil ? arguments : [],
+      syncsLie: options.syncsLie, isSelfHealing: options.isSelfHealing, groups: options.groups)
   }
 
   /// The network that is wanted; starts this program again where that is needed for it.

@@ -28,6 +28,18 @@ extension Guide {
       """,
     examples: ["raftctl status 10.0.0.1:7000", "raftctl status a:7000,b:7000 --format json"])
 
+  static let groups = Guide(
+    summary: "Shows the groups of running hosts, those with problems first.",
+    operands: ["ADDRS"],
+    options: [Option("limit", "N", "How many groups are listed. Default: 20.")] + connecting,
+    text: """
+      Asks the servers in ADDRS, separated by commas, and the members that they know; no group is woken.
+      The exit status is 0 if all respond, are ready, and know of no problem.
+
+      \(access)
+      """,
+    examples: ["raftctl groups 10.0.0.1:7000", "raftctl groups a:7000 --limit 10k --format json"])
+
   static let transfer = Guide(
     summary: "Transfers leadership to another voter.",
     operands: ["ADDR"],

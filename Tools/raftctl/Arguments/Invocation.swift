@@ -10,6 +10,7 @@ enum Invocation: Command, Equatable {
   case inspectSnapshots(FolderOptions, content: ContentCheck)
   case makeCertificates(CertificatesVerb)
   case status(OperatorOptions)
+  case groups(GroupsVerb)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case backUp(BackupVerb, OperatorOptions)
@@ -20,6 +21,7 @@ enum Invocation: Command, Equatable {
   static let guide = Guide.program
   static let subcommands: [Subcommand<Self>] = [
     .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
+    .init("groups", .groups) { try .groups(GroupsVerb($0)) },
     .init("transfer", .transfer) {
       try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
     },
@@ -53,6 +55,7 @@ enum Invocation: Command, Equatable {
       try SnapshotVerb(options: options).inspect(content)
     case .makeCertificates(let verb): try verb.make()
     case .status(let options): try await StatusVerb(options: options).status()
+    case .groups(let verb): try await verb.show()
     case .transfer(let id, let options): try await MemberVerbs(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberVerbs(options: options).remove(id)
     case .backUp(let verb, let options): try await verb.take(options, until: stop)

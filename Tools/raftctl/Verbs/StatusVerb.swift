@@ -8,7 +8,7 @@ struct StatusVerb {
   let options: OperatorOptions
 
   /// The status of one server, or the reason why there is none.
-  private struct Row {
+  struct Row {
     let address: String
     var id: NodeID?
     var status: ServerStatus?
@@ -18,19 +18,7 @@ struct StatusVerb {
   /// Asks the given servers, and the members that they know.
   func status() async throws(Failure) -> Report {
     try await self.options.connect { client in
-      var rows = await Self.ask(self.options.servers, client)
-      let statuses = rows.compactMap(\.status)
-      // A removed or lagging server may know former members.
-      let members = (Self.leader(of: rows).map { [$0] } ?? statuses).flatMap(\.members).map(
-        \.member)
-      let others = members.filter { member in
-        !rows.contains { $0.id == member.id || $0.address == member.address }
-      }
-      rows += await Self.ask(Array(Set(others.map(\.address))), client)
-      for place in rows.indices where rows[place].id == nil {
-        rows[place].id = members.first { $0.address == rows[place].address }?.id
-      }
-      rows.sort { ($0.id?.rawValue ?? .max, $0.address) < ($1.id?.rawValue ?? .max, $1.address) }
+      let rows = await self.rows(client)
       let leader = Self.leader(of: rows)
       let isOneCluster = Set(rows.compactMap { $0.status?.cluster }).count <= 1
       return Report(
@@ -39,6 +27,24 @@ struct StatusVerb {
         code: leader != nil && isOneCluster && rows.allSatisfy { $0.error == nil } ? .done : .failed
       )
     }
+  }
+
+  /// The status of each server, by node ID.
+  func rows(_ client: @escaping @Sendable (String) -> OperatorClient) async -> [Row] {
+    var rows = await Self.ask(self.options.servers, client)
+    let statuses = rows.compactMap(\.status)
+    // A removed or lagging server may know former members.
+    let members = (Self.leader(of: rows).map { [$0] } ?? statuses).flatMap(\.members).map(
+      \.member)
+    let others = members.filter { member in
+      !rows.contains { $0.id == member.id || $0.address == member.address }
+    }
+    rows += await Self.ask(Array(Set(others.map(\.address))), client)
+    for place in rows.indices where rows[place].id == nil {
+      rows[place].id = members.first { $0.address == rows[place].address }?.id
+    }
+    rows.sort { ($0.id?.rawValue ?? .max, $0.address) < ($1.id?.rawValue ?? .max, $1.address) }
+    return rows
   }
 
   private static func ask(

@@ -9,7 +9,8 @@ extension Input {
       .readRequested, .transferWanted, .electionRequested, .campaignRequested, .heartbeatRequested,
       .snapshotRequested, .purgeRequested, .switched, .reversionAllowed, .peerFailed,
       .connectionEnded, .snapshotBuildFailed, .snapshotReceptionFailed, .snapshotInstalled,
-      .shortageChanged, .versionWanted, .envelopesWanted, .applyingPaused, .elapsed:
+      .shortageChanged, .versionWanted, .envelopesWanted, .applyingPaused, .presenceChanged, .woken,
+      .elapsed:
       true
     case .appendReceived, .voteRequested, .preVoteRequested, .transferRequested, .snapshotOffered,
       .appendAnswered, .voteAnswered, .preVoteAnswered, .snapshotAnswered, .appendSent,

@@ -1,0 +1,40 @@
+import RaftConcurrency
+import Synchronization
+
+// What the turns of a node on a host do in addition.
+extension EngineDriver {
+  /// Tells the engine which servers are present, if that has changed.
+  mutating func notePresence() {
+    guard let host = self.core.hosting?.host,
+      case let version = host.presenceVersion.load(ordering: .acquiring),
+      version != self.presenceVersion
+    else { return }
+    self.presenceVersion = version
+    self.step(.presenceChanged(host.present))
+    self.execute()
+  }
+
+  /// Accounts for the node's memory, and sets a timer if something is due; there is no ticker.
+  mutating func settleWithHost(until deadline: Instant) {
+    let core = self.core
+    guard let hosting = core.hosting else { return }
+    let (isSilent, memory) = (self.engine.isSilent, hosting.host.memory)
+    if isSilent || memory.free < memory.size / 2 { self.tail.shrink() }
+    let held = max(self.pendingBytes(of: core), self.tail.bytes)
+    if hosting.settle(isSilent: isSilent, holding: held) { self.shrink() }
+    guard deadline < .distantFuture, deadline < self.alarm || self.alarm <= self.now else { return }
+    self.alarm = deadline
+    hosting.host.run(after: max(0, self.now.nanoseconds(to: deadline))) { [weak hosting] in
+      hosting?.core?.post(.alarm(deadline))
+    }
+  }
+
+  /// Frees the buffers that turns reuse.
+  private mutating func shrink() {
+    if self.batch.isEmpty { self.batch = Mailbox.Batch() }
+    if self.questions.isEmpty { self.questions = [:] }
+    (self.incoming, self.incomingRuns, self.instructions, self.spareWriters) = ([], [], [], [])
+    self.engine.instructions.shrink()
+    self.core.mailbox.shrink()
+  }
+}

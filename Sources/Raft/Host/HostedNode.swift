@@ -1,0 +1,127 @@
+import RaftConcurrency
+import Synchronization
+
+/// A node's part in a ``NodeHost``.
+package final class HostedNode: Sendable {
+  /// Called in the node's turn when its vote has changed, or it has paused applying.
+  package typealias Observer = @Sendable (Vote, ApplyPause?) -> Void
+
+  private struct State {
+    /// The node, until it has stopped.
+    var core: RaftCore?
+    var door: NodeDoor?
+    var isLeader = false
+    var isAwake = false
+    /// The bytes that count in the host's budget.
+    var held = 0
+    var observer: Observer?
+    var onStop: (@Sendable () -> Void)?
+  }
+
+  package let host: NodeHost
+  package let group: UInt64
+  private let state: Guarded<State>
+
+  fileprivate init<Machine>(_ node: RaftNode<Machine>, of group: UInt64, on host: NodeHost) {
+    (self.host, self.group) = (host, group)
+    self.state = Guarded(State(core: node.core, door: NodeDoor(of: node)))
+  }
+
+  var core: RaftCore? { self.state.withLock { $0.core } }
+
+  /// The functions for messages; `nil` when the node has stopped.
+  package var door: NodeDoor? { self.state.withLock { $0.door } }
+
+  /// The node's metrics; `nil` when it has stopped.
+  package var metrics: Metrics? { self.core?.board.latest }
+
+  /// The newest version of the state machine that the node supports.
+  package var machineVersion: Int { Int(self.core?.machineVersion ?? 0) }
+
+  package var isLeader: Bool { self.state.withLock { $0.isLeader } }
+
+  package var isSilent: Bool { self.state.withLock { !$0.isAwake } }
+
+  /// Sets the observer; call it before the node starts.
+  package func observe(_ observer: @escaping Observer) {
+    self.state.withLock { $0.observer = observer }
+  }
+
+  /// Ends a silence at once.
+  package func wake() { self.core?.post(.input(.woken)) }
+
+  package func buildSnapshot() { self.core?.post(.input(.snapshotRequested)) }
+
+  /// Reads the stores and starts the node, which keeps no task beside those of core and machine.
+  ///
+  /// - Parameter ended: Called when the node has stopped and its log store is closed.
+  package func start(then ended: @escaping @Sendable (NodeFailure) -> Void) async {
+    guard let core = self.core else { return ended(.shutdown) }
+    self.host.add(self)
+    let tasks = await core.launch(on: self.host.executor) ?? []
+    let onStop: @Sendable () -> Void = { Task.detached { ended(await core.join(tasks)) } }
+    let hasStopped = self.state.withLock { state in
+      if state.core != nil { state.onStop = onStop }
+      return state.core == nil
+    }
+    guard hasStopped else { return }
+    self.host.remove(self)
+    onStop()
+  }
+
+  // MARK: The core's side
+
+  func record(_ input: Input, _ engine: inout Engine, at moment: Instant) {
+    self.host.recorder.withLock { $0?.record(input, &engine, of: self.group, at: moment) }
+  }
+
+  func note(_ vote: Vote, isLeader: Bool, pause: ApplyPause?) {
+    let observer = self.state.withLock { state in
+      self.count(isLeader: isLeader, isAwake: state.isAwake, held: state.held, &state)
+      return state.observer
+    }
+    observer?(vote, pause)
+  }
+
+  /// Notes the end of a turn; returns whether a silence began in it.
+  func settle(isSilent: Bool, holding byteCount: Int) -> Bool {
+    self.state.withLock { state in
+      defer { self.count(isLeader: state.isLeader, isAwake: !isSilent, held: byteCount, &state) }
+      return isSilent && (state.isAwake || state.held > 0)
+    }
+  }
+
+  func nodeStopped() {
+    let former = self.state.withLock { state in
+      self.count(isLeader: false, isAwake: false, held: 0, &state)
+      return exchange(&state, with: State())
+    }
+    self.host.remove(self)
+    former.onStop?()
+  }
+
+  private func count(isLeader: Bool, isAwake: Bool, held: Int, _ state: inout State) {
+    if isLeader != state.isLeader {
+      self.host.leaders.wrappingAdd(isLeader ? 1 : -1, ordering: .relaxed)
+    }
+    if isAwake != state.isAwake {
+      self.host.awake.wrappingAdd(isAwake ? 1 : -1, ordering: .relaxed)
+    }
+    self.host.memory.add(held - state.held)
+    (state.isLeader, state.isAwake, state.held) = (isLeader, isAwake, held)
+  }
+}
+
+extension RaftNode {
+  /// The node's part in a host; `nil` for a node on its own.
+  package var hosting: HostedNode? { self.core.hosting }
+
+  /// Makes this node the one of a group on a host; call it before the node runs.
+  package func join(_ host: NodeHost, as group: UInt64) -> HostedNode {
+    let hosted = HostedNode(self, of: group, on: host)
+    self.core.worker.hosting = hosted
+    self.setGroup(group)
+    self.core.mailbox.share(host.memory)
+    return hosted
+  }
+}

@@ -1,0 +1,164 @@
+import RaftCollections
+package import RaftConcurrency
+import Synchronization
+
+/// What the nodes of many groups share in one process: timers, threads, budgets, a flight recorder,
+/// and the knowledge of which servers are present.
+package final class NodeHost: Sendable {
+  /// The nodes that wait for a turn, each once.
+  private struct Backlog {
+    var groups = Deque<UInt64>()
+    /// Whether the node is woken, and not only told which servers are present.
+    var wakes: [UInt64: Bool] = [:]
+    var isDraining = false
+  }
+
+  /// How many nodes of the backlog get a turn at once, and the pause after them.
+  ///
+  /// The timer is served between the turns of the loop, so a busy loop slows the pace.
+  private static let pace: (count: Int, nanoseconds: Int64) = (128, 4_000_000)
+  /// How many threads have the same job, such as applying commands to databases.
+  private static let threadsMax = 4
+
+  package let id: NodeID
+  package let clock: any NodeClock
+  /// The memory of writes and recent entries.
+  package let memory: Budget
+  package let executor: (any TaskExecutor)?
+  let snapshotBuilds = Permits(NodeHost.threadsMax)
+  let flight: FlightMapping?
+  let recorder: Guarded<FlightRecorder?>
+  let leaders = Atomic(0)
+  let awake = Atomic(0)
+  /// Grows with each change of ``present``.
+  let presenceVersion = Atomic<UInt64>(1)
+  private let snapshotSends = Permits(NodeHost.threadsMax)
+  private let timer: (any TimingExecutor)?
+  private let servers: Guarded<[NodeID]>
+  private let table = Guarded<[UInt64: HostedNode]>([:])
+  private let stops = Atomic<UInt64>(0)
+  private let backlog = Guarded(Backlog())
+  private let threads = Guarded<[String: (all: [BackgroundThread], next: Int)]>([:])
+
+  /// Creates a host whose nodes run on this executor.
+  ///
+  /// - Throws: `StorageError` if there is no memory for the flight recorder.
+  package init(
+    id: NodeID, on executor: (any TaskExecutor)?, clock: any NodeClock, memoryBytesMax: Int,
+    flightRecords: Int
+  ) throws(StorageError) {
+    (self.id, self.executor, self.clock) = (id, executor, clock)
+    self.timer = clock is SystemClock ? executor as? any TimingExecutor : nil
+    self.memory = Budget(memoryBytesMax)
+    self.servers = Guarded([id])
+    self.flight = flightRecords > 0 ? try FlightMapping(capacity: flightRecords) : nil
+    let header = FlightHeader(
+      capacity: flightRecords, node: id, incarnation: Incarnation(0), startMoment: clock.now(),
+      startTime: clock.timestamp())
+    self.recorder = Guarded(self.flight.map { FlightRecorder($0, header: header) })
+  }
+
+  // MARK: Nodes
+
+  /// The running node of a group.
+  package func node(of group: UInt64) -> HostedNode? { self.table.withLock { $0[group] } }
+
+  /// All running nodes, by their groups.
+  package var nodes: [HostedNode] {
+    self.table.withLock { Array($0.values) }.sorted { $0.group < $1.group }
+  }
+
+  /// How many nodes lead.
+  package var leaderCount: Int { self.leaders.load(ordering: .relaxed) }
+
+  /// How many nodes are not silent.
+  package var awakeCount: Int { self.awake.load(ordering: .relaxed) }
+
+  /// How many nodes have stopped so far.
+  package var stopCount: UInt64 { self.stops.load(ordering: .relaxed) }
+
+  func add(_ node: HostedNode) { self.table.withLock { $0[node.group] = node } }
+
+  func remove(_ node: HostedNode) {
+    self.table.withLock { if $0[node.group] === node { $0[node.group] = nil } }
+    self.stops.wrappingAdd(1, ordering: .relaxed)
+  }
+
+  // MARK: Presence
+
+  /// The servers that respond, and whose disks work; sorted.
+  package var present: [NodeID] { self.servers.withLock { $0 } }
+
+  /// Replaces ``present``; each node learns it in its next turn, and gets one soon.
+  package func notePresent(_ servers: [NodeID]) {
+    let sorted = servers.sorted()
+    guard self.servers.withLock({ exchange(&$0, with: sorted) }) != sorted else { return }
+    self.presenceVersion.wrappingAdd(1, ordering: .releasing)
+    self.enqueue(self.table.withLock { Array($0.keys) }.sorted(), waking: false)
+  }
+
+  /// Ends the silence of these groups, at a bounded pace.
+  package func wake(_ groups: [UInt64]) { self.enqueue(groups, waking: true) }
+
+  private func enqueue(_ groups: [UInt64], waking: Bool) {
+    guard !groups.isEmpty else { return }
+    let wasDraining = self.backlog.withLock { backlog in
+      for group in groups {
+        if backlog.wakes[group] == nil { backlog.groups.append(group) }
+        backlog.wakes[group] = waking || backlog.wakes[group] == true
+      }
+      return exchange(&backlog.isDraining, with: true)
+    }
+    if !wasDraining { self.drain() }
+  }
+
+  private func drain() {
+    let (due, isDone) = self.backlog.withLock { backlog in
+      var due: [(UInt64, Bool)] = []
+      while due.count < Self.pace.count, let group = backlog.groups.popFirst() {
+        due.append((group, backlog.wakes.removeValue(forKey: group) == true))
+      }
+      if due.isEmpty { backlog = Backlog() }
+      return (due, due.isEmpty)
+    }
+    for (group, wakes) in due {
+      self.node(of: group)?.core?.post(wakes ? .input(.woken) : .watched)
+    }
+    if !isDone { self.run(after: Self.pace.nanoseconds) { self.drain() } }
+  }
+
+  // MARK: Shared resources
+
+  /// Runs a job after some nanoseconds, from the executor's queue of timers if it has one.
+  package func run(after nanoseconds: Int64, _ job: @escaping @Sendable () -> Void) {
+    if let timer { return timer.run(after: nanoseconds, job) }
+    let deadline = self.clock.now().advanced(byNanoseconds: nanoseconds)
+    Task {
+      await self.clock.sleep(until: deadline)
+      job()
+    }
+  }
+
+  /// One of the few threads with this name, in turn.
+  func thread(named name: String, isUrgent: Bool) -> BackgroundThread? {
+    self.threads.withLock { threads in
+      var pool = threads[name] ?? ([], 0)
+      defer { threads[name] = pool }
+      if pool.all.count < (name == "raft-digest" ? 1 : Self.threadsMax),
+        let thread = try? BackgroundThread(named: name, isUrgent: isUrgent)
+      {
+        pool.all.append(thread)
+      }
+      pool.next += 1
+      return pool.all.isEmpty ? nil : pool.all[(pool.next - 1) % pool.all.count]
+    }
+  }
+
+  /// Waits for the turn of a snapshot; one for an absent server would only hold up the others.
+  func permitToSendSnapshot(to server: NodeID) async throws -> Permits {
+    let permit = try await self.snapshotSends.take()
+    guard !self.present.contains(server) else { return permit }
+    permit.release()
+    throw TransportError.unreachable("the server does not respond")
+  }
+}

@@ -1,0 +1,275 @@
+package import Raft
+package import RaftCollections
+import RaftSessions
+
+/// Which groups exist, and on which servers; the state machine that all hosts replicate.
+///
+/// Only this directory creates and removes replicas. Each gets an incarnation that is never given out
+/// again, so a replica that was removed, or lost, cannot come back empty under its old one.
+package struct GroupDirectory: SynchronousStateMachine, Codable {
+  /// A replica of a group.
+  package struct Seat: Hashable, Sendable, Codable {
+    package let server: NodeID
+    let number: UInt64
+
+    package var incarnation: Incarnation { Incarnation(self.number) }
+  }
+
+  package struct Group: Hashable, Sendable, Codable {
+    /// The number in messages and in the log; it is never used again.
+    package let number: UInt64
+    /// The replicas that shall vote; none while the group is being removed.
+    package var seats: [Seat]
+    /// The replicas that stay until the group's membership has no others than the seats.
+    package var leaving: [Seat] = []
+    /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
+    package var founders: [Seat]
+    /// The revision of the directory that last changed the seats.
+    package var revision: UInt64
+    /// While the group is being removed: how many replicas could not commit any more.
+    package var harmlessCount: Int?
+  }
+
+  package enum Command: Hashable, Sendable, Codable {
+    /// The server's store has this incarnation; if it had another, its replicas are lost.
+    case register(NodeID, store: UInt64)
+    /// Creates a group on these servers, and on the least used others, up to the count.
+    case create(String, on: [NodeID], count: Int, avoiding: [NodeID], isRestored: Bool)
+    case move(String, to: [NodeID])
+    case remove(String)
+    case drain(NodeID, isDraining: Bool)
+    /// Forgets a server that has no replicas.
+    case forget(NodeID)
+    /// Gives a corrupt replica a successor.
+    case renew(String, Seat)
+    /// The group's committed membership has the seats of this revision.
+    case settle(String, revision: UInt64)
+    /// The server has deleted its replica of a group that is being removed.
+    case leave(String, Seat)
+  }
+
+  package enum Response: Hashable, Sendable {
+    case done
+    /// The group exists already, or nothing else was to be done.
+    case unchanged
+    case rejected(ClusterError)
+  }
+
+  struct Server: Hashable, Sendable, Codable {
+    var store: UInt64
+    var seatCount = 0
+    var isDraining = false
+  }
+
+  package struct Change: Hashable, Sendable, Codable {
+    package let name: String
+    package let number: UInt64
+  }
+
+  private static let changesMax = 2048
+
+  package private(set) var groups = SortedMap<String, Group>()
+  /// The groups whose memberships may differ from their seats.
+  package private(set) var unsettled = SortedMap<String, Bool>()
+  /// How many changes of groups there have been.
+  package private(set) var revision: UInt64 = 0
+  private var servers = SortedMap<UInt64, Server>()
+  private var lastNumber: UInt64 = 0
+  /// The last changes, so that hosts need not compare all groups.
+  private var changes: [Change] = []
+
+  package init() {}
+
+  /// The groups that have changed after a revision; `nil` if that is too long ago.
+  package func changes(after revision: UInt64) -> [Change]? {
+    self.revision - revision <= self.changes.count
+      ? self.changes.suffix(Int(self.revision - revision)) : nil
+  }
+
+  package func store(of server: NodeID) -> Incarnation? {
+    self.servers[server.rawValue].map { Incarnation($0.store) }
+  }
+
+  package func isDraining(_ server: NodeID) -> Bool {
+    self.servers[server.rawValue]?.isDraining == true
+  }
+
+  /// Whether a group still needs a replica on this server.
+  package func needs(_ server: NodeID) -> Bool {
+    self.servers[server.rawValue]?.seatCount ?? 0 > 0
+      || self.unsettled.contains {
+        self.groups[$0.key]?.leaving.contains { $0.server == server } == true
+      }
+  }
+
+  package mutating func apply(_ command: Command, in context: ApplyContext) -> Response {
+    do { return try self.perform(command) ? .done : .unchanged } catch { return .rejected(error) }
+  }
+
+  private mutating func perform(_ command: Command) throws(ClusterError) -> Bool {
+    switch command {
+    case .register(let server, let store):
+      guard self.servers[server.rawValue]?.store != store else { return false }
+      self.servers[server.rawValue, default: Server(store: store)].store = store
+      for (name, group) in self.groups { self.replace(server, in: group, named: name) }
+    case .create(let name, let chosen, let count, let avoided, let isRestored):
+      guard let known = self.groups[name] else {
+        return try self.create(name, on: chosen, count: count, avoiding: avoided, isRestored)
+      }
+      guard known.harmlessCount == nil else { throw Self.isBeingRemoved(name) }
+      return false
+    case .move(let name, let servers):
+      let group = try self.group(name)
+      try self.check(servers, keeping: group.seats.map(\.server))
+      guard Set(servers) != Set(group.seats.map(\.server)) else { return false }
+      self.move(group, named: name, to: servers)
+    case .remove(let name):
+      guard var group = self.groups[name], group.harmlessCount == nil else { return false }
+      // In the middle of a move, the voters are not known here.
+      group.harmlessCount = self.unsettled[name] == nil ? group.seats.count / 2 : 0
+      (group.seats, group.leaving, group.founders) = ([], group.seats + group.leaving, [])
+      self.put(group, named: name, isSettled: true)
+    case .drain(let server, let isDraining):
+      try self.drain(server, isDraining)
+    case .forget(let server):
+      guard !self.needs(server) else {
+        throw ClusterError(.invalid, "server \(server) has replicas: drain it first")
+      }
+      guard self.servers.removeValue(forKey: server.rawValue) != nil else { return false }
+      for (name, group) in self.groups { self.replace(server, in: group, named: name) }
+    case .renew(let name, let seat):
+      // The others must be able to commit the change.
+      guard let group = self.groups[name], group.seats.contains(seat), group.seats.count > 2,
+        self.unsettled[name] == nil
+      else { return false }
+      self.replace(seat.server, in: group, named: name)
+    case .settle(let name, let revision):
+      guard var group = self.groups[name], group.revision == revision, self.unsettled[name] != nil
+      else { return false }
+      group.leaving = []
+      self.put(group, named: name, isSettled: true)
+    case .leave(let name, let seat):
+      guard let group = self.groups[name], group.harmlessCount != nil, group.leaving.contains(seat)
+      else { return false }
+      self.replace(seat.server, in: group, named: name)
+    }
+    return true
+  }
+
+  /// The group with this name, unless it is being removed.
+  package func group(_ name: String) throws(ClusterError) -> Group {
+    guard let group = self.groups[name], group.harmlessCount == nil else {
+      throw ClusterError(.notFound, "there is no group '\(name)'")
+    }
+    return group
+  }
+
+  package static func isBeingRemoved(_ name: String) -> ClusterError {
+    ClusterError(.unavailable, "the group '\(name)' is being removed, and waits for its servers")
+  }
+
+  // MARK: Placing
+
+  private mutating func create(
+    _ name: String, on chosen: [NodeID], count: Int, avoiding avoided: [NodeID], _ isRestored: Bool
+  ) throws(ClusterError) -> Bool {
+    var servers = chosen
+    while servers.count < count, let next = self.leastUsed(besides: servers, avoiding: avoided) {
+      servers.append(next)
+    }
+    guard servers.count >= count else {
+      throw ClusterError(
+        .unavailable, "a group needs \(count) servers, and \(servers.count) take replicas")
+    }
+    try self.check(servers, keeping: [])
+    self.lastNumber += 1
+    // The first seat bootstraps, and so becomes the leader.
+    let present = servers.filter { !avoided.contains($0) }.sorted()
+    if !isRestored, !present.isEmpty {
+      let first = present[Int(self.lastNumber % UInt64(present.count))]
+      servers = [first] + servers.filter { $0 != first }
+    }
+    let seats = servers.map { self.newSeat(on: $0) }
+    let group = Group(
+      number: self.lastNumber, seats: seats, founders: isRestored ? [] : seats,
+      revision: self.revision + 1)
+    self.put(group, named: name, isSettled: true)
+    return true
+  }
+
+  private func leastUsed(besides taken: [NodeID], avoiding avoided: [NodeID] = []) -> NodeID? {
+    func rank(_ id: UInt64, _ server: Server) -> (Int, Int) {
+      (avoided.contains(NodeID(id)) ? 1 : 0, server.seatCount)
+    }
+    return self.servers.filter { !$0.value.isDraining && !taken.contains(NodeID($0.key)) }
+      .min { rank($0.key, $0.value) < rank($1.key, $1.value) }.map { NodeID($0.key) }
+  }
+
+  private func check(_ servers: [NodeID], keeping kept: [NodeID]) throws(ClusterError) {
+    guard !servers.isEmpty, Set(servers).count == servers.count else {
+      throw ClusterError(.invalid, "a group needs at least one server, and each only once")
+    }
+    for id in servers where !kept.contains(id) {
+      guard let server = self.servers[id.rawValue], !server.isDraining else {
+        let reason = self.servers[id.rawValue] == nil ? "has not joined" : "is drained"
+        throw ClusterError(.invalid, "server \(id) \(reason)")
+      }
+    }
+  }
+
+  private mutating func drain(_ server: NodeID, _ isDraining: Bool) throws(ClusterError) {
+    guard self.servers[server.rawValue] != nil else {
+      throw ClusterError(.invalid, "server \(server) has not joined")
+    }
+    let affected = self.groups.filter {
+      isDraining && $0.value.seats.contains { $0.server == server }
+    }
+    for (name, group) in affected where self.leastUsed(besides: group.seats.map(\.server)) == nil {
+      throw ClusterError(
+        .invalid, "no other server can take the replica of '\(name)': add one first")
+    }
+    self.servers[server.rawValue]?.isDraining = isDraining
+    for (name, group) in affected {
+      let servers = group.seats.map(\.server)
+      let successor = self.leastUsed(besides: servers) ?? server
+      self.move(group, named: name, to: servers.map { $0 == server ? successor : $0 })
+    }
+  }
+
+  private mutating func move(_ group: Group, named name: String, to servers: [NodeID]) {
+    var group = group
+    let known = group.seats + group.leaving
+    group.seats = servers.map { id in known.first { $0.server == id } ?? self.newSeat(on: id) }
+    group.leaving = known.filter { !servers.contains($0.server) }
+    self.put(group, named: name, isSettled: false)
+  }
+
+  /// Notes that the server's replica of a group is gone; a seat gets an empty one.
+  private mutating func replace(_ server: NodeID, in group: Group, named name: String) {
+    guard (group.seats + group.leaving).contains(where: { $0.server == server }) else { return }
+    var group = group
+    group.leaving.removeAll { $0.server == server }
+    group.seats = group.seats.map { $0.server == server ? self.newSeat(on: server) : $0 }
+    self.put(group, named: name, isSettled: group.harmlessCount != nil)
+  }
+
+  /// The incarnation differs from all earlier ones, since each ``put`` raises the revision.
+  private func newSeat(on server: NodeID) -> Seat {
+    let words = [self.servers[server.rawValue]?.store ?? 0, self.revision].map(\.littleEndian)
+    return Seat(server: server, number: words.withUnsafeBytes(Fingerprint.of))
+  }
+
+  private mutating func put(_ group: Group, named name: String, isSettled: Bool) {
+    var group = group
+    self.revision += 1
+    if !isSettled { group.revision = self.revision }
+    for seat in self.groups[name]?.seats ?? [] {
+      self.servers[seat.server.rawValue]?.seatCount -= 1
+    }
+    for seat in group.seats { self.servers[seat.server.rawValue]?.seatCount += 1 }
+    self.groups[name] = group.leaving.count <= group.harmlessCount ?? -1 ? nil : group
+    self.unsettled[name] = isSettled ? nil : true
+    if self.changes.count == Self.changesMax { self.changes.removeFirst(Self.changesMax / 2) }
+    self.changes.append(Change(name: name, number: group.number))
+  }
+}

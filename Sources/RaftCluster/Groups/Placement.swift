@@ -1,0 +1,87 @@
+package import Raft
+
+/// The next step of a leader towards the seats that the directory gives its group.
+///
+/// New replicas are learners until they have caught up; one joint change then replaces the voters.
+package enum MoveStep: Hashable {
+  case change(MembershipChange)
+  case addLearners([Member])
+  /// A learner is catching up, or a change is under way.
+  case wait
+  case done
+
+  /// How many entries a learner may lack when it gets its vote.
+  private static let lagMax = 100
+
+  /// Chooses the step by the leader's metrics; the members have the seats' incarnations.
+  package init(towards wanted: [Member], _ metrics: Metrics) {
+    guard metrics.state == .leader, metrics.committedMembership == metrics.effectiveMembership,
+      let membership = metrics.effectiveMembership.membership, !membership.isJoint
+    else {
+      self = .wait
+      return
+    }
+    let ids = wanted.map(\.id).sorted()
+    let replaced = wanted.filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
+    let surplus = membership.learners.filter { !ids.contains($0) }
+    let missing = wanted.filter { !membership.isMember($0.id) }
+    if !replaced.isEmpty || !surplus.isEmpty {
+      self = .change(.batch([.removeVoters(replaced), .removeMembers(replaced + surplus)]))
+    } else if !missing.isEmpty {
+      self = .addLearners(missing)
+    } else if membership.voters == ids {
+      self = .done
+    } else {
+      let current = metrics.replication.filter { peer in
+        peer.trouble == nil && peer.replacedBy == nil && !peer.isPaused && peer.matched != nil
+          && peer.matched.nextIndex + Self.lagMax >= metrics.lastLogID.nextIndex
+      }
+      let ready = ids.filter { id in id == metrics.id || current.contains { $0.id == id } }
+      // Without a working majority of the new voters, the joint membership would stop the group.
+      let isReady = membership.learners.allSatisfy(ready.contains) && ready.count > ids.count / 2
+      self = isReady ? .change(.replaceVoters(ids)) : .wait
+    }
+  }
+}
+
+/// Chooses the leaderships that a server gives away, so that all lead about equally many groups.
+///
+/// A server gives away only what it has above the mean, so several can do so at once.
+package struct LeaderBalance {
+  /// The leaderships of the other servers that take more.
+  private var others: [NodeID: Int]
+  private var own: Int
+  private let mean: Double
+  /// A smaller difference is not worth the transfers.
+  private let tolerance: Int
+
+  /// - Parameter isLeaving: Whether this server gives all of its leaderships away.
+  package init(own: Int, others: [NodeID: Int], isLeaving: Bool) {
+    (self.own, self.others) = (own, others)
+    self.mean = isLeaving ? 0 : Double(others.values.reduce(own, +)) / Double(others.count + 1)
+    self.tolerance = isLeaving ? .min / 2 : 1 + Int(self.mean) / 100
+  }
+
+  /// Whether no transfer would be an improvement.
+  package var isEven: Bool {
+    Double(self.own) <= self.mean || others.values.allSatisfy { self.own - $0 <= self.tolerance }
+  }
+
+  /// The server that shall take over the group with these metrics, if any.
+  package mutating func successor(in metrics: Metrics) -> NodeID? {
+    guard !self.isEven, metrics.hasQuorumContact, metrics.transferTarget == nil,
+      let membership = metrics.effectiveMembership.membership, !membership.isJoint
+    else { return nil }
+    // Writes wait during a transfer, so the successor must have nearly all entries.
+    let candidates = metrics.replication.filter { peer in
+      membership.isVoter(peer.id) && peer.trouble == nil && !peer.isPaused && peer.replacedBy == nil
+        && peer.matched != nil && peer.matched.nextIndex + 100 >= metrics.committed.nextIndex
+    }
+    let counted = candidates.compactMap { peer in self.others[peer.id].map { ($0, peer.id) } }
+    guard let (count, id) = counted.min(by: <), self.own - count > self.tolerance else {
+      return nil
+    }
+    (self.own, self.others[id]) = (self.own - 1, count + 1)
+    return id
+  }
+}

@@ -1,0 +1,209 @@
+package import Raft
+import RaftConcurrency
+
+/// The heartbeats between hosts, which stand in for those of all silent groups.
+///
+/// Each server asks each other one regularly. One that does not respond, or whose disk hangs, is not
+/// *present*, and the nodes act on that. A node can also stop on a server that stays present, and a
+/// restarted follower only assumes that its leader is still there. So whenever a server returns, or its
+/// number changes, an *audit* asks it whether it still leads the groups that follow it.
+package final class Pulses: Sendable {
+  /// What a server says about itself.
+  package struct Beat: Hashable, Sendable, Codable {
+    /// The cluster of the servers; those of another one are never present.
+    package var cluster: ClusterID?
+    /// Whether its groups run and its disk works.
+    package var isWorking: Bool
+    /// Whether it should be given leaderships.
+    package var takesLeaders: Bool
+    package var leaderCount = 0
+    /// Changes with each start, and whenever a node stops.
+    var number: UInt64 = 0
+
+    package init(cluster: ClusterID?, isWorking: Bool, takesLeaders: Bool) {
+      (self.cluster, self.isWorking, self.takesLeaders) = (cluster, isWorking, takesLeaders)
+    }
+  }
+
+  private struct Peer {
+    let member: Member
+    /// The last response, and since when all have said that it works.
+    var beat: Beat?
+    var since = Instant.distantFuture
+    /// Ends the pause before the next pulse.
+    var nudge = Promise<Void>()
+    var task: Task<Void, Never>?
+  }
+
+  /// What a follower believes about its leader; in the call, each is `Claim.size` numbers.
+  private struct Claim: Equatable {
+    static let size = 5
+    let numbers: [UInt64]
+
+    init(_ group: UInt64, _ metrics: Metrics, version: Int) {
+      self.numbers = [
+        group, metrics.term.rawValue, metrics.lastLogID.nextIndex.rawValue,
+        metrics.committed.nextIndex.rawValue, UInt64(version),
+      ]
+    }
+  }
+
+  private static let (pulseCall, auditCall) = ("pulse", "audit")
+  private static let claimsMax = 2000
+  /// How often an audit is repeated without a reason; an offer of silence can arrive after one.
+  private static let auditInterval = Duration.seconds(30)
+
+  private let host: NodeHost
+  private let caller: any ServiceCaller
+  private let seed: UInt64
+  private let timeout: Duration
+  private let own: @Sendable () -> Beat
+  private let peers = Guarded<[NodeID: Peer]>([:])
+
+  /// Creates it; the seed must differ between starts.
+  ///
+  /// - Parameter timeout: How long a server may take to respond.
+  package init(
+    _ host: NodeHost, caller: any ServiceCaller, timeout: Duration,
+    seed: UInt64 = .random(in: .min ... .max), own: @escaping @Sendable () -> Beat
+  ) {
+    (self.host, self.caller, self.timeout, self.seed, self.own) = (host, caller, timeout, seed, own)
+  }
+
+  /// The pause between two pulses.
+  package var interval: Duration { self.timeout / 8 }
+
+  /// The last responses of the other servers that are present.
+  package var beats: [NodeID: Beat] {
+    let present = self.host.present
+    return self.peers.withLock { $0.filter { present.contains($0.key) }.compactMapValues(\.beat) }
+  }
+
+  /// Watches exactly these servers; an empty list ends all tasks.
+  package func watch(_ servers: [Member]) {
+    let former = self.peers.withLock { peers in
+      var former = exchange(&peers, with: [:])
+      for server in servers where server.id != self.host.id {
+        guard former[server.id]?.member.address != server.address else {
+          peers[server.id] = former.removeValue(forKey: server.id)
+          continue
+        }
+        let task = Task(executorPreference: self.host.executor) { await self.run(server) }
+        peers[server.id] = Peer(member: server, task: task)
+      }
+      return former
+    }
+    for (_, peer) in former.sorted(by: { $0.key < $1.key }) { peer.task?.cancel() }
+    if !servers.isEmpty { self.publish() }
+  }
+
+  /// Asks this server at once: its process may have ended.
+  package func connectionEnded(with server: NodeID) {
+    self.peers.withLock { $0[server]?.nudge }?.keep(())
+  }
+
+  /// Tells the host which servers are present; call it when this server's own ``Beat`` has changed.
+  ///
+  /// After a partition the others return one by one. The first waits a little for the rest, or the
+  /// groups that they lead would elect new leaders.
+  package func publish() {
+    let (now, isWorking) = (self.host.clock.now(), self.own().isWorking)
+    self.peers.withLock { peers in
+      let before = self.host.present
+      let isComplete = peers.values.allSatisfy { $0.beat != nil }
+      let present = peers.filter { id, peer in
+        peer.beat != nil
+          && (isComplete || before.contains(id) || peer.since + self.timeout / 2 <= now)
+      }
+      self.host.notePresent(present.keys + (isWorking ? [self.host.id] : []))
+    }
+  }
+
+  // MARK: Asking
+
+  private func run(_ server: Member) async {
+    let clock = self.host.clock
+    var audited: (number: UInt64, until: Instant)?
+    while !Task.isCancelled {
+      let nudge = Promise<Void>()
+      self.peers.withLock { $0[server.id]?.nudge = nudge }
+      let beat = await self.ask(server)
+      guard !Task.isCancelled else { return }
+      self.peers.withLock { peers in
+        if peers[server.id]?.beat == nil { peers[server.id]?.since = clock.now() }
+        peers[server.id]?.beat = beat
+      }
+      self.publish()
+      if let beat, audited?.number != beat.number || audited?.until ?? .distantFuture <= clock.now()
+      {
+        audited = await self.audit(server) ? (beat.number, clock.now() + Self.auditInterval) : nil
+      } else if beat == nil {
+        audited = nil
+      }
+      _ = await nudge.race { await clock.sleep(for: self.interval) }
+    }
+  }
+
+  /// The server's response, if it works.
+  private func ask(_ server: Member, isRetry: Bool = false) async -> Beat? {
+    do throws(TransportError) {
+      let beat: Beat = try await self.caller.call(
+        Self.pulseCall, with: 0, at: server.address, member: server.id, within: self.timeout)
+      return beat.isWorking && beat.cluster == self.own().cluster ? beat : nil
+    } catch {
+      // One broken connection is no reason for thousands of elections.
+      guard case .connectionLost = error, !isRetry else { return nil }
+      return await self.ask(server, isRetry: true)
+    }
+  }
+
+  /// Wakes the followers whose leader the server is not; `false` if it did not respond.
+  private func audit(_ server: Member) async -> Bool {
+    let claims = self.host.nodes.compactMap { node -> Claim? in
+      guard !node.isLeader, let metrics = node.metrics, metrics.leader == server.id else {
+        return nil
+      }
+      return Claim(node.group, metrics, version: node.machineVersion)
+    }
+    for start in stride(from: 0, to: claims.count, by: Self.claimsMax) {
+      let numbers = claims[start...].prefix(Self.claimsMax).flatMap(\.numbers)
+      guard
+        let leaderless: [UInt64] = try? await self.caller.call(
+          Self.auditCall, with: [self.host.id.rawValue] + numbers, at: server.address,
+          member: server.id, within: self.timeout)
+      else { return false }
+      self.host.wake(leaderless)
+    }
+    return true
+  }
+
+  // MARK: Responding
+
+  /// Handles the pulse or the audit of another server.
+  package func respond(to request: ServiceRequest) throws -> [UInt8]? {
+    if request.name == Self.auditCall {
+      return [UInt8](encoding: self.check(try request.body.decoded()))
+    }
+    guard request.name == Self.pulseCall else { return nil }
+    var beat = self.own()
+    (beat.number, beat.leaderCount) = (self.seed &+ self.host.stopCount, self.host.leaderCount)
+    return [UInt8](encoding: beat)
+  }
+
+  /// Returns the groups that this server does not lead, and wakes those whose follower lacks something.
+  private func check(_ numbers: [UInt64]) -> [UInt64] {
+    var (leaderless, outdated) = ([UInt64](), [UInt64]())
+    for start in stride(from: 1, through: numbers.count - Claim.size, by: Claim.size) {
+      let group = numbers[start]
+      guard let metrics = self.host.node(of: group)?.metrics, metrics.state == .leader else {
+        leaderless.append(group)
+        continue
+      }
+      let version = metrics.replication.first { $0.id.rawValue == numbers[0] }?.machineVersion
+      let own = Claim(group, metrics, version: version ?? 0)
+      if !own.numbers.elementsEqual(numbers[start..<start + Claim.size]) { outdated.append(group) }
+    }
+    self.host.wake(outdated)
+    return leaderless
+  }
+}

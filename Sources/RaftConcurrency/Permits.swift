@@ -1,0 +1,40 @@
+/// Lets a limited number of tasks do something at once, in the order in which they asked.
+package final class Permits: Sendable {
+  private struct State {
+    var free: Int
+    var waiting: [Promise<Void>] = []
+  }
+
+  private let state: Guarded<State>
+
+  package init(_ count: Int) {
+    self.state = Guarded(State(free: count))
+  }
+
+  /// Waits for a permit; the caller must call ``release()`` on the result.
+  package func take() async throws(CancellationError) -> Permits {
+    let turn = Promise<Void>()
+    self.state.withLock { state in
+      guard state.free > 0 else { return state.waiting.append(turn) }
+      state.free -= 1
+      turn.keep(())
+    }
+    if await turn.value() != nil { return self }
+    let place = self.state.withLock { state in
+      state.waiting.firstIndex { $0 === turn }.map { state.waiting.remove(at: $0) }
+    }
+    // The permit came together with the cancellation.
+    if place == nil { self.release() }
+    throw CancellationError()
+  }
+
+  /// Gives a permit back.
+  package func release() {
+    let next = self.state.withLock { state -> Promise<Void>? in
+      guard state.waiting.isEmpty else { return state.waiting.removeFirst() }
+      state.free += 1
+      return nil
+    }
+    next?.keep(())
+  }
+}

@@ -1,0 +1,138 @@
+internal import Raft
+internal import RaftCodec
+internal import RaftCollections
+
+/// A record of a shared log, with its group.
+typealias GroupRecord = (group: UInt64, record: LogRecord)
+
+/// The state of one group in a shared log, and the places of its entries.
+///
+/// The writer applies each record when it is durable, and a start each one that it reads; `FORMATS.md`
+/// has the rules.
+struct GroupIndex: Sendable {
+  /// Where a record is.
+  struct Place: Hashable, Sendable {
+    let segment: UInt64
+    let offset: Int
+    let size: Int
+  }
+
+  /// Consecutive entries that are read from one record, which may have more.
+  struct Run: Sendable {
+    let first: LogIndex
+    let last: LogIndex
+    let place: Place
+  }
+
+  /// The name and incarnation; `nil` while a start has not found a record with them.
+  private(set) var identity: (name: String, incarnation: Incarnation)?
+  private(set) var state = LogState()
+  /// The record that last stated all but the entries.
+  private(set) var anchor: Place?
+  /// Why records of the group are lost.
+  private(set) var corruption: StorageError?
+  /// The runs by their last indexes.
+  private(set) var runs = SortedMap<LogIndex, Run>()
+
+  /// The record that restates the group.
+  var restatement: LogRecord {
+    var stated = ReplicaState(
+      name: self.identity?.name ?? "", incarnation: self.identity?.incarnation ?? Incarnation(0))
+    (stated.cluster, stated.vote) = (self.state.cluster, self.state.vote)
+    (stated.purged, stated.last) = (self.state.purged, self.state.last)
+    (stated.committed, stated.isCorrupt) = (self.state.committed, self.corruption != nil)
+    return .replica(stated)
+  }
+
+  mutating func apply(_ record: LogRecord, at place: Place) {
+    switch record {
+    case .entries(let block): return self.add(block.run, at: place)
+    case .replica(let stated?): self.restate(stated, at: place)
+    case .truncate(let last): self.truncate(from: last.nextIndex)
+    case .purge(let logID): self.purge(upTo: logID.index.next)
+    default: break
+    }
+    self.state.apply(record)
+  }
+
+  /// Adds entries, or moves them; a copy never removes later ones (tikv/raft-engine#288).
+  mutating func add(_ run: EntryRun, at place: Place) {
+    if run.last >= self.state.last.nextIndex { self.state.last = run.lastLogID }
+    while let (key, old) = self.runs.elements(from: run.first).first, old.first <= run.last {
+      self.runs[key] = nil
+      if old.first < run.first { self.keep(old.first, run.first.previous, old.place) }
+      if old.last > run.last { self.keep(run.last.next, old.last, old.place) }
+    }
+    self.keep(run.first, run.last, place)
+  }
+
+  /// Notes that a record of the group cannot be read.
+  mutating func lose(_ error: StorageError, at place: Place) {
+    self.corruption = error
+    self.anchor = self.anchor ?? place
+  }
+
+  /// Checks, after the last record of a start, that nothing is missing.
+  mutating func check(in directory: String) {
+    var next = self.state.purged.nextIndex
+    for (_, run) in self.runs where run.first == next { next = run.last.next }
+    guard self.corruption == nil, self.identity == nil || next != self.state.last.nextIndex else {
+      return
+    }
+    let missing =
+      self.identity == nil ? "the record that created a group" : "entry \(next) of a group"
+    self.corruption = .damaged(directory, "\(missing) is missing")
+  }
+
+  private mutating func restate(_ stated: ReplicaState, at place: Place) {
+    // The record that removed the former replica may be lost.
+    if let former = self.identity, former.incarnation != stated.incarnation { self = GroupIndex() }
+    self.identity = stated.name.isEmpty ? nil : (stated.name, stated.incarnation)
+    self.state = LogState(
+      cluster: stated.cluster, vote: stated.vote, purged: stated.purged, last: stated.last,
+      committed: stated.committed)
+    self.anchor = place
+    self.purge(upTo: stated.purged.nextIndex)
+    self.truncate(from: stated.isCorrupt ? 0 : stated.last.nextIndex)
+    let former = self.corruption ?? StorageError(.corrupted, "records of the group were corrupt")
+    self.corruption = stated.isCorrupt ? former : nil
+  }
+
+  private mutating func truncate(from next: LogIndex) {
+    while let (key, run) = self.runs.last, run.last >= next {
+      self.runs[key] = nil
+      if run.first < next { self.keep(run.first, next.previous, run.place) }
+    }
+  }
+
+  private mutating func purge(upTo next: LogIndex) {
+    while let (key, run) = self.runs.first, run.first < next {
+      self.runs[key] = run.last < next ? nil : Run(first: next, last: run.last, place: run.place)
+    }
+  }
+
+  private mutating func keep(_ first: LogIndex, _ last: LogIndex?, _ place: Place) {
+    if let last { self.runs[last] = Run(first: first, last: last, place: place) }
+  }
+}
+
+extension GroupIndex.Run {
+  /// Reads and checks the entries; blocks.
+  func read(from segment: SegmentFile, of group: UInt64) throws(StorageError) -> EntrySlice {
+    var reader = RecordReader(segment, lookahead: self.place.size)
+    let scanned = try reader.record(at: self.place.offset)
+    do throws(CodecError) {
+      guard scanned.header.group == group, case .entries(let block) = try scanned.record(),
+        let slice = EntrySlice(EntryChunk(run: block.run, bytes: block.bytes, ends: block.ends))
+          .clamped(from: self.first, through: self.last),
+        (slice.first, slice.last) == (self.first, self.last)
+      else {
+        throw CodecError(
+          .invalid("entry \(self.first) is expected"), in: "a record", at: self.place.offset)
+      }
+      return slice
+    } catch {
+      throw StorageError(error, in: segment.path)
+    }
+  }
+}

@@ -1,0 +1,141 @@
+package import Raft
+internal import RaftConcurrency
+
+/// One group's view of a ``SharedStore``: a log store of its own, whose writes share syncs with all others.
+package final class GroupLog: LogStore, @unchecked Sendable {
+  package let group: UInt64
+  /// The group's snapshots.
+  package let snapshots: FileSnapshotStore
+  private let log: SharedLog
+
+  // Under the lock of the shared log. Only its writer changes the index, and so reads it without.
+  var queue = LogQueue()
+  var index: GroupIndex
+  /// Whether the next batch, or the next one with commit marks, takes this queue.
+  var listing = Listing.none
+
+  enum Listing { case none, marks, writes }
+
+  init(_ group: UInt64, _ index: GroupIndex, in log: SharedLog) {
+    (self.group, self.index, self.log) = (group, index, log)
+    self.snapshots = FileSnapshotStore(
+      log.folder, shelf: Monitor(SnapshotShelf()), snapshotCount: 1,
+      replica: Self.directoryName(group, index.identity?.incarnation))
+  }
+
+  static func directoryName(_ group: UInt64, _ incarnation: Incarnation?) -> String {
+    "\(group)-\(incarnation ?? Incarnation(0))"
+  }
+
+  /// The name of the group and the replica's incarnation; `nil` if corruption has destroyed them.
+  package var identity: (name: String, incarnation: Incarnation)? {
+    self.log.state.withLock { _ in self.index.identity }
+  }
+
+  /// Why records of this group are lost; ``load()`` then fails.
+  package var corruption: StorageError? { self.log.state.withLock { _ in self.index.corruption } }
+
+  /// The directory of the replica's files, which may not exist yet; it is removed with the replica.
+  package var directory: String {
+    let name = Self.directoryName(self.group, self.identity?.incarnation)
+    return FolderLayout(root: self.log.folder.layout.root, replica: name).snapshots
+  }
+
+  package func load() async throws(StorageError) -> StoredLog {
+    let index = try self.log.state.withLock { (_) throws(StorageError) in
+      try self.queue.requireUnloaded()
+      if let corruption = self.index.corruption { throw corruption }
+      self.queue.serve(purged: self.index.state.purged, last: self.index.state.last)
+      return self.index
+    }
+    let state = index.state
+    return StoredLog(
+      incarnation: index.identity?.incarnation ?? Incarnation(0), cluster: state.cluster,
+      vote: state.vote, purged: state.purged, last: state.last, committed: state.committed)
+  }
+
+  package func adopt(_ cluster: ClusterID, completion: IOCompletion) -> Durability {
+    self.log.write(.adopt(cluster), to: self, completion)
+  }
+
+  package func save(_ vote: Vote, completion: IOCompletion) -> Durability {
+    self.log.write(.vote(vote), to: self, completion)
+  }
+
+  package func append(_ entries: EntrySlice, completion: IOCompletion) -> Durability {
+    self.log.write(.entries(entries), to: self, completion)
+  }
+
+  package func truncate(after last: LogID?) { self.log.write(.truncate(after: last), to: self) }
+
+  package func purge(through logID: LogID) { self.log.write(.purge(through: logID), to: self) }
+
+  package func note(committed: LogID) { self.log.write(.note(committed: committed), to: self) }
+
+  package var shortage: StorageError? { self.log.shortage }
+
+  package func entries(from first: LogIndex, through last: LogIndex, byteLimit: Int)
+    async throws(StorageError) -> [EntrySlice]
+  {
+    guard first <= last else { return [] }
+    while true {
+      let (cached, runs) = try self.locate(from: first, through: last, byteLimit: byteLimit)
+      if let cached { return cached }
+      guard !runs.isEmpty else { throw StorageError(.missing, "no segment holds entry \(first)") }
+      do throws(StorageError) {
+        return try await self.log.reading.run { () throws(StorageError) in
+          try self.read(runs, byteLimit: byteLimit)
+        }
+      } catch {
+        // The entries may have been purged or moved before the read began.
+        let now = try self.locate(from: first, through: first, byteLimit: 0)
+        guard now.runs.first?.run.place != runs[0].run.place else { throw error }
+      }
+    }
+  }
+
+  private typealias Located = (run: GroupIndex.Run, segment: SegmentFile)
+
+  /// The entries if they are not durable yet, otherwise their records.
+  private func locate(from first: LogIndex, through last: LogIndex, byteLimit: Int)
+    throws(StorageError) -> (cached: [EntrySlice]?, runs: [Located])
+  {
+    try self.log.state.withLock { (state) throws(StorageError) in
+      let cached = try self.queue.cachedEntries(from: first, through: last, byteLimit: byteLimit)
+      guard let end = self.queue.cache.lastUncached(from: first, through: last) else {
+        return (cached, [])
+      }
+      if let corruption = self.index.corruption { throw corruption }
+      var (runs, size): ([Located], Int) = ([], 0)
+      for (_, run) in self.index.runs.elements(from: first) {
+        guard run.first <= end, size <= byteLimit, let segment = state.segments[run.place.segment]
+        else { break }
+        let part = GroupIndex.Run(
+          first: max(run.first, first), last: min(run.last, end), place: run.place)
+        runs.append((part, segment))
+        size += run.place.size
+      }
+      return (nil, runs)
+    }
+  }
+
+  /// Corruption of a later entry than the first ends the result before it.
+  private func read(_ runs: [Located], byteLimit: Int) throws(StorageError) -> [EntrySlice] {
+    var answer = EntryAnswer(room: byteLimit)
+    for (run, segment) in runs where !answer.isFull {
+      do throws(StorageError) {
+        _ = answer.take(try run.read(from: segment, of: self.group))
+      } catch {
+        guard answer.slices.isEmpty else { break }
+        throw error
+      }
+    }
+    return answer.slices
+  }
+
+  /// Waits until this group's writes are durable; the store stays open.
+  package func close() async {
+    guard self.log.state.withLock({ _ in self.queue.close() }) else { return }
+    try? await self.log.perform(.flush(self))
+  }
+}

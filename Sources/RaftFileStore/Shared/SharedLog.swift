@@ -1,0 +1,260 @@
+internal import Raft
+internal import RaftCodec
+internal import RaftConcurrency
+internal import RaftFiles
+
+/// Collects the writes of all groups into batches for one ``LogWriter``: one sync, then one completion
+/// for each group.
+final class SharedLog: Sendable {
+  /// Something that a caller waits for; it is done with the next batch.
+  enum Request {
+    case create(GroupLog, ReplicaState)
+    case remove(GroupLog)
+    case flush(GroupLog)
+    /// Writes the waiting commit marks, or else a file, to show that the disk works.
+    case probe
+  }
+
+  fileprivate typealias Waiting = (request: Request, result: Promise<StorageError?>)
+
+  struct State {
+    var groups: [UInt64: GroupLog] = [:]
+    var segments: [UInt64: SegmentFile] = [:]
+    /// Asks a group for a snapshot.
+    var wantsSnapshot: (@Sendable (UInt64) -> Void)?
+    fileprivate var withWrites: [GroupLog] = []
+    fileprivate var withMarks: [GroupLog] = []
+    fileprivate var requests: [Waiting] = []
+    fileprivate var isDraining = false
+    fileprivate var refusal: StorageError?
+  }
+
+  /// The records of one sync, and who waits for it.
+  private struct Batch {
+    var records: [GroupRecord] = []
+    /// The log of each record's group.
+    var logs: [GroupLog?] = []
+    var size = 256
+    var queues: [(log: GroupLog, completion: IOCompletion?)] = []
+    var requests: [Waiting] = []
+    var isProbe = false
+
+    mutating func add(_ record: LogRecord, of log: GroupLog?, size: Int = 512) {
+      self.records.append((log?.group ?? 0, record))
+      self.logs.append(log)
+      self.size += size
+    }
+  }
+
+  let folder: Folder
+  let state = Guarded(State())
+  let reading: WorkerThread
+  let room = LogRoom()
+  /// Kept with the first failure of the disk, which ends all groups.
+  let failure = Promise<StorageError>()
+  /// `nil` before the log is read, and after a failure.
+  let writer: Monitor<(log: LogWriter, compaction: Compaction)?>
+  let writing: WorkerThread
+
+  init(_ folder: Folder, configuration: FileStoreConfiguration) throws(StorageError) {
+    let writer = Monitor<(log: LogWriter, compaction: Compaction)?>(nil)
+    (self.folder, self.writer) = (folder, writer)
+    let idle: WorkerThread.Job = { [failure] in
+      _ = Self.attempt(writer, failure) { log, _ throws(StorageError) in try log.seal() }
+    }
+    self.writing = try WorkerThread(
+      name: "raft-groups-log", whenIdle: configuration.sealDelay.map { ($0, idle) })
+    self.reading = try WorkerThread(name: "raft-log-reads")
+  }
+
+  var shortage: StorageError? {
+    guard self.room.isShort else { return nil }
+    return StorageError(.full, "the disk of \(self.folder.layout.root) is nearly full")
+  }
+
+  // MARK: Callers
+
+  /// Queues a write of a group, or reports its rejection to the completion.
+  @discardableResult
+  func write(_ operation: LogOperation, to log: GroupLog, _ completion: IOCompletion? = nil)
+    -> Durability
+  {
+    do throws(StorageError) {
+      let mustWake = try self.state.withLock { (state) throws(StorageError) in
+        if let refusal = state.refusal { throw refusal }
+        if case .adopt(let cluster) = operation, let own = log.index.state.cluster,
+          !own.admits(cluster)
+        {
+          throw StorageError(.foreign, "group \(log.group) belongs to cluster \(own)")
+        }
+        _ = try log.queue.add(operation, completion: completion)
+        let listing: GroupLog.Listing = log.queue.isIdle ? .marks : .writes
+        guard exchange(&log.listing, with: listing) != listing else { return false }
+        guard listing == .writes else {
+          state.withMarks.append(log)
+          return false
+        }
+        state.withWrites.append(log)
+        return !exchange(&state.isDraining, with: true)
+      }
+      if mustWake { _ = self.writing.submit { self.drain() } }
+    } catch {
+      completion?.failed(error)
+    }
+    return .pending
+  }
+
+  /// Waits until a request is durable.
+  func perform(_ request: Request) async throws(StorageError) {
+    let result = Promise<StorageError?>()
+    let mustWake = try self.state.withLock { (state) throws(StorageError) in
+      if let refusal = state.refusal { throw refusal }
+      state.requests.append((request, result))
+      return !exchange(&state.isDraining, with: true)
+    }
+    if mustWake { _ = self.writing.submit { self.drain() } }
+    if let error = await result.wait() { throw error }
+  }
+
+  /// Writes the rest, and ends the threads.
+  func close() async {
+    try? await self.perform(.probe)
+    self.state.withLock { $0.refusal = $0.refusal ?? .storeClosed }
+    _ = self.writing.submit {
+      _ = Self.attempt(self.writer, self.failure) { log, _ throws(StorageError) in try log.close() }
+    }
+    await self.writing.stop()
+    await self.reading.stop()
+    // The groups refer to this log.
+    self.state.withLock { $0 = State(refusal: $0.refusal) }
+  }
+
+  // MARK: The writer's thread
+
+  /// Writes batches until nothing waits, and no segment is being emptied.
+  private func drain() {
+    var isCompacting = false
+    while self.state.withLock({ state in
+      state.isDraining =
+        !state.withWrites.isEmpty || !state.requests.isEmpty || isCompacting && state.refusal == nil
+      return state.isDraining
+    }) {
+      var batch = Batch()
+      let isWritten = Self.attempt(self.writer, self.failure) {
+        log, compaction throws(StorageError) in
+        // Copies come first, since they show the groups as they are before the batch.
+        try compaction.step(in: self, log) { batch.add($0, of: $1, size: $2) }
+        self.take(into: &batch)
+        try self.commit(batch, with: &log)
+        for (_, completion) in exchange(&batch.queues, with: []) { completion?.flushed() }
+        for (_, result) in exchange(&batch.requests, with: []) { result.keep(nil) }
+        try compaction.finishStep(in: self, &log, isProbe: batch.isProbe)
+        isCompacting = compaction.isUnderWay
+      }
+      if !isWritten { self.fail(batch) }
+    }
+  }
+
+  private func take(into batch: inout Batch) {
+    var taken: [(GroupLog, LogBatch)] = []
+    self.state.withLock { state in
+      var logs = exchange(&state.withWrites, with: [])
+      batch.requests = exchange(&state.requests, with: [])
+      for case (.flush(let log), _) in batch.requests { logs.append(log) }
+      for case (.probe, _) in batch.requests {
+        logs += exchange(&state.withMarks, with: [])
+        batch.isProbe = true
+      }
+      for log in logs where exchange(&log.listing, with: .none) != .none {
+        taken.append((log, log.queue.take()))
+      }
+      // A group is listed again with each mark after one of its writes.
+      if state.withMarks.count > 2 * state.groups.count {
+        var seen: Set<UInt64> = []
+        state.withMarks.removeAll { $0.listing != .marks || !seen.insert($0.group).inserted }
+      }
+    }
+    for (log, writes) in taken {
+      var mark: LogOperation?
+      for operation in writes.operations {
+        guard case .note = operation else {
+          batch.add(operation.record, of: log, size: operation.estimatedSize)
+          continue
+        }
+        mark = operation
+      }
+      if let mark { batch.add(mark.record, of: log, size: 128) }
+      batch.queues.append((log, writes.completion))
+    }
+    for (request, _) in batch.requests {
+      if case .create(let log, let state) = request { batch.add(.replica(state), of: log) }
+      if case .remove(let log) = request { batch.add(.replica(nil), of: log) }
+    }
+  }
+
+  private func commit(_ batch: Batch, with writer: inout LogWriter) throws(StorageError) {
+    if batch.isProbe {
+      if self.room.isShort { try writer.lookForRoom() }
+      try writer.removeSurplus { self.state.withLock { $0.withWrites.isEmpty } }
+      if batch.records.isEmpty { try self.probe() }
+    }
+    guard !batch.records.isEmpty else { return }
+    let (segment, ranges) = try writer.commit(batch.records, estimatedSize: batch.size)
+    let number = segment.header.number
+    self.state.withLock { state in
+      state.segments[number] = segment
+      for (place, log) in batch.logs.enumerated() {
+        guard let log else { continue }
+        let (record, range) = (batch.records[place].record, ranges[place])
+        log.index.apply(
+          record, at: .init(segment: number, offset: range.lowerBound, size: range.count))
+        if case .replica(let stated) = record {
+          state.groups[log.group] = stated == nil ? nil : log
+        }
+      }
+      for (log, _) in batch.queues { _ = log.queue.markDurable(cacheSize: 0) }
+    }
+  }
+
+  private func probe() throws(StorageError) {
+    do throws(FileError) {
+      let path = FilePath.joining(self.folder.layout.root, "PROBE")
+      let file = try self.folder.fileSystem.open(path, .createIfMissing)
+      defer { file.close() }
+      try file.write([1], at: 0)
+      try file.sync()
+    } catch {
+      guard error.code == .noSpace || error.operation == .open else { throw StorageError(error) }
+    }
+  }
+
+  /// Fails the batch, and all that waits or comes later.
+  private func fail(_ failed: Batch) {
+    let error = self.failure.current ?? .storeClosed
+    self.state.withLock { $0.refusal = error.latched }
+    var rest = Batch()
+    self.take(into: &rest)
+    for batch in [failed, rest] {
+      for (_, completion) in batch.queues { completion?.failed(error) }
+      for (_, result) in batch.requests { result.keep(error) }
+    }
+  }
+
+  /// Runs the body with the writer, which is gone after a failure.
+  private static func attempt(
+    _ writer: Monitor<(log: LogWriter, compaction: Compaction)?>, _ failure: Promise<StorageError>,
+    _ body: (inout LogWriter, inout Compaction) throws(StorageError) -> Void
+  ) -> Bool {
+    writer.withLock { writer in
+      guard var (log, compaction) = writer.take() else { return false }
+      do throws(StorageError) {
+        try body(&log, &compaction)
+        writer = (log, compaction)
+        return true
+      } catch {
+        failure.keep(error)
+        return false
+      }
+    }
+  }
+}

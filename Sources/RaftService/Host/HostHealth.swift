@@ -1,0 +1,51 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFileStore
+
+/// Whether a host is fit for its groups; it is what the host's pulses tell the others.
+final class HostHealth: Sendable {
+  struct State {
+    /// Whether the stored replicas run.
+    var isOpen = false
+    /// Whether the replicas are those that the directory names.
+    var isCurrent = false
+    /// Whether the server has been drained, or is shutting down.
+    var isDraining = false
+    var isStopping = false
+    /// When the probe began that the disk has not finished.
+    var probedAt: Instant?
+  }
+
+  let state = Guarded(State())
+  private let node: RaftNode<GroupDirectory>
+  private let store: SharedStore
+  private let limit: Duration?
+
+  init(_ node: RaftNode<GroupDirectory>, _ store: SharedStore, limit: Duration?) {
+    (self.node, self.store, self.limit) = (node, store, limit)
+  }
+
+  private var isDiskHanging: Bool {
+    guard let limit, let since = self.state.withLock({ $0.probedAt }) else { return false }
+    return since + limit <= self.node.clock.now()
+  }
+
+  var beat: Pulses.Beat {
+    let state = self.state.withLock { $0 }
+    return Pulses.Beat(
+      cluster: self.node.metrics.cluster, isWorking: state.isOpen && !self.isDiskHanging,
+      takesLeaders: state.isCurrent && !state.isDraining && !state.isStopping
+        && self.store.shortage == nil)
+  }
+
+  /// Tries the disk once a second, since silent groups would not notice that it hangs (tikv/tikv#18916).
+  func probe() async {
+    while !Task.isCancelled {
+      self.state.withLock { $0.probedAt = self.node.clock.now() }
+      guard (try? await self.store.probe()) != nil else { return }
+      self.state.withLock { $0.probedAt = nil }
+      await self.node.clock.sleep(for: min(.seconds(1), self.limit ?? .seconds(1)))
+    }
+  }
+}

@@ -1,0 +1,166 @@
+public import Raft
+public import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+
+/// What a host knows about itself and all groups, for operators and status pages.
+public struct HostStatus: Hashable, Sendable, Codable {
+  /// A group of the directory.
+  public struct Group: Hashable, Sendable, Codable {
+    /// Its name.
+    public let name: String
+    /// The servers that have its replicas, or are getting them; sorted.
+    public let servers: [NodeID]
+    /// Its leader; `nil` if none is known, or this server has no replica.
+    public internal(set) var leader: NodeID?
+    /// The last entry that this server's replica has applied.
+    public internal(set) var applied: LogIndex?
+    /// Whether this server's replica has stopped its timers.
+    public internal(set) var isSilent = false
+    /// Whether it cannot take writes, as far as this server knows.
+    public internal(set) var isUnavailable = false
+    /// The worst thing that this server knows about it.
+    public internal(set) var problem: String?
+
+    /// The place of the group in a list that has the problems first.
+    package var rank: (Int, String) {
+      (self.isUnavailable ? 0 : self.problem != nil ? 1 : 2, self.name)
+    }
+  }
+
+  /// The server's node ID.
+  public let id: NodeID
+  /// Whether clients should be sent to it, and why not.
+  public let readiness: ProbeResult
+  /// Whether it was drained.
+  public let isDraining: Bool
+  /// The servers that respond to it and whose disks work, itself included.
+  public let present: [NodeID]
+  /// How many groups the directory has.
+  public let groupCount: Int
+  /// How many replicas it has.
+  public let replicaCount: Int
+  /// How many groups it leads.
+  public let leaderCount: Int
+  /// How many of its replicas are not silent.
+  public let awakeCount: Int
+  /// How many groups have a problem.
+  public let problemCount: Int
+  /// The groups: unavailable ones first, then those with other problems, each by name.
+  public internal(set) var groups: [Group]
+}
+
+extension RaftHost {
+  /// Fails if the directory's node or the disk has failed, so that only a restart helps.
+  public var liveness: ProbeResult {
+    self.failure.current.map { ProbeResult(failure: "\($0)") } ?? self.directory.liveness
+  }
+
+  /// Passes if the server runs the replicas that the directory names, and is in contact with its leader.
+  public var readiness: ProbeResult {
+    get async {
+      let own = await self.directory.readiness
+      guard own.passes else { return own }
+      let isCurrent = self.health.state.withLock { $0.isCurrent }
+      let isStalled = !self.health.beat.isWorking
+      return ProbeResult(
+        failure: !isCurrent
+          ? "the server is starting its groups" : isStalled ? "the disk has stalled" : nil)
+    }
+  }
+
+  /// Waits until ``readiness`` passes.
+  public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
+    let deadline = self.clock.now() + limit
+    while case let readiness = await self.readiness, !readiness.passes {
+      try await self.pause(until: deadline, readiness.description, for: .milliseconds(10))
+    }
+  }
+
+  /// What this server knows; no other server is asked, and no group is woken.
+  public var status: HostStatus {
+    get async {
+      let directory = (try? await self.directory.node.read { $0 }) ?? GroupDirectory()
+      let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
+      let groups = directory.groups.map { name, group in
+        var status = HostStatus.Group(name: name, servers: group.seats.map(\.server).sorted())
+        status.describe(
+          replicas[group.number], isRemoved: group.harmlessCount != nil,
+          isMoving: directory.unsettled[name] != nil, present: present)
+        return status
+      }
+      return HostStatus(
+        id: self.member.id, readiness: await self.readiness,
+        isDraining: directory.isDraining(self.member.id),
+        present: present, groupCount: groups.count, replicaCount: replicas.count,
+        leaderCount: self.nodes.leaderCount, awakeCount: self.nodes.awakeCount,
+        problemCount: groups.count { $0.problem != nil },
+        groups: groups.sorted { $0.rank < $1.rank })
+    }
+  }
+
+  /// The directory's counters and gauges, and the numbers of ``status``, in the text format of Prometheus.
+  public var prometheusText: String {
+    get async {
+      let status = await self.status
+      var page = PrometheusText()
+      page.gauge("raft_groups", status.groupCount, "Groups in the directory.")
+      page.gauge("raft_groups_hosted", status.replicaCount, "Groups with a replica on this server.")
+      page.gauge("raft_groups_led", status.leaderCount, "Groups that this server leads.")
+      page.gauge("raft_groups_awake", status.awakeCount, "Replicas that are not silent.")
+      page.gauge("raft_groups_troubled", status.problemCount, "Groups with a problem.")
+      page.gauge(
+        "raft_groups_unavailable", status.groups.count(where: \.isUnavailable),
+        "Groups that cannot take writes.")
+      page.gauge(
+        "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
+        "Memory of waiting writes and recent entries.")
+      return await self.directory.prometheusText + page.text
+    }
+  }
+}
+
+extension HostStatus.Group {
+  fileprivate mutating func describe<Machine>(
+    _ replica: ReplicaTable<Machine>.Replica?, isRemoved: Bool, isMoving: Bool, present: [NodeID]
+  ) {
+    guard !isRemoved else {
+      self.problem = "it is being removed"
+      return
+    }
+    let absent = self.servers.filter { !present.contains($0) }
+    let metrics = replica?.failure == nil ? replica?.server?.node.metrics : nil
+    self.leader = metrics?.leader.flatMap { present.contains($0) ? $0 : nil }
+    (self.applied, self.isSilent) = (
+      metrics?.applied?.index, replica?.server?.node.hosting?.isSilent == true
+    )
+    let isMember = metrics.map {
+      $0.effectiveMembership.membership?.isMember($0.id) == true && $0.removedAt == nil
+    }
+    if absent.count * 2 >= self.servers.count, !isMoving {
+      (self.isUnavailable, self.problem) = (true, "no majority of its servers responds")
+    } else if let failure = replica?.failure {
+      self.problem = "its replica has stopped: \(failure)"
+    } else if metrics != nil, self.leader == nil, isMember == true || !isMoving {
+      (self.isUnavailable, self.problem) = (true, "it has no leader")
+    } else if metrics?.state == .leader, metrics?.hasQuorumContact == false {
+      (self.isUnavailable, self.problem) = (true, "its leader has no contact with a majority")
+    } else if let pause = metrics?.pause {
+      self.problem = "\(pause)"
+    } else if let shortage = replica?.log.shortage {
+      self.problem = shortage.message
+    } else if let divergence = metrics?.divergences.first {
+      self.problem = "\(divergence)"
+    } else if let server = absent.first {
+      self.problem = "server \(server) does not respond"
+    } else if isMoving {
+      self.problem = "its replicas are changing"
+    } else if let peer = metrics?.replication.first(where: { $0.trouble != nil }),
+      let trouble = peer.trouble,
+      !self.isSilent
+    {
+      self.problem = "server \(peer.id): \(trouble)"
+    }
+  }
+}

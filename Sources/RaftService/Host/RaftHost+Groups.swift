@@ -1,0 +1,158 @@
+public import Raft
+public import RaftCluster
+import RaftCollections
+import RaftConcurrency
+
+// Changes of the directory. Each can be requested at any server, and repeated after an error.
+extension RaftHost {
+  /// Creates a group, unless it exists; writes to it wait for its first leader.
+  ///
+  /// - Parameters:
+  ///   - name: 1 to 256 bytes without control characters; letter case matters.
+  ///   - servers: The servers of its replicas; by default the ``RaftHostOptions/replicaCount`` least used.
+  ///   - limit: How long to retry, also while too few servers have joined.
+  /// - Returns: `false` if the group existed.
+  @discardableResult
+  public func createGroup(
+    _ name: String, on servers: [NodeID]? = nil, within limit: Duration = .seconds(30)
+  )
+    async throws(ClusterError) -> Bool
+  {
+    try await self.create(
+      name, on: servers ?? [], count: servers?.count ?? self.options.replicaCount,
+      isRestored: false,
+      until: self.clock.now() + limit)
+  }
+
+  /// Creates a group with the state of a backup; this server gets one of its replicas.
+  ///
+  /// If that fails, the group is removed again. After a crash in between, remove it yourself.
+  ///
+  /// - Throws: `ClusterError`, also if the group exists; `StorageError` if the backup cannot be used.
+  public func createGroup(
+    _ name: String, restoring path: String, within limit: Duration = .seconds(300)
+  )
+    async throws
+  {
+    let deadline = self.clock.now() + limit
+    guard
+      try await self.create(
+        name, on: [self.member.id], count: self.options.replicaCount, isRestored: true,
+        until: deadline)
+    else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
+    do {
+      let server = try await self.group(name, within: deadline - self.clock.now())
+      let seats = try await self.lookUp(name, within: deadline - self.clock.now()).seats
+      try await server.seed(from: path)?.bootstrap(self.members(of: seats))
+      try await server.read(within: deadline - self.clock.now()) { _ in }
+    } catch {
+      await Task { _ = try? await self.removeGroup(name) }.value
+      throw error
+    }
+  }
+
+  private func create(
+    _ name: String, on servers: [NodeID], count: Int, isRestored: Bool, until deadline: Instant
+  ) async throws(ClusterError) -> Bool {
+    try Self.check(name)
+    while true {
+      let present = self.nodes.present
+      let absent = self.servers.map(\.id).filter { !present.contains($0) }
+      do {
+        return try await self.order(
+          .create(name, on: servers, count: count, avoiding: absent, isRestored: isRestored),
+          until: deadline)
+      } catch {
+        guard error.kind == .unavailable else { throw error }
+        try await self.pause(until: deadline, error.message, for: .milliseconds(100))
+      }
+    }
+  }
+
+  /// Removes a group with all its data; when the method returns, the group commits no more writes.
+  ///
+  /// Servers that are down delete their replicas when they return.
+  ///
+  /// - Returns: `false` if there was no such group, or its removal had begun before.
+  @discardableResult
+  public func removeGroup(_ name: String, within limit: Duration = .seconds(30))
+    async throws(ClusterError) -> Bool
+  {
+    try Self.check(name)
+    let deadline = self.clock.now() + limit
+    let isNew = try await self.order(.remove(name), until: deadline)
+    try await self.wait(until: deadline, GroupDirectory.isBeingRemoved(name).message) {
+      $0.groups[name]?.harmlessCount == nil
+    }
+    return isNew
+  }
+
+  /// Moves the replicas of a group to exactly these servers, while the group takes writes.
+  ///
+  /// The number of replicas may change. The move continues after a timeout or a crash; another call
+  /// replaces it.
+  public func moveGroup(
+    _ name: String, to servers: [NodeID], within limit: Duration = .seconds(300)
+  )
+    async throws(ClusterError)
+  {
+    try Self.check(name)
+    let deadline = self.clock.now() + limit
+    try await self.order(.move(name, to: servers), until: deadline)
+    try await self.wait(until: deadline, "the group '\(name)' is still moving") {
+      $0.unsettled[name] == nil
+    }
+    let seats = try await self.directory.read(.local) { $0.groups[name]?.seats ?? [] }
+    guard Set(seats.map(\.server)) == Set(servers) else {
+      throw ClusterError(.outcomeUnknown, "the group '\(name)' was moved again, or removed")
+    }
+  }
+
+  /// Moves all replicas of a server, running or not, to the least used others; it gets no new ones.
+  ///
+  /// The moves continue after a timeout. A server that only restarts needs no draining.
+  ///
+  /// - Throws: `ClusterError`, of the kind `invalid` if too few other servers exist.
+  public func drainServer(_ id: NodeID, within limit: Duration = .seconds(3600))
+    async throws(ClusterError)
+  {
+    let deadline = self.clock.now() + limit
+    try await self.order(.drain(id, isDraining: true), until: deadline)
+    try await self.wait(until: deadline, "server \(id) still has replicas") { !$0.needs(id) }
+  }
+
+  /// Lets a drained server get replicas and leaderships again.
+  public func resumeServer(_ id: NodeID, within limit: Duration = .seconds(10))
+    async throws(ClusterError)
+  {
+    try await self.order(.drain(id, isDraining: false), until: self.clock.now() + limit)
+  }
+
+  /// Removes a server without replicas from the cluster; it rejoins only with an empty directory.
+  public func removeServer(_ id: NodeID, within limit: Duration = .seconds(10))
+    async throws(ClusterError)
+  {
+    let deadline = self.clock.now() + limit
+    try await self.order(.forget(id), until: deadline)
+    try await self.directory.removeMember(id, within: deadline - self.clock.now())
+  }
+
+  /// Writes to the directory; returns whether that changed anything.
+  @discardableResult
+  private func order(_ command: GroupDirectory.Command, until deadline: Instant)
+    async throws(ClusterError) -> Bool
+  {
+    let response = try await self.directory.write(command, within: deadline - self.clock.now())
+    if case .rejected(let error) = response { throw error }
+    return response == .done
+  }
+
+  private func wait(
+    until deadline: Instant, _ reason: String,
+    for isDone: @escaping @Sendable (GroupDirectory) -> Bool
+  ) async throws(ClusterError) {
+    while (try? await self.directory.node.read(isDone)) != true {
+      try await self.pause(until: deadline, reason, .outcomeUnknown, for: .milliseconds(20))
+    }
+  }
+}

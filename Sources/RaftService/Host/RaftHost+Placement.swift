@@ -1,0 +1,110 @@
+import Raft
+import RaftCluster
+import RaftCollections
+import RaftConcurrency
+
+// What a host does for the groups that it leads: it carries out moves, and spreads the leaderships.
+extension RaftHost {
+  /// How many of its groups have a new replica that is catching up, and how many change leaders at once.
+  private static var movesMax: Int { 64 }
+  private static var transfersMax: Int { 256 }
+
+  /// Takes the groups that this server leads towards their seats, until the task is cancelled.
+  func place() async {
+    let busy = Guarded<Set<UInt64>>([])
+    while !Task.isCancelled {
+      await self.replaceCorruptReplicas()
+      let numbers = try? await self.directory.node.read { directory in
+        directory.unsettled.compactMap { directory.groups[$0.key]?.number }
+      }
+      let led = (numbers ?? []).filter { number in
+        self.nodes.node(of: number)?.isLeader == true && !busy.withLock { $0.contains(number) }
+      }
+      if !led.isEmpty { await self.step(led, busy) }
+      await self.clock.sleep(
+        for: numbers?.isEmpty == false ? .milliseconds(50) : self.pulses.interval)
+    }
+  }
+
+  /// Begins the next step of each of these groups.
+  ///
+  /// The directory is read after the memberships, and a step is bound to its membership. So a server that
+  /// was slow cannot undo a later move.
+  private func step(_ numbers: [UInt64], _ busy: Guarded<Set<UInt64>>) async {
+    let nodes = self.replicas.withLock { table in numbers.compactMap { table.all[$0]?.server?.node }
+    }
+    let states = Dictionary(
+      uniqueKeysWithValues: nodes.map { ($0.hosting?.group, ($0, $0.metrics)) })
+    let groups = try? await self.directory.read { directory in
+      directory.unsettled.compactMap { name, _ in directory.groups[name].map { (name, $0) } }
+    }
+    let present = self.nodes.present
+    // A learner on a server that is down must not hold up the other moves.
+    var moves = states.values.count { _, metrics in
+      metrics.replication.contains { peer in
+        present.contains(peer.id) && peer.trouble == nil
+          && metrics.effectiveMembership.membership?.isVoter(peer.id) == false
+      }
+    }
+    for (name, group) in groups ?? [] {
+      guard let (node, metrics) = states[group.number] else { continue }
+      var change: MembershipChange?
+      switch MoveStep(towards: self.members(of: group.seats), metrics) {
+      case .wait: continue
+      case .done: change = nil
+      case .change(let next): change = next
+      case .addLearners(let members):
+        guard moves < Self.movesMax, members.allSatisfy({ present.contains($0.id) }) else {
+          continue
+        }
+        moves += 1
+        change = .addLearners(members)
+      }
+      busy.withLock { _ = $0.insert(group.number) }
+      // A change can wait for a majority as long as the node runs.
+      Task { [change, expected = metrics.effectiveMembership.logID] in
+        defer { busy.withLock { _ = $0.remove(group.number) } }
+        if let change {
+          _ = try? await node.changeMembership(change, if: expected)
+        } else if (try? await node.linearizableRead()) != nil,
+          (try? await node.withState(\.effectiveMembership.logID)) == expected
+        {
+          _ = try? await self.directory.write(.settle(name, revision: group.revision))
+        }
+      }
+    }
+  }
+
+  /// Gives leaderships to servers that have fewer, until the task is cancelled.
+  func balance() async {
+    var fruitless: (counts: [NodeID: Int], until: Instant)?
+    while !Task.isCancelled {
+      // The counts of the others must show the last round.
+      await self.clock.sleep(for: self.pulses.interval * 2)
+      let isDraining = self.health.state.withLock { $0.isDraining }
+      guard self.options.balancesLeaders || isDraining else { continue }
+      var counts = self.pulses.beats.filter(\.value.takesLeaders).mapValues(\.leaderCount)
+      var balance = LeaderBalance(
+        own: self.nodes.leaderCount, others: counts, isLeaving: isDraining)
+      counts[self.member.id] = self.nodes.leaderCount
+      // Where the replicas are may allow nothing better; then the groups are not searched each time.
+      guard !balance.isEven,
+        fruitless.map({ $0.counts != counts || $0.until <= self.clock.now() }) ?? true
+      else { continue }
+      var transfers: [(RaftNode<Machine>, NodeID)] = []
+      // Silent groups first, since writes wait during a transfer.
+      let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isSilent) }
+      for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
+        guard transfers.count < Self.transfersMax, !balance.isEven else { break }
+        guard let node = self.replicas.withLock({ $0.all[hosted.group]?.server?.node }),
+          let successor = balance.successor(in: node.metrics)
+        else { continue }
+        transfers.append((node, successor))
+      }
+      fruitless = transfers.isEmpty ? (counts, self.clock.now() + .seconds(5)) : nil
+      await transfers.forEach(atOnce: Self.transfersMax) { node, successor in
+        _ = try? await node.transferLeadership(to: successor)
+      }
+    }
+  }
+}

@@ -1,0 +1,273 @@
+import Raft
+import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+import RaftTCPTransport
+
+/// The replicas of one host.
+struct ReplicaTable<Machine: StateMachine> {
+  struct Replica: Sendable {
+    let log: GroupLog
+    /// `nil` if it could not be started.
+    let server: RaftServer<Machine>?
+    /// Kept when its log is closed.
+    let ended = Promise<NodeFailure>()
+
+    /// Why it has stopped.
+    var failure: NodeFailure? { self.ended.current }
+
+    var isCorrupt: Bool {
+      if case .storage(let error)? = self.failure { error.kind == .corrupted } else { false }
+    }
+
+    func stop() async {
+      await self.server?.shutdown()
+      _ = await self.ended.wait()
+    }
+  }
+
+  /// By the numbers of their groups.
+  var all: [UInt64: Replica] = [:]
+  /// By the names of their groups.
+  var running: [String: RaftServer<Machine>] = [:]
+  /// The groups whose replicas are corrupt.
+  var corrupt: Set<UInt64> = []
+  /// For replicas whose incarnation is destroyed: that of their seat when this process first saw it.
+  var presumed: [UInt64: Incarnation] = [:]
+
+  /// The incarnation of a replica; if it is unknown, it may be the seat's, which must not be used again.
+  mutating func incarnation(of replica: Replica, at seat: GroupDirectory.Seat) -> Incarnation {
+    if let known = replica.log.identity?.incarnation ?? self.presumed[replica.log.group] {
+      return known
+    }
+    self.presumed[replica.log.group] = seat.incarnation
+    return seat.incarnation
+  }
+}
+
+// Creates, starts and removes replicas as the directory says.
+extension RaftHost {
+  private typealias Replica = ReplicaTable<Machine>.Replica
+
+  /// What the directory says about a group; without a record, it has no replica here.
+  private struct Order: Sendable {
+    let number: UInt64
+    var record: (name: String, group: GroupDirectory.Group)?
+  }
+
+  /// Starts the stored replicas, which work even while the directory has no majority.
+  func openReplicas() async {
+    await self.store.groups.forEach(atOnce: 64) { if !Task.isCancelled { await self.start($0) } }
+    self.health.state.withLock { $0.isOpen = true }
+    self.opened.keep(())
+  }
+
+  private func start(_ log: GroupLog) async {
+    let (group, name) = (log.group, log.identity?.name ?? "")
+    var logger = self.logger
+    logger.fields["group"] = name
+    let replica: Replica
+    do {
+      if let corruption = log.corruption { throw corruption }
+      let view = self.network.view(of: group)
+      let wrapped = self.options.server.wrapTransport(view)
+      let node = try self.makeNode(
+        HostedReplica(group: name, directory: FilePath.joining(log.directory, "machine")),
+        self.member.id, log, log.snapshots,
+        wrapped.commandBytesMax == view.commandBytesMax
+          ? wrapped
+          : WrappingTransport(wrapped, commandBytesMax: view.commandBytesMax) { peer, _ in peer },
+        self.options)
+      _ = node.join(self.nodes, as: group)
+      replica = Replica(
+        log: log, server: RaftServer(node, beside: self.directory, caller: view, logger: logger))
+    } catch {
+      replica = Replica(log: log, server: nil)
+      self.replicas.withLock { $0.all[group] = replica }
+      return self.end(
+        replica, (error as? StorageError).map(NodeFailure.storage) ?? .stateMachine("\(error)"))
+    }
+    self.replicas.withLock { ($0.all[group], $0.running[name]) = (replica, replica.server) }
+    await replica.server?.node.hosting?.start { self.end(replica, $0) }
+  }
+
+  private func end(_ replica: Replica, _ failure: NodeFailure) {
+    let name = replica.log.identity?.name ?? ""
+    if let server = replica.server {
+      server.forwarding.close()
+      let lifecycle = server.lifecycle
+      for step in [lifecycle.stopping, lifecycle.releasing, lifecycle.stopped] { step.keep(()) }
+    }
+    self.replicas.withLock { table in
+      if table.running[name] === replica.server { table.running[name] = nil }
+      replica.ended.keep(failure)
+      if replica.isCorrupt { table.corrupt.insert(replica.log.group) }
+    }
+    guard failure != .shutdown, !self.store.hasFailed else { return }
+    self.logger.log(.error, "replica stopped", ["group": name, "reason": failure])
+  }
+
+  // MARK: Following the directory
+
+  /// Keeps the replicas in line with the directory, until the task is cancelled.
+  func followDirectory() async {
+    guard await self.register() else { return }
+    let id = self.member.id
+    var revision: UInt64?
+    for await _ in self.directory.node.watch(\.applied) {
+      guard
+        let (orders, next, isDraining) = try? await self.directory.node.read({ [revision] in
+          (self.orders(in: $0, after: revision), $0.revision, $0.isDraining(id))
+        })
+      else { return }
+      // A name may pass from a removed group to a new one.
+      await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.carryOut($0) }
+      await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.carryOut($0) }
+      revision = next
+      self.health.state.withLock { ($0.isCurrent, $0.isDraining) = (true, isDraining) }
+    }
+  }
+
+  /// Makes sure that the directory knows this store, and is at least as new here as in any earlier process.
+  ///
+  /// An older state could order a replica that was removed since to be created again.
+  private func register() async -> Bool {
+    let (id, store) = (self.member.id, self.store.incarnation)
+    while !Task.isCancelled {
+      if let known = try? await self.directory.read({ [$0.store(of: id)] }) {
+        guard known != [store] else { return true }
+        guard self.store.groups.isEmpty else {
+          // Following this directory would delete all replicas.
+          let reason =
+            "the cluster does not know the groups of this server: they belong to another one"
+          self.failure.keep(StorageError(.foreign, "\(reason), or the server was removed"))
+          return false
+        }
+        _ = try? await self.directory.write(.register(id, store: store.rawValue))
+      }
+      await self.clock.sleep(for: .milliseconds(20))
+    }
+    return false
+  }
+
+  private func orders(in directory: GroupDirectory, after revision: UInt64?) -> [Order] {
+    var orders: [UInt64: Order] = [:]
+    func note(_ name: String, _ group: GroupDirectory.Group) {
+      orders[group.number] = Order(number: group.number, record: (name, group))
+    }
+    if let changes = revision.flatMap(directory.changes(after:)) {
+      for change in changes { orders[change.number] = Order(number: change.number) }
+      for change in changes {
+        if let group = directory.groups[change.name] { note(change.name, group) }
+      }
+    } else {
+      for number in self.replicas.withLock({ Array($0.all.keys) }) {
+        orders[number] = Order(number: number)
+      }
+      for (name, group) in directory.groups { note(name, group) }
+    }
+    return orders.values.sorted { $0.number < $1.number }
+  }
+
+  private func carryOut(_ order: Order) async {
+    guard !Task.isCancelled else { return }
+    let group = order.record?.group
+    let seat = group.flatMap { ($0.seats + $0.leaving).first { $0.server == self.member.id } }
+    let isWanted = seat != nil && group?.harmlessCount == nil
+    if let replica = self.replicas.withLock({ $0.all[order.number] }) {
+      let incarnation = seat.map { seat in
+        self.replicas.withLock { $0.incarnation(of: replica, at: seat) }
+      }
+      if !isWanted || incarnation != seat?.incarnation { await self.delete(replica) }
+    }
+    guard let (name, group) = order.record, let seat else { return }
+    guard isWanted else {
+      guard self.replicas.withLock({ $0.all[order.number] == nil }) else { return }
+      Task {
+        while (try? await self.directory.write(.leave(name, seat))) == nil,
+          self.directory.lifecycle.stopping.current == nil
+        {
+          await self.clock.sleep(for: .milliseconds(100))
+        }
+      }
+      return
+    }
+    await self.create(name, group, seat)
+  }
+
+  private func create(_ name: String, _ group: GroupDirectory.Group, _ seat: GroupDirectory.Seat)
+    async
+  {
+    if self.replicas.withLock({ $0.all[group.number] == nil }) {
+      guard
+        let log = try? await self.store.create(
+          group.number, named: name, incarnation: seat.incarnation)
+      else { return }
+      await self.start(log)
+    }
+    guard let place = group.founders.firstIndex(of: seat),
+      let node = self.replicas.withLock({ $0.all[group.number] })?.server?.node,
+      node.metrics.lastLogID == nil, let own = self.directory.node.metrics.cluster
+    else { return }
+    // All founders name the same incarnations, so each may bootstrap; the others do if the first is down.
+    let cluster = ClusterID(high: own.high, low: own.low ^ group.number)
+    let members = self.members(of: group.founders)
+    let delay = node.configuration.electionTimeoutMax.nanoseconds * Int64(place)
+    self.nodes.run(after: delay) {
+      guard node.metrics.lastLogID == nil else { return }
+      Task {
+        guard (try? await node.bootstrapOnce(with: members, cluster: cluster)) == true else {
+          return
+        }
+        // The first requests may arrive before the other replicas exist.
+        for pause in [30, 100, 300] {
+          await self.clock.sleep(for: .milliseconds(pause))
+          guard node.metrics.leader == nil else { return }
+          node.triggers.startElection()
+        }
+      }
+    }
+  }
+
+  private func delete(_ replica: Replica) async {
+    await replica.stop()
+    guard (try? await self.store.remove(replica.log)) != nil else { return }
+    self.replicas.withLock { table in
+      table.all[replica.log.group] = nil
+      table.corrupt.remove(replica.log.group)
+      table.presumed[replica.log.group] = nil
+    }
+  }
+
+  /// Asks for a successor of each corrupt replica; the group's leader then fills it.
+  func replaceCorruptReplicas() async {
+    let (id, numbers) = (self.member.id, self.replicas.withLock { $0.corrupt })
+    guard !numbers.isEmpty,
+      let groups = try? await self.directory.read({ directory in
+        // A move that is under way must end first.
+        directory.groups.filter {
+          numbers.contains($0.value.number) && directory.unsettled[$0.key] == nil
+        }
+      })
+    else { return }
+    for (name, group) in groups {
+      guard let seat = group.seats.first(where: { $0.server == id }), group.seats.count > 2,
+        let replica = self.replicas.withLock({ $0.all[group.number] }), replica.isCorrupt,
+        self.replicas.withLock({ $0.incarnation(of: replica, at: seat) }) == seat.incarnation,
+        (try? await self.directory.write(.renew(name, seat))) == .done
+      else { continue }
+      self.logger.log(.warning, "rebuilding after corruption", ["group": name])
+    }
+  }
+
+  /// The seats as members of a group.
+  func members(of seats: [GroupDirectory.Seat]) -> [Member] {
+    let servers = self.servers
+    return seats.map { seat in
+      let address = servers.first { $0.id == seat.server }?.address ?? ""
+      return Member(id: seat.server, address: address, incarnation: seat.incarnation)
+    }
+  }
+}

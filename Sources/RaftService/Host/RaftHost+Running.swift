@@ -1,0 +1,172 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+import RaftFileStore
+import RaftTCPTransport
+
+extension RaftHost {
+  /// Runs the groups and the application's work, as ``RaftServer/run(alongside:)`` does for one group.
+  ///
+  /// At a shutdown, the leaderships of all groups are transferred first. A group that fails stops alone.
+  ///
+  /// - Throws: `NodeFailure` if the disk or the directory failed; the work's error, unless it was cancelled.
+  public func run(alongside work: (@Sendable () async throws -> Void)? = nil) async throws {
+    try await self.run(work) { try await self.directory.run(alongside: $0) }
+  }
+
+  /// Runs the groups and the work until SIGTERM or SIGINT.
+  public func runUntilTerminated(alongside work: (@Sendable () async throws -> Void)? = nil)
+    async throws
+  {
+    try await self.run(work) { try await self.directory.runUntilTerminated(alongside: $0) }
+  }
+
+  /// Shuts the server down in order; see ``RaftServer/shutdown()``.
+  public func shutdown() async {
+    let neverRan = self.directory.lifecycle.phase.withLock { $0 == .created }
+    await self.directory.shutdown()
+    if neverRan { await self.close() }
+  }
+
+  private func run(
+    _ work: (@Sendable () async throws -> Void)?,
+    with server: (@escaping @Sendable () async throws -> Void) async throws -> Void
+  ) async throws {
+    try await server { try await self.serve(work) }
+    if let failure = self.failure.current { throw NodeFailure.storage(failure) }
+  }
+
+  private func serve(_ work: (@Sendable () async throws -> Void)?) async throws {
+    self.network.serve(self)
+    self.directory.lifecycle.host.withLock { $0 = self }
+    self.store.observe { [nodes] in
+      nodes.node(of: $0)?.buildSnapshot()
+    } damage: { [logger] in
+      logger.log(.error, "corruption found", ["reason": $0])
+    }
+    // In tasks of their own, which the cancellation of the work does not reach before their turn.
+    let steward = Task {
+      await self.openReplicas()
+      await withDiscardingTaskGroup { group in
+        group.addTask { await self.followDirectory() }
+        group.addTask { await self.place() }
+        group.addTask { await self.balance() }
+      }
+    }
+    let watch = Task {
+      await withDiscardingTaskGroup { group in
+        group.addTask { await self.watchServers() }
+        group.addTask { await self.health.probe() }
+        if let error = await self.store.failure() { self.failure.keep(error) }
+      }
+    }
+    let result = await self.failure.race {
+      await Result { if let work { try await work() } else { _ = await Promise<Void>().value() } }
+    }
+    steward.cancel()
+    await Task {
+      await steward.value
+      await self.stopReplicas()
+      watch.cancel()
+      await watch.value
+      await self.close()
+    }.value
+    try result?.get()
+  }
+
+  /// Keeps the connections and the pulses in line with the members of the directory.
+  private func watchServers() async {
+    guard await self.opened.value() != nil else { return }
+    await withDiscardingTaskGroup { group in
+      group.addTask {
+        for await logged in self.directory.node.watch(\.effectiveMembership) {
+          self.network.connect(to: logged.membership?.members ?? [])
+          self.pulses.watch(logged.membership?.members ?? [])
+        }
+      }
+      var known = self.nodes.present
+      while !Task.isCancelled {
+        await self.clock.sleep(for: self.pulses.interval)
+        self.pulses.publish()
+        let present = self.nodes.present
+        for id in known where !present.contains(id) {
+          let reason = id == self.member.id ? "the disk has stalled" : "it does not respond"
+          self.logger.log(.warning, "server is absent", ["server": id, "reason": reason])
+        }
+        for id in present where !known.contains(id) {
+          self.logger.log(.info, "server is present", ["server": id])
+        }
+        known = present
+      }
+    }
+    self.pulses.watch([])
+  }
+
+  /// Ends locks and writes, and then the nodes: leaders first, so that they can hand over.
+  private func stopReplicas() async {
+    self.health.state.withLock { $0.isStopping = true }
+    let replicas = self.replicas.withLock { Array($0.all.values) }
+    let servers = replicas.compactMap(\.server)
+    let deadline = self.clock.now() + self.options.server.drainTimeout
+    func wait(while isBusy: (RaftServer<Machine>) -> Bool) async {
+      while self.failure.current == nil, self.clock.now() < deadline,
+        servers.contains(where: isBusy)
+      {
+        await self.clock.sleep(for: .milliseconds(5))
+      }
+    }
+    for server in servers { server.lifecycle.releasing.keep(()) }
+    await wait { $0.lifecycle.holders.withLock { $0 > 0 } }
+    for server in servers { server.forwarding.beginShutdown() }
+    await wait { !$0.forwarding.isIdle }
+    let leaders = servers.filter { $0.node.hosting?.isLeader == true }
+    await leaders.forEach(atOnce: 256) { if self.clock.now() < deadline { await $0.shutdown() } }
+    self.health.state.withLock { $0.isOpen = false }
+    await replicas.forEach(atOnce: 1024) { await $0.stop() }
+    self.replicas.withLock { $0 = ReplicaTable() }
+  }
+
+  private func close() async {
+    self.network.close()
+    self.directory.lifecycle.host.withLock { $0 = nil }
+    await self.store.close()
+  }
+}
+
+extension RaftHost: GroupResponder, ServiceResponder {
+  package func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
+    guard group != GroupNetwork.hostGroup else { return try self.pulses.respond(to: request) }
+    guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
+      throw ClusterError(.unavailable, "there is no group \(group) here")
+    }
+    if let response = try await server.forwarding.respond(to: request) { return response }
+    return try await server.administration.respond(to: request)
+  }
+
+  package func connectionEnded(with server: NodeID) { self.pulses.connectionEnded(with: server) }
+
+  /// Handles an operator's request for the groups.
+  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    var status = await self.status
+    status.groups = Array(status.groups.prefix(max(0, try request.body.decoded())))
+    return [UInt8](encoding: status as HostStatus?)
+  }
+}
+
+extension Result<Void, any Error> {
+  fileprivate init(catching body: () async throws -> Void) async {
+    do { self = .success(try await body()) } catch { self = .failure(error) }
+  }
+}
+
+extension Array where Element: Sendable {
+  /// Runs the body for all elements, for so many at a time.
+  func forEach(atOnce count: Int, _ body: @escaping @Sendable (Element) async -> Void) async {
+    await withTaskGroup(of: Void.self) { group in
+      for (place, element) in self.enumerated() {
+        if place >= count { await group.next() }
+        group.addTask { await body(element) }
+      }
+    }
+  }
+}

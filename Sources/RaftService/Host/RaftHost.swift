@@ -1,0 +1,202 @@
+public import Raft
+public import RaftCluster
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+import RaftTCPTransport
+
+/// One server of many Raft groups, which share its port, its log and its threads.
+///
+/// ```swift
+/// let host = try await RaftHost(at: address, in: "data", peers: addresses) { _ in Counter() }
+/// try await host.runUntilTerminated {
+///   try await host.createGroup("acme")
+///   print(try await host.group("acme").write(1))
+///   …
+/// }
+/// ```
+///
+/// The servers form a cluster as those of a ``RaftServer`` do. It keeps the *directory*, which says where
+/// the replicas of each group are. See <doc:ManyGroups>.
+public final class RaftHost<Machine: StateMachine>: Sendable {
+  @usableFromInline
+  typealias MakeNode =
+    @Sendable (
+      HostedReplica, NodeID, any LogStore, any SnapshotStore, any Transport, RaftHostOptions
+    )
+    throws -> RaftNode<Machine>
+
+  let options: RaftHostOptions
+  /// The server of the directory, which also has the port.
+  let directory: RaftServer<GroupDirectory>
+  let store: SharedStore
+  let nodes: NodeHost
+  let network: GroupNetwork
+  let pulses: Pulses
+  let health: HostHealth
+  let makeNode: MakeNode
+  let replicas = Guarded(ReplicaTable<Machine>())
+  /// Kept when the stored replicas run.
+  let opened = Promise<Void>()
+  /// Kept with the reason if the host cannot go on.
+  let failure = Promise<StorageError>()
+
+  /// Opens the directory and the port of a server; ``run()`` starts the groups that it has.
+  ///
+  /// - Parameters:
+  ///   - id: This server's node ID in all groups; the default is that of a ``RaftServer``.
+  ///   - address: The `host:port` for messages of other servers.
+  ///   - directory: The directory of all logs and snapshots; created if it is missing.
+  ///   - peers: The `host:port` of each initial server; see ``ServerOptions/peers``.
+  ///   - machine: Returns the state machine of a replica in its initial state, at each start too.
+  ///   - configure: Changes further options.
+  /// - Throws: The errors of a ``RaftServer``'s initializer; `ClusterError` if an option is not valid.
+  @inlinable
+  public convenience init(
+    id: NodeID? = nil, at address: String, in directory: String, peers: [String],
+    machine: @escaping @Sendable (HostedReplica) throws -> Machine,
+    configure: (inout RaftHostOptions) throws -> Void = { _ in }
+  ) async throws {
+    try await self.init(id, address, directory, peers, configure) {
+      try RaftNode(
+        id: $1, machine: machine($0), logStore: $2, snapshotStore: $3, transport: $4,
+        configuration: $5.configuration, clock: $5.server.clock)
+    }
+  }
+
+  /// Opens the directory and the port of a server whose machines apply their commands without waiting.
+  @inlinable
+  public convenience init(
+    id: NodeID? = nil, at address: String, in directory: String, peers: [String],
+    machine: @escaping @Sendable (HostedReplica) throws -> Machine,
+    configure: (inout RaftHostOptions) throws -> Void = { _ in }
+  ) async throws where Machine: SynchronousStateMachine {
+    try await self.init(id, address, directory, peers, configure) {
+      try RaftNode(
+        id: $1, machine: machine($0), logStore: $2, snapshotStore: $3, transport: $4,
+        configuration: $5.configuration, clock: $5.server.clock)
+    }
+  }
+
+  @usableFromInline
+  init(
+    _ id: NodeID?, _ address: String, _ root: String, _ peers: [String],
+    _ configure: (inout RaftHostOptions) throws -> Void, _ makeNode: @escaping MakeNode
+  ) async throws {
+    let path = FilePath.joining(root, "directory")
+    let options = try RaftHostOptions(address, path, peers: peers, configure)
+    guard FileStore.node(in: root) == nil else {
+      throw StorageError(
+        .foreign, "\(root) holds the data of a single group: correct the directory")
+    }
+    let id = try id ?? options.server.nodeID(in: path)
+    let own = try await FileStore.open(directory: path, node: id)
+    let directory = try await RaftServer(
+      id: id, machine: GroupDirectory(), logStore: own.log, snapshotStore: own.snapshots,
+      options: options.server)
+    do {
+      self.nodes = try NodeHost(
+        id: id, on: directory.executor, clock: options.server.clock,
+        memoryBytesMax: options.memoryBytesMax, flightRecords: options.configuration.flightRecords)
+      self.store = try await SharedStore.open(
+        directory: FilePath.joining(root, "groups"), node: id, sizeMax: options.logBytesMax,
+        configuration: options.store, fileSystem: options.fileSystem)
+    } catch {
+      await directory.shutdown()
+      throw error
+    }
+    (self.options, self.directory, self.makeNode) = (options, directory, makeNode)
+    self.network = GroupNetwork(over: directory.transport, for: self.nodes)
+    self.health = HostHealth(
+      directory.node, self.store, limit: options.configuration.diskStallLimit)
+    self.pulses = Pulses(
+      self.nodes, caller: self.network.view(of: GroupNetwork.hostGroup),
+      timeout: options.configuration.electionTimeoutMax
+    ) { [health] in health.beat }
+  }
+
+  /// This server, with the address at which the others reach it.
+  public var member: Member { self.directory.member }
+
+  /// All servers that have joined, as far as this one knows.
+  public var servers: [Member] {
+    self.directory.node.metrics.effectiveMembership.membership?.members ?? []
+  }
+
+  /// The thread that serves the sockets and runs all nodes; see ``RaftServer/executor``.
+  public var executor: any TaskExecutor { self.directory.executor }
+
+  var logger: NodeLogger { self.directory.logger }
+  var clock: any NodeClock { self.nodes.clock }
+
+  /// This server's replica of a group, which takes writes and reads as a single server does.
+  ///
+  /// The host runs the replica. Ask again for each request: a replica stops when its group is moved away
+  /// or removed.
+  ///
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if its
+  ///   replicas are on other servers; ``servers(of:within:)`` names those.
+  public func group(_ name: String, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> RaftServer<Machine>
+  {
+    if let server = self.replicas.withLock({ $0.running[name] }) { return server }
+    let deadline = self.clock.now() + limit
+    var group: GroupDirectory.Group?
+    while true {
+      if let server = self.replicas.withLock({ $0.running[name] }) { return server }
+      // Stored replicas need no directory.
+      if group == nil, self.opened.current != nil {
+        group = try await self.lookUp(name, within: deadline - self.clock.now())
+      }
+      if let group {
+        guard group.seats.contains(where: { $0.server == self.member.id }) else {
+          let servers = group.seats.map { "\($0.server)" }.joined(separator: ", ")
+          throw ClusterError(.misdirected, "the group '\(name)' is on the servers \(servers)")
+        }
+        if let failure = self.replicas.withLock({ $0.all[group.number]?.failure }) {
+          throw ClusterError(.unavailable, "the replica of '\(name)' has stopped: \(failure)")
+        }
+      }
+      try await self.pause(until: deadline, "the replica of '\(name)' is not running yet")
+    }
+  }
+
+  /// The servers of a group, with their ``ServerOptions/metadata``, for example to redirect a client.
+  public func servers(of name: String, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> [Member]
+  {
+    let ids = try await self.lookUp(name, within: limit).seats.map(\.server)
+    return self.servers.filter { ids.contains($0.id) }
+  }
+
+  func lookUp(_ name: String, within limit: Duration) async throws(ClusterError)
+    -> GroupDirectory.Group
+  {
+    try Self.check(name)
+    return try await self.directory.read(within: limit) { directory in
+      Result { () throws(ClusterError) in try directory.group(name) }
+    }.get()
+  }
+
+  static func check(_ name: String) throws(ClusterError) {
+    guard (1...256).contains(name.utf8.count),
+      !name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
+    else {
+      throw ClusterError(
+        .invalid, "the name of a group has 1 to 256 bytes, and no control characters")
+    }
+  }
+
+  /// Waits briefly before something is checked again, unless the time is over.
+  func pause(
+    until deadline: Instant, _ reason: @autoclosure () -> String,
+    _ kind: ClusterError.Kind = .unavailable, for time: Duration = .milliseconds(5)
+  ) async throws(ClusterError) {
+    guard self.directory.lifecycle.stopped.current == nil, !Task.isCancelled else {
+      throw ClusterError(
+        kind, Task.isCancelled ? "the task was cancelled" : "this server has stopped")
+    }
+    guard self.clock.now() < deadline else { throw ClusterError(kind, "timeout: \(reason())") }
+    await self.clock.sleep(for: time)
+  }
+}

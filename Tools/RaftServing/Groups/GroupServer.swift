@@ -1,0 +1,229 @@
+import Raft
+package import RaftCommandLine
+import RaftConcurrency
+import RaftFileStore
+import RaftHTTP
+import RaftHTTPTransport
+import RaftJSON
+import RaftService
+
+/// A `RaftHost` in a process of its own, for benchmarks and fault tests.
+///
+/// It takes the writes and reads of raft-kv, and spreads their keys over the groups `g0`, `g1` and so on.
+package struct GroupServer: Sendable {
+  private typealias Host = RaftHost<Registers>
+
+  /// The help of the subcommand `serve`.
+  package static func guide(of program: String) -> Guide {
+    Guide(
+      summary: "Runs one server of many groups; the other subcommands start these.",
+      options: [
+        .init("id", "N", "The node ID."), .init("data", "DIR", "The data directory."),
+        .init("api-addr", "HOST:PORT", "The address of the HTTP API."),
+        .init("raft-addr", "HOST:PORT", "The address for peers."),
+        .init("peers", "ADDRS", "The addresses of all servers for peers."),
+        .init("groups", "N", "Over how many groups the keys are spread."),
+        .init("small", nil, "Use short timeouts and small files, and check invariants."), .parent,
+      ],
+      examples: [
+        "\(program) serve --id 1 --data d --api-addr [::1]:1 --raft-addr [::1]:2 --peers [::1]:2 --groups 9"
+      ])
+  }
+
+  /// The digits of a key, which is read as a number with the lowest digit first.
+  private static let digits = Array(
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
+  private static let limit = Duration.seconds(4)
+
+  private let id: NodeID
+  private let place: ServerPlace
+  private let peers: [String]
+  private let groups: Int
+  private let isSmall: Bool
+  private let parent: Int32?
+
+  /// Reads the options of ``guide(of:)``.
+  package init(_ arguments: Arguments) throws(UsageError) {
+    self.id = NodeID(try arguments.number("id", in: 0...UInt64.max) ?? 1)
+    self.place = ServerPlace(
+      api: try arguments.address(arguments.required("api-addr"), of: "--api-addr"),
+      raft: try arguments.address(arguments.required("raft-addr"), of: "--raft-addr"),
+      data: try arguments.required("data"))
+    self.peers = [try arguments.required("peers")]
+    self.groups = try arguments.number("groups", in: 1...1_000_000) ?? 1
+    self.isSmall = arguments.has("small")
+    self.parent = try arguments.number("parent", in: 1...Int32.max)
+  }
+
+  /// Runs the server until a signal arrives, and exits.
+  package func run(as program: String) -> Never {
+    ProgramRun(program).perform(parent: self.parent, .stopsInOrder) { stop in
+      await LogOptions().report(of: self.id, in: self.place.data) { logger in
+        let host = try await Host(
+          id: self.id, at: "\(self.place.raft)", in: self.place.data, peers: self.peers
+        ) { _ in
+          Registers()
+        } configure: {
+          self.configure(&$0, logger)
+        }
+        guard let loop = host.executor as? EventLoop else { return }
+        var settings = HTTPServer.Configuration()
+        settings.handlerExecutor = loop
+        let port = try await HTTPServer.bind(to: self.place.api, on: loop, settings) {
+          await self.respond(to: $0, host)
+        }
+        try await host.run {
+          Announcement(member: host.member, apiAddress: self.place.api).print()
+          _ = await stop.value()
+          await port.shutdown(within: Self.limit)
+        }
+      }
+    }
+  }
+
+  private func configure(_ options: inout RaftHostOptions, _ logger: NodeLogger) {
+    (options.server.logger, options.server.allowsOperators) = (logger, true)
+    guard self.isSmall else { return }
+    for path in [\RaftHostOptions.configuration, \.server.configuration] {
+      options[keyPath: path].electionTimeoutMin = .milliseconds(500)
+      options[keyPath: path].electionTimeoutMax = .milliseconds(900)
+      options[keyPath: path].snapshotAfter = 40
+      options[keyPath: path].invariantChecks = .always
+    }
+    (options.store.segmentSize, options.logBytesMax) = (64 << 10, 256 << 10)
+  }
+
+  // MARK: Requests
+
+  private func respond(to request: HTTPRequest, _ host: Host) async -> HTTPResponse {
+    do throws {
+      let body = request.body.isEmpty ? .null : try JSONDocument(request.body).root.json()
+      return .json(
+        JSON.object(["Ok": try await self.perform(String(request.path), body, host)]).text())
+    } catch let error as ClusterError where !error.mayHaveTakenEffect && request.method == .post {
+      // To raft-kv's clients, this means that the request had no effect.
+      let rejection = Envelope<JSON, WriteError>.failure(.notLeader(nil))
+      return .json(String(decoding: rejection.jsonBytes(), as: UTF8.self))
+    } catch {
+      return .text("\(error)\n", .serviceUnavailable)
+    }
+  }
+
+  private func perform(_ path: String, _ body: JSON, _ host: Host) async throws -> JSON {
+    switch (path, body) {
+    case ("/write", .object(let variant)):
+      return try await self.write(variant["Set"] ?? variant["CompareAndSet"] ?? .null, host)
+    case (_, .string(let key)):
+      let consistency: ReadConsistency =
+        path == "/read" ? .local : path == "/lease_read" ? .linearizable(.lease) : .linearizable
+      let group = try await self.group(of: key, host)
+      return [
+        "value": try await group.read(consistency, within: Self.limit) { $0.values[key].json }
+      ]
+    case ("/readyz", _):
+      try await host.waitUntilReady(within: .zero)
+    case ("/status", _):
+      let status = await host.status
+      let counts = [
+        status.replicaCount, status.leaderCount, status.awakeCount, status.problemCount,
+      ]
+      let problem = status.groups.first.flatMap { group in
+        group.problem.map { "\(group.name): \($0)" }
+      }
+      return [
+        "counts": .array(counts.map { .number(JSONNumber($0)) }),
+        "problem": (status.readiness.passes ? problem : "\(status.readiness)").map(JSON.string)
+          ?? .null,
+      ]
+    case ("/create", _):
+      try await self.forEachGroup { try await host.createGroup($0, within: .seconds(120)) }
+    case ("/write-all", _):
+      try await self.forEachGroup {
+        try await host.group($0, within: .seconds(120))
+          .write(.init(key: "all", value: ""), within: .seconds(120))
+      }
+    case ("/keys", _):
+      return try await self.keys(host)
+    case ("/move", .array(let items)):
+      let numbers = try JSONDocument(Array(JSON.array(items).text().utf8)).root.elements().map {
+        try $0.uint64()
+      }
+      try await host.moveGroup(
+        "g\(numbers[0])", to: numbers[1...].map { NodeID($0) }, within: Self.limit)
+    case ("/drain", .number(let number)), ("/resume", .number(let number)):
+      let id = NodeID(UInt64("\(number)") ?? 0)
+      try await path == "/drain" ? host.drainServer(id, within: Self.limit) : host.resumeServer(id)
+    default:
+      throw Failure(.usage, "no such request")
+    }
+    return .null
+  }
+
+  private func write(_ command: JSON, _ host: Host) async throws -> JSON {
+    guard case .object(let members) = command, case .string(let key)? = members["key"],
+      case .string(let value)? = members["value"]
+    else { throw Failure(.usage, "no such command") }
+    let expected = members["expected_version"].flatMap { UInt64($0.text()) }
+    let version = try await self.group(of: key, host)
+      .write(.init(key: key, value: value, expected: expected), within: Self.limit)
+    let position: JSON = [
+      "leader_id": ["term": 0, "node_id": 0], "index": .number(JSONNumber(version ?? 0)),
+    ]
+    let written = version.map { Registers.Register(value: "", version: $0) }
+    return ["log_id": position, "data": ["value": written.json], "membership": .null]
+  }
+
+  /// The keys of all replicas here, by group.
+  private func keys(_ host: Host) async throws -> JSON {
+    var groups: JSONObject = [:]
+    for group in await host.status.groups where group.servers.contains(self.id) {
+      var keys: JSONObject = [:]
+      for (key, register) in try await host.group(group.name).read({ $0.values }) {
+        keys[key] = Optional(register).json
+      }
+      groups[group.name] = .object(keys)
+    }
+    return .object(groups)
+  }
+
+  private func group(of key: String, _ host: Host) async throws -> RaftServer<Registers> {
+    let number = key.utf8.reversed().reduce(0) {
+      ($0 * 64 + (Self.digits.firstIndex(of: $1) ?? 0)) % self.groups
+    }
+    return try await host.group("g\(number)", within: Self.limit)
+  }
+
+  private func forEachGroup(_ body: @escaping @Sendable (String) async throws -> Void) async throws
+  {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      for number in 0..<self.groups {
+        if number >= 512 { try await group.next() }
+        group.addTask { try await body("g\(number)") }
+      }
+      try await group.waitForAll()
+    }
+  }
+}
+
+extension Registers.Register? {
+  fileprivate var json: JSON {
+    self.map { ["value": .string($0.value), "version": .number(JSONNumber($0.version))] } ?? .null
+  }
+}
+
+/// The response of a ``GroupServer`` to `/status`.
+package struct GroupServerStatus: Sendable {
+  /// Its replicas, those that lead, and those that are not silent.
+  package let replicas: Int, leaders: Int, awake: Int
+  /// Why it is not ready, or the worst problem of a group.
+  package let problem: String?
+
+  /// Reads the body of the response.
+  package init?(_ body: [UInt8]?) {
+    guard let root = try? JSONDocument(body ?? []).root["Ok"],
+      let counts = try? root["counts"].elements().map({ try $0.int() })
+    else { return nil }
+    (self.replicas, self.leaders, self.awake) = (counts[0], counts[1], counts[2])
+    self.problem = try? root["problem"].string()
+  }
+}

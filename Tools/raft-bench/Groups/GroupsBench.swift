@@ -1,0 +1,221 @@
+import RaftCommandLine
+import RaftConcurrency
+import RaftFiles
+import RaftHTTP
+import RaftJSON
+import RaftPlatform
+import RaftServing
+
+/// Three servers that run many groups.
+protocol GroupCluster: Sendable {
+  var servers: ServerList<Int> { get }
+
+  /// Waits until a server that was launched can take requests.
+  func waitUntilReady(_ server: ServerProcess<Int>) async throws
+  func createGroups() async throws
+  /// Returns when each group has acknowledged a write through the last server.
+  func writeToAll() async throws
+}
+
+/// What many groups cost three servers.
+struct GroupsBench: Sendable {
+  /// With more, the peer does not settle on a small machine.
+  private static let peerGroupsMax = 1000
+
+  private let counts: [Int]
+  private let hasPeer: Bool
+  private let options: ClusterOptions
+
+  init(_ arguments: Arguments) throws {
+    var options = try ClusterOptions(arguments)
+    options.seconds = try arguments.magnitude("seconds", in: 1...3600) ?? 10
+    self.options = options
+    self.counts = try ClusterOptions.list("groups", of: arguments, in: 1...1_000_000) ?? [1000]
+    self.hasPeer = arguments.has("peer")
+  }
+
+  /// Measures, and reports; no process and no file is left, whatever happens.
+  func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
+    try await self.options.inFolder(until: stop) { folder, loop throws(Failure) in
+      let http = HTTPClient(on: loop)
+      let result = await outcome {
+        var rows: [(system: String, figures: Figures)] = []
+        for count in self.counts {
+          let own = try HostCluster(groups: count, in: "\(folder)/\(rows.count)", http)
+          rows.append(
+            (
+              "swift-raft",
+              try await self.measure(own, count) { try await self.load(own, on: loop) }
+            ))
+          guard self.hasPeer, count <= Self.peerGroupsMax else { continue }
+          let peer = try NATSCluster(streams: count, in: "\(folder)/\(rows.count)")
+          rows.append(("nats", try await self.measure(peer, count) { [] }))
+        }
+        return rows
+      }
+      await http.close()
+      return self.report(try result.get())
+    }
+  }
+
+  private func measure(_ cluster: some GroupCluster, _ count: Int, load: () async throws -> Figures)
+    async throws -> Figures
+  {
+    let (servers, progress) = (cluster.servers.all, ProgressLine())
+    defer { progress.clear() }
+    func seconds(_ name: String, _ body: () async throws -> Void) async throws -> Figures {
+      progress.show("\(count) groups: \(name)")
+      return [(name, try await ContinuousClock().measure(body) / .seconds(1))]
+    }
+    func start(_ some: [ServerProcess<Int>]) async throws {
+      for server in some { try await server.launch() }
+      for server in some { try await cluster.waitUntilReady(server) }
+    }
+    do {
+      try await start(servers)
+      let empty = try servers.map(Usage.init)
+      var figures: Figures = [("groups", Double(count))]
+      figures += try await seconds("createSeconds") {
+        try await cluster.createGroups()
+        try await cluster.writeToAll()
+      }
+      figures += try await self.idle(servers, count, since: empty)
+      await servers[0].kill()
+      figures += try await seconds("failoverSeconds", cluster.writeToAll)
+      figures += try await seconds("startSeconds") { try await start([servers[0]]) }
+      figures += try await load()
+      await cluster.servers.killAll()
+      figures += try await seconds("clusterStartSeconds") {
+        try await start(servers)
+        try await cluster.writeToAll()
+      }
+      await cluster.servers.killAll()
+      return figures
+    } catch {
+      let logs = cluster.servers.logTails
+      await cluster.servers.killAll()
+      throw Failure(.failed, "\(error)\n\(logs)")
+    }
+  }
+
+  /// The figures of the server that uses most.
+  private func idle(_ servers: [ServerProcess<Int>], _ count: Int, since empty: [Usage])
+    async throws -> Figures
+  {
+    try await ContinuousClock().sleep(for: .seconds(5))
+    let before = try servers.map(Usage.init)
+    try await ContinuousClock().sleep(for: .seconds(self.options.seconds))
+    let after = try servers.map(Usage.init)
+    let shares = zip(after, before).map {
+      Double($0.time - $1.time) / 1e7 / (($0.at - $1.at) / .seconds(1))
+    }
+    return [
+      ("idleCPUPercent", shares),
+      ("bytesPerReplica", zip(after, empty).map { Double($0.memory - $1.memory) / Double(count) }),
+      ("threads", after.map { Double($0.threads) }),
+      ("descriptors", after.map { Double($0.descriptors) }),
+    ].map { ($0, $1.max() ?? 0) }
+  }
+
+  /// 64 writers at all servers, over at most 1,000 groups and in one.
+  private func load(_ cluster: HostCluster, on loop: EventLoop) async throws -> Figures {
+    let leaders = try await cluster.waitUntilSilent()
+    var rates: [Double] = []
+    for groups in [min(cluster.groups, 1000), 1] {
+      let plan = ClientLoad.Plan(
+        system: .raftKV, servers: cluster.servers.all.map(\.api), security: nil, clients: 64,
+        sessions: [], valueBytes: self.options.valueBytes, keys: groups, reads: 0, isFilling: false,
+        limit: .seconds(self.options.seconds))
+      let outcome = try await ClientLoad.run(plan, on: loop)
+      guard outcome.errors == 0 else { throw Failure(.failed, "\(outcome.errors) writes failed") }
+      rates.append(outcome.operationsPerSecond)
+    }
+    return [
+      ("leadersMin", Double(leaders.min() ?? 0)), ("leadersMax", Double(leaders.max() ?? 0)),
+      ("writesPerSecond", rates[0]), ("oneGroupWritesPerSecond", rates[1]),
+      ("shareOfOneGroup", rates[0] / rates[1]),
+    ]
+  }
+
+  /// One line or one JSON object for each row.
+  private func report(_ rows: [(system: String, figures: Figures)]) -> Report {
+    let lines = rows.map { system, figures in
+      guard self.options.format == .json else { return "\(system): \(figures.text)" }
+      var writer = JSONWriter()
+      writer.object { writer in
+        writer.member("system", system)
+        for (name, value) in figures { writer.member(name, Figure(value)) }
+      }
+      return String(decoding: writer.finish(), as: UTF8.self) + "\n"
+    }
+    return Report(output: lines.joined())
+  }
+}
+
+/// What a server's process has used up to now.
+private struct Usage {
+  let at = ContinuousClock.now
+  /// Processor time in nanoseconds, and resident bytes.
+  let time: Int64, memory: Int
+  let threads: Int, descriptors: Int
+
+  init(_ server: ServerProcess<Int>) throws {
+    let (pid, files) = (server.child?.pid ?? 0, SystemFileSystem())
+    (self.time, self.memory) = (raft_processor_time(pid), ProcessFigures.memory(of: "\(pid)"))
+    self.threads = try files.names(in: "/proc/\(pid)/task").count
+    self.descriptors = try files.names(in: "/proc/\(pid)/fd").count
+  }
+}
+
+/// Three processes of `raft-bench serve`.
+private struct HostCluster: GroupCluster {
+  let servers = ServerList<Int>()
+  let groups: Int
+  private let http: HTTPClient
+
+  init(groups: Int, in folder: String, _ http: HTTPClient) throws {
+    (self.groups, self.http) = (groups, http)
+    let (program, places) = (
+      try OwnProgram.path(), try (1...3).map { try ServerPlace(data: "\(folder)-\($0)") }
+    )
+    let options = [
+      "--groups", "\(groups)", "--peers", places.map { "\($0.raft)" }.joined(separator: ","),
+    ]
+    for (id, place) in zip(1..., places) {
+      self.servers.add(ServerProcess(id, at: place) { $0.serve(program, id: id) + options })
+    }
+  }
+
+  func waitUntilReady(_ server: ServerProcess<Int>) async throws {
+    try await self.servers.wait(for: "a server") { (try? await self.ask(server, "/readyz")) != nil }
+  }
+
+  func createGroups() async throws { try await self.ask(self.servers.all[2], "/create") }
+
+  func writeToAll() async throws { try await self.ask(self.servers.all[2], "/write-all") }
+
+  /// Waits until no group has been awake for a second; returns the leaderships of each server.
+  func waitUntilSilent() async throws -> [Int] {
+    var former: [Int] = []
+    return try await self.servers.find("silence", within: .seconds(120)) {
+      try? await ContinuousClock().sleep(for: .seconds(1))
+      var leaders: [Int] = []
+      for server in self.servers.all {
+        guard let status = GroupServerStatus(try? await self.ask(server, "/status")),
+          status.awake == 0,
+          status.problem == nil
+        else { return nil }
+        leaders.append(status.leaders)
+      }
+      return exchange(&former, with: leaders) == leaders ? leaders : nil
+    }
+  }
+
+  @discardableResult
+  private func ask(_ server: ServerProcess<Int>, _ path: String) async throws -> [UInt8] {
+    let response = try await self.http.send(
+      HTTPRequest(.get, path), to: server.api, within: .seconds(290))
+    guard response.status == .ok else { throw Failure(.failed, "\(path): \(response.text)") }
+    return response.body
+  }
+}

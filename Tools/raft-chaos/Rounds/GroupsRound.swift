@@ -1,0 +1,158 @@
+import Raft
+import RaftCommandLine
+import RaftConcurrency
+import RaftHTTP
+import RaftHTTPTransport
+import RaftJSON
+import RaftServing
+
+/// Five servers with many groups of three under one storm.
+struct GroupsRound: Sendable {
+  let round: Round
+  let groups: Int
+
+  private var cluster: ChaosCluster { self.round.cluster }
+
+  /// Plays the round; see ``Round/play()``.
+  func play() async throws(Failure) -> Tally {
+    let (round, tally, history, ledger) = (self.round, Guarded(Tally()), HistoryLog(), Ledger())
+    try await self.cluster.found(Round.voters)
+    try await self.cluster.wait(for: "the groups") {
+      await self.cluster.client.order("/create", .null) != nil
+    }
+    for server in self.cluster.servers { server.beginToLie() }
+    var load = Workload(
+      client: self.cluster.client, history: history, ledger: ledger, seed: round.seed)
+    // Most groups are silent most of the time, and many requests wait for an election.
+    (load.registerClients, load.registers, load.restMax) = (16, 12, 60)
+    (load.readsAreStale, load.usesTransactions) = (round.options.readsAreStale, false)
+    let loading = Task { [load] in await load.run() }
+    defer { loading.cancel() }
+    let storm = Storm(
+      cluster: self.cluster, seed: round.seed, kinds: round.kinds, duration: round.duration,
+      tally: tally, tell: { round.timeline.tell($0) })
+    var findings: [String] = []
+    do throws(Failure) {
+      try await storm.rage()
+      loading.cancel()
+      await loading.value
+      if Round.surprises(self.cluster).isEmpty {
+        try await self.recover()
+        findings = try await self.compare(history, ledger, tally)
+      }
+    } catch {
+      guard error.code != .interrupted, !Task.isCancelled else { throw error }
+      findings.append(error.message)
+    }
+    findings += FinalCheck.judge(history.history)
+    return Round.sum(
+      tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: round.seed,
+      in: round.folder)
+  }
+
+  /// Ends all faults, and waits until each group has three replicas, no problem, and is silent.
+  private func recover() async throws(Failure) {
+    try await self.cluster.endFaults()
+    let start = ContinuousClock.now
+    var statuses: [GroupServerStatus?] = []
+    do throws(Failure) {
+      try await self.cluster.wait(for: "all groups to be well and silent") {
+        statuses = []
+        for server in self.cluster.servers {
+          statuses.append(await self.cluster.client.status(of: server.place.api))
+        }
+        return statuses.allSatisfy { $0?.awake == 0 && $0?.problem == nil }
+          && statuses.reduce(0) { $0 + ($1?.replicas ?? 0) } == 3 * self.groups
+          && statuses.reduce(0) { $0 + ($1?.leaders ?? 0) } == self.groups
+      }
+    } catch {
+      throw Failure(error.code, "\(error): \(statuses.map { $0.map { "\($0)" } ?? "no response" })")
+    }
+    self.round.timeline.tell("all groups are well after \(start.duration(to: .now).forPeople)")
+  }
+
+  /// Compares the replicas of each group, and their keys with what clients were told.
+  private func compare(_ history: HistoryLog, _ ledger: Ledger, _ tally: Guarded<Tally>)
+    async throws(Failure) -> [String]
+  {
+    let client = self.cluster.client
+    for register in history.registers {
+      try await self.cluster.wait(for: "a read of register \(register)") {
+        let outcome = await history.read(
+          register, .linearizable, byClient: 999, with: client, at: client.anybody)
+        return if case .done = outcome { true } else { false }
+      }
+    }
+    var (states, findings) = ([String: [String: ServerClient.Found]](), [String]())
+    for server in self.cluster.servers {
+      let replicas = try await poll(
+        for: "the keys of server \(server.id)", within: ChaosCluster.stepTimeout
+      ) {
+        await client.keys(at: server.place.api)
+      }
+      for (group, keys) in replicas {
+        tally.withLock { $0.lookups += keys.count }
+        if states.updateValue(keys, forKey: group) ?? keys != keys {
+          findings.append("the replica of \(group) at server \(server.id) differs from another")
+        }
+      }
+    }
+    let all = states.values.reduce(into: [:]) { $0.merge($1) { first, _ in first } }
+    return findings + ledger.violations(in: all, from: ledger.mark, to: ledger.mark)
+  }
+}
+
+extension Storm {
+  /// Moves some groups to any three servers, or drains a server for a while.
+  func place(_ kind: FaultKind, _ chance: inout SeededGenerator) async {
+    let (client, ids) = (self.cluster.client, self.cluster.servers.map(\.number))
+    guard kind == .groupMoved else {
+      let id = JSON.number(JSONNumber(ids.randomElement(using: &chance) ?? 1))
+      if await client.order("/drain", id) != nil { self.note(kind, "server \(id.text())") }
+      try? await self.cluster.wait(for: "", within: .seconds(10)) {
+        await client.order("/resume", id) != nil
+      }
+      return
+    }
+    await withDiscardingTaskGroup { group in
+      for _ in 0..<8 {
+        let number = Int.random(in: 0..<(self.cluster.launch.groups ?? 1), using: &chance)
+        let servers = Array(ids.shuffled(using: &chance).prefix(3))
+        group.addTask {
+          let body = JSON.array(([number] + servers).map { .number(JSONNumber($0)) })
+          if await client.order("/move", body) != nil {
+            self.note(kind, "g\(number) to \(servers)")
+          }
+        }
+      }
+    }
+  }
+}
+
+extension ServerClient {
+  /// Sends a request to any ``GroupServer``, or to this one; `nil` if it did not succeed.
+  func order(_ path: String, _ body: JSON, at address: SocketAddress? = nil) async -> JSON? {
+    let outcome: Outcome<JSON> = await self.ask(
+      path, body.text(), at: address ?? self.anybody, within: .seconds(10)
+    ) { (_: JSON) in ("", false, nil) }
+    return if case .done(let result) = outcome { result } else { nil }
+  }
+
+  func status(of address: SocketAddress) async -> GroupServerStatus? {
+    await self.order("/status", .null, at: address).flatMap {
+      GroupServerStatus(JSON.object(["Ok": $0]).jsonBytes())
+    }
+  }
+
+  /// The keys of a server's replicas, by group.
+  fileprivate func keys(at address: SocketAddress) async -> [String: [String: Found]]? {
+    guard let body = await self.order("/keys", .null, at: address)?.jsonBytes() else { return nil }
+    return try? Dictionary(
+      uniqueKeysWithValues: JSONDocument(body).root.members().map { group, keys in
+        (
+          group,
+          try Dictionary(uniqueKeysWithValues: keys.members().map { ($0, try Found(json: $1)) })
+        )
+      })
+  }
+}
