@@ -15,9 +15,10 @@ enum Main {
   static func main() {
     let words = CommandLine.arguments.dropFirst().map { $0 }
     guard words.count == 7, let mutant = Int(words[0]), let first = UInt64(words[1]),
-      let count = UInt64(words[2]), let steps = Int(words[3]), let seconds = Int(words[5]),
-      let kind = Scenario.Kind(rawValue: words[6])
+      let count = UInt64(words[2]), let steps = Int(words[3]), let seconds = Int(words[5])
     else { exit(64) }
+    if words[6] == "shared-log" { Self.crashSharedLog(mutant, first..<(first + count)) }
+    guard let kind = Scenario.Kind(rawValue: words[6]) else { exit(64) }
     if kind != .engines { SimulatedExecutor.install() }
     Mutation.hasPreconditions = words[4] == "on"
     // A mutant that collects without end must not take the machine with it. Each node that lost
@@ -38,6 +39,23 @@ enum Main {
       print(violation.evidence)
       exit(1)
     }
+  }
+
+  /// Runs the crash test of the shared log, which needs real threads.
+  private static func crashSharedLog(_ mutant: Int, _ seeds: Range<UInt64>) -> Never {
+    Mutation.active = mutant
+    Task.detached {
+      for seed in seeds {
+        print("seed \(seed)")
+        fflush(nil)
+        do { _ = try await SharedLife.crashEverywhere(seed: seed) } catch {
+          print("found crash test\n\(error)")
+          exit(1)
+        }
+      }
+      exit(0)
+    }
+    while true { pause() }
   }
 
   private static func violation(of scenario: Scenario, _ mutant: Int, _ seconds: Int) -> Violation?

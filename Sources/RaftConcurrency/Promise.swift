@@ -18,7 +18,7 @@ package final class Promise<Value: Sendable>: Sendable {
       state.value = value
       defer { state.waiters = [:] }
       // In their order, so that simulated runs are deterministic.
-      return state.waiters.sorted { $0.key < $1.key }.map(\.value)
+      return state.waiters.sorted { $0.key < $1.key }.map { $0.value }
     }
     for waiter in waiters { waiter.resume(returning: value) }
   }

@@ -30,7 +30,7 @@ final class Lifecycle: Sendable {
   let responder = Guarded<(any ServiceResponder)?>(nil)
 
   /// The host that this server belongs to, while it runs.
-  let host = Guarded<(any ServiceResponder)?>(nil)
+  let host = Guarded<(any OperatedHost)?>(nil)
 
   func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     guard let responder = self.responder.withLock({ $0 }) else {

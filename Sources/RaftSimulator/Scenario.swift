@@ -21,6 +21,8 @@ public struct Scenario: Hashable, Sendable {
     /// Servers that form and heal their cluster from a list of peers, and clients that write at any
     /// of them.
     case cluster
+    /// Nodes on hosts, which are silent while no client calls.
+    case hosted
   }
 
   /// What a run can be made of in part: each has a number, from 1 on in the order in which they
@@ -109,6 +111,7 @@ extension Scenario.Kind {
     case .nodes: "node"
     case .coordination: "coordination"
     case .cluster: "cluster"
+    case .hosted: "hosted"
     }
   }
 }

@@ -47,7 +47,9 @@ struct OperatorTests {
   }
 
   /// The report of a command line, with a failure as its note.
-  private static func run(_ words: String...) async throws -> Report {
+  private static func run(_ words: String...) async throws -> Report { try await Self.run(words) }
+
+  private static func run(_ words: [String]) async throws -> Report {
     let invocation = try Invocation(words)
     do { return try await invocation.perform() } catch {
       return Report(note: error.message, code: error.code)
@@ -58,12 +60,60 @@ struct OperatorTests {
   private static func status(
     of address: String, as format: String, until isExpected: (Report) throws -> Bool
   ) async throws -> Report {
+    try await Self.repeating("status", address, "--format", format, until: isExpected)
+  }
+
+  private static func repeating(_ words: String..., until isExpected: (Report) throws -> Bool)
+    async throws -> Report
+  {
     let deadline = ContinuousClock.now + Self.limit
     while true {
-      let report = try await Self.run("status", address, "--format", format)
+      let report = try await Self.run(words)
       if try isExpected(report) { return report }
       try #require(ContinuousClock.now < deadline, "\(report)")
       _ = await Promise<Void>().value(within: .milliseconds(20))
+    }
+  }
+
+  @Test("Groups with problems come first, and a host rejects what would harm its groups")
+  func groups() async throws {
+    try await Self.with(servers: 1) { _, addresses, directory in
+      #expect(
+        try await Self.run("groups", addresses[0]).note?.contains("runs a single group") == true)
+      let peers = try (0..<2).map { _ in "\(try ServerPlace(data: "").raft)" }
+      var hosts: [RaftHost<Sum>] = []
+      for address in peers {
+        hosts.append(
+          try await RaftHost(at: address, in: "\(directory)/\(address)", peers: peers) { _ in
+            Sum()
+          } configure: {
+            ($0.server.allowsOperators, $0.server.logger) = (true, NodeLogger { _ in })
+          })
+      }
+      let (first, second) = (hosts[0], hosts[1])
+      async let end: Void = second.run()
+      try await first.run {
+        try await second.waitUntilReady(within: Self.limit)
+        try await first.createGroup("a", on: [1], within: Self.limit)
+        try await first.createGroup("b", on: [2], within: Self.limit)
+        _ = try await Self.repeating("groups", peers[0]) {
+          $0.code == .done && $0.output.contains("\n2 groups\n")
+        }
+        #expect(
+          try await Self.run("remove", "2", peers[0]).note?.contains("drain it first") == true)
+        #expect(
+          try await Self.run("backup", "\(directory)/b", peers[0]).note?.contains("each group")
+            == true)
+        await second.shutdown()
+        let report = try await Self.repeating(
+          "groups", peers[0], "--format", "json", "--limit", "1"
+        ) {
+          $0.output.contains("no majority")
+        }
+        let groups = try JSON(parsing: report.output)["groups"]
+        #expect(report.code == .failed && groups?[0]?["name"] == "b" && groups?[1] == nil)
+      }
+      try await end
     }
   }
 

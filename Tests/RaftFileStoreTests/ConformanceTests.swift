@@ -9,6 +9,8 @@ struct ConformanceTests {
   private static let onDisk = SimulatedFileStores(
     configuration: FileStoreConfiguration(
       segmentSize: 4096, tailSize: 1, sealDelay: nil, scrubRate: nil))
+  private static let shared = SimulatedFileStores(
+    configuration: Self.onDisk.configuration, isShared: true)
   private static let byDefault = SystemFileStores(configuration: FileStoreConfiguration())
 
   @Test(
@@ -16,6 +18,13 @@ struct ConformanceTests {
     arguments: StoreTestSuite.cases(for: Self.onDisk))
   func conformsOnTheDisk(_ rule: StoreCase) async throws {
     try await rule.run(against: Self.onDisk, waitingAtMost: .seconds(10).patient)
+  }
+
+  @Test(
+    "A group's view of a shared log, which is compacted all the time, keeps the rule",
+    arguments: StoreTestSuite.cases(for: Self.shared))
+  func conformsAsAGroup(_ rule: StoreCase) async throws {
+    try await rule.run(against: Self.shared, waitingAtMost: .seconds(10).patient)
   }
 
   @Test(

@@ -24,11 +24,16 @@ struct SystemFileStores: StoreFactory {
 /// can be changed.
 struct SimulatedFileStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFactory {
   let configuration: FileStoreConfiguration
+  /// Whether the stores are one group's view of a shared store.
+  var isShared = false
   let retention = StoreRetention.acrossReopening
 
   func makePlace() -> SimulatedFileSystem { SimulatedFileSystem(journal: .nothing) }
 
   func openStores(at place: SimulatedFileSystem) async throws -> StorePair {
+    guard !self.isShared else {
+      return try await GroupBesideAnother.open(on: place, self.configuration)
+    }
     let store = try await FileStore.open(
       directory: "/data/node", node: 7, fileSystem: place, configuration: self.configuration)
     return StorePair(log: store.log, snapshots: store.snapshots)
@@ -73,11 +78,12 @@ struct SimulatedFileStores: CrashingStoreFactory, FailingStoreFactory, DamagingS
   private static func files(
     of medium: StoreMedium, at place: SimulatedFileSystem
   ) throws -> [(path: String, size: Int)] {
-    let folder = "/data/node/" + (medium == .log ? "log" : "snapshots")
-    return try place.names(in: folder).compactMap { name in
-      let path = FilePath.joining(folder, name)
-      return try place.status(of: path).map { (path, $0.size) }
+    func files(at path: String) throws -> [(path: String, size: Int)] {
+      guard let status = try place.status(of: path) else { return [] }
+      guard status.kind == .directory else { return [(path, status.size)] }
+      return try place.names(in: path).flatMap { try files(at: FilePath.joining(path, $0)) }
     }
+    return try files(at: "/data/node/" + (medium == .log ? "log" : "snapshots"))
   }
 }
 

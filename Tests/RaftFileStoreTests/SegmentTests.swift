@@ -285,13 +285,3 @@ struct SegmentTests {
     await again.store.close()
   }
 }
-
-/// A generator that is quick and small, of one number.
-struct SmallRandom {
-  var state: UInt64
-
-  mutating func next(below limit: UInt64) -> UInt64 {
-    self.state = self.state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-    return (self.state >> 33) % limit
-  }
-}

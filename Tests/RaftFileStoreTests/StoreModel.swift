@@ -1,6 +1,4 @@
 import Raft
-import RaftFileStore
-import Testing
 
 /// What a file store must hold after some steps.
 struct StoreModel: Hashable, Sendable {

@@ -31,11 +31,12 @@ struct DistanceTests {
 
   @Test("A small batch follows one that has no reply, when its alarm has rung")
   func overlap() async throws {
-    let outbox = Outbox(origin: 1, clock: SystemClock(), bytesMax: 1 << 20)
+    let (stream, waker) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    let outbox = Outbox(origin: 1, clock: SystemClock(), bytesMax: 1 << 20) { waker.yield() }
     outbox.follow(LeaderID(term: 1, node: 2))
     var batches: [[UInt64]] = []
     await withDiscardingTaskGroup { group in
-      var wakeups = outbox.wakeups.makeAsyncIterator()
+      var wakeups = stream.makeAsyncIterator()
       for serial in UInt64(1)...3 {
         group.addTask {
           var envelope = WriteEnvelope()

@@ -27,8 +27,11 @@ package struct KnownMutant: Equatable {
   /// What goes wrong, in a sentence.
   package let wrong: String
   package let edits: [Edit]
-  /// The simplest runs that have the changed text, as the simulator names them.
+  /// The runs that the file names with `runs:`.
+  private let runs: String?
+  /// The runs that look for it, as the simulator names them; by default the simplest that have its text.
   package var subject: String {
+    if let runs { return runs }
     let modules = Set(self.edits.map { $0.file.split(separator: "/")[1] })
     if modules.contains("RaftCluster") { return "cluster" }
     if !modules.isDisjoint(with: ["RaftSessions", "RaftCoordination"]) { return "coordination" }
@@ -42,6 +45,7 @@ package struct KnownMutant: Equatable {
     self.name = name
     self.origin = try reader.field("origin", of: head)
     self.wrong = try reader.field("wrong", of: head)
+    self.runs = head["runs"]
     var edits: [Edit] = []
     while !reader.isAtEnd { edits.append(try reader.edit()) }
     guard !edits.isEmpty else { throw MutantError("\(name): it changes nothing") }

@@ -28,8 +28,15 @@ struct Workshop {
   private static let modules = [
     "CRaftPlatform", "CRaftChecksum", "RaftPlatform", "RaftConcurrency", "RaftEngine", "Raft",
     "RaftCodec", "RaftMemoryStore", "RaftSessions", "RaftCoordination", "RaftSimulator",
-    "RaftCollections", "RaftJSON", "RaftCluster",
+    "RaftCollections", "RaftJSON", "RaftCluster", "RaftFiles", "RaftFileStore", "RaftStoreTesting",
   ]
+
+  /// The runner, and the crash test of the shared log.
+  private static let runnerFiles =
+    ["Mutants/Runner/Main.swift"]
+    + ["StoreModel", "Crashes/RandomSteps", "Shared/SharedLife"].map {
+      "Tests/RaftFileStoreTests/\($0).swift"
+    }
 
   init(root: String) throws(MutantError) {
     self.root = root
@@ -127,9 +134,11 @@ struct Workshop {
     try Files.write(
       SwitchSource.text(operations: operations),
       to: "\(self.folder)/Sources/RaftEngine/Mutation.swift")
-    try Files.write(
-      try Files.text(of: "\(self.root)/Mutants/Runner/Main.swift"),
-      to: "\(self.folder)/Sources/mutant-runner/Main.swift")
+    for (number, path) in Self.runnerFiles.enumerated() {
+      try Files.write(
+        try Files.text(of: "\(self.root)/\(path)"),
+        to: "\(self.folder)/Sources/mutant-runner/\(number == 0 ? "Main" : "Part\(number)").swift")
+    }
   }
 
   private static func sources(below folder: String) throws(MutantError) -> [String] {
@@ -158,7 +167,7 @@ struct Workshop {
   private static let manifestEnd = """
     (package.products, package.dependencies) = ([], [])
     package.targets.removeAll { !\(Self.modules).contains($0.name) }
-    package.targets.append(program("mutant-runner", on: ["RaftSimulator"], in: "Sources"))
+    package.targets.append(program("mutant-runner", on: ["RaftSimulator", "RaftFileStore", "RaftStoreTesting"], in: "Sources"))
     for target in package.targets where target.swiftSettings != nil {
       target.swiftSettings =
         language + [.unsafeFlags(["-enforce-exclusivity=unchecked", "-suppress-warnings"])]

@@ -127,15 +127,28 @@ final class JobQueue<Job: Sendable>: Sendable {
     while true {
       let (job, isClosed) = self.state.withLock { ($0.jobs.popFirst(), $0.isClosed) }
       if job != nil || isClosed { return job }
-      await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-        let hasNews = self.state.withLock { state in
-          guard state.jobs.isEmpty, !state.isClosed else { return true }
-          state.waiter = continuation
-          self.phase.store(.waiting, ordering: .releasing)
-          return false
-        }
-        if hasNews { continuation.resume() }
-      }
+      await withUnsafeContinuation { self.park($0) }
     }
+  }
+
+  var isEmpty: Bool { self.state.withLock { $0.jobs.isEmpty } }
+
+  /// Waits until there is a job; `false` when the queue is closed and empty.
+  func waitForJob() async -> Bool {
+    while true {
+      let (isEmpty, isClosed) = self.state.withLock { ($0.jobs.isEmpty, $0.isClosed) }
+      if !isEmpty || isClosed { return !isEmpty }
+      await withUnsafeContinuation { self.park($0) }
+    }
+  }
+
+  private func park(_ worker: UnsafeContinuation<Void, Never>) {
+    let hasNews = self.state.withLock { state in
+      guard state.jobs.isEmpty, !state.isClosed else { return true }
+      state.waiter = worker
+      self.phase.store(.waiting, ordering: .releasing)
+      return false
+    }
+    if hasNews { worker.resume() }
   }
 }

@@ -21,7 +21,8 @@ extension EngineDriver {
     let (isSilent, memory) = (self.engine.isSilent, hosting.host.memory)
     if isSilent || memory.free < memory.size / 2 { self.tail.shrink() }
     let held = max(self.pendingBytes(of: core), self.tail.bytes)
-    if hosting.settle(isSilent: isSilent, holding: held) { self.shrink() }
+    hosting.settle(isSilent: isSilent, holding: held)
+    if isSilent { self.shrink() }
     guard deadline < .distantFuture, deadline < self.alarm || self.alarm <= self.now else { return }
     self.alarm = deadline
     hosting.host.run(after: max(0, self.now.nanoseconds(to: deadline))) { [weak hosting] in

@@ -83,11 +83,10 @@ package final class HostedNode: Sendable {
     observer?(vote, pause)
   }
 
-  /// Notes the end of a turn; returns whether a silence began in it.
-  func settle(isSilent: Bool, holding byteCount: Int) -> Bool {
-    self.state.withLock { state in
-      defer { self.count(isLeader: state.isLeader, isAwake: !isSilent, held: byteCount, &state) }
-      return isSilent && (state.isAwake || state.held > 0)
+  /// Notes the end of a turn.
+  func settle(isSilent: Bool, holding byteCount: Int) {
+    self.state.withLock {
+      self.count(isLeader: $0.isLeader, isAwake: !isSilent, held: byteCount, &$0)
     }
   }
 

@@ -53,16 +53,19 @@ extension MachineWorker {
     report(.digested(digest))
   }
 
+  /// Hashes copies without lasting tasks; a silent group sends nothing that could carry an idle log's digest.
+  func startComparisonOnDemand(_ report: @escaping @Sendable (Event) -> Void) {
+    self.comparison?.runOnDemand(on: self.backgroundThread(named: "raft-digest")) {
+      report(.digested($0))
+    }
+  }
+
   /// Starts the tasks that hash copies of a `Codable` machine, and that look for an idle log.
   func startComparison(
     in group: inout DiscardingTaskGroup, _ report: @escaping @Sendable (Event) -> Void
   ) {
     guard let comparison = self.comparison else { return }
     let thread = self.backgroundThread(named: "raft-digest")
-    // A silent group sends no responses that could carry the digest of an idle log.
-    guard self.hosting == nil else {
-      return comparison.runOnDemand(on: thread) { report(.digested($0)) }
-    }
     group.addTask(executorPreference: thread) { await comparison.run { report(.digested($0)) } }
     group.addTask {
       repeat {

@@ -1,4 +1,5 @@
 import RaftConcurrency
+import Synchronization
 
 // Builds snapshots, and the marks that take their place for a durable machine.
 extension MachineWorker {
@@ -67,7 +68,13 @@ extension MachineWorker {
       }
     }
     let stateSize = self.durability?.store.byteCount ?? 0
+    self.builds.wrappingAdd(1, ordering: .relaxed)
     group.addTask(executorPreference: self.backgroundThread(named: "raft-freeze")) {
+      defer {
+        self.builds.wrappingSubtract(1, ordering: .releasing)
+        // An empty job lets the worker notice that.
+        if self.hosting != nil { self.add(.lend(Loan(lend: {}, refuse: {}))) }
+      }
       do {
         let permit = try await self.hosting?.host.snapshotBuilds.take()
         defer { permit?.release() }

@@ -74,6 +74,8 @@ final class MachineWorker: Sendable {
     position: Position(applied: nil, membership: .none))
   /// The memory of entries that were handed over and are not yet applied, in bytes.
   private let backlog = Atomic<Int>(0)
+  /// How many snapshots are being written.
+  let builds = Atomic<Int>(0)
   /// The log is purged before this index.
   private let purged = Atomic<UInt64>(0)
 
@@ -157,11 +159,27 @@ final class MachineWorker: Sendable {
       self.standing.failure = error
       report(.stop(error))
     }
+    self.standing.position = start
+    if self.standing.failure == nil { self.tellDigest(start, report) }
+    guard self.hosting != nil else { return await self.serve(report) }
+    self.startComparisonOnDemand(report)
+    // A task keeps the largest stack that it ever needed, so an idle group has a new one for its jobs.
+    while await self.queue.waitForJob() {
+      await withDiscardingTaskGroup { $0.addTask { await self.serve(report) } }
+    }
+    self.machine.close()
+    self.comparison?.close()
+  }
+
+  /// Does jobs until the queue is closed; on a host, until there is nothing to do.
+  @inline(never)
+  private func serve(_ report: @escaping @Sendable (Event) -> Void) async {
+    let isHosted = self.hosting != nil
     await withDiscardingTaskGroup { group in
-      self.standing.position = start
-      if self.standing.failure == nil { self.tellDigest(start, report) }
-      self.startComparison(in: &group, report)
-      while let job = await self.queue.next() {
+      if !isHosted { self.startComparison(in: &group, report) }
+      while !isHosted || !self.queue.isEmpty || self.builds.load(ordering: .acquiring) > 0,
+        let job = await self.queue.next()
+      {
         guard self.standing.failure == nil else {
           self.refuse(job)
           if self.standing.pause != nil { self.skip(job, report) }
@@ -177,8 +195,10 @@ final class MachineWorker: Sendable {
         }
         self.standing.position = position
       }
-      self.machine.close()
-      self.comparison?.close()
+      if !isHosted {
+        self.machine.close()
+        self.comparison?.close()
+      }
       // The node does not wait for a snapshot that is being written.
       group.cancelAll()
     }

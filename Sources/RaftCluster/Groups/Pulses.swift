@@ -37,13 +37,13 @@ package final class Pulses: Sendable {
 
   /// What a follower believes about its leader; in the call, each is `Claim.size` numbers.
   private struct Claim: Equatable {
-    static let size = 5
+    static let size = 6
     let numbers: [UInt64]
 
-    init(_ group: UInt64, _ metrics: Metrics, version: Int) {
+    init(_ node: HostedNode, _ metrics: Metrics, version: Int) {
       self.numbers = [
-        group, metrics.term.rawValue, metrics.lastLogID.nextIndex.rawValue,
-        metrics.committed.nextIndex.rawValue, UInt64(version),
+        node.group, metrics.term.rawValue, metrics.lastLogID.nextIndex.rawValue,
+        metrics.committed.nextIndex.rawValue, UInt64(version), node.isSilent ? 1 : 0,
       ]
     }
   }
@@ -110,11 +110,13 @@ package final class Pulses: Sendable {
     let (now, isWorking) = (self.host.clock.now(), self.own().isWorking)
     self.peers.withLock { peers in
       let before = self.host.present
-      let isComplete = peers.values.allSatisfy { $0.beat != nil }
-      let present = peers.filter { id, peer in
-        peer.beat != nil
-          && (isComplete || before.contains(id) || peer.since + self.timeout / 2 <= now)
-      }
+      let responding = peers.filter { $0.value.beat != nil }
+      let admitsAll =
+        responding.count == peers.count
+        || responding.contains {
+          !before.contains($0.key) && $0.value.since + self.timeout / 2 <= now
+        }
+      let present = responding.filter { admitsAll || before.contains($0.key) }
       self.host.notePresent(present.keys + (isWorking ? [self.host.id] : []))
     }
   }
@@ -134,10 +136,12 @@ package final class Pulses: Sendable {
         peers[server.id]?.beat = beat
       }
       self.publish()
-      if let beat, audited?.number != beat.number || audited?.until ?? .distantFuture <= clock.now()
-      {
-        audited = await self.audit(server) ? (beat.number, clock.now() + Self.auditInterval) : nil
-      } else if beat == nil {
+      // Until the server counts as present, followers would not accept the offers of its leaders.
+      if let beat, self.host.present.contains(server.id) {
+        if audited?.number != beat.number || audited?.until ?? .distantFuture <= clock.now() {
+          audited = await self.audit(server) ? (beat.number, clock.now() + Self.auditInterval) : nil
+        }
+      } else {
         audited = nil
       }
       _ = await nudge.race { await clock.sleep(for: self.interval) }
@@ -163,7 +167,7 @@ package final class Pulses: Sendable {
       guard !node.isLeader, let metrics = node.metrics, metrics.leader == server.id else {
         return nil
       }
-      return Claim(node.group, metrics, version: node.machineVersion)
+      return Claim(node, metrics, version: node.machineVersion)
     }
     for start in stride(from: 0, to: claims.count, by: Self.claimsMax) {
       let numbers = claims[start...].prefix(Self.claimsMax).flatMap(\.numbers)
@@ -195,12 +199,14 @@ package final class Pulses: Sendable {
     var (leaderless, outdated) = ([UInt64](), [UInt64]())
     for start in stride(from: 1, through: numbers.count - Claim.size, by: Claim.size) {
       let group = numbers[start]
-      guard let metrics = self.host.node(of: group)?.metrics, metrics.state == .leader else {
+      guard let node = self.host.node(of: group), let metrics = node.metrics,
+        metrics.state == .leader
+      else {
         leaderless.append(group)
         continue
       }
       let version = metrics.replication.first { $0.id.rawValue == numbers[0] }?.machineVersion
-      let own = Claim(group, metrics, version: version ?? 0)
+      let own = Claim(node, metrics, version: version ?? 0)
       if !own.numbers.elementsEqual(numbers[start..<start + Claim.size]) { outdated.append(group) }
     }
     self.host.wake(outdated)

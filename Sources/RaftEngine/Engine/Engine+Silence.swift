@@ -76,10 +76,13 @@ extension Engine {
       self.isIdle(self.leaderships[0])
     else { return self.interruptSilence() }
     let isQuorumPresent = self.isQuorumPresent
-    if !self.silence.isSilent, isQuorumPresent {
+    if isQuorumPresent {
       // A dead server must not keep its groups awake (cockroachdb/cockroach#9446).
       for peer in self.leaderships[0].progress where self.isPresent(peer.id) {
-        guard peer.acknowledgedMessage > offers.lowerBound else { return }
+        guard peer.acknowledgedMessage <= offers.lowerBound else { continue }
+        // A peer that was absent during the offers has to get one now.
+        if self.silence.isSilent { self.endSilence() }
+        return
       }
     }
     self.silence.isSilent = true

@@ -44,6 +44,9 @@ extension RaftServer {
   private func respond(to request: Backup.Request) async throws(ClusterError) -> Backup.Response {
     switch request {
     case .begin(let isLocal):
+      guard self.lifecycle.host.withLock({ $0 == nil }) else {
+        throw ClusterError(.invalid, "this is a host: back up each group with RaftServer.backUp")
+      }
       let id = try self.transfers.begin(until: self.lifecycle.stopped) { () throws(ClusterError) in
         try await self.backupSource(isLocal ? .local : .linearizable)
       }

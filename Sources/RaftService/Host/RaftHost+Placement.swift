@@ -13,6 +13,8 @@ extension RaftHost {
   func place() async {
     let busy = Guarded<Set<UInt64>>([])
     while !Task.isCancelled {
+      let change = Promise<Void>()
+      self.directoryChange.withLock { $0 = change }
       await self.replaceCorruptReplicas()
       let numbers = try? await self.directory.node.read { directory in
         directory.unsettled.compactMap { directory.groups[$0.key]?.number }
@@ -21,8 +23,10 @@ extension RaftHost {
         self.nodes.node(of: number)?.isLeader == true && !busy.withLock { $0.contains(number) }
       }
       if !led.isEmpty { await self.step(led, busy) }
-      await self.clock.sleep(
-        for: numbers?.isEmpty == false ? .milliseconds(50) : self.pulses.interval)
+      await self.clock.sleep(for: .milliseconds(50))
+      if numbers?.isEmpty == true {
+        _ = await change.race { await self.clock.sleep(for: .seconds(2)) }
+      }
     }
   }
 

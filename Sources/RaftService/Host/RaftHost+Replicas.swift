@@ -126,6 +126,7 @@ extension RaftHost {
       await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.carryOut($0) }
       await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.carryOut($0) }
       revision = next
+      self.directoryChange.withLock { $0 }.keep(())
       self.health.state.withLock { ($0.isCurrent, $0.isDraining) = (true, isDraining) }
     }
   }

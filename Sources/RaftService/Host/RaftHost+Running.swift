@@ -88,6 +88,7 @@ extension RaftHost {
       while !Task.isCancelled {
         await self.clock.sleep(for: self.pulses.interval)
         self.pulses.publish()
+        guard !self.health.state.withLock({ $0.isStopping }) else { continue }
         let present = self.nodes.present
         for id in known where !present.contains(id) {
           let reason = id == self.member.id ? "the disk has stalled" : "it does not respond"
@@ -133,7 +134,7 @@ extension RaftHost {
   }
 }
 
-extension RaftHost: GroupResponder, ServiceResponder {
+extension RaftHost: GroupResponder, OperatedHost {
   package func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
     guard group != GroupNetwork.hostGroup else { return try self.pulses.respond(to: request) }
     guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
@@ -144,13 +145,6 @@ extension RaftHost: GroupResponder, ServiceResponder {
   }
 
   package func connectionEnded(with server: NodeID) { self.pulses.connectionEnded(with: server) }
-
-  /// Handles an operator's request for the groups.
-  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    var status = await self.status
-    status.groups = Array(status.groups.prefix(max(0, try request.body.decoded())))
-    return [UInt8](encoding: status as HostStatus?)
-  }
 }
 
 extension Result<Void, any Error> {

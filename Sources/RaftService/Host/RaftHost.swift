@@ -36,6 +36,8 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let health: HostHealth
   let makeNode: MakeNode
   let replicas = Guarded(ReplicaTable<Machine>())
+  /// Kept when the directory has changed since the moves were last looked at.
+  let directoryChange = Guarded(Promise<Void>())
   /// Kept when the stored replicas run.
   let opened = Promise<Void>()
   /// Kept with the reason if the host cannot go on.

@@ -12,7 +12,8 @@ public struct RaftHostOptions: Sendable {
   public var server: ServerOptions
   /// The timeouts, limits and policies of each group.
   ///
-  /// They are a server's, except that heartbeats and commit notices take 100 ms, 16 entries are kept
+  /// They are a server's, except that heartbeats and commit notices take 250 ms, or a quarter of a shorter
+  /// `electionTimeoutMin`, 16 entries are kept
   /// before a snapshot, and a group has 1 MiB of recent entries in memory and 4 MiB in flight to a peer.
   /// Another server counts as failed if it does not respond within `electionTimeoutMax`.
   public var configuration: Configuration
@@ -42,15 +43,24 @@ public struct RaftHostOptions: Sendable {
     self.server = ServerOptions(address: address)
     (self.server.peers, self.server.logger) = (peers, .standardError(level: .notice))
     self.replicaCount = min(3, max(1, try self.server.peerAddresses().count))
+    // Pulses notice a dead server sooner than heartbeats could.
+    let interval = Duration.milliseconds(250)
+    self.server.configuration.heartbeatInterval = interval
     self.configuration = self.server.configuration
-    self.configuration.heartbeatInterval = .milliseconds(100)
-    self.configuration.heartbeatMinInterval = .milliseconds(100)
-    self.configuration.commitNoticeDelay = .milliseconds(100)
+    self.configuration.heartbeatMinInterval = interval
+    self.configuration.commitNoticeDelay = interval
     (self.configuration.entriesKept, self.configuration.tailBytesMax) = (16, 1 << 20)
     (self.configuration.inflightBytesMax, self.configuration.flightRecords) = (4 << 20, 1 << 15)
     try configure(&self)
-    self.configuration.commitNoticeDelay = min(
-      self.configuration.commitNoticeDelay, self.configuration.heartbeatInterval)
+    for path in [\Self.configuration, \.server.configuration] {
+      var chosen = self[keyPath: path]
+      if chosen.heartbeatInterval == interval {
+        chosen.heartbeatInterval = min(interval, chosen.electionTimeoutMin / 4)
+      }
+      chosen.heartbeatMinInterval = min(chosen.heartbeatMinInterval, chosen.heartbeatInterval)
+      chosen.commitNoticeDelay = min(chosen.commitNoticeDelay, chosen.heartbeatInterval)
+      self[keyPath: path] = chosen
+    }
     try self.configuration.validate()
     if let objection { throw ClusterError(.invalid, objection) }
     guard try !self.server.peerAddresses().isEmpty else {

@@ -20,8 +20,10 @@ extension RaftServer {
     case .status:
       return [UInt8](encoding: await self.status)
     case .groups:
-      return try await self.lifecycle.host.withLock { $0 }?.respond(to: request)
-        ?? [UInt8](encoding: HostStatus?.none)
+      var status = await self.lifecycle.host.withLock { $0 }?.status
+      let groups = status?.groups.prefix(max(0, try request.body.decoded()))
+      status?.groups = Array(groups ?? [])
+      return [UInt8](encoding: status)
     case .backup:
       return try await self.respondToBackup(request.body)
     case .transfer, .remove:
@@ -73,9 +75,21 @@ extension RaftServer {
     guard memberships.contains(where: { $0.membership?.isMember(id) ?? true }) else {
       return .notMember
     }
-    try await self.removeMember(id, within: max(.zero, deadline - self.node.clock.now()))
+    let rest = max(.zero, deadline - self.node.clock.now())
+    if let host = self.lifecycle.host.withLock({ $0 }) {
+      try await host.removeServer(id, within: rest)
+    } else {
+      try await self.removeMember(id, within: rest)
+    }
     return .removed
   }
+}
+
+/// What operators ask of the host that a server belongs to.
+protocol OperatedHost: Sendable {
+  var status: HostStatus { get async }
+
+  func removeServer(_ id: NodeID, within limit: Duration) async throws(ClusterError)
 }
 
 private struct OperatorsNotAllowed: Error, CustomStringConvertible {

@@ -41,6 +41,7 @@ extension Coverage {
       case .nodes: self.ofNodes
       case .coordination: self.ofCoordination
       case .cluster: self.ofCluster
+      case .hosted: self.ofNodes.map { _ in 0 }
       }
     }
   }

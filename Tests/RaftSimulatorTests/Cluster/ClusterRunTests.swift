@@ -5,8 +5,10 @@ import Testing
 
 @Suite("Simulated runs of formation and forwarded writes", .longRun, .serialized, .simulatesNodes)
 struct ClusterRunTests {
-  private static func run(_ seed: UInt64, _ profile: Profile, steps: Int) -> SimulationReport {
-    var scenario = Scenario(seed: seed, kind: .cluster, steps: steps)
+  private static func run(
+    _ seed: UInt64, _ profile: Profile, steps: Int, kind: Scenario.Kind = .cluster
+  ) -> SimulationReport {
+    var scenario = Scenario(seed: seed, kind: kind, steps: steps)
     scenario.profile = profile
     let report = NodeSimulation(scenario).run()
     if let violation = report.violation { fatalError("\(violation)") }
@@ -23,6 +25,21 @@ struct ClusterRunTests {
       met.add(Self.run(9, .chaos, steps: 20_000).coverage)
       #expect(met.bootstraps >= 4 && met.wipes > 3 && met.majoritiesLost > 0)
       #expect(met.writesAcknowledged > 100 && met.requestsDoubled > 50 && met.tokensRefused > 0)
+    }
+  }
+
+  @Test("A silent group on hosts escapes each trap", .exitsProcess)
+  func hosted() async {
+    await #expect(processExitsWith: .success) {
+      SimulatedExecutor.install()
+      var met = Coverage()
+      for seed: UInt64 in 1...4 {
+        met.add(Self.run(seed, .calm, steps: 60_000, kind: .hosted).coverage)
+      }
+      #expect(met.faultCounts.count == 11, "\(met.faultCounts)")
+      #expect(
+        Self.run(5, .chaos, steps: 5000, kind: .hosted)
+          == Self.run(5, .chaos, steps: 5000, kind: .hosted))
     }
   }
 

@@ -7,9 +7,11 @@ import Testing
 
 @Suite("Clusters over TCP", .realTime, .serialized, .timeLimit(.minutes(10)))
 struct ClusterTests {
-  @Test("Three servers elect a leader and apply its writes in the same order")
-  func replication() async throws {
-    try await withServers(3) { servers in
+  @Test(
+    "Three servers elect a leader and apply its writes in the same order",
+    arguments: [0, 7] as [UInt64])
+  func replication(group: UInt64) async throws {
+    try await withServers(3, group: group) { servers in
       let leader = try await found(servers)
       let commands = (0..<200).map { "line \($0)" }
       let places = try await withThrowingTaskGroup(of: (String, Int).self) { group in

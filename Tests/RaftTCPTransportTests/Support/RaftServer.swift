@@ -19,6 +19,7 @@ final class RaftServer: JournalServer {
 
   let id: NodeID
   let lines = Lines()
+  private let group: UInt64
   private let configuration: Configuration
   private let log = MemoryLogStore()
   private let snapshots = MemorySnapshotStore()
@@ -26,8 +27,8 @@ final class RaftServer: JournalServer {
   private let address = Guarded<String?>(nil)
 
   /// The node is started by ``start(_:)``.
-  init(_ id: NodeID, _ configuration: Configuration = RaftServer.configuration) {
-    self.id = id
+  init(_ id: NodeID, _ configuration: Configuration = RaftServer.configuration, group: UInt64 = 0) {
+    (self.id, self.group) = (id, group)
     self.configuration = configuration
   }
 
@@ -70,12 +71,13 @@ final class RaftServer: JournalServer {
     _ transport: TCPTransport, _ node: RaftNode<Journal>
   ) async throws(TCPTransportError) -> RaftPort {
     if let address = self.address.withLock({ $0 }) {
-      return try await transport.open(address, for: node)
+      return try await transport.open(address, for: node, group: self.group)
     }
     var failure: TCPTransportError?
     for _ in 0..<20 {
       do throws(TCPTransportError) {
-        let port = try await transport.open("127.0.0.1:\(UInt16.random(in: Self.ports))", for: node)
+        let port = try await transport.open(
+          "127.0.0.1:\(UInt16.random(in: Self.ports))", for: node, group: self.group)
         self.address.withLock { $0 = port.address }
         return port
       } catch {
@@ -97,11 +99,11 @@ final class RaftServer: JournalServer {
 
 /// Runs the body with started servers 1 to `count`, and stops all whatever comes of it.
 func withServers(
-  _ count: UInt64, _ configuration: Configuration = RaftServer.configuration,
+  _ count: UInt64, _ configuration: Configuration = RaftServer.configuration, group: UInt64 = 0,
   over change: @Sendable (NodeID, inout TCPTransport.Configuration) -> Void = { _, _ in },
   _ body: ([RaftServer]) async throws -> Void
 ) async throws {
-  let servers = (1...count).map { RaftServer(NodeID($0), configuration) }
+  let servers = (1...count).map { RaftServer(NodeID($0), configuration, group: group) }
   try await withCleanup {
     for server in servers { try await server.start { change(server.id, &$0) } }
     try await body(servers)

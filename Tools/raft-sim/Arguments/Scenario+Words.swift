@@ -13,7 +13,7 @@ extension Scenario {
   }
 
   init(seed: UInt64, _ words: Arguments) throws(UsageError) {
-    let flags = ["engine", "node", "coordination", "cluster"].filter { words.has($0) }
+    let flags = ["engine", "node", "coordination", "cluster", "hosted"].filter { words.has($0) }
     guard flags.count <= 1 else {
       throw UsageError("a run is of one kind, not both --\(flags[0]) and --\(flags[1])")
     }
@@ -22,6 +22,7 @@ extension Scenario {
       case "node": .nodes
       case "coordination": .coordination
       case "cluster": .cluster
+      case "hosted": .hosted
       default: .engines
       }
     self.init(seed: seed, kind: kind)

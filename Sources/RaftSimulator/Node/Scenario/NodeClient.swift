@@ -161,11 +161,11 @@ struct NodeClient {
     self.book.end(call, outcome)
   }
 
-  private func read(key: Int, at life: NodeLife) async {
+  func read(key: Int, at life: NodeLife, _ policy: ReadPolicy? = nil) async {
     let call = self.book.begin(.read(key: key), by: self.number, at: life.station.id)
     var outcome = CallBook.Outcome.notRead
     do throws(ReadError) {
-      try await life.node.linearizableRead(self.policy())
+      try await life.node.linearizableRead(policy ?? self.policy())
       outcome = try await Self.look(at: key, in: life)
     } catch {}
     await life.station.untilAwake()

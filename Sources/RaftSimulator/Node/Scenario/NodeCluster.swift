@@ -1,4 +1,6 @@
 import Raft
+import RaftCluster
+import RaftConcurrency
 
 /// The nodes of a run: starts them, stops them, and takes their power away.
 final class NodeCluster: @unchecked Sendable {
@@ -75,6 +77,7 @@ final class NodeCluster: @unchecked Sendable {
     self.stores[ObjectIdentifier(life)] = (log, snapshots)
     self.world.note(
       .fault, station.id, "starts for the \(life.number). time", mark: .cameUp)
+    guard self.world.scenario.kind != .hosted else { return self.host(life) }
     Task {
       do throws(NodeFailure) {
         try await node.run()
@@ -85,8 +88,24 @@ final class NodeCluster: @unchecked Sendable {
     }
   }
 
+  private func host(_ life: NodeLife) {
+    let host = SimulatedHost(at: life.station, in: self.network)
+    exchange(&life.station.host, with: host)?.stop()
+    let hosted = life.node.join(host.nodes, as: 0)
+    // The log of a group always allows forwarded writes.
+    _ = Forwarding(life.node, caller: host, seed: self.world.next())
+    Task {
+      await hosted.start { self.ended(life, $0 == .shutdown ? nil : $0) }
+      host.watch(true)
+    }
+  }
+
   /// Takes the power away: what was not flushed is lost, and nobody hears of the node again.
-  func crash(_ station: NodeStation, _ survivors: SimulatedLogStore.Survivors = .someWrites) {
+  func crash(
+    _ station: NodeStation, _ survivors: SimulatedLogStore.Survivors = .someWrites,
+    endingConnections: Bool = true
+  ) {
+    station.host.take()?.stop()
     guard let life = station.life, !life.isDead else { return }
     self.world.note(.fault, station.id, "loses power", mark: .wentDown)
     self.world.coverage.crashes += 1
@@ -99,7 +118,9 @@ final class NodeCluster: @unchecked Sendable {
     // The process is gone; what is left of it here must end, unseen.
     Task { await life.node.shutdown() }
     // A machine without power ends no connection.
-    guard self.world.profile.script == nil, self.world.happens(700) else { return }
+    guard self.world.profile.script == nil, endingConnections, self.world.happens(700) else {
+      return
+    }
     self.endConnections(of: station)
   }
 
@@ -112,7 +133,8 @@ final class NodeCluster: @unchecked Sendable {
         other.whenAwake {
           guard let life, life === other.life else { return }
           self.world.coverage.connectionsEnded += 1
-          life.node.connectionEnded(with: station.id)
+          guard let host = other.host else { return life.node.connectionEnded(with: station.id) }
+          host.pulses?.connectionEnded(with: station.id)
         }
       }
     }

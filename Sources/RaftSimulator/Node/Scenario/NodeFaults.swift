@@ -21,10 +21,10 @@ final class NodeFaults: @unchecked Sendable {
     self.replacement = replacing
   }
 
-  /// Makes trouble until the scenario's steps are used up.
-  func run() async {
+  /// Makes trouble until the scenario's steps are used up, or until an earlier step.
+  func run(until step: Int = .max) async {
     let kinds = NodeFault.all(of: self.world.scenario.profile)
-    while self.world.executor.steps < self.world.scenario.steps {
+    while self.world.executor.steps < min(step, self.world.scenario.steps) {
       guard !kinds.isEmpty else {
         await self.world.sleep(for: 10_000_000)
         continue

@@ -6,7 +6,7 @@ final class NodePlay: @unchecked Sendable {
   let cluster: NodeCluster
   let book: CallBook
   var lastValue: UInt64 = 0
-  private(set) var clientsShallEnd = false
+  var clientsShallEnd = false
   private var clientsRunning = 0
   /// What the scenario is doing, for reports of what never ended.
   private(set) var phase = "bootstrapping"
@@ -22,13 +22,7 @@ final class NodePlay: @unchecked Sendable {
     let faults = NodeFaults(self)
     for station in self.cluster.stations { self.cluster.start(station) }
     guard await self.found() else { return }
-    for number in 1...self.world.profile.clientCount {
-      self.clientsRunning += 1
-      Task {
-        await NodeClient(number: number, play: self).run()
-        self.clientsRunning -= 1
-      }
-    }
+    self.startClients()
     self.enter("chaos")
     await faults.run()
     self.enter("healing")
@@ -39,6 +33,17 @@ final class NodePlay: @unchecked Sendable {
     self.enter("shutdown")
     await self.shutDown()
     self.enter("end")
+  }
+
+  func startClients() {
+    self.clientsShallEnd = false
+    for number in 1...self.world.profile.clientCount {
+      self.clientsRunning += 1
+      Task {
+        await NodeClient(number: number, play: self).run()
+        self.clientsRunning -= 1
+      }
+    }
   }
 
   /// Starts what has stopped and upgrades what has paused, while faults are being healed.
@@ -56,9 +61,9 @@ final class NodePlay: @unchecked Sendable {
 
   /// Waits for a condition within the liveness deadline; fails the run otherwise.
   func wait(
-    for what: @autoclosure () -> String, _ isMet: () async -> Bool
+    for what: @autoclosure () -> String, within limit: Duration? = nil, _ isMet: () async -> Bool
   ) async -> Bool {
-    let deadline = self.world.now + self.world.profile.liveness.nanoseconds
+    let deadline = self.world.now + (limit ?? self.world.profile.liveness).nanoseconds
     while await !isMet() {
       guard self.world.now < deadline, self.world.violation == nil else {
         self.world.fail(.liveness, "\(what()) does not come; \(self.state)")
@@ -79,7 +84,7 @@ final class NodePlay: @unchecked Sendable {
 
   // MARK: Phases
 
-  private func found() async -> Bool {
+  func found() async -> Bool {
     let founders = self.cluster.stations.prefix(self.world.profile.founderCount)
     let members = founders.map { self.world.profile.member($0.id) }
     let cluster = ClusterID(high: self.world.next(), low: 1)
@@ -117,15 +122,18 @@ final class NodePlay: @unchecked Sendable {
       self.reviveAll()
       return self.succeeded > before + 20
     }
+    return works ? await self.endClients() : false
+  }
+
+  func endClients() async -> Bool {
     self.clientsShallEnd = true
-    guard works else { return false }
     return await self.wait(for: "the end of \(self.book.unanswered.prefix(3))") {
       self.clientsRunning == 0 && self.book.outstanding == 0
     }
   }
 
   /// One leader, and all members with the same state; then the checks of all calls.
-  private func converge() async -> Bool {
+  func converge() async -> Bool {
     let isCalm = await self.wait(for: "agreement of all members") {
       // One that was asked to stop may have taken its time.
       self.reviveAll()

@@ -71,6 +71,7 @@ public struct NodeSimulation {
       profile.founderCount = max(profile.founderCount, profile.nodeCount - 1)
       (profile.witnesses, profile.leadershipRule) = ([], .manyPerTerm)
     }
+    if scenario.kind == .hosted { (profile.witnesses, profile.leadershipRule) = ([], .manyPerTerm) }
     self.profile = profile
     self.interposer = interposer
     self.guests = guests
@@ -96,10 +97,10 @@ public struct NodeSimulation {
         return world.violation == nil
       },
       body: {
-        if world.scenario.kind == .cluster {
-          await ClusterPlay(play).run()
-        } else {
-          await play.run()
+        switch world.scenario.kind {
+        case .cluster: await ClusterPlay(play).run()
+        case .hosted: await HostedPlay(play).run()
+        default: await play.run()
         }
       })
     if world.violation == nil { Self.judge(ending, play, executor) }

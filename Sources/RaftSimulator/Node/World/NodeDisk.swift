@@ -26,7 +26,7 @@ final class NodeDisk: @unchecked Sendable {
   var failsNextFlush = false
   var failsNextSnapshot = false
   /// Whether no write becomes durable, and what happens when that ends.
-  private var isStalled = false
+  private(set) var isStalled = false
   private var stalledWork: [() -> Void] = []
 
   init(world: NodeWorld, id: NodeID) {

@@ -10,6 +10,8 @@ final class NodeStation: @unchecked Sendable {
   private(set) var snapshots = MemorySnapshotStore()
   /// The process that runs; `nil` while none does.
   var life: NodeLife?
+  /// The host in that process, if the node is a group's.
+  var host: SimulatedHost?
   var lives = 0
   /// Until when the machine stands still.
   var pausedUntil: Int64 = 0

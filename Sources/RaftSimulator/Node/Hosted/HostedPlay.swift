@@ -1,0 +1,227 @@
+import Raft
+import RaftCluster
+import RaftConcurrency
+
+/// One run of a group on hosts: periods of faults and calls alternate with traps for a silent group.
+///
+/// During a trap no client calls, since a call would wake the group and so hide that nothing else does.
+final class HostedPlay: @unchecked Sendable {
+  /// What happens to a silent group.
+  private enum Trap: CaseIterable {
+    case leaderDies, leaderRestarts, leadersNodeFails, leadersDiskHangs
+    case offerIsLost, followerStaysDown, followerReturns, followerReturnsBehind, onlyOneCanLead
+    case budgetIsSpent, hostIsWrong
+  }
+
+  /// Less than the interval of audits without a reason, which would hide what a trap is about.
+  private static let patience = Duration.seconds(20)
+
+  private let play: NodePlay
+  /// The members that are meant to be unable to take part.
+  private var excused: Set<NodeID> = []
+
+  private var world: NodeWorld { self.play.world }
+  private var cluster: NodeCluster { self.play.cluster }
+  private var client: NodeClient { NodeClient(number: 1, play: self.play) }
+  private var timeout: Int64 { self.world.profile.configuration.electionTimeoutMax.nanoseconds }
+
+  init(_ play: NodePlay) {
+    self.play = play
+  }
+
+  func run() async {
+    for station in self.cluster.stations { self.cluster.start(station) }
+    guard await self.play.found() else { return }
+    while self.world.executor.steps < self.world.scenario.steps {
+      let faults = NodeFaults(self.play)
+      self.world.isChaotic = true
+      self.play.enter("chaos")
+      self.play.startClients()
+      await faults.run(until: self.world.executor.steps + 3000)
+      // Faults go on while the group falls silent.
+      self.play.clientsShallEnd = true
+      await faults.run(until: self.world.executor.steps + 1000)
+      await faults.heal()
+      guard await self.play.endClients(), await self.settle("the faults") else { return }
+      for _ in 0..<3 {
+        guard let trap = self.world.pick(Trap.allCases), await self.spring(trap) else { return }
+      }
+    }
+    self.play.enter("convergence")
+    guard await self.play.converge() else { return }
+    self.play.enter("shutdown")
+    await self.play.shutDown()
+    for station in self.cluster.stations { station.host.take()?.stop() }
+  }
+
+  // MARK: Traps
+
+  /// Returns whether the run goes on.
+  private func spring(_ trap: Trap) async -> Bool {
+    guard let leader = self.cluster.leader, let voters = self.membership?.voters, voters.count > 2,
+      let follower = self.world.pick(voters.filter { $0 != leader.id }).map(
+        self.cluster.network.station)
+    else { return true }
+    let name = PlainWords.split("\(trap)")
+    self.play.enter("trap: \(name)")
+    self.world.coverage.count(fault: name)
+    switch trap {
+    case .leaderDies:
+      self.crash(leader)
+    case .leaderRestarts:
+      // Too quickly for anybody to find it absent.
+      self.cluster.crash(leader, endingConnections: false)
+      self.cluster.start(leader)
+    case .leadersNodeFails:
+      self.excused = [leader.id]
+      let host = leader.host.take()
+      self.cluster.crash(leader, endingConnections: false)
+      leader.host = host
+      // The new leader stays awake, since it keeps trying a replica on a server that is present.
+      guard
+        await self.play.wait(
+          for: "a new leader", within: Self.patience, { self.cluster.leader != nil })
+      else { return false }
+      self.excused = []
+    case .leadersDiskHangs:
+      // tikv/tikv#18916
+      leader.disk.stall()
+      self.excused = [leader.id]
+    case .offerIsLost:
+      // cockroachdb/cockroach#9372
+      self.cluster.network.rules.add(
+        .lose, of: .heartbeat, from: leader.id, to: follower.id, .untilReleased, after: 0)
+      await self.write()
+      await self.world.sleep(
+        for: self.world.profile.configuration.heartbeatInterval.nanoseconds * 3 / 2)
+      let isSilent =
+        leader.life?.node.hosting?.isSilent == true
+        && follower.life?.node.hosting?.isSilent == false
+      _ = self.cluster.network.rules.release()
+      self.require(!isSilent, "the leader is silent, but has not told its follower")
+    case .followerStaysDown:
+      // cockroachdb/cockroach#9446
+      self.crash(follower)
+      await self.write()
+    case .followerReturns:
+      // cockroachdb/cockroach#51894
+      let messages = self.world.coverage.messagesSent
+      self.cluster.crash(follower)
+      await self.world.sleep(for: 2 * self.timeout)
+      self.cluster.start(follower)
+      // It may have lost the newest commit position, which the leader must then tell it.
+      let isCurrent =
+        (try? await follower.life?.node.withState(\.committed))
+        == leader.life?.node.metrics.committed
+      guard await self.settle(name) else { return false }
+      self.require(
+        !isCurrent || self.world.coverage.messagesSent == messages,
+        "a returning follower wakes its group")
+    case .followerReturnsBehind, .onlyOneCanLead:
+      // tikv/tikv#16429
+      self.crash(follower)
+      await self.write()
+      guard await self.settle(name) else { return false }
+      self.excused = []
+      if trap == .onlyOneCanLead { self.crash(leader) }
+      await self.world.sleep(for: 2 * self.timeout)
+      self.cluster.start(follower)
+    case .budgetIsSpent:
+      // cockroachdb/cockroach#46699
+      let budgets = self.cluster.stations.compactMap { $0.host?.nodes.memory }
+      for budget in budgets { budget.add(budget.size) }
+      await self.write(expecting: .overloaded)
+      self.crash(leader)
+      guard await self.settle(name) else { return false }
+      for budget in budgets { budget.add(-budget.size) }
+    case .hostIsWrong:
+      guard await self.misleadHost(of: leader) else { return false }
+    }
+    guard await self.settle(name) else { return false }
+    await self.write()
+    for station in self.cluster.stations { station.disk.resume() }
+    self.excused = []
+    return await self.settle("the end of the trap")
+  }
+
+  /// Cuts off a silent leader whose host goes on reporting all servers; its reads must not be stale.
+  private func misleadHost(of leader: NodeStation) async -> Bool {
+    guard let life = leader.life else { return true }
+    leader.host?.watch(false)
+    for other in self.cluster.stations where other !== leader {
+      self.cluster.network.change(between: leader.id, and: other.id) { $0.isCut = true }
+    }
+    self.excused = [leader.id]
+    guard await self.settle("a partition") else { return false }
+    await self.write()
+    await self.client.read(key: 1, at: life, .lease)
+    self.cluster.network.heal()
+    leader.host?.watch(true)
+    self.excused = []
+    return true
+  }
+
+  private func crash(_ station: NodeStation) {
+    self.cluster.crash(station)
+    self.excused.insert(station.id)
+  }
+
+  /// A leader that was silent takes a write at once.
+  private func write(expecting expected: WriteError? = nil) async {
+    guard let life = self.cluster.leader?.life else { return }
+    // Some values stand for commands that are too long.
+    if (self.play.lastValue + 1).isMultiple(of: 61) { self.play.lastValue += 1 }
+    do throws(WriteError) {
+      _ = try await self.client.write([], at: life)
+      self.require(expected == nil, "a write is taken beyond the host's budget")
+    } catch {
+      self.require(error == expected, "the first write after a silence fails: \(error)")
+    }
+  }
+
+  private func require(_ holds: Bool, _ what: @autoclosure () -> String) {
+    if !holds { self.world.fail(.liveness, "\(what()); \(self.play.state)") }
+  }
+
+  // MARK: Settling
+
+  private var membership: Membership? {
+    self.cluster.leader?.life?.node.metrics.effectiveMembership.membership
+  }
+
+  /// Waits until the members follow one leader, have its log, and have been silent for a while.
+  private func settle(_ cause: String) async -> Bool {
+    var quiet = (messages: -1, since: self.world.now)
+    return await self.play.wait(for: "silence after \(cause)", within: Self.patience) {
+      let isSettled = self.isSettled()
+      if !isSettled || quiet.messages != self.world.coverage.messagesSent {
+        quiet = (self.world.coverage.messagesSent, self.world.now)
+      }
+      return self.world.now - quiet.since > 2 * self.timeout
+    }
+  }
+
+  private func isSettled() -> Bool {
+    let leader = self.cluster.leader.flatMap {
+      self.excused.contains($0.id) ? nil : $0.life?.node.metrics
+    }
+    let members = leader?.effectiveMembership.membership?.members.map(\.id)
+    var isSettled = leader != nil && leader?.effectiveMembership == leader?.committedMembership
+    for station in self.cluster.stations where !self.excused.contains(station.id) {
+      guard members?.contains(station.id) != false else {
+        // A host deletes the replica of a former member.
+        if isSettled { self.cluster.crash(station) }
+        continue
+      }
+      guard let node = station.life?.node else {
+        if members != nil || self.excused.isEmpty { self.cluster.start(station) }
+        isSettled = false
+        continue
+      }
+      isSettled =
+        isSettled && node.hosting?.isSilent == true && node.metrics.leader == leader?.id
+        && node.metrics.applied == leader?.lastLogID
+    }
+    return isSettled
+  }
+}

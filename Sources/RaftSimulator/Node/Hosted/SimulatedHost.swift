@@ -1,0 +1,62 @@
+import Raft
+import RaftCluster
+
+/// What a `RaftHost` runs for the silence of its groups, for one process with one group.
+///
+/// It stays when the node fails, and ends when the process does.
+final class SimulatedHost: ServiceCaller, @unchecked Sendable {
+  let nodes: NodeHost
+  private(set) var pulses: Pulses?
+  private let station: NodeStation
+  private let network: NodeNetwork
+
+  private var world: NodeWorld { self.station.world }
+
+  init(at station: NodeStation, in network: NodeNetwork) {
+    (self.station, self.network) = (station, network)
+    do {
+      self.nodes = try NodeHost(
+        id: station.id, on: nil, clock: station.clock, memoryBytesMax: 4 << 20, flightRecords: 0)
+    } catch {
+      fatalError("a host without a flight recorder fails: \(error)")
+    }
+    self.pulses = Pulses(
+      self.nodes, caller: self, timeout: self.world.profile.configuration.electionTimeoutMax,
+      seed: self.world.next()
+    ) { Pulses.Beat(cluster: nil, isWorking: !station.disk.isStalled, takesLeaders: true) }
+  }
+
+  /// Starts or stops asking the other servers; without that, the host's knowledge becomes wrong.
+  func watch(_ isOn: Bool) {
+    let count = isOn ? self.world.profile.nodeCount : 0
+    self.pulses?.watch((0..<count).map { NodeCluster.member(NodeID(UInt64($0 + 1))) })
+  }
+
+  func stop() {
+    self.watch(false)
+    self.pulses = nil
+  }
+
+  /// Pulses have the faults of the network, but do not count as the group's messages.
+  func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    let (own, other) = (self.station.id, self.network.station(of: member ?? 1))
+    let end = self.world.now + limit.nanoseconds
+    func travel(from: NodeID, to: NodeStation) async -> Bool {
+      await self.world.sleep(for: self.network.delay(from: from, to: to.id))
+      await self.world.executor.wait(until: max(self.world.now, min(end, to.pausedUntil)))
+      return self.world.now < end && !self.network.loses(from: from, to: to.id)
+    }
+    if await travel(from: own, to: other) {
+      if other.host == nil, self.world.happens(500) {
+        throw .unreachable("injected: no connection")
+      }
+      let response = try? other.host?.pulses?.respond(to: ServiceRequest(name: name, body: body))
+      if let response, await travel(from: other.id, to: self.station) { return response }
+    }
+    await self.world.executor.wait(until: max(self.world.now, end))
+    await self.station.untilAwake()
+    throw .timedOut
+  }
+}

@@ -1,0 +1,172 @@
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+import RaftTCPTransport
+import TestPace
+import Testing
+
+@testable import RaftService
+
+@Suite("Hosts run many groups", .realTime, .timeLimit(.minutes(5)))
+struct HostTests {
+  private static let limit = HostGroup.limit
+
+  @Test("Groups take writes at any member, once, and return after a restart of all servers")
+  func life() async throws {
+    try await HostGroup.with { hosts in
+      #expect(try await hosts[1].createGroup("a", within: Self.limit))
+      #expect(try await hosts[2].createGroup("a", within: Self.limit) == false)
+      try await hosts[3].createGroup("Ä/../b", within: Self.limit)
+      for id in 1...3 {
+        #expect(try await hosts.write(id, to: "a", at: id) == id)
+        #expect(try await hosts.write(9, to: "Ä/../b", at: id, key: "k") == 1)
+      }
+      await hosts.expect(.notFound) { _ = try await hosts[1].group("A") }
+      await hosts.expect(.invalid) { try await hosts[1].createGroup("a\n") }
+      await hosts.expect(.invalid) { try await hosts[1].group("a").removeMember(2) }
+      let backup = "\(hosts.directory)/backup"
+      _ = try await hosts[2].group("a").backUp(to: backup)
+      try await hosts[3].createGroup("copy", restoring: backup)
+      try await hosts[1].group("a").withLock("job") { _ = try await $0.write(4) }
+      for id in 1...3 { try await hosts.stop(id) }
+      for id in 1...3 { try await hosts.start(id) }
+      #expect(try await hosts.read("a", at: 3) == [1, 2, 3, 4])
+      #expect(try await hosts.read("copy", at: 1) == [1, 2, 3])
+      #expect(try await hosts.write(9, to: "Ä/../b", at: 2, key: "k") == 1)
+    }
+  }
+
+  @Test("A removed group stays removed, whatever messages arrive and whichever server was down")
+  func removal() async throws {
+    try await HostGroup.with { hosts in
+      try await hosts[1].createGroup("a", within: Self.limit)
+      for id in 1...3 { try await hosts.write(id, to: "a", at: id) }
+      let former = try await hosts[1].group("a")
+      let number = try #require(former.node.hosting?.group)
+      // cockroachdb/cockroach#2798
+      try await hosts.stop(3)
+      #expect(try await hosts[1].removeGroup("a", within: Self.limit))
+      await hosts.expect(.unavailable) { try await former.write(4) }
+      for group in [number, 77] {
+        let contact = Contact(
+          group: group, cluster: nil, sender: 1, receiver: 2, leadershipRule: .manyPerTerm)
+        let connection = try hosts[1].network.view(of: group).connection(to: hosts[2].member)
+        await #expect(throws: TransportError.remote("there is no group \(group) here")) {
+          try await connection.vote(
+            VoteRequest(vote: .initial, lastLogID: nil), contact: contact, within: Self.limit)
+        }
+      }
+      #expect(try hosts[2].store.groups.isEmpty)
+      try await hosts[2].createGroup("a", within: Self.limit)
+      try await hosts.write(5, to: "a", at: 2)
+      try await hosts.start(3)
+      try await PeerGroup.until {
+        (try? await hosts[3].group("a").read(within: .seconds(1)) { $0.numbers }) == [5]
+      }
+      #expect(try hosts[3].store.groups.count == 1)
+    }
+  }
+
+  @Test("Idle groups are silent, and leaders spread evenly, also after a server was away")
+  func balance() async throws {
+    try await HostGroup.with { hosts in
+      for number in 0..<12 { try await hosts[1].createGroup("g\(number)", within: Self.limit) }
+      try await hosts.until { $0.allSatisfy { $0.awakeCount == 0 && abs($0.leaderCount - 4) <= 1 } }
+      try await hosts.stop(2)
+      try await hosts.until { $0.allSatisfy { $0.awakeCount == 0 && abs($0.leaderCount - 6) <= 1 } }
+      try await hosts.until {
+        $0.allSatisfy { $0.groups.first?.problem == "server 2 does not respond" }
+      }
+      try await hosts.start(2)
+      try await hosts.until { $0.allSatisfy { $0.awakeCount == 0 && abs($0.leaderCount - 4) <= 1 } }
+      #expect(try await hosts[2].prometheusText.contains("\nraft_groups_hosted 12\n"))
+    }
+  }
+
+  @Test("Groups move under writes, a server is drained and removed, and a lost disk is refilled")
+  func placement() async throws {
+    try await HostGroup.with(4) {
+      $0.configuration.snapshotAfter = 8
+    } body: { hosts in
+      try await hosts[4].createGroup("a", on: [1, 2, 3], within: Self.limit)
+      try await hosts[4].createGroup("b", on: [1, 2, 4], within: Self.limit)
+      await hosts.expect(.misdirected) { _ = try await hosts[4].group("a") }
+      await hosts.expect(.invalid) { try await hosts[1].moveGroup("a", to: [1, 9]) }
+      for number in 0..<40 { try await hosts.write(number, to: "a", at: 3) }
+      async let move: Void = hosts[1].moveGroup("a", to: [2, 3, 4], within: Self.limit)
+      for number in 40..<60 { try await hosts.write(number, to: "a", at: 3) }
+      try await move
+      #expect(try await hosts.read("a", at: 4) == Array(0..<60))
+      #expect(try await hosts[1].servers(of: "a").map(\.id) == [2, 3, 4])
+      await hosts.expect(.invalid) { try await hosts[1].removeServer(2) }
+      try await hosts[1].drainServer(2, within: Self.limit)
+      try await hosts.until { $0.map(\.replicaCount) == [2, 0, 2, 2] }
+      try await hosts.stop(2)
+      try await hosts[1].removeServer(2, within: Self.limit)
+      try await hosts.stop(4, losingDisk: true)
+      try await hosts.start(4)
+      try await hosts.untilWellAndSilent()
+      try await hosts.stop(3)
+      #expect(try await hosts.write(60, to: "a", at: 4) == 61)
+    }
+  }
+
+  @Test("A corrupt replica stops alone, and is rebuilt")
+  func corruption() async throws {
+    try await HostGroup.with { hosts in
+      for name in ["a", "b"] { try await hosts[1].createGroup(name, within: Self.limit) }
+      try await hosts.write(1, to: "a", at: 3, key: "to be corrupted")
+      try await hosts.write(2, to: "b", at: 3)
+      try await hosts.stop(3)
+      let (files, logs) = (SystemFileSystem(), "\(hosts.directory)/3/groups/log")
+      for path in try files.names(in: logs).map({ "\(logs)/\($0)" }) {
+        var bytes = try files.readFile(at: path)
+        guard let range = bytes.firstRange(of: "to be corrupted".utf8) else { continue }
+        bytes[range.lowerBound] ^= 1
+        try files.replaceFile(at: path, with: bytes)
+      }
+      try await hosts.start(3)
+      #expect(try await hosts.read("b", at: 3) == [2])
+      try await PeerGroup.until { (try? await hosts.read("a", at: 3)) == [1] }
+      #expect(hosts.count(ofMessage: "rebuilding after corruption") == 1)
+    }
+  }
+
+  @Test("A group whose machine hangs takes only a part of the memory, and the others go on")
+  func budget() async throws {
+    struct Sink: StateMachine, Codable {
+      static let gate = Promise<Void>()
+      var isStuck = false
+
+      func apply(_ text: String, in context: ApplyContext) async {
+        if self.isStuck { await Self.gate.wait() }
+      }
+    }
+    try await HostGroup.with(1) { hosts in
+      let address = try hosts[1].member.address
+      try await hosts.stop(1, losingDisk: true)
+      let host = try await RaftHost(at: address, in: "\(hosts.directory)/1", peers: [address]) {
+        Sink(isStuck: $0.group == "stuck")
+      } configure: {
+        ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
+      }
+      try await host.run {
+        for name in ["stuck", "well"] { try await host.createGroup(name, within: Self.limit) }
+        let (stuck, text) = (try await host.group("stuck"), String(repeating: "x", count: 30_000))
+        try await withThrowingTaskGroup(of: ClusterError.Kind?.self) { group in
+          defer { Sink.gate.keep(()) }
+          for _ in 0..<100 {
+            group.addTask {
+              do throws(ClusterError) {
+                try await stuck.write(text, within: Self.limit)
+                return nil
+              } catch { return error.kind }
+            }
+          }
+          for _ in 0..<80 { #expect(try await group.next() == .overloaded) }
+          for _ in 0..<50 { try await host.group("well").write(text, within: Self.limit) }
+        }
+      }
+    }
+  }
+}
