@@ -19,4 +19,7 @@ package final class Budget: Sendable {
   package func add(_ count: Int) {
     if count != 0 { self.used.wrappingAdd(count, ordering: .relaxed) }
   }
+
+  /// The most that one queue may hold; a write waits in two, which must leave room for others.
+  package var share: Int { self.free / 2 }
 }

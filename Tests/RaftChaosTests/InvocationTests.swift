@@ -52,9 +52,10 @@ struct InvocationTests {
   func defaults() throws {
     let options = try #require(try self.run("run"))
     #expect(options == RunOptions())
-    #expect(options.kinds.count == FaultKind.allCases.count - 3)
+    #expect(options.kinds.count == FaultKind.allCases.count - 5)
     #expect(!options.kinds.contains(.certificatesReplaced))
-    let all = Set(FaultKind.allCases)
+    let all = Set(FaultKind.allCases).subtracting(FaultKind.placement)
+    #expect(try self.run("run --groups 9 --only membership")?.kinds == Set(FaultKind.placement))
     #expect(try self.run("run --tls")?.kinds == all.subtracting([.diskEmptied, .serverJoined]))
     #expect(try self.run("run --tls --self-healing")?.kinds == all.subtracting(FaultKind.operated))
     #expect(!options.shared.syncsLie)

@@ -67,7 +67,10 @@ struct InvocationTests {
       #expect(throws: HelpRequest(nil)) { try Invocation(Array(words.prefix(1))) }
     }
     let operand =
-      ["status": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR", "backup": "FILE"][words[0]]
+      [
+        "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
+        "backup": "FILE",
+      ][words[0]]
     #expect(Invocation.help(on: verb).contains("Usage: raftctl \(verb) \(operand ?? "DIR")"))
     #expect(Invocation.help().contains(verb))
   }

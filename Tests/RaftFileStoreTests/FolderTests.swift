@@ -106,7 +106,7 @@ struct FolderTests {
     let disk = SimulatedFileSystem()
     await (try OpenStore.open(disk)).store.close()
     let file = try disk.open("/data/node/IDENTITY", .readWrite)
-    try file.write([2], at: 4)
+    try file.write([3], at: 4)
     let error = await Self.refusal { () throws(StorageError) in try await OpenStore.open(disk) }
     #expect(error?.kind == .foreign)
     #expect(error?.message.contains("upgrade") == true, "\(error as Any)")

@@ -129,7 +129,7 @@ extension EngineDriver {
     let items = self.tail.handOver(through: last)
     guard !items.isEmpty else { return }
     for place in items.indices { self.tellCommitted(items[place], through: last) }
-    let free = self.core.hosting?.host.memory.free ?? .max
+    let free = self.core.hosting?.host.memory.share ?? .max
     if self.core.worker.backlogBytes >= min(self.core.configuration.pendingBytesMax, free),
       items.allSatisfy({ $0.writers.isEmpty })
     {

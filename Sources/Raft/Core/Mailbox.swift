@@ -259,7 +259,7 @@ final class Mailbox: Sendable {
   /// How many more bytes of writes are accepted.
   private func room(_ state: inout State) throws(WriteError) -> Int {
     if let closed = state.closed { throw .stopped(closed) }
-    let limit = min(self.pendingBytesMax, state.budget?.free ?? .max)
+    let limit = min(self.pendingBytesMax, state.budget?.share ?? .max)
     let room =
       min(limit - state.pendingBytes, Int(UInt32.max)) - state.batch.writes.memoryByteCount
     guard room > 0 else { throw .overloaded }

@@ -170,7 +170,7 @@ final class Outbox: Sendable {
     let (isFirst, wasTicking) = try self.state.withLock { state throws(ClusterError) in
       if let reason = state.closed { throw ClusterError(.unavailable, reason) }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
-      let bytesMax = min(self.bytesMax, state.budget?.free ?? .max)
+      let bytesMax = min(self.bytesMax, state.budget?.share ?? .max)
       guard state.writes.count < Self.writesMax, write.bytes.count <= bytesMax - state.bytes
       else { throw ClusterError(WriteError.overloaded) }
       state.writes[serial] = write

@@ -79,11 +79,11 @@ public enum WireMessage: Hashable, Sendable {
     case forward = 96
     /// See ``WireMessage/forwardReply(_:)``.
     case forwardReply = 97
+    /// A ``WireMessage/appendReply(_:)`` with the member's status.
+    case appendReplyWithStatus = 19
     /// See ``WireMessage/call(_:_:)``.
     case call = 98
     /// See ``WireMessage/callReply(_:)``.
     case callReply = 99
-    /// A ``WireMessage/appendReply(_:)`` with the member's status.
-    case appendReplyWithStatus = 19
   }
 }

@@ -22,7 +22,7 @@ public struct RaftHostOptions: Sendable {
   /// The memory for the waiting writes and recent entries of all groups; default 256 MiB, at least four
   /// times `writeBytesMax`.
   ///
-  /// A group can take only as much as it leaves free. Further writes fail as `overloaded`.
+  /// A group can take at most two thirds of what the others leave. Further writes fail as `overloaded`.
   public var memoryBytesMax = 256 << 20
   /// The log of all groups is compacted when it exceeds this size, and twice that of the entries that are
   /// still needed; default 64 MiB.

@@ -18,7 +18,15 @@ struct LogRecordTests {
     .seal,
     .cluster(ClusterID(high: 0xA1, low: 0xB2, generation: 3)),
     .index(Self.index),
+    .replica(Self.replica),
   ]
+
+  private static let replica: ReplicaState = {
+    var state = ReplicaState(name: "acme", incarnation: Incarnation(9))
+    state.vote = Vote(leader: LeaderID(term: 3, node: 1), isCommitted: true)
+    (state.cluster, state.last) = (ClusterID(high: 0xA1, low: 0xB2), Self.position)
+    return state
+  }()
 
   /// Of a segment that cut entries off which were written before it and within it.
   private static let index: SegmentIndex = {
@@ -104,6 +112,13 @@ struct LogRecordTests {
       0000000000020000000300000000000000010000000000000028000000000000
       00040000000000000002000000000000002b00000000000000010000002b0000
       0000000000000000
+      """,
+      """
+      f5524543010a0000000000000000000005000000000000008000000000000000
+      8000000000000000e443887ce443887c54000000d161f6b6000000001b33b8df
+      010400000061636d65090000000000000001a100000000000000b20000000000
+      0000000000000103000000000000000100000000000000010001030000000000
+      000001000000000000002a00000000000000000000000000
       """,
     ]
     #expect(Self.all.map(\.kind) == LogRecord.Kind.allCases)

@@ -60,7 +60,7 @@ struct OwnMachineTests {
       }
       let violation = run(Scenario(seed: 4, of: .nodes, profile: .elections, steps: 3000)).violation
       guard let violation else { fatalError("the planted bug is not found") }
-      let smallest = Shrinking(violation, attempts: 1, run: run).smallest()
+      let smallest = Shrinking(violation, attempts: 3, run: run).smallest()
       #expect(smallest.property == .invariant)
       #expect(smallest.scenario.nodeCount == 1)
       let again = run(smallest.scenario)
