@@ -200,6 +200,8 @@ final class NodeFaults: @unchecked Sendable {
   private func rebuild(_ id: NodeID) async {
     while self.world.violation == nil {
       if let leader = self.cluster.leader?.life?.node {
+        // On a host, the directory tells a silent leader of the loss.
+        leader.hosting?.wake()
         do throws(MembershipChangeError) {
           try await leader.addVoter(self.world.profile.member(id), within: .seconds(2))
           self.world.coverage.rebuilds += 1
