@@ -177,8 +177,12 @@ extension Engine {
   }
 
   /// Sends heartbeats at the end of a step, if they are due or requested.
+  @inline(__always)
   mutating func settleHeartbeats() {
-    guard self.isHeartbeatWanted || self.isHeartbeatDue else { return }
+    if self.isHeartbeatWanted || self.isHeartbeatDue { self.sendHeartbeats() }
+  }
+
+  private mutating func sendHeartbeats() {
     let isWanted = self.isHeartbeatWanted
     self.isHeartbeatWanted = false
     self.isHeartbeatDue = false
