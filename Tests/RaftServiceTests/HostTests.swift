@@ -111,6 +111,50 @@ struct HostTests {
     }
   }
 
+  @Test("A group is not moved to a replica that has stopped, nor drained to an absent server")
+  func deadTargets() async throws {
+    try await HostGroup.with(5) { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 1)
+      try await hosts.stop(4)
+      try await hosts[1].group("a").transferLeadership(to: 1, within: Self.limit)
+      try await hosts.until { $0.allSatisfy { $0.awakeCount == 0 && !$0.present.contains(4) } }
+      try await hosts[3].group("a").shutdown()
+      await hosts.expect(.outcomeUnknown) {
+        try await hosts[1].moveGroup("a", to: [3], within: .seconds(1))
+      }
+      #expect(try await hosts.write(2, to: "a", at: 2) == 2)
+      try await hosts[1].moveGroup("a", to: [1, 2], within: Self.limit)
+      try await hosts[1].drainServer(3, within: Self.limit)
+      try await hosts[1].drainServer(2, within: Self.limit)
+      #expect(try await hosts[1].servers(of: "a").map(\.id) == [1, 5])
+      try await hosts.stop(5, losingDisk: true)
+      try await hosts.start(5)
+      try await hosts.until {
+        $0.allSatisfy { $0.groups.first?.problem?.contains("lost its majority") == true }
+      }
+    }
+  }
+
+  @Test("A name passes to a new group, which a failed restore of the former one leaves alone")
+  func reusedName() async throws {
+    try await HostGroup.with { hosts in
+      for number in 0..<5 {
+        try await hosts[1].removeGroup("a", within: Self.limit)
+        try await hosts[3].createGroup("a", within: Self.limit)
+        #expect(try await hosts.write(number, to: "a", at: 3) == 1)
+      }
+      let number = try await hosts[1].lookUp("a", within: Self.limit).number
+      #expect(
+        try await hosts[1].directory.write(.remove("a", number: number - 1), within: Self.limit)
+          == .unchanged)
+      await #expect(throws: StorageError.self) {
+        try await hosts[1].createGroup("b", restoring: hosts.directory + "/none")
+      }
+      #expect(try await hosts[1].status.groups.map(\.name) == ["a"])
+    }
+  }
+
   @Test("A corrupt replica stops alone, and is rebuilt")
   func corruption() async throws {
     try await HostGroup.with { hosts in
@@ -164,6 +208,9 @@ struct HostTests {
             }
           }
           for _ in 0..<80 { #expect(try await group.next() == .overloaded) }
+          try await PeerGroup.until {
+            await host.status.groups.first?.problem?.contains("hangs") == true
+          }
           for _ in 0..<50 { try await host.group("well").write(text, within: Self.limit) }
         }
       }

@@ -28,6 +28,8 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     package var revision: UInt64
     /// While the group is being removed: how many replicas could not commit any more.
     package var harmlessCount: Int?
+    /// The servers whose replicas were lost since the group was last settled.
+    package var lost: [NodeID] = []
   }
 
   package enum Command: Hashable, Sendable, Codable {
@@ -36,8 +38,9 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     /// Creates a group on these servers, and on the least used others, up to the count.
     case create(String, on: [NodeID], count: Int, avoiding: [NodeID], isRestored: Bool)
     case move(String, to: [NodeID])
-    case remove(String)
-    case drain(NodeID, isDraining: Bool)
+    /// Removes the group; with a number, only if it still is that one.
+    case remove(String, number: UInt64?)
+    case drain(NodeID, isDraining: Bool, avoiding: [NodeID])
     /// Forgets a server that has no replicas.
     case forget(NodeID)
     /// Gives a corrupt replica a successor.
@@ -50,6 +53,8 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
 
   package enum Response: Hashable, Sendable {
     case done
+    /// The group with this number is new.
+    case created(UInt64)
     /// The group exists already, or nothing else was to be done.
     case unchanged
     case rejected(ClusterError)
@@ -103,7 +108,10 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
   }
 
   package mutating func apply(_ command: Command, in context: ApplyContext) -> Response {
-    do { return try self.perform(command) ? .done : .unchanged } catch { return .rejected(error) }
+    do { guard try self.perform(command) else { return .unchanged } } catch {
+      return .rejected(error)
+    }
+    return if case .create = command { .created(self.lastNumber) } else { .done }
   }
 
   private mutating func perform(_ command: Command) throws(ClusterError) -> Bool {
@@ -123,14 +131,16 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
       try self.check(servers, keeping: group.seats.map(\.server))
       guard Set(servers) != Set(group.seats.map(\.server)) else { return false }
       self.move(group, named: name, to: servers)
-    case .remove(let name):
-      guard var group = self.groups[name], group.harmlessCount == nil else { return false }
+    case .remove(let name, let number):
+      guard var group = self.groups[name], group.harmlessCount == nil,
+        number ?? group.number == group.number
+      else { return false }
       // In the middle of a move, the voters are not known here.
       group.harmlessCount = self.unsettled[name] == nil ? group.seats.count / 2 : 0
       (group.seats, group.leaving, group.founders) = ([], group.seats + group.leaving, [])
       self.put(group, named: name, isSettled: true)
-    case .drain(let server, let isDraining):
-      try self.drain(server, isDraining)
+    case .drain(let server, let isDraining, let avoided):
+      try self.drain(server, isDraining, avoiding: avoided)
     case .forget(let server):
       guard !self.needs(server) else {
         throw ClusterError(.invalid, "server \(server) has replicas: drain it first")
@@ -146,7 +156,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     case .settle(let name, let revision):
       guard var group = self.groups[name], group.revision == revision, self.unsettled[name] != nil
       else { return false }
-      group.leaving = []
+      (group.leaving, group.lost) = ([], [])
       self.put(group, named: name, isSettled: true)
     case .leave(let name, let seat):
       guard let group = self.groups[name], group.harmlessCount != nil, group.leaving.contains(seat)
@@ -165,7 +175,10 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
   }
 
   package static func isBeingRemoved(_ name: String) -> ClusterError {
-    ClusterError(.unavailable, "the group '\(name)' is being removed, and waits for its servers")
+    ClusterError(
+      .unavailable,
+      "the group '\(name)' is being removed, and waits for its servers: start or remove those that are down"
+    )
   }
 
   // MARK: Placing
@@ -217,7 +230,9 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     }
   }
 
-  private mutating func drain(_ server: NodeID, _ isDraining: Bool) throws(ClusterError) {
+  private mutating func drain(_ server: NodeID, _ isDraining: Bool, avoiding avoided: [NodeID])
+    throws(ClusterError)
+  {
     guard self.servers[server.rawValue] != nil else {
       throw ClusterError(.invalid, "server \(server) has not joined")
     }
@@ -231,7 +246,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     self.servers[server.rawValue]?.isDraining = isDraining
     for (name, group) in affected {
       let servers = group.seats.map(\.server)
-      let successor = self.leastUsed(besides: servers) ?? server
+      let successor = self.leastUsed(besides: servers, avoiding: avoided) ?? server
       self.move(group, named: name, to: servers.map { $0 == server ? successor : $0 })
     }
   }
@@ -249,6 +264,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     guard (group.seats + group.leaving).contains(where: { $0.server == server }) else { return }
     var group = group
     group.leaving.removeAll { $0.server == server }
+    if !group.lost.contains(server) { group.lost.append(server) }
     group.seats = group.seats.map { $0.server == server ? self.newSeat(on: server) : $0 }
     self.put(group, named: name, isSettled: group.harmlessCount != nil)
   }

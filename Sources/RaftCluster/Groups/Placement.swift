@@ -6,6 +6,7 @@ package import Raft
 package enum MoveStep: Hashable {
   case change(MembershipChange)
   case addLearners([Member])
+  case replaceVoters([NodeID])
   /// A learner is catching up, or a change is under way.
   case wait
   case done
@@ -39,7 +40,7 @@ package enum MoveStep: Hashable {
       let ready = ids.filter { id in id == metrics.id || current.contains { $0.id == id } }
       // Without a working majority of the new voters, the joint membership would stop the group.
       let isReady = membership.learners.allSatisfy(ready.contains) && ready.count > ids.count / 2
-      self = isReady ? .change(.replaceVoters(ids)) : .wait
+      self = isReady ? .replaceVoters(ids) : .wait
     }
   }
 }

@@ -86,7 +86,7 @@ extension RaftHost {
       let groups = directory.groups.map { name, group in
         var status = HostStatus.Group(name: name, servers: group.seats.map(\.server).sorted())
         status.describe(
-          replicas[group.number], isRemoved: group.harmlessCount != nil,
+          replicas[group.number], of: group,
           isMoving: directory.unsettled[name] != nil, present: present)
         return status
       }
@@ -123,9 +123,10 @@ extension RaftHost {
 
 extension HostStatus.Group {
   fileprivate mutating func describe<Machine>(
-    _ replica: ReplicaTable<Machine>.Replica?, isRemoved: Bool, isMoving: Bool, present: [NodeID]
+    _ replica: ReplicaTable<Machine>.Replica?, of group: GroupDirectory.Group, isMoving: Bool,
+    present: [NodeID]
   ) {
-    guard !isRemoved else {
+    guard group.harmlessCount == nil else {
       self.problem = "it is being removed"
       return
     }
@@ -138,7 +139,11 @@ extension HostStatus.Group {
     let isMember = metrics.map {
       $0.effectiveMembership.membership?.isMember($0.id) == true && $0.removedAt == nil
     }
-    if absent.count * 2 >= self.servers.count, !isMoving {
+    if group.leaving.isEmpty,
+      group.lost.count(where: self.servers.contains) * 2 >= self.servers.count
+    {
+      (self.isUnavailable, self.problem) = (true, "it has lost its majority: remove and restore it")
+    } else if absent.count * 2 >= self.servers.count, !isMoving {
       (self.isUnavailable, self.problem) = (true, "no majority of its servers responds")
     } else if let failure = replica?.failure {
       self.problem = "its replica has stopped: \(failure)"
@@ -148,6 +153,8 @@ extension HostStatus.Group {
       (self.isUnavailable, self.problem) = (true, "its leader has no contact with a majority")
     } else if let pause = metrics?.pause {
       self.problem = "\(pause)"
+    } else if self.isSilent, let metrics, metrics.applied.nextIndex < metrics.committed.nextIndex {
+      self.problem = "its machine is slow or hangs at entry \(metrics.applied.nextIndex)"
     } else if let shortage = replica?.log.shortage {
       self.problem = shortage.message
     } else if let divergence = metrics?.divergences.first {

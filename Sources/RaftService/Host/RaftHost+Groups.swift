@@ -8,7 +8,8 @@ extension RaftHost {
   /// Creates a group, unless it exists; writes to it wait for its first leader.
   ///
   /// - Parameters:
-  ///   - name: 1 to 256 bytes without control characters; letter case matters.
+  ///   - name: 1 to 256 bytes without control characters. Names are compared as Swift strings: letter
+  ///     case matters, but not how Unicode composes a letter.
   ///   - servers: The servers of its replicas; by default the ``RaftHostOptions/replicaCount`` least used.
   ///   - limit: How long to retry, also while too few servers have joined.
   /// - Returns: `false` if the group existed.
@@ -21,7 +22,7 @@ extension RaftHost {
     try await self.create(
       name, on: servers ?? [], count: servers?.count ?? self.options.replicaCount,
       isRestored: false,
-      until: self.clock.now() + limit)
+      until: self.clock.now() + limit) != nil
   }
 
   /// Creates a group with the state of a backup; this server gets one of its replicas.
@@ -36,51 +37,76 @@ extension RaftHost {
   {
     let deadline = self.clock.now() + limit
     guard
-      try await self.create(
+      let number = try await self.create(
         name, on: [self.member.id], count: self.options.replicaCount, isRestored: true,
         until: deadline)
     else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
     do {
       let server = try await self.group(name, within: deadline - self.clock.now())
-      let seats = try await self.lookUp(name, within: deadline - self.clock.now()).seats
-      try await server.seed(from: path)?.bootstrap(self.members(of: seats))
+      let group = try await self.lookUp(name, within: deadline - self.clock.now())
+      guard group.number == number, server.node.hosting?.group == number else {
+        throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
+      }
+      try await server.seed(from: path)?.bootstrap(self.members(of: group.seats))
       try await server.read(within: deadline - self.clock.now()) { _ in }
     } catch {
-      await Task { _ = try? await self.removeGroup(name) }.value
+      // The name may belong to another group by now.
+      await Task { _ = try? await self.remove(name, number: number, within: .seconds(30)) }.value
       throw error
     }
   }
 
+  /// Returns the number of the group if it is new.
   private func create(
     _ name: String, on servers: [NodeID], count: Int, isRestored: Bool, until deadline: Instant
-  ) async throws(ClusterError) -> Bool {
+  ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
-    while true {
-      let present = self.nodes.present
-      let absent = self.servers.map(\.id).filter { !present.contains($0) }
+    var response: GroupDirectory.Response?
+    while response == nil {
       do {
-        return try await self.order(
-          .create(name, on: servers, count: count, avoiding: absent, isRestored: isRestored),
+        response = try await self.order(
+          .create(name, on: servers, count: count, avoiding: self.absent, isRestored: isRestored),
           until: deadline)
       } catch {
         guard error.kind == .unavailable else { throw error }
         try await self.pause(until: deadline, error.message, for: .milliseconds(100))
       }
     }
+    // This server may still run the replica of a former group with the name.
+    let number = try await self.directory.read(.local) { $0.groups[name]?.number }
+    while let former = self.replicas.withLock({ $0.running[name]?.node.hosting?.group }),
+      former < number ?? 0
+    {
+      try await self.pause(
+        until: deadline, "a former group '\(name)' is still running here", .outcomeUnknown)
+    }
+    return if case .created(let number) = response { number } else { nil }
+  }
+
+  private var absent: [NodeID] {
+    let present = self.nodes.present
+    return self.servers.map(\.id).filter { !present.contains($0) }
   }
 
   /// Removes a group with all its data; when the method returns, the group commits no more writes.
   ///
-  /// Servers that are down delete their replicas when they return.
+  /// Servers that are down delete their replicas when they return. The call waits for a majority of the
+  /// replicas, and during a move for all; drain and remove a server that is gone for good.
   ///
   /// - Returns: `false` if there was no such group, or its removal had begun before.
   @discardableResult
   public func removeGroup(_ name: String, within limit: Duration = .seconds(30))
     async throws(ClusterError) -> Bool
   {
+    try await self.remove(name, number: nil, within: limit)
+  }
+
+  private func remove(_ name: String, number: UInt64?, within limit: Duration)
+    async throws(ClusterError) -> Bool
+  {
     try Self.check(name)
     let deadline = self.clock.now() + limit
-    let isNew = try await self.order(.remove(name), until: deadline)
+    let isNew = try await self.order(.remove(name, number: number), until: deadline) == .done
     try await self.wait(until: deadline, GroupDirectory.isBeingRemoved(name).message) {
       $0.groups[name]?.harmlessCount == nil
     }
@@ -90,7 +116,7 @@ extension RaftHost {
   /// Moves the replicas of a group to exactly these servers, while the group takes writes.
   ///
   /// The number of replicas may change. The move continues after a timeout or a crash; another call
-  /// replaces it.
+  /// replaces it. While the voters change, the group needs a majority of the old and of the new ones.
   public func moveGroup(
     _ name: String, to servers: [NodeID], within limit: Duration = .seconds(300)
   )
@@ -117,7 +143,7 @@ extension RaftHost {
     async throws(ClusterError)
   {
     let deadline = self.clock.now() + limit
-    try await self.order(.drain(id, isDraining: true), until: deadline)
+    try await self.order(.drain(id, isDraining: true, avoiding: self.absent), until: deadline)
     try await self.wait(until: deadline, "server \(id) still has replicas") { !$0.needs(id) }
   }
 
@@ -125,7 +151,8 @@ extension RaftHost {
   public func resumeServer(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
-    try await self.order(.drain(id, isDraining: false), until: self.clock.now() + limit)
+    try await self.order(
+      .drain(id, isDraining: false, avoiding: []), until: self.clock.now() + limit)
   }
 
   /// Removes a server without replicas from the cluster; it rejoins only with an empty directory.
@@ -137,14 +164,14 @@ extension RaftHost {
     try await self.directory.removeMember(id, within: deadline - self.clock.now())
   }
 
-  /// Writes to the directory; returns whether that changed anything.
+  /// Writes to the directory.
   @discardableResult
   private func order(_ command: GroupDirectory.Command, until deadline: Instant)
-    async throws(ClusterError) -> Bool
+    async throws(ClusterError) -> GroupDirectory.Response
   {
     let response = try await self.directory.write(command, within: deadline - self.clock.now())
     if case .rejected(let error) = response { throw error }
-    return response == .done
+    return response
   }
 
   private func wait(

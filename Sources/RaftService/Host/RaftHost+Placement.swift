@@ -13,8 +13,7 @@ extension RaftHost {
   func place() async {
     let busy = Guarded<Set<UInt64>>([])
     while !Task.isCancelled {
-      let change = Promise<Void>()
-      self.directoryChange.withLock { $0 = change }
+      let change = self.directoryChange.withLock { $0 }
       await self.replaceCorruptReplicas()
       let numbers = try? await self.directory.node.read { directory in
         directory.unsettled.compactMap { directory.groups[$0.key]?.number }
@@ -57,6 +56,9 @@ extension RaftHost {
       case .wait: continue
       case .done: change = nil
       case .change(let next): change = next
+      case .replaceVoters(let ids):
+        guard ids.count(where: present.contains) > ids.count / 2 else { continue }
+        change = .replaceVoters(ids)
       case .addLearners(let members):
         guard moves < Self.movesMax, members.allSatisfy({ present.contains($0.id) }) else {
           continue
@@ -69,6 +71,9 @@ extension RaftHost {
       Task { [change, expected = metrics.effectiveMembership.logID] in
         defer { busy.withLock { _ = $0.remove(group.number) } }
         if let change {
+          if case .replaceVoters(let ids) = change, await !Self.majorityWorks(of: ids, node) {
+            return
+          }
           _ = try? await node.changeMembership(change, if: expected)
         } else if (try? await node.linearizableRead()) != nil,
           (try? await node.withState(\.effectiveMembership.logID)) == expected
@@ -77,6 +82,20 @@ extension RaftHost {
         }
       }
     }
+  }
+
+  /// Whether most of these members store a new entry; what a silent leader knows of them is old.
+  private static func majorityWorks(of ids: [NodeID], _ node: RaftNode<Machine>) async -> Bool {
+    let next = node.metrics.lastLogID.nextIndex
+    guard (try? await node.writeBarrier()) != nil else { return false }
+    let stored = WaitCondition("the new voters store an entry") { metrics in
+      ids.count { id in
+        id == metrics.id
+          || metrics.replication.contains { $0.id == id && $0.matched.nextIndex > next }
+      }
+        > ids.count / 2
+    }
+    return (try? await node.wait(for: stored, within: node.configuration.electionTimeoutMax)) != nil
   }
 
   /// Gives leaderships to servers that have fewer, until the task is cancelled.

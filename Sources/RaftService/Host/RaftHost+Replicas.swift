@@ -6,6 +6,12 @@ import RaftFileStore
 import RaftFiles
 import RaftTCPTransport
 
+/// What the directory says about a group; without a record, it has no replica here.
+struct ReplicaOrder: Sendable {
+  let number: UInt64
+  var record: (name: String, group: GroupDirectory.Group)?
+}
+
 /// The replicas of one host.
 struct ReplicaTable<Machine: StateMachine> {
   struct Replica: Sendable {
@@ -32,6 +38,8 @@ struct ReplicaTable<Machine: StateMachine> {
   var all: [UInt64: Replica] = [:]
   /// By the names of their groups.
   var running: [String: RaftServer<Machine>] = [:]
+  /// For each group whose order is being carried out, the newest one that waits behind it.
+  var orders: [UInt64: ReplicaOrder?] = [:]
   /// The groups whose replicas are corrupt.
   var corrupt: Set<UInt64> = []
   /// For replicas whose incarnation is destroyed: that of their seat when this process first saw it.
@@ -49,13 +57,8 @@ struct ReplicaTable<Machine: StateMachine> {
 
 // Creates, starts and removes replicas as the directory says.
 extension RaftHost {
+  private typealias Order = ReplicaOrder
   private typealias Replica = ReplicaTable<Machine>.Replica
-
-  /// What the directory says about a group; without a record, it has no replica here.
-  private struct Order: Sendable {
-    let number: UInt64
-    var record: (name: String, group: GroupDirectory.Group)?
-  }
 
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
@@ -123,10 +126,10 @@ extension RaftHost {
         })
       else { return }
       // A name may pass from a removed group to a new one.
-      await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.carryOut($0) }
-      await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.carryOut($0) }
+      await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.submit($0) }
+      await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.submit($0) }
       revision = next
-      self.directoryChange.withLock { $0 }.keep(())
+      self.directoryChange.withLock { exchange(&$0, with: Promise()) }.keep(())
       self.health.state.withLock { ($0.isCurrent, $0.isDraining) = (true, isDraining) }
     }
   }
@@ -172,8 +175,29 @@ extension RaftHost {
     return orders.values.sorted { $0.number < $1.number }
   }
 
+  /// Carries out a group's orders one after the other; a replica that is slow to stop delays no other.
+  private func submit(_ order: Order) async {
+    let number = order.number
+    let (isBusy, exists) = self.replicas.withLock {
+      ($0.orders.updateValue(order, forKey: number) != nil, $0.all[number] != nil)
+    }
+    guard !isBusy else { return }
+    let done = Promise<Void>()
+    Task {
+      while let next = self.replicas.withLock({ table in
+        let next = table.orders.updateValue(nil, forKey: number) ?? nil
+        if next == nil { table.orders.removeValue(forKey: number) }
+        return next
+      }) {
+        await self.carryOut(next)
+      }
+      done.keep(())
+    }
+    _ = await exists ? done.value(within: .milliseconds(250)) : done.value()
+  }
+
   private func carryOut(_ order: Order) async {
-    guard !Task.isCancelled else { return }
+    guard !self.health.state.withLock({ $0.isStopping }) else { return }
     let group = order.record?.group
     let seat = group.flatMap { ($0.seats + $0.leaving).first { $0.server == self.member.id } }
     let isWanted = seat != nil && group?.harmlessCount == nil
@@ -233,6 +257,12 @@ extension RaftHost {
   }
 
   private func delete(_ replica: Replica) async {
+    self.replicas.withLock { table in
+      guard let name = replica.log.identity?.name, table.running[name] === replica.server else {
+        return
+      }
+      table.running[name] = nil
+    }
     await replica.stop()
     guard (try? await self.store.remove(replica.log)) != nil else { return }
     self.replicas.withLock { table in

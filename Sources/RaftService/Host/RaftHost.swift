@@ -36,7 +36,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let health: HostHealth
   let makeNode: MakeNode
   let replicas = Guarded(ReplicaTable<Machine>())
-  /// Kept when the directory has changed since the moves were last looked at.
+  /// Kept, and replaced, when the replicas have followed the next change of the directory.
   let directoryChange = Guarded(Promise<Void>())
   /// Kept when the stored replicas run.
   let opened = Promise<Void>()
@@ -143,11 +143,12 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   {
     if let server = self.replicas.withLock({ $0.running[name] }) { return server }
     let deadline = self.clock.now() + limit
-    var group: GroupDirectory.Group?
+    var (group, change): (GroupDirectory.Group?, Promise<Void>?)
     while true {
       if let server = self.replicas.withLock({ $0.running[name] }) { return server }
       // Stored replicas need no directory.
-      if group == nil, self.opened.current != nil {
+      if change.map({ $0.current != nil }) ?? true, self.opened.current != nil {
+        change = self.directoryChange.withLock { $0 }
         group = try await self.lookUp(name, within: deadline - self.clock.now())
       }
       if let group {
@@ -182,10 +183,12 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
   static func check(_ name: String) throws(ClusterError) {
     guard (1...256).contains(name.utf8.count),
-      !name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control })
+      !name.unicodeScalars.contains(where: {
+        [.control, .unassigned].contains($0.properties.generalCategory)
+      })
     else {
       throw ClusterError(
-        .invalid, "the name of a group has 1 to 256 bytes, and no control characters")
+        .invalid, "the name of a group has 1 to 256 bytes, and no control or unassigned characters")
     }
   }
 
