@@ -53,9 +53,11 @@ final class HostGroup: Sendable {
     get throws { try #require(self.running.withLock { $0[id]?.host }) }
   }
 
-  func start(_ id: Int) async throws {
+  func start(_ id: Int, moving moved: Member? = nil) async throws {
+    var addresses = self.addresses
+    if let moved { addresses[Int(moved.id.rawValue) - 1] = moved.address }
     let host = try await Host(
-      at: self.addresses[id - 1], in: "\(self.directory)/\(id)", peers: self.addresses
+      at: addresses[id - 1], in: "\(self.directory)/\(id)", peers: addresses
     ) { _ in
       Entries()
     } configure: {
@@ -63,6 +65,9 @@ final class HostGroup: Sendable {
       ($0.server.drainTimeout, $0.store.reserveSize, $0.store.segmentSize) = (
         .seconds(2), 0, 64 << 10
       )
+      $0.server.relocation = moved.map {
+        Relocation([.init(from: self.addresses[Int($0.id.rawValue) - 1], to: $0)])
+      }
       self.configure(&$0)
     }
     let end = Task { try await host.run() }

@@ -1,6 +1,7 @@
 import RaftConcurrency
 import RaftFileStore
 import RaftFiles
+import RaftServing
 import RaftTCPTransport
 import TestPace
 import Testing
@@ -11,7 +12,7 @@ import Testing
 struct HostTests {
   private static let limit = HostGroup.limit
 
-  @Test("Groups take writes at any member, once, and return after a restart of all servers")
+  @Test("Groups take writes at any member, once, and return after a restart with a new address")
   func life() async throws {
     try await HostGroup.with { hosts in
       #expect(try await hosts[1].createGroup("a", within: Self.limit))
@@ -27,9 +28,19 @@ struct HostTests {
       let backup = "\(hosts.directory)/backup"
       _ = try await hosts[2].group("a").backUp(to: backup)
       try await hosts[3].createGroup("copy", restoring: backup)
+      let address = "\(try ServerPlace(data: "").raft)"
+      let single = try await RaftServer(
+        Entries(), at: address, in: "\(hosts.directory)/single", peers: [address])
+      try await single.run {
+        try await single.write(7, within: Self.limit)
+        _ = try await single.backUp(to: backup)
+      }
+      try await hosts[1].createGroup("single", restoring: backup)
+      #expect(try await hosts.write(8, to: "single", at: 2) == 2)
       try await hosts[1].group("a").withLock("job") { _ = try await $0.write(4) }
       for id in 1...3 { try await hosts.stop(id) }
-      for id in 1...3 { try await hosts.start(id) }
+      let moved = Member(id: 3, address: "\(try ServerPlace(data: "").raft)")
+      for id in 1...3 { try await hosts.start(id, moving: moved) }
       #expect(try await hosts.read("a", at: 3) == [1, 2, 3, 4])
       #expect(try await hosts.read("copy", at: 1) == [1, 2, 3])
       #expect(try await hosts.write(9, to: "Ä/../b", at: 2, key: "k") == 1)
