@@ -39,7 +39,8 @@ enum FormationStep: Hashable, Sendable {
     {
       self = .abandoned(Set(members.map(\.member.id)).sorted())
     } else if !members.isEmpty || own.cluster != nil {
-      self = Self.joining(own, members)
+      self = Self.joining(
+        own, members, empty: (greetings + [own]).filter { $0.cluster == nil }.map(\.member.id))
     } else if greetings.count < responses.count {
       let reasons = responses.compactMap { address, result -> String? in
         guard case .failure(let error) = result else { return nil }
@@ -51,10 +52,18 @@ enum FormationStep: Hashable, Sendable {
     }
   }
 
-  private static func joining(_ own: Greeting, _ members: [Greeting]) -> FormationStep {
+  private static func joining(_ own: Greeting, _ members: [Greeting], empty: [NodeID])
+    -> FormationStep
+  {
     let led = members.filter { $0.leader != nil && own.cluster ?? $0.cluster == $0.cluster }
     guard let first = led.first, let leader = first.leader else {
       if let lost = members.lazy.compactMap(\.lostMajority).first { return .wait(.majority(lost)) }
+      // A removed server does not look for that itself.
+      for other in members
+      where other.hasHistory && !other.isJoining && !other.voters.contains(other.member.id) {
+        let lost = other.voters.filter(empty.contains)
+        if !lost.isEmpty, lost.count * 2 >= other.voters.count { return .wait(.majority(lost)) }
+      }
       if let other = members.first(where: { $0.leader != nil }) {
         return .conflict("this server and \(other.member) belong to different clusters")
       }

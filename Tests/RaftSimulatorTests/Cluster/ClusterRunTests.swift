@@ -23,6 +23,8 @@ struct ClusterRunTests {
       // In seed 14 the only log of the first bootstrap is lost.
       for seed: UInt64 in [1, 4, 14] { met.add(Self.run(seed, .wipes, steps: 10_000).coverage) }
       met.add(Self.run(9, .chaos, steps: 20_000).coverage)
+      // Only a removed server keeps its disk.
+      met.add(Self.run(405, .chaos, steps: 100_000).coverage)
       #expect(met.bootstraps >= 4 && met.wipes > 3 && met.majoritiesLost > 0)
       #expect(met.writesAcknowledged > 100 && met.requestsDoubled > 50 && met.tokensRefused > 0)
     }
