@@ -23,6 +23,11 @@ struct SharedStoreTests {
     return life
   }
 
+  private static func storeSnapshot(in log: GroupLog) async throws {
+    let meta = SnapshotMeta(lastLogID: LogID(term: 1, node: 1, index: 3), membership: .none)
+    _ = try await log.snapshots.begin(meta).commit()
+  }
+
   private static func size(of disk: SimulatedFileSystem) throws -> Int {
     try disk.names(in: Self.logs).reduce(0) {
       $0 + (try disk.status(of: "\(Self.logs)/\($1)")?.size ?? 0)
@@ -142,9 +147,7 @@ struct SharedStoreTests {
     let disk = SimulatedFileSystem(journal: .nothing)
     let life = try await Self.start(on: disk)
     let former = try life.log(1)
-    let writer = try await former.snapshots.begin(
-      SnapshotMeta(lastLogID: LogID(term: 1, node: 1, index: 3), membership: .none))
-    _ = try await writer.commit()
+    try await Self.storeSnapshot(in: former)
     try await life.remove(1)
     try await life.create(1, incarnation: 2)
     former.purge(through: LogID(term: 9, node: 1, index: 99))
@@ -169,6 +172,7 @@ struct SharedStoreTests {
   func fixture() async throws {
     if let directory = getenv("RAFT_WRITE_FIXTURE").map({ String(cString: $0) }) {
       let life = try await Self.start(on: SystemFileSystem(), directory: "\(directory)/shared-1")
+      try await Self.storeSnapshot(in: life.log(1))
       try await life.churn(30, in: 2)
       try await life.remove(2)
       return await life.store.close()
@@ -178,6 +182,7 @@ struct SharedStoreTests {
     (model.snapshot, model.committed) = (nil, nil)
     #expect(life.models == [1: model])
     #expect(try life.log(1).identity?.name == "g1")
+    #expect(try await life.log(1).snapshots.latest()?.meta.lastLogID == FixtureTests.model.snapshot)
     await life.store.close()
   }
 }
