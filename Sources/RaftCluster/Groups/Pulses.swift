@@ -51,7 +51,7 @@ package final class Pulses: Sendable {
   private static let (pulseCall, auditCall) = ("pulse", "audit")
   private static let claimsMax = 2000
   /// How often an audit is repeated without a reason; an offer of silence can arrive after one.
-  private static let auditInterval = Duration.seconds(30)
+  private static let auditInterval = Duration.seconds(60)
 
   private let host: NodeHost
   private let caller: any ServiceCaller

@@ -86,7 +86,7 @@ extension RaftHost {
       }
       var known = self.nodes.present
       while !Task.isCancelled {
-        await self.clock.sleep(for: self.pulses.interval)
+        await self.clock.sleep(for: self.pulses.interval * 2)
         self.pulses.publish()
         guard !self.health.state.withLock({ $0.isStopping }) else { continue }
         let present = self.nodes.present

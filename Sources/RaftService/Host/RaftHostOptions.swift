@@ -29,8 +29,9 @@ public struct RaftHostOptions: Sendable {
   ///
   /// A start reads the whole log.
   public var logBytesMax = 64 << 20
-  /// The segments, reserve and scrubbing of that log; by default segments have 8 MiB, and the reserve 16.
-  public var store = FileStoreConfiguration(segmentSize: 8 << 20, reserveSize: 16 << 20)
+  /// The segments, reserve and scrubbing of that log; by default 8 MiB, 16 MiB and 128 KiB a second.
+  public var store = FileStoreConfiguration(
+    segmentSize: 8 << 20, reserveSize: 16 << 20, scrubRate: 128 << 10)
   /// The file system of that log, for example one that fails in tests.
   public var fileSystem: any FileSystem = SystemFileSystem()
   /// Whether the server transfers leaderships to servers that have fewer; default `true`.

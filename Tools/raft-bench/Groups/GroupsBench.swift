@@ -102,7 +102,8 @@ struct GroupsBench: Sendable {
   private func idle(_ servers: [ServerProcess<Int>], _ count: Int, since empty: [Usage])
     async throws -> Figures
   {
-    try await ContinuousClock().sleep(for: .seconds(5))
+    // Leaderships are still being spread at first.
+    try await ContinuousClock().sleep(for: .seconds(10))
     let before = try servers.map(Usage.init)
     try await ContinuousClock().sleep(for: .seconds(self.options.seconds))
     let after = try servers.map(Usage.init)
