@@ -17,16 +17,5 @@ enum BenchDirectory {
   }
 
   /// Removes it.
-  static func remove(_ path: String) throws(FileError) {
-    let system = SystemFileSystem()
-    for name in try system.names(in: path) {
-      let inner = FilePath.joining(path, name)
-      if try system.status(of: inner)?.kind == .directory {
-        try self.remove(inner)
-      } else {
-        try system.remove(inner)
-      }
-    }
-    rmdir(path)
-  }
+  static func remove(_ path: String) throws(FileError) { try SystemFileSystem().removeAll(path) }
 }
