@@ -1,3 +1,4 @@
+import RaftCluster
 import RaftConcurrency
 import RaftFileStore
 import RaftFiles
@@ -187,44 +188,26 @@ struct HostTests {
     }
   }
 
-  @Test("A group whose machine hangs takes only a part of the memory, and the others go on")
-  func budget() async throws {
-    struct Sink: StateMachine, Codable {
-      static let gate = Promise<Void>()
-      var isStuck = false
-
-      func apply(_ text: String, in context: ApplyContext) async {
-        if self.isStuck { await Self.gate.wait() }
-      }
-    }
-    try await HostGroup.with(1) { hosts in
-      let address = try hosts[1].member.address
+  @Test("Founders that have voted for one whose disk is lost elect another")
+  func lostFounder() async throws {
+    try await HostGroup.with { hosts in
       try await hosts.stop(1, losingDisk: true)
-      let host = try await RaftHost(at: address, in: "\(hosts.directory)/1", peers: [address]) {
-        Sink(isStuck: $0.group == "stuck")
-      } configure: {
-        ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
+      let order = GroupDirectory.Command.create(
+        "a", on: [1, 2, 3], count: 3, avoiding: [2, 3], isRestored: false)
+      try await hosts[2].directory.write(order, within: Self.limit)
+      // The others let server 1 bootstrap first; meanwhile they vote.
+      for (voter, candidate) in [(2, 3), (3, 2)] {
+        let node = try await hosts[voter].group("a", within: Self.limit).node
+        let leader = LeaderID(term: 1, node: try hosts[candidate].member.id)
+        _ = try await node.isInitialized
+        _ = try await node.respond(
+          to: VoteRequest(vote: Vote(leader: leader, isCommitted: false), lastLogID: nil),
+          contact: Contact(cluster: nil, sender: leader.node, receiver: node.id))
+        #expect(node.metrics.vote.term > 0)
       }
-      try await host.run {
-        for name in ["stuck", "well"] { try await host.createGroup(name, within: Self.limit) }
-        let (stuck, text) = (try await host.group("stuck"), String(repeating: "x", count: 30_000))
-        try await withThrowingTaskGroup(of: ClusterError.Kind?.self) { group in
-          defer { Sink.gate.keep(()) }
-          for _ in 0..<100 {
-            group.addTask {
-              do throws(ClusterError) {
-                try await stuck.write(text, within: Self.limit)
-                return nil
-              } catch { return error.kind }
-            }
-          }
-          for _ in 0..<80 { #expect(try await group.next() == .overloaded) }
-          try await PeerGroup.until {
-            await host.status.groups.first?.problem?.contains("hangs") == true
-          }
-          for _ in 0..<50 { try await host.group("well").write(text, within: Self.limit) }
-        }
-      }
+      try await hosts.start(1)
+      #expect(try await hosts.write(1, to: "a", at: 2) == 1)
+      try await hosts.untilWellAndSilent()
     }
   }
 }

@@ -5,8 +5,9 @@ extension Engine {
   ) {
     // A founder that lost power between its first two writes has a vote of term 0 and no entry. No
     // other node has heard of either.
-    guard self.log.last == nil,
-      self.vote == .initial || self.vote.leader == LeaderID(term: 0, node: self.id),
+    let founder = LeaderID(term: 0, node: self.id)
+    let isNew = self.vote == .initial || self.vote.leader == founder
+    guard self.log.last == nil, isNew || self.mayBootstrapAfterVoting,
       self.cluster == nil || wanted.terms.cluster == nil || wanted.terms.cluster == self.cluster
     else {
       self.respond(
@@ -35,18 +36,20 @@ extension Engine {
     if self.configuration.allowsSilence { terms.allowEnvelopes() }
     terms.largestPromise = terms.largestPromise ?? self.configuration.promise
     if self.cluster == nil { self.adopt(cluster) }
-    self.vote = Vote(leader: LeaderID(term: 0, node: self.id), isCommitted: true)
-    _ = self.saveVote()
+    if isNew {
+      self.vote = Vote(leader: founder, isCommitted: true)
+      _ = self.saveVote()
+    }
     self.lastTimestamp = max(self.lastTimestamp, timestamp)
     let run = EntryRun(
-      leader: self.vote.leader, first: 0, count: 1, byteCount: 0, kind: .membership,
+      leader: founder, first: 0, count: 1, byteCount: 0, kind: .membership,
       timestamp: self.lastTimestamp, membership: wanted.with(terms))
     self.log.append(run.leader, from: run.first, through: run.last)
     self.membership.append(
       LoggedMembership(logID: run.lastLogID, membership: wanted.with(terms)))
     self.instructions.append(.appendProposed(run, self.submit()))
     self.respondWhenFlushed(ticket, .bootstrapped)
-    self.campaign(transferredFrom: nil)
+    if isNew { self.campaign(transferredFrom: nil) } else { self.resetElectionTimer() }
   }
 
   /// Binds this node to the cluster, when it founds it or follows its first leader.

@@ -51,6 +51,15 @@ extension Engine {
     if self.isLeader { self.isHeartbeatWanted = true }
   }
 
+  /// Ends the silence of a node that gets an append or a heartbeat from its leader.
+  ///
+  /// A message may have been overtaken by the offer. A voter then asks for pre-votes, which leads to a new
+  /// offer; a learner has no timeout, so it stays silent unless the message is news.
+  mutating func endSilence(for header: AppendHeader, _ runs: [EntryRun]) {
+    let isNews = header.promise == 0 || runs.contains { !self.log.contains($0.lastLogID) }
+    if isNews || self.effective?.isVoter(self.id) != false { self.endSilence() }
+  }
+
   mutating func endSilence() {
     (self.silence.isSilent, self.silence.offers) = (false, nil)
     let contactEnd = self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
@@ -154,6 +163,17 @@ extension Engine {
 
   private var isQuorumPresent: Bool {
     self.effective?.isQuorum { self.isPresent($0) } ?? false
+  }
+
+  /// Whether this founder may write entry 0 although it has voted, since its candidate may be gone for good.
+  ///
+  /// The founders of a group name the same members, with their incarnations. An entry of term 0 is older
+  /// than any that was committed, so a leader replaces it as it does that of any other founder.
+  var mayBootstrapAfterVoting: Bool {
+    guard self.configuration.allowsSilence, case .following(let following) = self.role else {
+      return false
+    }
+    return following.installing == nil && !self.expectsLeader(besides: nil)
   }
 
   /// Whether a campaign has a chance, as far as the host knows.

@@ -136,8 +136,9 @@ extension HostStatus.Group {
     (self.applied, self.isSilent) = (
       metrics?.applied?.index, replica?.server?.node.hosting?.isSilent == true
     )
+    let isFounder = group.founders.contains { $0.incarnation == replica?.log.identity?.incarnation }
     let isMember = metrics.map {
-      $0.effectiveMembership.membership?.isMember($0.id) == true && $0.removedAt == nil
+      $0.removedAt == nil && ($0.effectiveMembership.membership?.isMember($0.id) ?? isFounder)
     }
     if group.leaving.isEmpty,
       group.lost.count(where: self.servers.contains) * 2 >= self.servers.count

@@ -242,17 +242,24 @@ extension RaftHost {
     let delay = node.configuration.electionTimeoutMax.nanoseconds * Int64(place)
     self.nodes.run(after: delay) {
       guard node.metrics.lastLogID == nil else { return }
-      Task {
-        guard (try? await node.bootstrapOnce(with: members, cluster: cluster)) == true else {
-          return
-        }
-        // The first requests may arrive before the other replicas exist.
-        for pause in [30, 100, 300] {
-          await self.clock.sleep(for: .milliseconds(pause))
-          guard node.metrics.leader == nil else { return }
-          node.triggers.startElection()
-        }
-      }
+      Task { await self.bootstrap(node, with: members, cluster: cluster) }
+    }
+  }
+
+  /// Returns when the founder has an entry, its own or that of a leader, or has stopped.
+  private func bootstrap(_ node: RaftNode<Machine>, with members: [Member], cluster: ClusterID)
+    async
+  {
+    // It is rejected while it expects a leader, which may be lost before it has sent an entry.
+    while (try? await node.bootstrapOnce(with: members, cluster: cluster)) != true {
+      await self.clock.sleep(for: node.configuration.electionTimeoutMax)
+      guard node.metrics.lastLogID == nil, node.metrics.failure == nil else { return }
+    }
+    // The first requests may arrive before the other replicas exist.
+    for pause in [30, 100, 300] {
+      await self.clock.sleep(for: .milliseconds(pause))
+      guard node.metrics.leader == nil else { return }
+      node.triggers.startElection()
     }
   }
 

@@ -52,6 +52,31 @@ struct BootstrapTests {
       ])
   }
 
+  @Test("On a host, a founder whose leader is lost writes entry 0, and keeps its vote")
+  func afterVoting() {
+    var configuration = EngineConfiguration()
+    (configuration.allowsSilence, configuration.leaderPatience) = (true, 150 * milliseconds)
+    var node = Fixture.fresh(configuration: configuration)
+    let leader = LeaderID.led(1, by: 2)
+    _ = node.step(.presenceChanged([1, 2, 3]))
+    _ = node.append([], after: nil, under: leader, promise: 100 * milliseconds)
+    _ = node.flush()
+    #expect(
+      self.found(&node, Self.membership).responses == [
+        .bootstrapRefused(.notAllowed(last: nil, vote: leader.chosen))
+      ])
+    node.time += 150
+    _ = self.found(&node, Self.membership)
+    #expect(node.flush().responses == [.bootstrapped])
+    #expect(node.engine.vote == leader.chosen && node.engine.log.last == Self.first.at(0))
+    #expect(node.engine.deadline < .distantFuture)
+    // A leader that was only slow replaces the entry.
+    let own = LeaderID.led(0, by: 2)
+    let run = own.run(0...0, kind: .membership, membership: Self.founded)
+    _ = node.append([run], after: nil, under: leader)
+    #expect(node.engine.log.last == own.at(0))
+  }
+
   @Test("A node founds no cluster in which it has no vote")
   func refusesWithoutVote() {
     var node = Fixture.fresh(4)

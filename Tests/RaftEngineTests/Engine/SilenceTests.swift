@@ -1,0 +1,24 @@
+import RaftEngine
+import Testing
+
+/// The traps of `raft-sim --hosted` test the rest.
+@Suite("Silence on a host")
+struct SilenceTests {
+  @Test("A late heartbeat wakes a voter, but no learner, which could not ask for a new offer")
+  func lateHeartbeat() {
+    var configuration = EngineConfiguration()
+    configuration.allowsSilence = true
+    let (leader, last) = (LeaderID.led(1, by: 2), LeaderID.led(0, by: 1).at(0))
+    for id in [3, 4] as [NodeID] {
+      var node = Fixture.follower(
+        id, of: .voters(1, 2, 3, learners: [4]), vote: leader.chosen, configuration: configuration)
+      _ = node.step(.presenceChanged([1, 2, 3, 4]))
+      _ = node.append([], after: last, under: leader, promise: 1)
+      #expect(node.engine.isSilent)
+      _ = node.append([], after: nil, under: leader, promise: 100 * milliseconds)
+      #expect(node.engine.isSilent == (id == 4))
+      _ = node.append([leader.run(1...1)], after: last, under: leader, promise: 100 * milliseconds)
+      #expect(!node.engine.isSilent)
+    }
+  }
+}
