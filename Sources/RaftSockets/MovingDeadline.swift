@@ -28,6 +28,11 @@ package final class MovingDeadline {
     self.schedule(deadline)
   }
 
+  /// Whether the deadline is set, and at most so far away.
+  package func isWithin(_ limit: Duration) -> Bool {
+    self.deadline.map { $0 <= self.loop.core.now.advanced(by: limit) } ?? false
+  }
+
   /// Cancels the timer; call it when the deadline is not needed any more.
   package func end() {
     self.deadline = nil

@@ -272,12 +272,14 @@ final class FrameService: UpgradedConnection {
   }
 
   func closed(because reason: CloseReason) {
+    // A peer closes the lanes that it has not used for long, which is no sign that it has ended.
+    let wasIdle = self.silence?.isWithin(self.port.idleTimeout * 2 / 3) == true
     self.silence?.end()
     guard !self.isOver else { return }
     self.isOver = true
     if let network {
       network.connectionEnded(with: self.greeting.sender)
-    } else {
+    } else if !wasIdle {
       self.port.door.connectionEnded(self.greeting.sender)
     }
     switch reason {

@@ -176,6 +176,25 @@ struct PortTests {
     }
   }
 
+  @Test("The end of a connection that was idle for long is no sign that the peer has ended")
+  func idleEnd() async throws {
+    let change: @Sendable (inout TCPTransport.Configuration) -> Void = {
+      $0.idleTimeout = .milliseconds(1500)
+    }
+    try await Self.besideCluster(over: change) { server, loop in
+      let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
+      // The idle time is the input; a longer one changes nothing.
+      try await ContinuousClock().sleep(for: .milliseconds(900))
+      await peer.connection.close()
+      // The port notices the end before it accepts another connection.
+      let next = try await RawPeer(speakingFramesTo: server.port, on: loop)
+      _ = await server.node.hasLeaderContact
+      let records = try FlightRecording(server.node.flightRecording()).entries.map(\.record)
+      #expect(!records.contains { $0.told.kind == .connectionEnded })
+      await next.connection.close()
+    }
+  }
+
   @Test("Connections beyond the limit wait for others to end")
   func tooMany() async throws {
     try await withLoop { loop in
