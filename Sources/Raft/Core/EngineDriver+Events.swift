@@ -64,9 +64,6 @@ extension EngineDriver {
       self.step(.snapshotBuildFailed)
     case .marked(let size, let stateSize):
       self.engine.noteMark(size: size, stateSize: stateSize)
-    case .alarm(let moment):
-      if moment == self.alarm { self.alarm = .distantFuture }
-      self.step(.elapsed)
     case .watched:
       break
     }

@@ -31,8 +31,6 @@ enum Event: Sendable {
   case digested(StateDigest)
   /// A new observer needs a turn in which the present state is published.
   case watched
-  /// The host's timer for this moment has ended.
-  case alarm(Instant)
 }
 
 /// Called with the answer to an append.
@@ -60,7 +58,7 @@ extension Event {
     case .append(_, let reply): reply(.failure(.stopped(failure)))
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .worked, .snapshotReceived, .receptionFailed, .stop, .watched, .appendAnswered,
-      .refused, .marked, .digested, .paused, .versionAssumed, .snapshotFailed, .alarm:
+      .refused, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }
   }

@@ -21,13 +21,8 @@ extension EngineDriver {
     let (isSilent, memory) = (self.engine.isSilent, hosting.host.memory)
     if isSilent || memory.free < memory.size / 2 { self.tail.shrink() }
     let held = max(self.pendingBytes(of: core), self.tail.bytes)
-    hosting.settle(isSilent: isSilent, holding: held)
+    hosting.settle(isSilent: isSilent, holding: held, until: deadline)
     if isSilent { self.shrink() }
-    guard deadline < .distantFuture, deadline < self.alarm || self.alarm <= self.now else { return }
-    self.alarm = deadline
-    hosting.host.run(after: max(0, self.now.nanoseconds(to: deadline))) { [weak hosting] in
-      hosting?.core?.post(.alarm(deadline))
-    }
   }
 
   /// Frees the buffers that turns reuse.

@@ -14,6 +14,9 @@ package final class HostedNode: Sendable {
     var isAwake = false
     /// The bytes that count in the host's budget.
     var held = 0
+    /// When the node needs its next turn, and when the earliest timer for it ends.
+    var deadline = Instant.distantFuture
+    var alarm = Instant.distantFuture
     var observer: Observer?
     var onStop: (@Sendable () -> Void)?
   }
@@ -83,10 +86,33 @@ package final class HostedNode: Sendable {
     observer?(vote, pause)
   }
 
-  /// Notes the end of a turn.
-  func settle(isSilent: Bool, holding byteCount: Int) {
-    self.state.withLock {
-      self.count(isLeader: $0.isLeader, isAwake: !isSilent, held: byteCount, &$0)
+  /// Notes the end of a turn, and sets a timer unless an earlier one is set.
+  func settle(isSilent: Bool, holding byteCount: Int, until deadline: Instant) {
+    let isEarlier = self.state.withLock { state in
+      self.count(isLeader: state.isLeader, isAwake: !isSilent, held: byteCount, &state)
+      state.deadline = deadline
+      return exchange(&state.alarm, with: min(state.alarm, deadline)) > deadline
+    }
+    if isEarlier { self.setTimer(for: deadline) }
+  }
+
+  private func setTimer(for moment: Instant) {
+    self.host.run(after: max(0, self.host.clock.now().nanoseconds(to: moment))) { [weak self] in
+      self?.timerEnded(at: moment)
+    }
+  }
+
+  /// Most deadlines have been postponed meanwhile, and then the node needs no turn.
+  private func timerEnded(at moment: Instant) {
+    let deadline = self.state.withLock { state -> Instant in
+      guard state.alarm == moment else { return .distantFuture }
+      state.alarm = state.deadline <= moment ? .distantFuture : state.deadline
+      return state.deadline
+    }
+    if deadline <= moment {
+      self.core?.post(.input(.elapsed))
+    } else if deadline < .distantFuture {
+      self.setTimer(for: deadline)
     }
   }
 
