@@ -336,7 +336,7 @@ let package = Package(
     tests(
       of: "RaftService",
       with: ["RaftCommandLine", "RaftConcurrency", "RaftMemoryStore", "RaftServing", "TestServers"]
-        + ecosystem + [
+        + ["TestNetwork"] + ecosystem + [
           .product("UnixSignals", of: "swift-service-lifecycle", with: "ServiceLifecycle"),
           .product("InMemoryLogging", of: "swift-log", with: "SwiftLog"),
           .product("MetricsTestKit", of: "swift-metrics", with: "SwiftMetrics"),
