@@ -22,6 +22,7 @@ extension FlightFacts: CustomStringConvertible {
     case .electionRequested, .campaignRequested, .heartbeatRequested, .barrierProposed,
       .snapshotRequested, .snapshotBuildFailed, .applyingPaused, .envelopesWanted, .woken, .elapsed:
       ""
+    case .commitAwaited: "by \(self.flag() ? "writers" : "readers") at n\(self.peer)"
     case .presenceChanged: "\(self.words[0]) servers"
     case .purgeRequested: "through \(self.words[0])"
     case .versionWanted, .supportLearned: "version \(self.words[0])\(self.flag() ? ", paused" : "")"

@@ -121,6 +121,10 @@ extension FlightFacts {
       self.init(.presenceChanged)
       self.words[0] = UInt64(servers.count)
     case .woken: self.init(.woken)
+    case .commitAwaited(let peer, let byWriters):
+      self.init(.commitAwaited)
+      self.set(peer: peer)
+      self.setFlag(byWriters)
     case .elapsed: self.init(.elapsed)
     }
   }

@@ -44,4 +44,5 @@ package enum FlightKind: UInt8, Hashable, Sendable, CaseIterable {
   case envelopesWanted = 41
   case presenceChanged = 42
   case woken = 43
+  case commitAwaited = 44
 }

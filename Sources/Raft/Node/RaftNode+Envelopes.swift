@@ -24,8 +24,10 @@ extension RaftNode {
     }.get()
   }
 
-  /// Lets followers know of the next commits at once, since their writers wait for them.
-  package func expectForwardedWrites() { self.core.post(.input(.envelopesWanted)) }
+  /// Lets a follower know of the next commits at once, since its writers wait for them.
+  package func expectWrites(forwardedBy peer: NodeID) {
+    self.core.post(.input(.commitAwaited(at: peer, byWriters: true)))
+  }
 
   /// Appends all envelopes or none, and waits until they are applied here.
   ///

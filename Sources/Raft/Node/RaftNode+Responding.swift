@@ -64,6 +64,10 @@ extension RaftNode {
   ) async throws(RequestError) -> ReadBarrierResponse {
     // The sender waits twice as long, so it learns that no quorum answered.
     let limit = self.configuration.electionTimeoutMin / 2
+    // Commit notices take long on a host.
+    if self.hosting != nil {
+      self.core.post(.input(.commitAwaited(at: contact.sender, byWriters: false)))
+    }
     return try await self.ask {
       BarrierQuestion(request: request, limit: limit, contact: contact, reply: $0)
     }

@@ -270,7 +270,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         request.body.count > 1 << 16
         ? await Task { Self.check(batch, metrics) }.value : Self.check(batch, metrics)
       if rejection == nil {
-        self.node.expectForwardedWrites()
+        self.node.expectWrites(forwardedBy: batch.sender)
         rejection = await self.append(batch, metrics)
       }
       reply.keep(rejection.map { .rejected($0) } ?? .accepted)

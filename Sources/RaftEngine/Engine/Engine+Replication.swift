@@ -155,27 +155,6 @@ extension Engine {
     }
   }
 
-  /// Announces a new commit to idle peers, at once or after a delay; the others learn it from their
-  /// next append.
-  ///
-  /// During the delay an append may come that carries the commit index anyway.
-  mutating func announceCommit(_ lead: inout Leadership) {
-    guard self.configuration.commitNoticeDelay > 0, self.now >= lead.promptNoticesEnd else {
-      self.tellCommit(&lead)
-      return
-    }
-    guard self.noticeDue == nil, lead.isMissed(self.committed?.index) else { return }
-    self.noticeDue = self.now.advanced(byNanoseconds: self.configuration.commitNoticeDelay)
-  }
-
-  /// Sends a heartbeat to each peer that has all entries and does not know the commit index.
-  mutating func tellCommit(_ lead: inout Leadership) {
-    self.noticeDue = nil
-    for place in lead.progress.indices where lead.progress[place].misses(self.committed?.index) {
-      self.sendHeartbeat(to: place, &lead)
-    }
-  }
-
   /// Sends heartbeats at the end of a step, if they are due or requested.
   @inline(__always)
   mutating func settleHeartbeats() {

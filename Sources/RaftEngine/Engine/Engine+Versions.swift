@@ -49,10 +49,8 @@ extension Engine {
     }
   }
 
-  /// Hurries the next commit notices, and appends the membership that allows envelopes if it can.
+  /// Appends the membership that allows envelopes if it can.
   mutating func envelopesWanted() {
-    let end = self.now.advanced(byNanoseconds: self.configuration.heartbeatInterval)
-    self.withLead { $1.promptNoticesEnd = end }
     guard let current = self.effective, !current.terms.hasEnvelopes,
       self.membersWithoutEnvelopes.isEmpty, self.lead.map(self.canMaintain) == true
     else { return }

@@ -246,6 +246,7 @@ package struct Engine: Hashable, Sendable {
       self.shortageChanged(isShort)
     case .versionWanted(let version): self.versionWanted(version)
     case .envelopesWanted: self.envelopesWanted()
+    case .commitAwaited(let peer, let byWriters): self.commitAwaited(at: peer, byWriters: byWriters)
     case .supportLearned(let support, let peer): self.supportLearned(support, of: peer)
     case .applyingPaused: self.applyingPaused()
     case .presenceChanged(let servers): self.presenceChanged(to: servers)

@@ -99,6 +99,8 @@ package enum Input: Hashable, Sendable {
   case versionWanted(Int)
   /// Writers wait for envelopes, perhaps at other servers.
   case envelopesWanted
+  /// Readers at this peer wait for the last commit, or writers for that of the next entries.
+  case commitAwaited(at: NodeID, byWriters: Bool)
 
   // From peers.
 

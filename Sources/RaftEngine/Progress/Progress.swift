@@ -84,6 +84,8 @@ package struct Progress: Hashable, Sendable {
   /// with it.
   private(set) var committedSent: LogIndex?
   private var committedSentWith: UInt64 = 0
+  /// Callers at the peer wait until it knows that the entries before this index are committed.
+  var awaitedEnd: LogIndex = 0
   /// What a removed peer is still to be told; `nil` while it is a member.
   var farewell: Farewell?
 

@@ -61,8 +61,8 @@ package struct Leadership: Hashable, Sendable {
   /// Whether a member has stated its incarnation since incarnations were last added to the
   /// membership.
   var isBindingDue = true
-  /// Until when commits are announced without a delay, since writers wait at other servers.
-  var promptNoticesEnd = Instant(nanoseconds: .min)
+  /// Whether callers may wait for a commit at some peer.
+  var isCommitAwaited = false
 
   /// Whether a membership change is under way or waits.
   package var isChanging: Bool {

@@ -52,16 +52,30 @@ struct ReplicationTests {
     return Fixture.leader(configuration: configuration)
   }
 
-  @Test("News of a commit leaves at once while followers forward writes")
+  private static func notified(by instructions: [Instruction]) -> [NodeID] {
+    instructions.compactMap { if case .sendHeartbeat(let peer, _, _) = $0 { peer } else { nil } }
+  }
+
+  @Test("News of a commit leaves at once for the follower that forwarded the write, and only then")
   func promptCommitNotices() {
     var leader = Self.patientLeader()
-    _ = leader.step(.envelopesWanted)
+    _ = leader.step(.commitAwaited(at: 2, byWriters: true))
+    for expected in [[2], []] as [[NodeID]] {
+      _ = leader.propose()
+      _ = leader.flush()
+      #expect(Self.notified(by: leader.acknowledge(3) + leader.acknowledge(2)) == expected)
+    }
+  }
+
+  @Test("News of a commit leaves at once for a follower whose readers wait for it")
+  func commitNoticeForReaders() {
+    var leader = Self.patientLeader()
     _ = leader.propose()
     _ = leader.flush()
-    let notices = leader.acknowledge(2).count {
-      if case .sendHeartbeat = $0 { true } else { false }
-    }
-    #expect(notices == 1)
+    _ = leader.acknowledge(2)
+    #expect(Self.notified(by: leader.step(.commitAwaited(at: 2, byWriters: false))) == [2])
+    #expect(leader.step(.commitAwaited(at: 3, byWriters: false)) == [])
+    #expect(Self.notified(by: leader.acknowledge(3)) == [3])
   }
 
   @Test("News of a commit waits for the next append, and leaves alone when none comes (S35)")

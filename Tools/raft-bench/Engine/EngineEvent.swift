@@ -38,9 +38,10 @@ enum EngineEvent {
     case .snapshotReceptionFailed: "snapshot not received"
     case .snapshotInstalled: "snapshot installed"
     case .shortageChanged: "shortage of space, or its end"
-    case .versionWanted, .envelopesWanted, .supportLearned, .applyingPaused, .presenceChanged,
-      .woken:
+    case .versionWanted, .envelopesWanted, .supportLearned, .applyingPaused:
       "version of the machine"
+    case .presenceChanged, .woken: "report of the host"
+    case .commitAwaited: "callers at a peer"
     case .elapsed: Self.tick(commands)
     }
   }

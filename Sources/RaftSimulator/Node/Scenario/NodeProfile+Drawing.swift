@@ -35,6 +35,9 @@ extension NodeProfile {
       self.mixesVersions = scenario.seed % 3 == 1
       if scenario.seed % 4 == 1 { self.wrongClock = NodeID(UInt64(dice.number(in: 1...3))) }
     }
+    if scenario.kind == .hosted, scenario.seed % 4 == 3 {
+      self.configuration.commitNoticeDelay = self.configuration.heartbeatInterval
+    }
     if scenario.kind == .cluster {
       self.configuration.snapshotAfter = dice.pick([3, 10, 30])
       self.configuration.entriesKept = dice.pick([0, 5])
