@@ -56,7 +56,7 @@ extension Engine {
   /// A message may have been overtaken by the offer. A voter then asks for pre-votes, which leads to a new
   /// offer; a learner has no timeout, so it stays silent unless the message is news.
   mutating func endSilence(for header: AppendHeader, _ runs: [EntryRun]) {
-    let isNews = header.promise == 0 || runs.contains { !self.log.contains($0.lastLogID) }
+    let isNews = header.promise == 0 || runs.contains { $0.last >= self.log.last.nextIndex }
     if isNews || self.effective?.isVoter(self.id) != false { self.endSilence() }
   }
 

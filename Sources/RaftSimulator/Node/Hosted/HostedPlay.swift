@@ -19,6 +19,8 @@ final class HostedPlay: @unchecked Sendable {
   private let play: NodePlay
   /// The members that are meant to be unable to take part.
   private var excused: Set<NodeID> = []
+  /// The members when there last was a leader; a fault that was set up earlier may still stop one.
+  private var lastMembers: [NodeID] = []
 
   private var world: NodeWorld { self.play.world }
   private var cluster: NodeCluster { self.play.cluster }
@@ -206,6 +208,7 @@ final class HostedPlay: @unchecked Sendable {
       self.excused.contains($0.id) ? nil : $0.life?.node.metrics
     }
     let members = leader?.effectiveMembership.membership?.members.map(\.id)
+    self.lastMembers = members ?? self.lastMembers
     var isSettled = leader != nil && leader?.effectiveMembership == leader?.committedMembership
     for station in self.cluster.stations where !self.excused.contains(station.id) {
       guard members?.contains(station.id) != false else {
@@ -214,7 +217,9 @@ final class HostedPlay: @unchecked Sendable {
         continue
       }
       guard let node = station.life?.node else {
-        if members != nil || self.excused.isEmpty { self.cluster.start(station) }
+        if self.lastMembers.contains(station.id) || self.excused.isEmpty {
+          self.cluster.start(station)
+        }
         isSettled = false
         continue
       }
