@@ -57,7 +57,10 @@ struct HostTests {
       let number = try #require(former.node.hosting?.group)
       // cockroachdb/cockroach#2798
       try await hosts.stop(3)
+      let start = ContinuousClock.now
       #expect(try await hosts[1].removeGroup("a", within: Self.limit))
+      // The leases of a leader that has not heard of it have ended.
+      #expect(start.duration(to: .now) >= former.node.configuration.effectivePromise)
       await hosts.expect(.unavailable) { try await former.write(4) }
       for group in [number, 77] {
         let contact = Contact(
@@ -145,6 +148,48 @@ struct HostTests {
       try await hosts.until {
         $0.allSatisfy { $0.groups.first?.problem?.contains("lost its majority") == true }
       }
+    }
+  }
+
+  @Test("While a move waits for a server that is down, the group serves and is rebuilt")
+  func waitingMove() async throws {
+    try await HostGroup.with(5) { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 1)
+      try await hosts.stop(5)
+      try await hosts.until { $0.allSatisfy { !$0.present.contains(5) } }
+      await hosts.expect(.outcomeUnknown) {
+        try await hosts[1].moveGroup("a", to: [2, 4, 5], within: .seconds(1))
+      }
+      try await PeerGroup.until { (try? await hosts.read("a", at: 4)) == [1] }
+      #expect(try await hosts[4].servers(of: "a").map(\.id) == [1, 2, 3])
+      let former = try await hosts[2].group("a").node.identity?.incarnation
+      try await hosts.stop(2, losingDisk: true)
+      try await hosts.start(2)
+      let node = try await hosts[1].group("a").node
+      try await PeerGroup.until {
+        let membership = node.metrics.committedMembership.membership
+        return membership?.voters == [1, 2, 3] && membership?.incarnation(of: 2) != former
+      }
+      try await hosts.start(5)
+      try await hosts[1].moveGroup("a", to: [2, 4, 5], within: Self.limit)
+      #expect(try await hosts.write(2, to: "a", at: 5) == 2)
+    }
+  }
+
+  @Test("A replica that a move has not added yet redirects its clients")
+  func emptyReplica() async throws {
+    try await HostGroup.with(2) { hosts in
+      try await hosts[1].createGroup("a", on: [1], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 1)
+      try await hosts[1].group("a").shutdown()
+      await hosts.expect(.outcomeUnknown) {
+        try await hosts[1].moveGroup("a", to: [2], within: .seconds(1))
+      }
+      try await PeerGroup.until {
+        try hosts[2].replicas.withLock { $0.running["a"] }?.node.hosting?.isOutsider == true
+      }
+      await hosts.expect(.misdirected) { _ = try await hosts[2].group("a") }
     }
   }
 

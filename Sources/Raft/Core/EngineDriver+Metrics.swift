@@ -29,6 +29,7 @@ extension EngineDriver {
     if self.isHosted, !changed.isDisjoint(with: [.vote, .leader]) || self.engine.isPaused {
       core.hosting?.note(self.engine.vote, isLeader: self.engine.isLeader, pause: self.pause)
     }
+    if self.isHosted, changed.contains(.membership) { self.noteMembership() }
     if isNews, core.events.isWatched { self.tell([.storage(trouble)]) }
     guard self.isMeasuring || core.events.isWatched else { return }
     let metrics = core.board.latest

@@ -130,7 +130,10 @@ struct EngineDriver {
   /// The first turn: it has no events, but time may have passed.
   mutating func begin() {
     if let pause = self.pause { self.note(pause) }
-    if self.isHosted { self.notePresence() }
+    if self.isHosted {
+      self.notePresence()
+      self.noteMembership()
+    }
     self.step(.elapsed)
     self.execute()
     self.settle()

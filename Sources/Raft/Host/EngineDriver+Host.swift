@@ -14,6 +14,10 @@ extension EngineDriver {
     self.execute()
   }
 
+  mutating func noteMembership() {
+    self.core.hosting?.note(isOutsider: self.engine.effective?.isMember(self.core.id) != true)
+  }
+
   /// Accounts for the node's memory, and sets a timer if something is due; there is no ticker.
   mutating func settleWithHost(until deadline: Instant) {
     let core = self.core

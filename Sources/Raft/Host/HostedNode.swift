@@ -12,6 +12,7 @@ package final class HostedNode: Sendable {
     var door: NodeDoor?
     var isLeader = false
     var isAwake = false
+    var isOutsider = false
     /// The bytes that count in the host's budget.
     var held = 0
     /// When the node needs its next turn, and when the earliest timer for it ends.
@@ -44,6 +45,9 @@ package final class HostedNode: Sendable {
   package var isLeader: Bool { self.state.withLock { $0.isLeader } }
 
   package var isSilent: Bool { self.state.withLock { !$0.isAwake } }
+
+  /// Whether the node knows that it is no member of its group: not yet, or no longer.
+  package var isOutsider: Bool { self.state.withLock { $0.isOutsider } }
 
   /// Sets the observer; call it before the node starts.
   package func observe(_ observer: @escaping Observer) {
@@ -85,6 +89,8 @@ package final class HostedNode: Sendable {
     }
     observer?(vote, pause)
   }
+
+  func note(isOutsider: Bool) { self.state.withLock { $0.isOutsider = isOutsider } }
 
   /// Notes the end of a turn, and sets a timer unless an earlier one is set.
   func settle(isSilent: Bool, holding byteCount: Int, until deadline: Instant) {

@@ -30,6 +30,8 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     package var harmlessCount: Int?
     /// The servers whose replicas were lost since the group was last settled.
     package var lost: [NodeID] = []
+    /// The servers that moves have given a replica since then; those may still be empty.
+    package var arriving: [NodeID] = []
   }
 
   package enum Command: Hashable, Sendable, Codable {
@@ -156,7 +158,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     case .settle(let name, let revision):
       guard var group = self.groups[name], group.revision == revision, self.unsettled[name] != nil
       else { return false }
-      (group.leaving, group.lost) = ([], [])
+      (group.leaving, group.lost, group.arriving) = ([], [], [])
       self.put(group, named: name, isSettled: true)
     case .leave(let name, let seat):
       guard let group = self.groups[name], group.harmlessCount != nil, group.leaving.contains(seat)
@@ -254,6 +256,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
   private mutating func move(_ group: Group, named name: String, to servers: [NodeID]) {
     var group = group
     let known = group.seats + group.leaving
+    group.arriving += servers.filter { id in !known.contains { $0.server == id } }
     group.seats = servers.map { id in known.first { $0.server == id } ?? self.newSeat(on: id) }
     group.leaving = known.filter { !servers.contains($0.server) }
     self.put(group, named: name, isSettled: false)

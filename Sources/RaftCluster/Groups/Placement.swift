@@ -11,11 +11,17 @@ package enum MoveStep: Hashable {
   case wait
   case done
 
-  /// How many entries a learner may lack when it gets its vote.
-  private static let lagMax = 100
+  /// Whether a peer has nearly all entries, so that it can vote.
+  package static func isCurrent(_ peer: Metrics.Replication, in metrics: Metrics) -> Bool {
+    peer.trouble == nil && peer.replacedBy == nil && !peer.isPaused && peer.matched != nil
+      && peer.matched.nextIndex + 100 >= metrics.lastLogID.nextIndex
+  }
 
   /// Chooses the step by the leader's metrics; the members have the seats' incarnations.
-  package init(towards wanted: [Member], _ metrics: Metrics) {
+  ///
+  /// - Parameter lost: The servers whose replicas were lost. Their successors vote as soon as they
+  ///   can, since the rest of a move may wait for an absent server.
+  package init(towards wanted: [Member], _ metrics: Metrics, present: [NodeID], lost: [NodeID]) {
     guard metrics.state == .leader, metrics.committedMembership == metrics.effectiveMembership,
       let membership = metrics.effectiveMembership.membership, !membership.isJoint
     else {
@@ -28,19 +34,22 @@ package enum MoveStep: Hashable {
     let missing = wanted.filter { !membership.isMember($0.id) }
     if !replaced.isEmpty || !surplus.isEmpty {
       self = .change(.batch([.removeVoters(replaced), .removeMembers(replaced + surplus)]))
-    } else if !missing.isEmpty {
-      self = .addLearners(missing)
+    } else if case let reachable = missing.filter({ present.contains($0.id) }), !reachable.isEmpty {
+      self = .addLearners(reachable)
     } else if membership.voters == ids {
       self = .done
     } else {
-      let current = metrics.replication.filter { peer in
-        peer.trouble == nil && peer.replacedBy == nil && !peer.isPaused && peer.matched != nil
-          && peer.matched.nextIndex + Self.lagMax >= metrics.lastLogID.nextIndex
-      }
+      let current = metrics.replication.filter { Self.isCurrent($0, in: metrics) }
       let ready = ids.filter { id in id == metrics.id || current.contains { $0.id == id } }
+      let rebuilt = membership.learners.filter { lost.contains($0) && ready.contains($0) }
       // Without a working majority of the new voters, the joint membership would stop the group.
-      let isReady = membership.learners.allSatisfy(ready.contains) && ready.count > ids.count / 2
-      self = isReady ? .replaceVoters(ids) : .wait
+      if missing.isEmpty, membership.learners.allSatisfy(ready.contains),
+        ready.count > ids.count / 2
+      {
+        self = .replaceVoters(ids)
+      } else {
+        self = rebuilt.isEmpty ? .wait : .replaceVoters(membership.voters + rebuilt)
+      }
     }
   }
 }

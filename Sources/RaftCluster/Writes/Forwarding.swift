@@ -65,7 +65,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package func beginShutdown() { self.outbox.reject("this server is shutting down") }
 
   /// Fails all present and future writes.
-  package func close() { self.close("this server has stopped") }
+  package func close() {
+    let hosted = "this replica has stopped, for example because its group was moved or removed"
+    self.close(self.node.hosting == nil ? "this server has stopped" : hosted)
+  }
 
   private func close(_ reason: String) {
     self.outbox.close(reason)

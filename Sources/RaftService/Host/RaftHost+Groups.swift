@@ -88,7 +88,8 @@ extension RaftHost {
     return self.servers.map(\.id).filter { !present.contains($0) }
   }
 
-  /// Removes a group with all its data; when the method returns, the group commits no more writes.
+  /// Removes a group with all its data; when the method returns, after a second or so, the group commits
+  /// no more writes and serves no linearizable reads.
   ///
   /// Servers that are down delete their replicas when they return. The call waits for a majority of the
   /// replicas, and during a move for all; drain and remove a server that is gone for good.

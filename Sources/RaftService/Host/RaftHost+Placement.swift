@@ -42,17 +42,18 @@ extension RaftHost {
       directory.unsettled.compactMap { name, _ in directory.groups[name].map { (name, $0) } }
     }
     let present = self.nodes.present
-    // A learner on a server that is down must not hold up the other moves.
+    // A learner that is down, or waits for one that is, must not hold up the other moves.
     var moves = states.values.count { _, metrics in
       metrics.replication.contains { peer in
-        present.contains(peer.id) && peer.trouble == nil
+        present.contains(peer.id) && peer.trouble == nil && !MoveStep.isCurrent(peer, in: metrics)
           && metrics.effectiveMembership.membership?.isVoter(peer.id) == false
       }
     }
     for (name, group) in groups ?? [] {
       guard let (node, metrics) = states[group.number] else { continue }
       var change: MembershipChange?
-      switch MoveStep(towards: self.members(of: group.seats), metrics) {
+      let wanted = self.members(of: group.seats)
+      switch MoveStep(towards: wanted, metrics, present: present, lost: group.lost) {
       case .wait: continue
       case .done: change = nil
       case .change(let next): change = next
@@ -60,9 +61,7 @@ extension RaftHost {
         guard ids.count(where: present.contains) > ids.count / 2 else { continue }
         change = .replaceVoters(ids)
       case .addLearners(let members):
-        guard moves < Self.movesMax, members.allSatisfy({ present.contains($0.id) }) else {
-          continue
-        }
+        guard moves < Self.movesMax else { continue }
         moves += 1
         change = .addLearners(members)
       }

@@ -211,6 +211,8 @@ extension RaftHost {
     guard isWanted else {
       guard self.replicas.withLock({ $0.all[order.number] == nil }) else { return }
       Task {
+        // A leader's lease may rest on this replica's promise, and must end before the name is free.
+        await self.clock.sleep(for: self.options.configuration.effectivePromise)
         while (try? await self.directory.write(.leave(name, seat))) == nil,
           self.directory.lifecycle.stopping.current == nil
         {

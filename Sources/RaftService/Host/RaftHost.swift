@@ -136,16 +136,16 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   /// The host runs the replica. Ask again for each request: a replica stops when its group is moved away
   /// or removed.
   ///
-  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if its
-  ///   replicas are on other servers; ``servers(of:within:)`` names those.
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if only
+  ///   other servers can serve it; ``servers(of:within:)`` names those.
   public func group(_ name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {
-    if let server = self.replicas.withLock({ $0.running[name] }) { return server }
+    if let server = try await self.runningReplica(of: name) { return server }
     let deadline = self.clock.now() + limit
     var (group, change): (GroupDirectory.Group?, Promise<Void>?)
     while true {
-      if let server = self.replicas.withLock({ $0.running[name] }) { return server }
+      if let server = try await self.runningReplica(of: name) { return server }
       // Stored replicas need no directory.
       if change.map({ $0.current != nil }) ?? true, self.opened.current != nil {
         change = self.directoryChange.withLock { $0 }
@@ -153,8 +153,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       }
       if let group {
         guard group.seats.contains(where: { $0.server == self.member.id }) else {
-          let servers = group.seats.map { "\($0.server)" }.joined(separator: ", ")
-          throw ClusterError(.misdirected, "the group '\(name)' is on the servers \(servers)")
+          throw self.redirection(to: group, named: name)
         }
         if let failure = self.replicas.withLock({ $0.all[group.number]?.failure }) {
           throw ClusterError(.unavailable, "the replica of '\(name)' has stopped: \(failure)")
@@ -164,12 +163,37 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     }
   }
 
+  /// Throws if a move has not added the replica to its group yet, or has removed it already.
+  private func runningReplica(of name: String) async throws(ClusterError) -> RaftServer<Machine>? {
+    let (server, id) = (self.replicas.withLock { $0.running[name] }, self.member.id)
+    guard server?.node.hosting?.isOutsider == true,
+      let group = try? await self.directory.node.read({ try? $0.group(name) }),
+      group.arriving.contains(id) || group.leaving.contains(where: { $0.server == id })
+    else { return server }
+    throw self.redirection(to: group, named: name)
+  }
+
+  private func redirection(to group: GroupDirectory.Group, named name: String) -> ClusterError {
+    let servers = self.serving(group).map { "\($0)" }.joined(separator: ", ")
+    return ClusterError(.misdirected, "the group '\(name)' is on the servers \(servers)")
+  }
+
   /// The servers of a group, with their ``ServerOptions/metadata``, for example to redirect a client.
+  ///
+  /// Until a move has ended, they are the former ones.
   public func servers(of name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> [Member]
   {
-    let ids = try await self.lookUp(name, within: limit).seats.map(\.server)
+    let ids = self.serving(try await self.lookUp(name, within: limit))
     return self.servers.filter { ids.contains($0.id) }
+  }
+
+  private func serving(_ group: GroupDirectory.Group) -> [NodeID] {
+    let (seats, present) = (group.seats.map(\.server), self.nodes.present)
+    let former = (seats + group.leaving.map(\.server).filter(present.contains)).filter {
+      !group.arriving.contains($0)
+    }
+    return (former.isEmpty ? seats : former).sorted()
   }
 
   func lookUp(_ name: String, within limit: Duration) async throws(ClusterError)
