@@ -12,6 +12,8 @@ DECODERS ?=
 # The package traits of `make dist`, separated by commas, and the version if git does not know it.
 TRAITS ?=
 VERSION ?=
+# Where `make release-server` builds; with a directory of its own it can run beside other builds.
+SERVER_SCRATCH ?= .build
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
 # The releases before the newest one, which .ci/build-released names.
@@ -63,7 +65,7 @@ help:
 	@echo "make chaos     80 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
 	@echo "make clean     remove everything that was built"
 
-verify: lint manifest scripts links build test examples release-server interface upgrade mutants-check
+verify: lint manifest scripts links build test examples interface upgrade mutants-check release-server
 	@echo "verified"
 
 verify-all: verify release older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross traits memory
@@ -107,7 +109,7 @@ test:
 	@.ci/timed test $(SWIFT) test
 
 release-server:
-	@.ci/timed release-server $(SWIFT) build -c release --product raft-kv
+	@.ci/timed release-server $(SWIFT) build -c release --scratch-path $(SERVER_SCRATCH) --product raft-kv
 
 # Before the parts that run release builds, which find theirs made.
 release:
