@@ -43,7 +43,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   /// Kept with the reason if the host cannot go on.
   let failure = Promise<StorageError>()
 
-  /// Opens the directory and the port of a server; ``run()`` starts the groups that it has.
+  /// Opens the directory and the port of a server; ``run(alongside:)`` starts its groups.
   ///
   /// - Parameters:
   ///   - id: This server's node ID in all groups; the default is that of a ``RaftServer``.
