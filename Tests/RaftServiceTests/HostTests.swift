@@ -171,6 +171,8 @@ struct HostTests {
         let membership = node.metrics.committedMembership.membership
         return membership?.voters == [1, 2, 3] && membership?.incarnation(of: 2) != former
       }
+      // Otherwise the next lost disk would be reported as a lost majority.
+      try await PeerGroup.until { try await hosts[1].lookUp("a", within: Self.limit).lost.isEmpty }
       try await hosts.start(5)
       try await hosts[1].moveGroup("a", to: [2, 4, 5], within: Self.limit)
       #expect(try await hosts.write(2, to: "a", at: 5) == 2)

@@ -28,9 +28,9 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     package var revision: UInt64
     /// While the group is being removed: how many replicas could not commit any more.
     package var harmlessCount: Int?
-    /// The servers whose replicas were lost since the group was last settled.
+    /// The servers whose replicas were lost, until their successors vote.
     package var lost: [NodeID] = []
-    /// The servers that moves have given a replica since then; those may still be empty.
+    /// The servers that moves have given a replica since the group was settled; it may still be empty.
     package var arriving: [NodeID] = []
   }
 
@@ -51,6 +51,8 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     case settle(String, revision: UInt64)
     /// The server has deleted its replica of a group that is being removed.
     case leave(String, Seat)
+    /// The successors of the replicas that were lost by this revision vote.
+    case rebuilt(String, revision: UInt64)
   }
 
   package enum Response: Hashable, Sendable {
@@ -160,6 +162,9 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
       else { return false }
       (group.leaving, group.lost, group.arriving) = ([], [], [])
       self.put(group, named: name, isSettled: true)
+    case .rebuilt(let name, let revision):
+      guard self.groups[name]?.revision == revision else { return false }
+      self.groups[name]?.lost = []
     case .leave(let name, let seat):
       guard let group = self.groups[name], group.harmlessCount != nil, group.leaving.contains(seat)
       else { return false }

@@ -9,6 +9,8 @@ package enum MoveStep: Hashable {
   case replaceVoters([NodeID])
   /// A learner is catching up, or a change is under way.
   case wait
+  /// The successors of all lost replicas vote, and the rest of the move waits.
+  case rebuilt
   case done
 
   /// Whether a peer has nearly all entries, so that it can vote.
@@ -47,8 +49,11 @@ package enum MoveStep: Hashable {
         ready.count > ids.count / 2
       {
         self = .replaceVoters(ids)
+      } else if !rebuilt.isEmpty {
+        self = .replaceVoters(membership.voters + rebuilt)
       } else {
-        self = rebuilt.isEmpty ? .wait : .replaceVoters(membership.voters + rebuilt)
+        let successors = lost.filter(ids.contains)
+        self = !successors.isEmpty && successors.allSatisfy(membership.isVoter) ? .rebuilt : .wait
       }
     }
   }

@@ -53,9 +53,10 @@ extension RaftHost {
       guard let (node, metrics) = states[group.number] else { continue }
       var change: MembershipChange?
       let wanted = self.members(of: group.seats)
-      switch MoveStep(towards: wanted, metrics, present: present, lost: group.lost) {
+      let step = MoveStep(towards: wanted, metrics, present: present, lost: group.lost)
+      switch step {
       case .wait: continue
-      case .done: change = nil
+      case .done, .rebuilt: change = nil
       case .change(let next): change = next
       case .replaceVoters(let ids):
         guard ids.count(where: present.contains) > ids.count / 2 else { continue }
@@ -77,7 +78,9 @@ extension RaftHost {
         } else if (try? await node.linearizableRead()) != nil,
           (try? await node.withState(\.effectiveMembership.logID)) == expected
         {
-          _ = try? await self.directory.write(.settle(name, revision: group.revision))
+          _ = try? await self.directory.write(
+            step == .done
+              ? .settle(name, revision: group.revision) : .rebuilt(name, revision: group.revision))
         }
       }
     }
