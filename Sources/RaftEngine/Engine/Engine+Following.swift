@@ -27,7 +27,7 @@ extension Engine {
       self.stopForRole(ticket)
       return
     }
-    if self.silence.isSilent { self.endSilence(for: header, runs) }
+    if self.silence.isSilent { self.endSilence(for: runs) }
     self.give(promise: header.promise, to: sender.node)
     if let heard = header.committed { self.hear(committed: heard) }
     if let previous = header.previous {

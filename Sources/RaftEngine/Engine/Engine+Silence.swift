@@ -54,9 +54,9 @@ extension Engine {
   /// Ends the silence of a node that gets an append or a heartbeat from its leader.
   ///
   /// A message may have been overtaken by the offer. A voter then asks for pre-votes, which leads to a new
-  /// offer; a learner has no timeout, so it stays silent unless the message is news.
-  mutating func endSilence(for header: AppendHeader, _ runs: [EntryRun]) {
-    let isNews = header.promise == 0 || runs.contains { $0.last >= self.log.last.nextIndex }
+  /// offer; a learner has no timeout, so it stays silent unless it gets new entries.
+  mutating func endSilence(for runs: [EntryRun]) {
+    let isNews = runs.contains { $0.last >= self.log.last.nextIndex }
     if isNews || self.effective?.isVoter(self.id) != false { self.endSilence() }
   }
 

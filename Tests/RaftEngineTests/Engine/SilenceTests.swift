@@ -20,6 +20,8 @@ struct SilenceTests {
         [leader.run(1...1)], after: LeaderID.led(0, by: 1).at(0), under: leader,
         promise: 100 * milliseconds)
       #expect(node.engine.isSilent == (id == 4))
+      _ = node.append([], after: last, under: leader, promise: 0)
+      #expect(node.engine.isSilent == (id == 4))
       _ = node.append([leader.run(3...3)], after: last, under: leader, promise: 100 * milliseconds)
       #expect(!node.engine.isSilent)
     }
