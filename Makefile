@@ -12,15 +12,13 @@ DECODERS ?=
 # The package traits of `make dist`, separated by commas, and the version if git does not know it.
 TRAITS ?=
 VERSION ?=
-# Where `make release-server` builds; with a directory of its own it can run beside other builds.
-SERVER_SCRATCH ?= .build
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
 # The releases before the newest one, which .ci/build-released names.
 OLDER_RELEASES := 971217d
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
 
-.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release release-server crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
+.PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
@@ -32,7 +30,6 @@ help:
 	@echo "  make build     everything, warnings being errors"
 	@echo "  make test      all tests: swift test"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
-	@echo "  make release-server  the library and raft-kv, as a release build"
 	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
 	@echo "  make upgrade   rolling upgrades under load: from that release, and of a state machine"
 	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
@@ -65,7 +62,7 @@ help:
 	@echo "make chaos     80 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
 	@echo "make clean     remove everything that was built"
 
-verify: lint manifest scripts links build test examples interface upgrade mutants-check release-server
+verify: lint manifest scripts links build test examples interface upgrade mutants-check
 	@echo "verified"
 
 verify-all: verify release older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross traits memory
@@ -107,9 +104,6 @@ build:
 
 test:
 	@.ci/timed test $(SWIFT) test
-
-release-server:
-	@.ci/timed release-server $(SWIFT) build -c release --scratch-path $(SERVER_SCRATCH) --product raft-kv
 
 # Before the parts that run release builds, which find theirs made.
 release:
