@@ -157,15 +157,16 @@ struct PortTests {
 
   @Test("A peer that says nothing is let go, and so is one that asks for frames wrongly")
   func silent() async throws {
-    let change: @Sendable (inout TCPTransport.Configuration) -> Void = {
-      $0.idleTimeout = .milliseconds(300)
+    // Without a cluster, whose own connections would time out and use up the lines of a second.
+    try await withLoop { loop in
+      try await withServers(2, over: { $1.idleTimeout = .milliseconds(300) }) { servers in
+        let peer = try await RawPeer(speakingFramesTo: servers[1].port, on: loop)
+        await peer.waitForEnd()
+        await servers[1].lines.next(with: "it sent nothing for 0.3 seconds")
+        await peer.connection.close()
+      }
     }
-    try await Self.besideCluster(over: change) { server, loop in
-      let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
-      await peer.waitForEnd()
-      await server.lines.next(with: "it sent nothing for 0.3 seconds")
-      await peer.connection.close()
-
+    try await Self.besideCluster { server, loop in
       let anonymous = try await RawPeer(to: server.port, on: loop)
       try await anonymous.connection.write(
         Array("GET /frames HTTP/1.1\r\nHost: x\r\nUpgrade: raft-frames\r\n\r\n".utf8))
