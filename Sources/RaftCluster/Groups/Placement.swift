@@ -13,7 +13,7 @@ package enum MoveStep: Hashable {
   case rebuilt
   case done
 
-  /// Whether a peer has nearly all entries, so that it can vote.
+  /// Whether a peer has nearly all entries, so that it can vote or lead.
   package static func isCurrent(_ peer: Metrics.Replication, in metrics: Metrics) -> Bool {
     peer.trouble == nil && peer.replacedBy == nil && !peer.isPaused && peer.matched != nil
       && peer.matched.nextIndex + 100 >= metrics.lastLogID.nextIndex
@@ -88,9 +88,8 @@ package struct LeaderBalance {
       let membership = metrics.effectiveMembership.membership, !membership.isJoint
     else { return nil }
     // Writes wait during a transfer, so the successor must have nearly all entries.
-    let candidates = metrics.replication.filter { peer in
-      membership.isVoter(peer.id) && peer.trouble == nil && !peer.isPaused && peer.replacedBy == nil
-        && peer.matched != nil && peer.matched.nextIndex + 100 >= metrics.committed.nextIndex
+    let candidates = metrics.replication.filter {
+      membership.isVoter($0.id) && MoveStep.isCurrent($0, in: metrics)
     }
     let counted = candidates.compactMap { peer in self.others[peer.id].map { ($0, peer.id) } }
     guard let (count, id) = counted.min(by: <), self.own - count > self.tolerance else {
