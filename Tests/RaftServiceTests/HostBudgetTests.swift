@@ -12,20 +12,30 @@ import Testing
 struct HostBudgetTests {
   private static let limit = HostGroup.limit
 
-  /// Calls the body with a host that has no peers, and 1 MiB for its groups.
+  /// Calls the body with the first of some hosts, which have 1 MiB for their groups.
   private static func withHost<Machine: StateMachine>(
-    _ machine: @escaping @Sendable (HostedReplica) -> Machine,
+    of count: Int = 1, _ machine: @escaping @Sendable (HostedReplica) -> Machine,
     body: @escaping @Sendable (RaftHost<Machine>) async throws -> Void
   ) async throws {
     let directory = try TemporaryFolder(prefix: "raft-host-tests-")
     defer { directory.remove() }
-    let address = "\(try ServerPlace(data: "").raft)"
-    let host = try await RaftHost(
-      at: address, in: directory.path, peers: [address], machine: machine
-    ) {
-      ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
+    let peers = try (0..<count).map { _ in "\(try ServerPlace(data: "").raft)" }
+    var hosts: [RaftHost<Machine>] = []
+    for (number, address) in peers.enumerated() {
+      let host = try await RaftHost(
+        at: address, in: "\(directory.path)/\(number)", peers: peers, machine: machine
+      ) {
+        ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
+        $0.configuration.entriesKept = 0
+      }
+      hosts.append(host)
     }
-    try await host.run { try await body(host) }
+    let first = hosts[0]
+    try await withThrowingDiscardingTaskGroup { group in
+      defer { group.cancelAll() }
+      for host in hosts.dropFirst() { group.addTask { try? await host.run() } }
+      try await first.run { try await body(first) }
+    }
   }
 
   @Test("A group whose machine hangs takes only a part of the memory, and the others go on")
@@ -98,6 +108,50 @@ struct HostBudgetTests {
       #expect(Slow.counts.withLock { $0.writing } == 4)
       Slow.gate.keep(())
       try await PeerGroup.until { groups.allSatisfy { $0.node.metrics.snapshot != nil } }
+    }
+  }
+
+  @Test("Four snapshots are sent at a time")
+  func transfers() async throws {
+    struct Slow: StateMachine, Codable {
+      static let gate = Promise<Void>()
+      static let restoring = Guarded(0)
+
+      func apply(_ number: Int, in context: ApplyContext) {}
+
+      func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async {
+        Self.restoring.withLock { $0 += 1 }
+        await Self.gate.wait()
+      }
+    }
+    try await Self.withHost(of: 2) { _ in
+      Slow()
+    } body: { host in
+      try await PeerGroup.until { host.servers.count == 2 }
+      var groups: [RaftServer<Slow>] = []
+      for number in 0..<7 {
+        try await host.createGroup("g\(number)", on: [host.member.id], within: Self.limit)
+        groups.append(try await host.group("g\(number)", within: Self.limit))
+        try await groups[number].write(1, within: Self.limit)
+        try await PeerGroup.until {
+          groups[number].node.triggers.buildSnapshot()
+          return groups[number].node.metrics.purged != nil
+        }
+      }
+      try await withThrowingDiscardingTaskGroup { moves in
+        defer { Slow.gate.keep(()) }
+        for number in 0..<7 {
+          moves.addTask {
+            try await host.moveGroup("g\(number)", to: host.servers.map(\.id), within: Self.limit)
+          }
+        }
+        try await PeerGroup.until {
+          groups.allSatisfy { $0.node.metrics.replication.first?.phase == .sendingSnapshot }
+            && Slow.restoring.withLock { $0 >= 4 }
+        }
+        for group in groups { try await group.write(2, within: Self.limit) }
+        #expect(Slow.restoring.withLock { $0 } == 4)
+      }
     }
   }
 
