@@ -126,6 +126,23 @@ struct HostTests {
     }
   }
 
+  @Test("A creation and a move wait for a member that is not in the directory yet")
+  func joiningTarget() async throws {
+    try await HostGroup.with(2) { hosts in
+      let (host, store) = (try hosts[1], try hosts[2].store.incarnation)
+      try await host.createGroup("a", on: [1], within: Self.limit)
+      try await host.directory.write(.forget(2), within: Self.limit)
+      let end = host.directory.node.metrics.lastLogID.nextIndex + 6
+      async let creation = host.createGroup("b", on: [1, 2], within: Self.limit)
+      async let move: Void = host.moveGroup("a", to: [2], within: Self.limit)
+      // Each attempt is an entry.
+      try await PeerGroup.until { host.directory.node.metrics.applied.nextIndex >= end }
+      try await host.directory.write(.register(2, store: store.rawValue), within: Self.limit)
+      #expect(try await (creation, move).0)
+      for name in ["a", "b"] { #expect(try await hosts.write(7, to: name, at: 2) == 1) }
+    }
+  }
+
   @Test("A group is not moved to a replica that has stopped, nor drained to an absent server")
   func deadTargets() async throws {
     try await HostGroup.with(5) { hosts in

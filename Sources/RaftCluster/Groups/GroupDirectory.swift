@@ -181,6 +181,10 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     return group
   }
 
+  package static func hasNotJoined(_ server: NodeID) -> ClusterError {
+    ClusterError(.invalid, "server \(server) has not joined")
+  }
+
   package static func isBeingRemoved(_ name: String) -> ClusterError {
     ClusterError(
       .unavailable,
@@ -230,19 +234,15 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
       throw ClusterError(.invalid, "a group needs at least one server, and each only once")
     }
     for id in servers where !kept.contains(id) {
-      guard let server = self.servers[id.rawValue], !server.isDraining else {
-        let reason = self.servers[id.rawValue] == nil ? "has not joined" : "is drained"
-        throw ClusterError(.invalid, "server \(id) \(reason)")
-      }
+      guard let server = self.servers[id.rawValue] else { throw Self.hasNotJoined(id) }
+      guard !server.isDraining else { throw ClusterError(.invalid, "server \(id) is drained") }
     }
   }
 
   private mutating func drain(_ server: NodeID, _ isDraining: Bool, avoiding avoided: [NodeID])
     throws(ClusterError)
   {
-    guard self.servers[server.rawValue] != nil else {
-      throw ClusterError(.invalid, "server \(server) has not joined")
-    }
+    guard self.servers[server.rawValue] != nil else { throw Self.hasNotJoined(server) }
     let affected = self.groups.filter {
       isDraining && $0.value.seats.contains { $0.server == server }
     }

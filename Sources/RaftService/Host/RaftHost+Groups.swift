@@ -61,16 +61,8 @@ extension RaftHost {
     _ name: String, on servers: [NodeID], count: Int, isRestored: Bool, until deadline: Instant
   ) async throws(ClusterError) -> UInt64? {
     try Self.check(name)
-    var response: GroupDirectory.Response?
-    while response == nil {
-      do {
-        response = try await self.order(
-          .create(name, on: servers, count: count, avoiding: self.absent, isRestored: isRestored),
-          until: deadline)
-      } catch {
-        guard error.kind == .unavailable else { throw error }
-        try await self.pause(until: deadline, error.message, for: .milliseconds(100))
-      }
+    let response = try await self.assign(until: deadline) {
+      .create(name, on: servers, count: count, avoiding: self.absent, isRestored: isRestored)
     }
     // This server may still run the replica of a former group with the name.
     let number = try await self.directory.read(.local) { $0.groups[name]?.number }
@@ -125,7 +117,7 @@ extension RaftHost {
   {
     try Self.check(name)
     let deadline = self.clock.now() + limit
-    try await self.order(.move(name, to: servers), until: deadline)
+    try await self.assign(until: deadline) { .move(name, to: servers) }
     try await self.wait(until: deadline, "the group '\(name)' is still moving") {
       $0.unsettled[name] == nil
     }
@@ -173,6 +165,25 @@ extension RaftHost {
     let response = try await self.directory.write(command, within: deadline - self.clock.now())
     if case .rejected(let error) = response { throw error }
     return response
+  }
+
+  /// Writes a command that needs servers, and retries while they are joining.
+  @discardableResult
+  private func assign(until deadline: Instant, _ command: () -> GroupDirectory.Command)
+    async throws(ClusterError) -> GroupDirectory.Response
+  {
+    while true {
+      do {
+        return try await self.order(command(), until: deadline)
+      } catch {
+        // A server enters the directory a moment after it has become a member.
+        guard
+          error.kind == .unavailable
+            || self.servers.contains(where: { error == GroupDirectory.hasNotJoined($0.id) })
+        else { throw error }
+        try await self.pause(until: deadline, error.message, for: .milliseconds(100))
+      }
+    }
   }
 
   private func wait(
