@@ -58,8 +58,11 @@ final class HostGroup: Sendable {
     if let moved { addresses[Int(moved.id.rawValue) - 1] = moved.address }
     let host = try await Host(
       at: addresses[id - 1], in: "\(self.directory)/\(id)", peers: addresses
-    ) { _ in
-      Entries()
+    ) { replica in
+      if replica.group.hasPrefix("broken at"), replica.group.contains("\(id)") {
+        throw CancellationError()
+      }
+      return Entries()
     } configure: {
       $0.server.logger = NodeLogger { record in self.records.withLock { $0.append(record) } }
       ($0.server.drainTimeout, $0.store.reserveSize, $0.store.segmentSize) = (

@@ -6,7 +6,8 @@ import RaftConcurrency
 /// Each server asks each other one regularly. One that does not respond, or whose disk hangs, is not
 /// *present*, and the nodes act on that. A node can also stop on a server that stays present, and a
 /// restarted follower only assumes that its leader is still there. So whenever a server returns, or its
-/// number changes, an *audit* asks it whether it still leads the groups that follow it.
+/// number changes, an *audit* asks it whether it still leads the groups that follow it. An audit also
+/// wakes the leaders of replicas that have failed here, which would otherwise go on counting on them.
 package final class Pulses: Sendable {
   /// What a server says about itself.
   package struct Beat: Hashable, Sendable, Codable {
@@ -46,6 +47,9 @@ package final class Pulses: Sendable {
         metrics.committed.nextIndex.rawValue, UInt64(version), node.isSilent ? 1 : 0,
       ]
     }
+
+    /// A claim that no leader agrees with.
+    init(failed group: UInt64) { self.numbers = [group, 0, 0, 0, 0, 0] }
   }
 
   private static let (pulseCall, auditCall) = ("pulse", "audit")
@@ -59,6 +63,7 @@ package final class Pulses: Sendable {
   private let timeout: Duration
   private let own: @Sendable () -> Beat
   private let peers = Guarded<[NodeID: Peer]>([:])
+  private let failed = Guarded<Set<UInt64>>([])
 
   /// Creates it; the seed must differ between starts.
   ///
@@ -102,6 +107,11 @@ package final class Pulses: Sendable {
     self.peers.withLock { $0[server]?.nudge }?.keep(())
   }
 
+  /// Notes that this server's replica of a group has failed, or is gone.
+  package func note(_ group: UInt64, hasFailed: Bool) {
+    self.failed.withLock { if hasFailed { $0.insert(group) } else { $0.remove(group) } }
+  }
+
   /// Tells the host which servers are present; call it when this server's own ``Beat`` has changed.
   ///
   /// After a partition the others return one by one. The first waits a little for the rest, or the
@@ -129,7 +139,8 @@ package final class Pulses: Sendable {
     while !Task.isCancelled {
       let nudge = Promise<Void>()
       self.peers.withLock { $0[server.id]?.nudge = nudge }
-      let beat = await self.ask(server)
+      var beat = await self.ask(server)
+      beat?.number &+= UInt64(self.failed.withLock { $0.count })
       guard !Task.isCancelled else { return }
       self.peers.withLock { peers in
         if peers[server.id]?.beat == nil { peers[server.id]?.since = clock.now() }
@@ -163,12 +174,13 @@ package final class Pulses: Sendable {
 
   /// Wakes the followers whose leader the server is not; `false` if it did not respond.
   private func audit(_ server: Member) async -> Bool {
-    let claims = self.host.nodes.compactMap { node -> Claim? in
+    var claims = self.host.nodes.compactMap { node -> Claim? in
       guard !node.isLeader, let metrics = node.metrics, metrics.leader == server.id else {
         return nil
       }
       return Claim(node, metrics, version: node.machineVersion)
     }
+    claims += self.failed.withLock { $0.sorted() }.map(Claim.init(failed:))
     for start in stride(from: 0, to: claims.count, by: Self.claimsMax) {
       let numbers = claims[start...].prefix(Self.claimsMax).flatMap(\.numbers)
       guard

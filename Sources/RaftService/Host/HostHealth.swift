@@ -13,6 +13,8 @@ final class HostHealth: Sendable {
     /// Whether the server has been drained, or is shutting down.
     var isDraining = false
     var isStopping = false
+    /// Whether the server's removal has begun.
+    var isForgotten = false
     /// When the probe began that the disk has not finished.
     var probedAt: Instant?
   }

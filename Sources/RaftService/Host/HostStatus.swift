@@ -57,12 +57,16 @@ extension RaftHost {
     self.failure.current.map { ProbeResult(failure: "\($0)") } ?? self.directory.liveness
   }
 
-  /// Passes if the server runs the replicas that the directory names, and is in contact with its leader.
+  /// Passes if the server has started the replicas that the directory names, and is in contact with its
+  /// leader.
+  ///
+  /// A replica that has stopped shows only in ``status``, since the other groups still work.
   public var readiness: ProbeResult {
     get async {
       let own = await self.directory.readiness
       guard own.passes else { return own }
-      let isCurrent = self.health.state.withLock { $0.isCurrent }
+      let (isCurrent, isForgotten) = self.health.state.withLock { ($0.isCurrent, $0.isForgotten) }
+      guard !isForgotten else { return ProbeResult(failure: "the server is being removed") }
       let isStalled = !self.health.beat.isWorking
       return ProbeResult(
         failure: !isCurrent
@@ -83,12 +87,13 @@ extension RaftHost {
     get async {
       let directory = (try? await self.directory.node.read { $0 }) ?? GroupDirectory()
       let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
-      let groups = directory.groups.map { name, group in
+      var groups: [HostStatus.Group] = []
+      for (name, group) in directory.groups {
         var status = HostStatus.Group(name: name, servers: group.seats.map(\.server).sorted())
-        status.describe(
+        await status.describe(
           replicas[group.number], of: group,
           isMoving: directory.unsettled[name] != nil, present: present)
-        return status
+        groups.append(status)
       }
       return HostStatus(
         id: self.member.id, readiness: await self.readiness,
@@ -125,14 +130,20 @@ extension HostStatus.Group {
   fileprivate mutating func describe<Machine>(
     _ replica: ReplicaTable<Machine>.Replica?, of group: GroupDirectory.Group, isMoving: Bool,
     present: [NodeID]
-  ) {
+  ) async {
     guard group.harmlessCount == nil else {
       self.problem = "it is being removed"
       return
     }
     let absent = self.servers.filter { !present.contains($0) }
-    let metrics = replica?.failure == nil ? replica?.server?.node.metrics : nil
-    self.leader = metrics?.leader.flatMap { present.contains($0) ? $0 : nil }
+    let node = replica?.failure == nil ? replica?.server?.node : nil
+    var hasContact = true
+    // A follower that cannot be elected still names a leader that has stopped.
+    if let node, node.hosting?.isSilent == false, !node.isLeader {
+      hasContact = await node.hasLeaderContact || node.hosting?.isSilent == true
+    }
+    let metrics = node?.metrics
+    self.leader = metrics?.leader.flatMap { hasContact && present.contains($0) ? $0 : nil }
     (self.applied, self.isSilent) = (
       metrics?.applied?.index, replica?.server?.node.hosting?.isSilent == true
     )
@@ -147,7 +158,12 @@ extension HostStatus.Group {
     } else if absent.count * 2 >= self.servers.count, !isMoving {
       (self.isUnavailable, self.problem) = (true, "no majority of its servers responds")
     } else if let failure = replica?.failure {
+      self.isUnavailable = (absent.count + 1) * 2 >= self.servers.count && !isMoving
       self.problem = "its replica has stopped: \(failure)"
+    } else if let metrics, metrics.lastLogID == nil, self.leader == nil, group.founders.isEmpty,
+      !isMoving
+    {
+      (self.isUnavailable, self.problem) = (true, "its restore is under way, or has failed")
     } else if metrics != nil, self.leader == nil, isMember == true || !isMoving {
       (self.isUnavailable, self.problem) = (true, "it has no leader")
     } else if metrics?.state == .leader, metrics?.hasQuorumContact == false {

@@ -10,7 +10,8 @@ extension RaftHost {
   /// - Parameters:
   ///   - name: 1 to 256 bytes without control characters. Names are compared as Swift strings: letter
   ///     case matters, but not how Unicode composes a letter.
-  ///   - servers: The servers of its replicas; by default the ``RaftHostOptions/replicaCount`` least used.
+  ///   - servers: The servers of its replicas, which must be among ``servers``; by default the
+  ///     ``RaftHostOptions/replicaCount`` least used.
   ///   - limit: How long to retry, also while too few servers have joined.
   /// - Returns: `false` if the group existed.
   @discardableResult
@@ -27,7 +28,9 @@ extension RaftHost {
 
   /// Creates a group with the state of a backup; this server gets one of its replicas.
   ///
-  /// If that fails, the group is removed again. After a crash in between, remove it yourself.
+  /// If the backup cannot be used, the group is removed again. After a crash or `outcomeUnknown` it may
+  /// exist, with the whole backup or without a leader: remove it before you repeat the call. Neither the
+  /// limit nor a cancellation interrupts the reading of the backup.
   ///
   /// - Throws: `ClusterError`, also if the group exists; `StorageError` if the backup cannot be used.
   public func createGroup(
@@ -41,18 +44,24 @@ extension RaftHost {
         name, on: [self.member.id], count: self.options.replicaCount, isRestored: true,
         until: deadline)
     else { throw ClusterError(.invalid, "the group '\(name)' exists: remove it first") }
+    let server: RaftServer<Machine>
     do {
-      let server = try await self.group(name, within: deadline - self.clock.now())
+      server = try await self.group(name, within: deadline - self.clock.now())
       let group = try await self.lookUp(name, within: deadline - self.clock.now())
       guard group.number == number, server.node.hosting?.group == number else {
         throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
       }
       try await server.seed(from: path)?.bootstrap(self.members(of: group.seats))
-      try await server.read(within: deadline - self.clock.now()) { _ in }
     } catch {
       // The name may belong to another group by now.
-      await Task { _ = try? await self.remove(name, number: number, within: .seconds(30)) }.value
-      throw error
+      let removal = Task { try await self.remove(name, number: number, within: .seconds(30)) }
+      guard (try? await removal.value) == nil else { throw error }
+      throw ClusterError(.outcomeUnknown, "the group '\(name)' may be left unrestored: \(error)")
+    }
+    // From here on the group may take writes, so it stays.
+    do { try await server.read(within: deadline - self.clock.now()) { _ in } } catch {
+      throw ClusterError(
+        .outcomeUnknown, "the group '\(name)' is restored, but does not respond: \(error.message)")
     }
   }
 
@@ -149,12 +158,19 @@ extension RaftHost {
   }
 
   /// Removes a server without replicas from the cluster; it rejoins only with an empty directory.
+  ///
+  /// After `outcomeUnknown`, the server may be a member that gets no replicas and is not ready. Repeat the
+  /// call, or restart the server to keep it.
   public func removeServer(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
     let deadline = self.clock.now() + limit
     try await self.order(.forget(id), until: deadline)
-    try await self.directory.removeMember(id, within: deadline - self.clock.now())
+    do { try await self.directory.removeMember(id, within: deadline - self.clock.now()) } catch {
+      throw ClusterError(
+        .outcomeUnknown,
+        "server \(id) gets no replicas, but may still be a member: \(error.message)")
+    }
   }
 
   /// Writes to the directory.

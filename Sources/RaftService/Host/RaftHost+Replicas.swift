@@ -109,6 +109,7 @@ extension RaftHost {
       if replica.isCorrupt { table.corrupt.insert(replica.log.group) }
     }
     guard failure != .shutdown, !self.store.hasFailed else { return }
+    self.pulses.note(replica.log.group, hasFailed: true)
     self.logger.log(.error, "replica stopped", ["group": name, "reason": failure])
   }
 
@@ -121,8 +122,8 @@ extension RaftHost {
     var revision: UInt64?
     for await _ in self.directory.node.watch(\.applied) {
       guard
-        let (orders, next, isDraining) = try? await self.directory.node.read({ [revision] in
-          (self.orders(in: $0, after: revision), $0.revision, $0.isDraining(id))
+        let (orders, next, isDraining, store) = try? await self.directory.node.read({ [revision] in
+          (self.orders(in: $0, after: revision), $0.revision, $0.isDraining(id), $0.store(of: id))
         })
       else { return }
       // A name may pass from a removed group to a new one.
@@ -130,7 +131,9 @@ extension RaftHost {
       await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.submit($0) }
       revision = next
       self.directoryChange.withLock { exchange(&$0, with: Promise()) }.keep(())
-      self.health.state.withLock { ($0.isCurrent, $0.isDraining) = (true, isDraining) }
+      self.health.state.withLock {
+        ($0.isCurrent, $0.isDraining, $0.isForgotten) = (true, isDraining, store == nil)
+      }
     }
   }
 
@@ -274,6 +277,7 @@ extension RaftHost {
     }
     await replica.stop()
     guard (try? await self.store.remove(replica.log)) != nil else { return }
+    self.pulses.note(replica.log.group, hasFailed: false)
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil
       table.corrupt.remove(replica.log.group)

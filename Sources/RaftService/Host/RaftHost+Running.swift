@@ -60,17 +60,23 @@ extension RaftHost {
         if let error = await self.store.failure() { self.failure.keep(error) }
       }
     }
-    let result = await self.failure.race {
-      await Result { if let work { try await work() } else { _ = await Promise<Void>().value() } }
-    }
-    steward.cancel()
-    await Task {
+    let ended = Promise<Void>()
+    let stop = Task {
+      // Work that outlasts `drainTimeout` does not hold up the groups.
+      _ = await ended.race { await self.directory.lifecycle.releasing.value() }
+      steward.cancel()
       await steward.value
       await self.stopReplicas()
       watch.cancel()
       await watch.value
+      await ended.wait()
       await self.close()
-    }.value
+    }
+    let result = await self.failure.race {
+      await Result { if let work { try await work() } else { _ = await Promise<Void>().value() } }
+    }
+    ended.keep(())
+    await stop.value
     try result?.get()
   }
 

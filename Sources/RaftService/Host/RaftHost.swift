@@ -136,8 +136,9 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   /// The host runs the replica. Ask again for each request: a replica stops when its group is moved away
   /// or removed.
   ///
-  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if only
-  ///   other servers can serve it; ``servers(of:within:)`` names those.
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such group, and `misdirected` if it is
+  ///   on other servers, which ``servers(of:within:)`` names. A replica that has failed is `unavailable`,
+  ///   since the others may have failed too and redirects would never end.
   public func group(_ name: String, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> RaftServer<Machine>
   {

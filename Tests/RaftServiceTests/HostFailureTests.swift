@@ -1,0 +1,95 @@
+import RaftCluster
+import RaftCommandLine
+import RaftConcurrency
+import RaftServing
+import TestPace
+import Testing
+
+@testable import Raft
+@testable import RaftService
+
+@Suite("Hosts report what has failed", .realTime, .timeLimit(.minutes(5)))
+struct HostFailureTests {
+  private static let limit = HostGroup.limit
+
+  @Test("A removal that stops halfway says so, and a restart keeps the server")
+  func halfRemoved() async throws {
+    try await HostGroup.with { hosts in
+      try await hosts.stop(2)
+      try await hosts[1].directory.read(within: Self.limit) { _ in }
+      await hosts.expect(.outcomeUnknown) {
+        try await hosts[1].removeServer(3, within: .seconds(5).patient)
+      }
+      try await hosts.until { $0[1].readiness.description == "the server is being removed" }
+      try await hosts.start(2)
+      try await hosts.stop(3)
+      try await hosts.start(3)
+      #expect(try await hosts[1].createGroup("a", within: Self.limit))
+    }
+  }
+
+  @Test("A group without a majority of running replicas is unavailable, even if it was silent")
+  func stoppedReplicas() async throws {
+    try await HostGroup.with {
+      $0.balancesLeaders = false
+    } body: { hosts in
+      for name in ["led", "followed"] {
+        try await hosts[1].createGroup(name, within: Self.limit)
+        try await hosts.write(1, to: name, at: 1)
+      }
+      try await hosts[1].group("led").transferLeadership(to: 1, within: Self.limit)
+      try await hosts[1].group("followed").transferLeadership(to: 2, within: Self.limit)
+      try await hosts.untilWellAndSilent()
+      for id in [3, 2] {
+        for name in ["led", "followed"] {
+          try await hosts[id].group(name).node.core.post(.stop(.stateMachine("it threw")))
+        }
+      }
+      try await hosts[1].createGroup("broken at 1", on: [1], within: Self.limit)
+      try await hosts.until { $0[0].groups.map(\.isUnavailable) == [true, true, true] }
+    }
+  }
+
+  @Test("A restore that never ended is named as the problem")
+  func unrestored() async throws {
+    try await HostGroup.with(1) { hosts in
+      try await hosts[1].directory.write(
+        .create("a", on: [1], count: 1, avoiding: [], isRestored: true), within: Self.limit)
+      try await hosts.until { $0[0].groups.first?.problem?.contains("restore") == true }
+    }
+  }
+
+  @Test("A restored group stays if it finds no majority in time")
+  func restoredWithoutMajority() async throws {
+    try await HostGroup.with { hosts in
+      let path = "\(hosts.directory)/backup"
+      try await hosts[1].createGroup("a", on: [1], within: Self.limit)
+      try await hosts.write(7, to: "a", at: 1)
+      try await hosts[1].group("a").backUp(to: path)
+      let name = "broken at 2 and 3"
+      await hosts.expect(.outcomeUnknown) {
+        try await hosts[1].createGroup(name, restoring: path, within: .seconds(5).patient)
+      }
+      #expect(try await hosts[1].group(name).node.metrics.snapshot != nil)
+    }
+  }
+
+  @Test("Work that outlasts the drain timeout does not hold up the groups")
+  func slowWork() async throws {
+    let directory = try TemporaryFolder(prefix: "raft-host-tests-")
+    defer { directory.remove() }
+    let address = "\(try ServerPlace(data: "").raft)"
+    let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in
+      Entries()
+    } configure: {
+      $0.server.drainTimeout = .milliseconds(50)
+    }
+    try await host.run {
+      try await host.createGroup("a", within: Self.limit)
+      let node = try await host.group("a", within: Self.limit).node
+      await host.shutdown()
+      // The cancellation does not reach this task.
+      try await Task { try await PeerGroup.until { node.metrics.failure == .shutdown } }.value
+    }
+  }
+}
