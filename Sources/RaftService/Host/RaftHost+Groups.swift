@@ -190,7 +190,8 @@ extension RaftHost {
   {
     while true {
       do {
-        return try await self.order(command(), until: deadline)
+        // The last attempt must not be too short to learn why it is rejected.
+        return try await self.order(command(), until: max(deadline, self.clock.now() + .seconds(1)))
       } catch {
         // A server enters the directory a moment after it has become a member.
         guard
