@@ -390,3 +390,36 @@ let package = Package(
   ],
   cxxLanguageStandard: .cxx17
 )
+
+/// The names in an environment variable, separated by commas.
+func names(in variable: String) -> [String] {
+  Context.environment[variable]?.split(separator: ",").map(String.init) ?? []
+}
+
+// With this variable, every command in a checkout uses the same traits, and so the same build.
+if case let traits = names(in: "SWIFT_RAFT_TRAITS"), !traits.isEmpty {
+  package.traits.insert(.default(enabledTraits: Set(traits)))
+}
+
+// All test targets link into one program, so `swift test --filter` builds everything. This variable
+// keeps only the named targets and their dependencies.
+if case var pending = names(in: "SWIFT_RAFT_ONLY"), !pending.isEmpty {
+  var kept: Set<String> = []
+  while let name = pending.popLast() {
+    guard let target = package.targets.first(where: { $0.name == name }) else {
+      fatalError("SWIFT_RAFT_ONLY names \(name), which is no target")
+    }
+    guard kept.insert(name).inserted else { continue }
+    for dependency in target.dependencies {
+      switch dependency {
+      case .targetItem(let name, _), .byNameItem(let name, _): pending.append(name)
+      default: break
+      }
+    }
+  }
+  package.targets.removeAll { !kept.contains($0.name) }
+  package.products.removeAll { product in
+    let targets = (product as? Product.Library)?.targets ?? [product.name]
+    return !targets.allSatisfy(kept.contains)
+  }
+}
