@@ -10,6 +10,7 @@ package final class ConnectOperation: LoopResident {
   private let deadline: MonotonicTime
   private var completion: Completion?
   private var candidates: ArraySlice<SocketAddress> = []
+  private var lookup: Resolver.Ticket?
   private var attempt: ConnectAttempt?
   private var timer: TimerID?
   private var lastError: SocketError
@@ -47,13 +48,14 @@ package final class ConnectOperation: LoopResident {
   private func resolve() {
     self.startTimer(at: self.deadline) { $0.finish(.failure(.timedOut(.connect))) }
     let confined = LoopConfined(self, to: self.loop)
-    Resolver.resolve(self.target) { answer in
+    self.lookup = Resolver.system.resolve(self.target) { answer in
       confined.loop.post { confined.onLoop.resolved(answer) }
     }
   }
 
   private func resolved(_ answer: Resolver.Answer) {
     guard self.completion != nil else { return }
+    self.lookup = nil
     switch answer {
     case .success(let addresses):
       self.candidates = addresses[...]
@@ -110,6 +112,7 @@ package final class ConnectOperation: LoopResident {
   private func finish(_ result: Result<Connection, SocketError>) {
     guard let completion = self.completion else { return }
     self.completion = nil
+    if let lookup = self.lookup { Resolver.system.cancel(lookup) }
     if let timer = self.timer { self.loop.core.cancel(timer) }
     self.attempt?.abandon()
     self.attempt = nil

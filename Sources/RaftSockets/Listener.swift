@@ -31,7 +31,7 @@ public final class Listener: Sendable {
     accepting: @escaping Accepting
   ) async throws(SocketError) -> Listener {
     var firstError: SocketError?
-    for candidate in try await Resolver.resolve(address) {
+    for candidate in try await address.resolved() {
       do {
         let descriptor = try SystemSocket.listen(at: candidate, backlog: backlog)
         return try await Listener.start(descriptor, candidate, on: loop, accepting)

@@ -3,97 +3,157 @@ import RaftPlatform
 
 /// Resolves host names on separate threads.
 ///
-/// The system's resolver blocks, so it must run neither on a loop nor on the cooperative pool. At
-/// most four threads serve a queue of at most 1024 names, and end when it is empty.
-enum Resolver {
+/// The system's resolver blocks and cannot be interrupted, often for many seconds if the name's host is
+/// gone. So all who ask for a name share one lookup, and each name has a thread of its own. Names whose
+/// last lookup failed get only half of the threads, which leaves the rest to those that work.
+final class Resolver: Sendable {
   typealias Answer = Result<[SocketAddress], SocketError>
 
+  /// One request, by which it can be cancelled.
+  struct Ticket: Hashable, Sendable {
+    fileprivate let host: String
+    fileprivate let number: Int
+  }
+
   private struct Question: Sendable {
-    let address: SocketAddress
+    let port: UInt16
     let answer: @Sendable (Answer) -> Void
   }
 
   private struct State {
-    var waiting: [Question] = []
+    /// By name and ticket, for the lookups that run or wait.
+    var questions: [String: [Int: Question]] = [:]
+    /// The names that wait for a thread.
+    var waiting: [String] = []
+    /// The names whose last lookup failed.
+    var failed: Set<String> = []
+    /// The running lookups that repeat a failed one.
+    var retrying: Set<String> = []
     var threads = 0
+    var tickets = 0
   }
 
-  private static let state = Guarded(State())
-  private static let mostThreads = 4
-  private static let mostWaiting = 1024
+  /// The resolver of the process.
+  static let system = Resolver(threadsMax: 64, lookUp: Resolver.ask)
+  private static let namesMax = 1024
 
-  /// Calls `answer` once: immediately for an IP address, from a resolver thread for a name.
-  static func resolve(_ address: SocketAddress, answer: @escaping @Sendable (Answer) -> Void) {
-    if address.isResolved { return answer(.success([address])) }
-    enum Step { case queued, startThread, full }
-    let step = Resolver.state.withLock { state -> Step in
-      guard state.waiting.count < Resolver.mostWaiting else { return .full }
-      state.waiting.append(Question(address: address, answer: answer))
-      guard state.threads < Resolver.mostThreads else { return .queued }
+  private let state = Guarded(State())
+  private let threadsMax: Int
+  private let lookUp: @Sendable (String) -> Answer
+
+  init(threadsMax: Int, lookUp: @escaping @Sendable (String) -> Answer) {
+    (self.threadsMax, self.lookUp) = (threadsMax, lookUp)
+  }
+
+  /// Asks for the addresses of a name, and calls `answer` once, on any thread.
+  func resolve(_ address: SocketAddress, answer: @escaping @Sendable (Answer) -> Void) -> Ticket {
+    enum Step { case wait, startThread, full }
+    let host = address.host
+    let (number, step) = self.state.withLock { state -> (Int, Step) in
+      state.tickets += 1
+      let isNew = state.questions[host] == nil
+      guard !isNew || state.questions.count < Self.namesMax else { return (state.tickets, .full) }
+      state.questions[host, default: [:]][state.tickets] = Question(
+        port: address.port, answer: answer)
+      if isNew { state.waiting.append(host) }
+      guard isNew, state.threads < self.threadsMax else { return (state.tickets, .wait) }
       state.threads += 1
-      return .startThread
+      return (state.tickets, .startThread)
     }
     switch step {
-    case .queued:
-      return
+    case .wait:
+      break
     case .full:
-      answer(.failure(.unresolved(host: address.host, reason: "too many names are waiting")))
+      answer(.failure(.unresolved(host: host, reason: "too many names are waiting")))
     case .startThread:
       do {
-        try SystemThread.serving(named: "raft-resolver", Resolver.serve).detach()
+        try SystemThread.serving(named: "raft-resolver") { self.serve() }.detach()
       } catch {
-        Resolver.threadFailed(error)
+        self.threadFailed(error)
+      }
+    }
+    return Ticket(host: host, number: number)
+  }
+
+  /// Answers a request with `SocketError.cancelled`, unless it has its answer.
+  ///
+  /// A lookup that has not begun is dropped with its last request.
+  func cancel(_ ticket: Ticket) {
+    let question = self.state.withLock { state in
+      let question = state.questions[ticket.host]?.removeValue(forKey: ticket.number)
+      if state.questions[ticket.host]?.isEmpty == true,
+        let place = state.waiting.firstIndex(of: ticket.host)
+      {
+        state.questions[state.waiting.remove(at: place)] = nil
+      }
+      return question
+    }
+    question?.answer(.failure(.cancelled))
+  }
+
+  /// The addresses of a name, in the system's order of preference; cancellation ends the wait.
+  func resolve(_ address: SocketAddress) async throws(SocketError) -> [SocketAddress] {
+    if address.isResolved { return [address] }
+    let answer = Promise<Answer>()
+    let ticket = self.resolve(address) { answer.keep($0) }
+    defer { self.cancel(ticket) }
+    return try (await answer.value() ?? .failure(.cancelled)).get()
+  }
+
+  private func serve() {
+    while let host = self.next() {
+      let answer = self.lookUp(host)
+      let questions = self.state.withLock { state in
+        state.retrying.remove(host)
+        state.failed.remove(host)
+        if case .failure = answer {
+          if state.failed.count >= Self.namesMax { state.failed.removeFirst() }
+          state.failed.insert(host)
+        }
+        return state.questions.removeValue(forKey: host) ?? [:]
+      }
+      for question in questions.values {
+        question.answer(answer.map { $0.map { $0.withPort(question.port) } })
       }
     }
   }
 
-  /// The addresses of a name, in the system's order of preference.
-  static func resolve(_ address: SocketAddress) async throws(SocketError) -> [SocketAddress] {
-    if address.isResolved { return [address] }
-    let answer = await withCheckedContinuation { continuation in
-      Resolver.resolve(address) { continuation.resume(returning: $0) }
-    }
-    return try answer.get()
-  }
-
-  private static func serve() {
-    while let question = Resolver.next() {
-      question.answer(Resolver.ask(question.address))
-    }
-  }
-
-  private static func next() -> Question? {
-    Resolver.state.withLock { state in
-      guard !state.waiting.isEmpty else {
+  /// Takes the next name to look up; `nil` ends the thread.
+  private func next() -> String? {
+    self.state.withLock { state in
+      let mayRetry = state.retrying.count < self.threadsMax / 2
+      guard let place = state.waiting.firstIndex(where: { mayRetry || !state.failed.contains($0) })
+      else {
         state.threads -= 1
         return nil
       }
-      return state.waiting.removeFirst()
+      let host = state.waiting.remove(at: place)
+      if state.failed.contains(host) { state.retrying.insert(host) }
+      return host
     }
   }
 
-  /// Refuses the waiting names if no thread is left to answer them.
-  private static func threadFailed(_ error: SocketError) {
-    let refused = Resolver.state.withLock { state -> [Question] in
+  /// Rejects the waiting names if no thread is left to answer them.
+  private func threadFailed(_ error: SocketError) {
+    let rejected = self.state.withLock { state -> [Question] in
       state.threads -= 1
       guard state.threads == 0 else { return [] }
-      defer { state.waiting = [] }
-      return state.waiting
+      defer { (state.questions, state.waiting) = ([:], []) }
+      return state.questions.values.flatMap(\.values)
     }
-    for question in refused { question.answer(.failure(error)) }
+    for question in rejected { question.answer(.failure(error)) }
   }
 
-  private static func ask(_ address: SocketAddress) -> Answer {
+  private static func ask(_ host: String) -> Answer {
     var hints = addrinfo()
     hints.ai_family = AF_UNSPEC
     hints.ai_socktype = Int32(RAFT_STREAM)
-    hints.ai_flags = AI_NUMERICSERV
     var list: UnsafeMutablePointer<addrinfo>?
-    let failure = getaddrinfo(address.host, String(address.port), &hints, &list)
+    let failure = getaddrinfo(host, nil, &hints, &list)
     defer { if let list { freeaddrinfo(list) } }
     guard failure == 0 else {
       let reason = failure == EAI_SYSTEM ? SocketError.text(of: errno) : Resolver.text(of: failure)
-      return .failure(.unresolved(host: address.host, reason: reason))
+      return .failure(.unresolved(host: host, reason: reason))
     }
     var found: [SocketAddress] = []
     var entry = list
@@ -106,7 +166,7 @@ enum Resolver {
       entry = current.pointee.ai_next
     }
     guard !found.isEmpty else {
-      return .failure(.unresolved(host: address.host, reason: "the name has no address"))
+      return .failure(.unresolved(host: host, reason: "the name has no address"))
     }
     return .success(found)
   }
@@ -114,5 +174,12 @@ enum Resolver {
   private static func text(of failure: Int32) -> String {
     guard let text = gai_strerror(failure) else { return "unknown error" }
     return String(cString: text)
+  }
+}
+
+extension SocketAddress {
+  /// All IP addresses of the host, each with this port; cancellation ends the wait.
+  package func resolved() async throws(SocketError) -> [SocketAddress] {
+    try await Resolver.system.resolve(self)
   }
 }

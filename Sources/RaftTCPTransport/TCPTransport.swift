@@ -193,6 +193,16 @@ public final class TCPTransport: Transport {
     await ServiceRoute.securityProblem(with: member, within: .seconds(5), over: self.http)
   }
 
+  /// All IP addresses of a `host:port`, each with the port; none if the name is not resolved in time.
+  package static func addresses(of address: String, within limit: Duration = .seconds(10)) async
+    -> [String]
+  {
+    guard let address = try? SocketAddress(parsing: address) else { return [] }
+    let found = Promise<[SocketAddress]>()
+    async let _ = found.keep((try? await address.resolved()) ?? [])
+    return await found.value(within: limit)?.map(\.description) ?? []
+  }
+
   /// Runs the node until it stops, like `RaftNode.run()`, on the thread that serves the sockets.
   ///
   /// - Throws: `NodeFailure` if the node stopped because of a failure.
