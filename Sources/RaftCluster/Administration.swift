@@ -111,7 +111,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     // An earlier response may be the last one of a server that has just failed.
     let responded = WaitCondition("a majority responds") { metrics in
       let heard = metrics.replication.filter {
-        $0.replacedBy == nil && $0.trouble == nil && $0.acknowledgedAt ?? .epoch >= asked
+        metrics.isCurrent($0) && $0.acknowledgedAt ?? .epoch >= asked
       }
       return rest.count { $0 == own || heard.map(\.id).contains($0) } > rest.count / 2
     }

@@ -1,14 +1,16 @@
 package import Raft
 
 extension RaftNode {
-  /// Reads the machine, and retries while there is no leader or this node is behind.
+  /// Reads the machine, and retries while there is no leader, or this node is behind or being filled.
   package func read<Value: Sendable>(
     _ consistency: ReadConsistency, retryingFor limit: Duration,
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     let deadline = self.clock.now() + limit
     while true {
+      let isWaiting = consistency == .local && !self.isFilled && self.isFillable
       do throws(ReadError) {
+        guard !isWaiting else { throw .notLeader(nil) }
         return try await self.read(consistency, body)
       } catch {
         switch error {
@@ -19,8 +21,17 @@ extension RaftNode {
       }
       guard !Task.isCancelled else { throw ClusterError(.unavailable, "the task was cancelled") }
       guard self.clock.now() < deadline else {
-        throw ClusterError(.unavailable, "timeout: no leader confirmed that this server is current")
+        let reason =
+          isWaiting
+          ? "this server does not have the state of its cluster yet"
+          : "no leader confirmed that this server is current"
+        throw ClusterError(.unavailable, "timeout: \(reason)")
       }
     }
+  }
+
+  /// Witnesses and stopped nodes have errors of their own.
+  package var isFillable: Bool {
+    self.configuration.role == .replica && self.metrics.failure == nil
   }
 }

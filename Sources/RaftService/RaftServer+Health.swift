@@ -18,9 +18,6 @@ public struct ProbeResult: Hashable, Sendable, Codable, CustomStringConvertible 
 }
 
 extension RaftServer {
-  /// A server that is further behind the leader is not ready.
-  private static var lagMax: Int { 10_000 }
-
   /// Fails if the node has stopped by itself, so that only a restart helps.
   ///
   /// It passes without a leader or a majority, which a restart would not bring back.
@@ -28,10 +25,16 @@ extension RaftServer {
     ProbeResult(failure: self.node.metrics.failure.flatMap { $0 == .shutdown ? nil : "\($0)" })
   }
 
-  /// Passes if clients should be sent here: the server is a member with contact to a leader, is at
-  /// most 10,000 entries behind, and is not shutting down.
+  /// Passes if the server can serve, and gives its cluster its share of redundancy.
+  ///
+  /// It is a member with contact to a leader, has its vote unless it is a learner for good, and is not
+  /// shutting down. It has applied all that was committed when it first heard the leader, and is at
+  /// most five seconds behind.
   public var readiness: ProbeResult {
-    get async { ProbeResult(failure: await self.reasonAgainstClients()) }
+    get async {
+      if let host { return await host.readiness }
+      return ProbeResult(failure: await self.reasonAgainstReadiness())
+    }
   }
 
   /// Waits until ``readiness`` passes.
@@ -39,7 +42,7 @@ extension RaftServer {
   /// - Throws: `ClusterError` with the reason why the server is not ready.
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
     let deadline = self.node.clock.now() + limit
-    while let reason = await self.reasonAgainstClients() {
+    while let reason = await self.reasonAgainstReadiness() {
       guard self.node.clock.now() < deadline, !Task.isCancelled,
         self.lifecycle.stopping.current == nil
       else { throw ClusterError(.unavailable, reason) }
@@ -47,26 +50,16 @@ extension RaftServer {
     }
   }
 
-  private func reasonAgainstClients() async -> String? {
-    let standing = await self.node.standing
-    let metrics = standing.metrics
-    if let failure = metrics.failure { return "\(failure)" }
-    if self.lifecycle.stopping.current != nil { return "the server is shutting down" }
-    if let pause = metrics.pause { return "\(pause)" }
-    guard let identity = self.node.identity else { return "the server is starting" }
-    guard let membership = metrics.effectiveMembership.membership, metrics.removedAt == nil,
-      let member = membership.member(metrics.id),
-      membership.names(identity.incarnation, as: metrics.id)
-    else { return self.formation?.obstacle ?? "the server is not a member of a cluster" }
-    guard standing.hasLeaderContact else {
-      return self.formation?.obstacle ?? "the server has no contact with a leader"
+  func reasonAgainstReadiness(needsLeader: Bool = true) async -> String? {
+    if self.lifecycle.stopping.current != nil, self.node.metrics.failure == nil {
+      return "the server is shutting down"
     }
-    let lag = metrics.applied.nextIndex.distance(to: metrics.clusterCommitted.nextIndex)
-    let isJoining = member.isPromotedWhenCaughtUp && !membership.isVoter(metrics.id)
-    guard metrics.applied != nil, lag <= Self.lagMax, !isJoining else {
-      return "the server is catching up"
-    }
-    if case .stalled? = metrics.storageTrouble { return "the server's disk has stalled" }
-    return nil
+    return await self.node.reasonAgainstReadiness(self.formation, needsLeader: needsLeader)
+  }
+
+  /// Returns when the node has started, and is known not to be a copy of a member.
+  func waitWhileHeld() async {
+    guard (try? await self.node.isInitialized) != nil else { return }
+    _ = await self.node.watch(\.isHeld).contains(false)
   }
 }

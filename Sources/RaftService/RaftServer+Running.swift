@@ -165,6 +165,7 @@ extension RaftServer: ServiceResponder {
         }
       }
       group.addTask { await self.settleRelocation() }
+      group.addTask { if let error = await self.formation?.nameConflict() { fail(error) } }
     }
   }
 
@@ -173,6 +174,9 @@ extension RaftServer: ServiceResponder {
       return try await self.respond(toOperator: request)
     }
     if let response = try await self.forwarding.respond(to: request) { return response }
+    if request.name == Survey.call {
+      return [UInt8](encoding: await self.respond(to: try request.body.decoded(as: Survey.self)))
+    }
     if let response = try await self.formation?.respond(to: request) { return response }
     return try await self.administration.respond(to: request)
   }

@@ -45,8 +45,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   ///
   /// - Parameters:
   ///   - machine: The state machine in its initial state.
-  ///   - id: This server's node ID, which must never change. By default it is the position of the
-  ///     server's address in `peers`, from 1, or a number that is derived from an unlisted address.
+  ///   - id: This server's node ID, which must never change. By default it is that of the
+  ///     directory; for a new one, the position of the server's address in `peers`, from 1, or a
+  ///     number that is derived from an unlisted address.
   ///   - address: The `host:port` for messages of other servers.
   ///   - directory: The directory of log and snapshots; created if it is missing.
   ///   - peers: The `host:port` of each initial server; see ``ServerOptions/peers``.
@@ -177,6 +178,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     if options.raisesDescriptorLimit { raft_raise_descriptor_limit() }
     var opened: TCPTransport?
     do {
+      try options.checkClusterName()
       let (address, peers) = try (options.announcedAddress(), options.peerAddresses())
       let transport = try TCPTransport(for: Machine.self, settings)
       opened = transport
@@ -197,19 +199,24 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
         metadata: options.metadata, role: options.configuration.role)
       // A backup is restored by a formation, if need be of one server.
       let isAlone = peers.isEmpty && options.restore != nil
+      let identity = ServerIdentity(
+        address: address.port == 0 ? nil : self.member.address,
+        peers: isAlone ? [self.member.address.lowercased()] : peers, name: options.clusterName,
+        relocation: options.relocation)
       self.formation = Formation(
-        node, as: self.member, peers: isAlone ? [self.member.address] : peers, caller: transport,
-        logger: logger, hadData: options.isRebuilding)
+        node, as: self.member, identity, caller: transport, logger: logger,
+        hadData: options.isRebuilding, resolve: { await TCPTransport.addresses(of: $0) })
     } catch {
       await logStore.close()
       await opened?.close()
       throw error
     }
     self.logger = logger
+    let caller = self.formation?.memberCaller ?? self.transport
     self.forwarding = Forwarding(
-      self.node, caller: self.transport, keyLifetime: options.keyLifetime,
+      self.node, caller: caller, keyLifetime: options.keyLifetime,
       isStateInMemory: options.isStateInMemory)
-    self.administration = Administration(self.node, caller: self.transport)
+    self.administration = Administration(self.node, caller: caller)
     let measures = MeasureBoard()
     self.measures = measures
     self.node.setServerRecorder(measures)
@@ -236,6 +243,9 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   }
 
   var options: ServerOptions { self.settings.options }
+
+  /// The host whose directory this server runs, while it does.
+  var host: (any OperatedHost)? { self.lifecycle.host.withLock { $0 } }
 
   /// The `host:port` at which the server listens, with the host resolved.
   public var listeningAddress: String { self.port.address }

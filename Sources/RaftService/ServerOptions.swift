@@ -1,5 +1,5 @@
 public import Raft
-import RaftCluster
+package import RaftCluster
 import RaftFileStore
 public import RaftSockets
 public import RaftTCPTransport
@@ -16,6 +16,12 @@ public struct ServerOptions: Sendable {
   ///
   /// With peers, the server forms a cluster, joins it, and rejoins after a loss of its disk by itself.
   public var peers: [String] = []
+  /// The name of the cluster that this server is meant for, such as `orders.production`.
+  ///
+  /// The server joins no cluster with another name or none, and does not run on the data of one with
+  /// another name. A running cluster takes the name when all its members have been given it. It has 1 to
+  /// 128 bytes without spaces or control characters; letter case matters.
+  public var clusterName: String?
   /// A backup from which a new cluster takes its state; a server that has data ignores it.
   public var restore: String?
   /// Whether `raftctl` may operate the server through its raft port; under TLS it needs an operator's
@@ -112,16 +118,26 @@ public struct ServerOptions: Sendable {
 
   /// The node ID of a server that was given none.
   ///
-  /// It is the server's position in ``peers``, from 1. A further server's ID depends only on
-  /// its address, and stays with its directory when it becomes a peer.
+  /// A directory keeps its ID, whatever becomes of the list. A new one gets the server's position in
+  /// ``peers``, from 1, and a further server a number that depends only on its address.
   @usableFromInline
   package func nodeID(in directory: String? = nil) throws(TCPTransportError) -> NodeID {
     let own = "\(try self.announcedAddress())".lowercased()
-    let derived = NodeID(derivedFrom: own)
-    guard let position = try self.peerAddresses().firstIndex(of: own),
-      directory.flatMap(FileStore.node(in:)) != derived
-    else { return derived }
-    return NodeID(UInt64(position + 1))
+    let position = try self.peerAddresses().firstIndex(of: own)
+    return directory.flatMap(FileStore.node(in:)) ?? position.map { NodeID(UInt64($0 + 1)) }
+      ?? NodeID(derivedFrom: own)
+  }
+
+  package func checkClusterName() throws(ClusterError) {
+    guard let name = self.clusterName else { return }
+    guard (1...128).contains(name.utf8.count),
+      !name.unicodeScalars.contains(where: {
+        $0.properties.isWhitespace || $0.properties.generalCategory == .control
+      })
+    else {
+      throw ClusterError(
+        .invalid, "a cluster name has 1 to 128 bytes, and no spaces or control characters")
+    }
   }
 
   /// The peers in one spelling, without repetitions.

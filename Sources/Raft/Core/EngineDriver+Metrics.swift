@@ -6,10 +6,19 @@ extension EngineDriver {
     let trouble = self.presentStorageTrouble()
     var isNews = false
     let clock = self.core.wallClock
+    let picture = self.engine.picture()
+    self.catchUp.note(
+      committed: picture.hasHeardLeadersCommit ? picture.committedAnywhere : nil,
+      applied: self.engine.applied, contactEnd: picture.leaderContactEnd, at: self.now)
+    var isRollbackNews = false
     let changed = self.core.board.update { metrics in
       isNews = metrics.storageTrouble != trouble
+      isRollbackNews = picture.isRolledBack && !metrics.isRolledBack
       var changed = metrics.show(
-        &self.engine, durableVote: self.durableVote, trouble, self.states.divergences, by: clock)
+        &self.engine, picture, durableVote: self.durableVote, trouble, self.states.divergences,
+        by: clock)
+      Metrics.put(self.catchUp.dueIndex, &metrics.dueIndex, .committed, &changed)
+      Metrics.put(self.catchUp.hasCaughtUp, &metrics.hasCaughtUp, .applied, &changed)
       if !self.refusals.isEmpty || !metrics.refusals.isEmpty {
         changed.formUnion(metrics.show(self.refusals))
       }
@@ -20,6 +29,9 @@ extension EngineDriver {
       return changed
     }
     let core = self.core
+    if isRollbackNews {
+      core.log(.error, "data was rolled back", ["effect": "no votes until it has caught up"])
+    }
     if changed.contains(.membership),
       let terms = (self.engine.membership.committed.membership ?? self.engine.effective)?.terms
     {
@@ -43,11 +55,10 @@ extension Metrics {
   ///
   /// It runs in every turn, and few values change in one, so a value is written only if it differs.
   fileprivate mutating func show(
-    _ engine: inout Engine, durableVote: Vote, _ storageTrouble: StorageTrouble?,
-    _ divergences: [StateDivergence], by clock: WallClock
+    _ engine: inout Engine, _ picture: EnginePicture, durableVote: Vote,
+    _ storageTrouble: StorageTrouble?, _ divergences: [StateDivergence], by clock: WallClock
   ) -> MetricsParts {
     var changed: MetricsParts = []
-    let picture = engine.picture()
     Self.put(engine.vote, &self.vote, .vote, &changed)
     Self.put(picture.state, &self.state, .leader, &changed)
     Self.put(picture.leader, &self.leader, .leader, &changed)
@@ -55,6 +66,8 @@ extension Metrics {
     Self.put(engine.cluster, &self.cluster, .membership, &changed)
     Self.put(picture.removedAt, &self.removedAt, .membership, &changed)
     Self.put(engine.log.last, &self.lastLogID, .log, &changed)
+    Self.put(picture.isRolledBack, &self.isRolledBack, .log, &changed)
+    Self.put(engine.isHeld, &self.isHeld, .membership, &changed)
     Self.put(engine.log.purged, &self.purged, .log, &changed)
     Self.put(durableVote, &self.flushed.vote, .flushed, &changed)
     Self.put(picture.durableLogID, &self.flushed.logID, .flushed, &changed)

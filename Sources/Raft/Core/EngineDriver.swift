@@ -74,6 +74,7 @@ struct EngineDriver {
   var assumedVersions: [NodeID: UInt16] = [:]
   /// The wall clocks of the members.
   var clocks: ClockLedger
+  var catchUp = CatchUp()
   var batch = Mailbox.Batch()
   /// An empty array whose memory the writers of the next batch use.
   var spareWriters: [Writer] = []
@@ -114,9 +115,14 @@ struct EngineDriver {
     configuration.machineVersion = core.machineVersion
     self.isHosted = core.hosting != nil
     configuration.allowsSilence = self.isHosted
+    let supervision = core.supervision.withLock { $0 }
+    configuration.refillsRolledBackPeers = supervision?.refillsRolledBackPeers ?? self.isHosted
     self.engine = Engine(
       id: core.id, configuration: configuration, recovered: recovery.engine,
       seed: core.seed, at: self.now)
+    if let supervision, let membership = self.engine.effective {
+      self.engine.isHeld = try supervision.holds(membership, recovery.incarnation)
+    }
     self.durableVote = self.engine.vote
     self.tail = LogTail(
       end: recovery.engine.log.last.nextIndex, unapplied: recovery.engine.applied.nextIndex,

@@ -40,6 +40,8 @@ final class RaftCore: Sendable {
   let joining = Guarded<[NodeID: Member]>([:])
   /// `nil` before the stores are read.
   let identity = Guarded<NodeIdentity?>(nil)
+  /// `nil` for a node without a server; read once, when the core begins to run.
+  let supervision = Guarded<Supervision?>(nil)
   let switches: Guarded<EngineSwitches>
   let mailbox: Mailbox
   let board: MetricsBoard

@@ -99,6 +99,16 @@ public struct Metrics: Hashable, Sendable {
   /// Why this node applies no more entries; `nil` if it does.
   public var pause: ApplyPause?
 
+  /// A current member has all entries before this index, which were committed some seconds ago; `nil`
+  /// until this node has heard what a leader has committed.
+  package var dueIndex: LogIndex?
+  /// Whether the machine has reached ``dueIndex`` at some time since the start.
+  package var hasCaughtUp = false
+  /// Whether this node knows that it lacks entries which it had confirmed; it does not vote then.
+  package var isRolledBack = false
+  /// Whether this node sends no requests, because it may be a copy; see ``Supervision``.
+  package var isHeld = false
+
   /// The version of the state machine that is in force, as far as this node knows it to be committed.
   public var machineVersion: Int { self.committedMembership.membership?.terms.machineVersion ?? 1 }
 

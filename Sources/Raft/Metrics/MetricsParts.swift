@@ -31,20 +31,26 @@ struct MetricsParts: OptionSet, Sendable {
     }
     if old.effectiveMembership != new.effectiveMembership
       || old.committedMembership != new.committedMembership || old.cluster != new.cluster
-      || old.removedAt != new.removedAt
+      || old.removedAt != new.removedAt || old.isHeld != new.isHeld
     {
       parts.insert(.membership)
     }
-    if old.lastLogID != new.lastLogID || old.purged != new.purged { parts.insert(.log) }
+    if old.lastLogID != new.lastLogID || old.purged != new.purged
+      || old.isRolledBack != new.isRolledBack
+    {
+      parts.insert(.log)
+    }
     if old.flushed != new.flushed || old.storageTrouble != new.storageTrouble {
       parts.insert(.flushed)
     }
     if old.committed != new.committed || old.clusterCommitted != new.clusterCommitted
-      || old.committedHeard != new.committedHeard
+      || old.committedHeard != new.committedHeard || old.dueIndex != new.dueIndex
     {
       parts.insert(.committed)
     }
-    if old.applyProgress != new.applyProgress { parts.insert(.applied) }
+    if old.applyProgress != new.applyProgress || old.hasCaughtUp != new.hasCaughtUp {
+      parts.insert(.applied)
+    }
     if old.snapshot != new.snapshot { parts.insert(.snapshot) }
     if old.hasQuorumContact != new.hasQuorumContact
       || old.quorumAcknowledgedAt != new.quorumAcknowledgedAt
@@ -72,7 +78,8 @@ struct MetricsParts: OptionSet, Sendable {
     case \Metrics.vote, \Metrics.term: self = .vote
     case \Metrics.state, \Metrics.leader: self = .leader
     case \Metrics.leadership, \Metrics.knownLeadership: self = [.leader, .vote]
-    case \Metrics.effectiveMembership, \Metrics.committedMembership: self = .membership
+    case \Metrics.effectiveMembership, \Metrics.committedMembership, \Metrics.isHeld:
+      self = .membership
     case \Metrics.lastLogID, \Metrics.purged: self = .log
     case \Metrics.flushed, \Metrics.flushed.vote, \Metrics.flushed.logID,
       \Metrics.storageTrouble:

@@ -59,8 +59,11 @@ private struct EnvelopesRequest: Request {
     guard driver.engine.leadership == self.leadership, driver.acceptsWrites() else { return nil }
     if driver.engine.effective?.terms.hasEnvelopes == true { return [] }
     // A new leader first learns which libraries its peers have.
-    guard !driver.expectsFirstResponses() else { return nil }
     let lacking = driver.engine.membersWithoutEnvelopes
+    let isAwaited = driver.engine.lead?.progress.contains {
+      $0.support == nil && ($0.trouble == nil || lacking.contains($0.id))
+    }
+    guard isAwaited != true || !driver.expectsFirstResponses() else { return nil }
     guard lacking.isEmpty else { return lacking }
     driver.step(.envelopesWanted)
     driver.execute()

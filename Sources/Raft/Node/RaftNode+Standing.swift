@@ -40,11 +40,12 @@ extension RaftNode {
         }
         hasContact = (try? result.get()) ?? false
       }
-      return NodeStanding(
-        metrics: self.metrics, now: self.core.timestamp(of: self.core.clock.now()),
-        hasLeaderContact: hasContact)
+      return NodeStanding(metrics: self.metrics, now: self.now, hasLeaderContact: hasContact)
     }
   }
+
+  /// The present on the clock of the metrics' timestamps.
+  package var now: Timestamp { self.core.timestamp(of: self.core.clock.now()) }
 
   /// The voters of the effective membership, sorted.
   public var voterIDs: [NodeID] { self.metrics.effectiveMembership.membership?.voters ?? [] }

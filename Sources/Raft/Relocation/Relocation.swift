@@ -139,7 +139,7 @@ public struct Relocation: Hashable, Sendable {
   }
 
   /// The member with its new address; `nil` if its address is not the old one.
-  func relocated(_ member: Member) -> Member? {
+  package func relocated(_ member: Member) -> Member? {
     guard
       let move = self.moves.first(where: { $0.to.id == member.id && $0.from == member.address })
     else { return nil }

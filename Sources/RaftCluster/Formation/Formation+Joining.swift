@@ -53,11 +53,24 @@ extension Formation {
     }) {
       return ClusterError(.invalid, "the server at \(rival.address) has the node ID \(member.id)")
     }
+    // The member may only be restarting. The leader's peers show whether the operator has replaced it.
+    if let known, !membership.names(member.incarnation, as: member.id),
+      case (let old, let new) = (known.address.lowercased(), member.address.lowercased()),
+      old != new,
+      own.peers.contains(old) || !own.peers.contains(new)
+    {
+      return ClusterError(
+        .invalid,
+        "node \(known.id) is the member at \(known.address): remove it if it is gone for good, or "
+          + "empty this directory and start with another node ID")
+    }
     let former = membership.members.first { $0.address == member.address && $0.id != member.id }
     // An ID that was derived from this address cannot belong to a server that has moved.
     if let rival = former, rival.id != NodeID(derivedFrom: member.address) {
       return ClusterError(
-        .invalid, "node \(rival.id) has this address: use that node ID, or remove that member")
+        .invalid,
+        "node \(rival.id) has this address: remove that member, or empty this directory and start "
+          + "with that node ID")
     }
     // It is a member, and has not received that entry yet.
     guard known?.incarnation != member.incarnation else { return nil }

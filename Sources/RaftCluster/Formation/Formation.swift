@@ -15,7 +15,7 @@ package struct ClusterSeed: Sendable {
 
 /// Makes a server a member of the one cluster of its peers; ``FormationStep`` has the rules.
 package final class Formation<Machine: StateMachine>: Sendable {
-  private struct State {
+  struct State {
     var member: Member
     /// Whether the server responds to greetings.
     var isRunning = false
@@ -23,45 +23,78 @@ package final class Formation<Machine: StateMachine>: Sendable {
     var backup: UInt64?
     var lostMajority: [NodeID]?
     var obstacle: Obstacle?
-    /// The last greeting of a member, which may not be among the peers.
-    var heard: (greeting: Greeting, at: Instant)?
+    /// The last greeting of each of a few clusters, whose members may not be among the peers.
+    var claims: [(greeting: Greeting, at: Instant)] = []
   }
 
-  private enum Standing {
+  enum Standing {
     case joining, member, removed
   }
 
+  /// Returns all addresses of a host name.
+  package typealias Resolver = @Sendable (String) async -> [String]
+
   /// The pause between two rounds of greetings.
-  private static var pause: Duration { .milliseconds(200) }
+  static var pause: Duration { .milliseconds(200) }
   /// How long a greeting may take.
   static var timeout: Duration { .seconds(2) }
 
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
+  let identity: ServerIdentity
+  let logger: NodeLogger
+  let state: Guarded<State>
   /// Kept when the server responds to greetings, or has failed to start.
   let started = Promise<Void>()
   let choice = Guarded(BootstrapChoice())
   let deferred: AsyncStream<[Member]>.Continuation
   private let deferrals: AsyncStream<[Member]>
   private let hadData: Bool
-  private let peers: [String]
-  private let logger: NodeLogger
-  private let state: Guarded<State>
+  private let resolve: Resolver
+  /// Why the node was held at its start.
+  private let doubt = Guarded<String?>(nil)
 
-  /// Creates it; without peers it only responds to other servers.
+  private var peers: [String] { self.identity.peers }
+  var member: Member { self.state.withLock { $0.member } }
+
+  /// Creates it before the node runs; a server without peers neither bootstraps, joins nor heals.
   package init(
-    _ node: RaftNode<Machine>, as member: Member, peers: [String], caller: any ServiceCaller,
-    logger: NodeLogger, hadData: Bool = false
+    _ node: RaftNode<Machine>, as member: Member, _ identity: ServerIdentity,
+    caller: any ServiceCaller, logger: NodeLogger, hadData: Bool = false,
+    resolve: @escaping Resolver = { [$0] }
   ) {
     (self.deferrals, self.deferred) = AsyncStream.makeStream()
-    self.hadData = hadData
-    (self.node, self.peers, self.caller, self.logger) = (node, peers.sorted(), caller, logger)
+    (self.hadData, self.resolve) = (hadData, resolve)
+    (self.node, self.identity, self.caller, self.logger) = (node, identity, caller, logger)
+    var member = member
+    if let name = identity.name { member.metadata[ServerIdentity.nameKey] = name }
     self.state = Guarded(State(member: member))
+    node.supervise(
+      Supervision(refillsRolledBackPeers: !identity.peers.isEmpty) {
+        [doubt, id = node.id] membership, incarnation throws(StorageError) in
+        try identity.checkName(of: membership, id, incarnation)
+        let reason = identity.doubt(about: membership, id)
+        doubt.withLock { $0 = reason }
+        return reason != nil
+      })
   }
+
+  /// For all calls to members but greetings, which a server must not send while it may be a copy.
+  package var memberCaller: any ServiceCaller { GatedCaller(formation: self) }
 
   /// Why the server is no member of a working cluster, if it knows a reason.
   package var obstacle: String? {
-    self.state.withLock { $0.obstacle }.map { "\($0.message): \($0.reason)" }
+    (self.hold ?? self.state.withLock { $0.obstacle }.flatMap { $0.isAboutOthers ? nil : $0 })?.text
+  }
+
+  /// Why the server must not serve although its node may be well.
+  var conflict: String? {
+    (self.hold ?? self.state.withLock { $0.obstacle }.flatMap { $0.isConflict ? $0 : nil })?.text
+  }
+
+  var hold: Obstacle? {
+    guard let doubt = self.doubt.withLock({ $0 }), self.node.metrics.isHeld else { return nil }
+    return .copy(doubt)
   }
 
   /// Adds to the server's description; call it before ``run(seed:)``.
@@ -81,9 +114,6 @@ package final class Formation<Machine: StateMachine>: Sendable {
       (state.isRunning, state.backup) = (true, seed?.checksum)
     }
     self.started.keep(())
-    guard !self.peers.isEmpty else {
-      return await self.completeBootstraps(self.deferrals, pausing: Self.pause)
-    }
     await withDiscardingTaskGroup { group in
       // A server may be added and removed while it waits for a single response.
       group.addTask {
@@ -92,13 +122,19 @@ package final class Formation<Machine: StateMachine>: Sendable {
         }
       }
       group.addTask { await self.announce() }
-      await self.maintain(seed)
+      if self.hold != nil { group.addTask { await self.reportHold() } }
+      if let name = self.identity.name { group.addTask { await self.recordName(name) } }
+      if self.peers.isEmpty {
+        await self.completeBootstraps(self.deferrals, pausing: Self.pause)
+      } else {
+        await self.maintain(seed)
+      }
       group.cancelAll()
     }
   }
 
   /// What the server is in this state; it also notes whether it has been a member.
-  private func standing(in metrics: Metrics) -> Standing {
+  func standing(in metrics: Metrics) -> Standing {
     let incarnation = self.node.identity?.incarnation
     func isNamed(in logged: LoggedMembership) -> Bool {
       logged.membership?.member(metrics.id).map { $0.incarnation == incarnation } ?? false
@@ -125,7 +161,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
         await self.watch(metrics)
       } else if let own = await self.greeting() {
         // Until it is committed, a new leader may drop the entry that added this server.
-        let step = await FormationStep(own, self.greet(self.peers, own), others: self.others)
+        let step = await FormationStep(own, self.greet(self.peers, own), others: self.claims)
         if case .join = step, exchange(&hasSeed, with: false) {
           self.logger.log(.notice, "backup is not restored here", ["reason": "a cluster exists"])
         }
@@ -143,6 +179,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     case .abandoned(let bound):
       self.report(.abandoned(bound))
     case .bootstrap(let members):
+      if let name = await self.sharedName() { return self.report(.sharedName(name)) }
       do {
         if let seed {
           try await seed.bootstrap(members)
@@ -161,43 +198,16 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// As a member: finds out whether the majority is lost.
-  private func watch(_ metrics: Metrics) async {
-    guard let own = await self.greeting(), let membership = metrics.effectiveMembership.membership
-    else { return }
-    var lost: [NodeID]?
-    if own.leader == nil {
-      let voters = membership.members.filter { membership.isVoter($0.id) && $0.id != metrics.id }
-      let replaced = await self.greet(voters.map(\.address), own)
-        .compactMap { try? $0.result.get().member }
-        .filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
-      if !membership.isQuorum(where: { !replaced.contains($0) }) { lost = replaced }
+  /// A peer whose name leads to several servers, each of which could take it for its own.
+  private func sharedName() async -> String? {
+    guard let own = await self.greeting() else { return nil }
+    for peer in self.peers {
+      let addresses = await self.resolve(peer)
+      guard addresses.count > 1 else { continue }
+      let servers = await self.greet(addresses, own).compactMap { try? $0.result.get().member }
+      if Set(servers.map(\.incarnation)).count > 1 { return peer }
     }
-    self.state.withLock { $0.lostMajority = lost }
-    self.report(lost.map(Obstacle.majority))
-  }
-
-  /// As a member: tells the servers that may have lost their disks that the cluster exists.
-  ///
-  /// If all of their own peers are empty too, nothing else keeps them from a second bootstrap.
-  private func announce() async {
-    await withDiscardingTaskGroup { group in
-      while !Task.isCancelled {
-        await self.node.clock.sleep(for: Self.pause)
-        let metrics = self.node.metrics
-        guard self.standing(in: metrics) == .member, let own = await self.greeting() else {
-          continue
-        }
-        let faulty = metrics.replication.filter { $0.trouble != nil || $0.replacedBy != nil }
-        for member in metrics.effectiveMembership.membership?.members ?? []
-        where member.id != metrics.id
-          && (own.leader == nil || faulty.contains { $0.id == member.id })
-        {
-          // A server that does not respond must not delay the others.
-          group.addTask { _ = await self.greet([member.address], own) }
-        }
-      }
-    }
+    return nil
   }
 
   func report(_ obstacle: Obstacle?) {
@@ -221,6 +231,9 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let now = self.node.clock.now()
     greeting.candidate = self.choice.withLock { $0.candidate(at: now) }
     greeting.voters = metrics.effectiveMembership.membership?.voters ?? []
+    let membership = metrics.effectiveMembership.membership
+    greeting.name = self.identity.name ?? membership?.name
+    greeting.addresses = membership?.members.map(\.address)
     greeting.hadData = self.hadData
     greeting.hasLog = metrics.lastLogID != nil
     greeting.hasHistory = metrics.lastLogID.nextIndex > 1
@@ -231,9 +244,31 @@ package final class Formation<Machine: StateMachine>: Sendable {
     return greeting
   }
 
-  private var others: [Greeting] {
-    guard let (greeting, time) = self.state.withLock({ $0.heard }) else { return [] }
-    return self.node.clock.now() - time < .seconds(5) ? [greeting] : []
+  /// The recent greetings of members, one for each cluster.
+  var claims: [Greeting] {
+    let now = self.node.clock.now()
+    return self.state.withLock { $0.claims }.filter { now - $0.at < .seconds(5) }.map(\.greeting)
+  }
+
+  private func note(claim greeting: Greeting, at now: Instant) {
+    let metrics = self.node.metrics
+    if metrics.isHeld, greeting.cluster == metrics.cluster, let called = greeting.recipient,
+      let own = metrics.effectiveMembership.membership?.member(metrics.id),
+      called.address == self.identity.located(own).address
+    {
+      self.node.release()
+    }
+    self.state.withLock { state in
+      let former = state.claims.first { $0.greeting.cluster == greeting.cluster }
+      // A member without a leader, such as a copy, does not speak for a cluster that has one.
+      if let former, former.greeting.leader != nil, greeting.leader == nil,
+        now - former.at < Self.timeout
+      {
+        return
+      }
+      state.claims.removeAll { $0.greeting.cluster == greeting.cluster }
+      state.claims = state.claims.suffix(7) + [(greeting, now)]
+    }
   }
 
   /// Greets the servers at these addresses at once; the responses are in the same order.
@@ -263,10 +298,12 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let greeting: Greeting = try request.body.decoded()
     let now = self.node.clock.now()
     if greeting.cluster != nil {
-      self.state.withLock { $0.heard = (greeting, now) }
+      self.note(claim: greeting, at: now)
     } else if greeting.candidate == greeting.member.id {
       self.choice.withLock { $0.consider(greeting.member.id, as: self.node.id, at: now) }
     }
-    return [UInt8](encoding: await self.greeting())
+    var response = await self.greeting()
+    response?.recipient = self.node.member(greeting.member.id)
+    return [UInt8](encoding: response)
   }
 }

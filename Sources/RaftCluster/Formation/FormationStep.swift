@@ -33,8 +33,16 @@ enum FormationStep: Hashable, Sendable {
   /// Decides by the responses of all peers, and the greetings of members that are no peers.
   init(_ own: Greeting, _ responses: [Response], others: [Greeting]) {
     let greetings = responses.compactMap { try? $0.result.get() }
-    let members = (greetings + others).filter { $0.cluster != nil }
-    if !members.isEmpty, greetings.count == responses.count,
+    let found = (greetings + others.filter { !own.isStranger($0) }).filter { $0.cluster != nil }
+    let objections = found.map { other -> String? in
+      guard own.cluster != other.cluster else { return nil }
+      let confirmed = responses.filter { (try? $0.result.get().cluster) == other.cluster }
+      return own.objection(to: other, confirmed: confirmed.map(\.address))
+    }
+    let members = zip(found, objections).filter { $1 == nil }.map(\.0)
+    if members.isEmpty, case let objection?? = objections.first {
+      self = Self.conflict(objection)
+    } else if !members.isEmpty, greetings.count == responses.count,
       !(members + [own]).contains(where: { $0.hasLog || $0.leader != nil })
     {
       self = .abandoned(Set(members.map(\.member.id)).sorted())
@@ -81,6 +89,17 @@ enum FormationStep: Hashable, Sendable {
         "\(other.member) has the peers \(other.peers), and this server \(own.peers): "
           + "give all servers the same peers")
     }
+    if let other = greetings.first(where: { $0.name != own.name }) {
+      return .conflict(
+        "\(other.member) has \(other.nameText), and this server \(own.nameText): "
+          + "give all servers the same cluster name")
+    }
+    // The name of a service may lead to this server alone until the others have started.
+    if own.peers.count == 1, own.peers[0] != own.member.address.lowercased(),
+      Self.isHostName(own.peers[0])
+    {
+      return .wait(.sharedName(own.peers[0]))
+    }
     if let rebuilt = greetings.first(where: \.hadData) {
       let reason = "the data of \(rebuilt.member) was corrupt, and no peer has a copy"
       return .wait(.init(.error, "no cluster to rebuild from", reason))
@@ -92,7 +111,8 @@ enum FormationStep: Hashable, Sendable {
         guard last.incarnation != greeting.member.incarnation else { continue }
         return .conflict(
           "\(last.address) and \(greeting.member.address) both have the node ID \(last.id): "
-            + "give them different IDs, or list the peers in the same order")
+            + "list the peers in the same order, or give them different IDs, and empty their "
+            + "directories, which keep the IDs")
       }
       servers.append(greeting)
     }
@@ -106,6 +126,11 @@ enum FormationStep: Hashable, Sendable {
     guard first.member.id == own.member.id, first.member.incarnation == own.member.incarnation
     else { return .wait(.init(.info, "waiting for the bootstrap", "by \(first.member)")) }
     return .bootstrap(servers.map(\.member))
+  }
+
+  private static func isHostName(_ address: String) -> Bool {
+    address.contains(where: \.isLetter) && !address.hasPrefix("[")
+      && !address.hasPrefix("localhost:")
   }
 
   private static func conflict(_ reason: String) -> FormationStep {

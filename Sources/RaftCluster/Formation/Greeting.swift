@@ -1,4 +1,4 @@
-import Raft
+package import Raft
 
 /// What servers tell each other in order to form a cluster, or to find one.
 struct Greeting: Hashable, Sendable, Codable {
@@ -30,11 +30,17 @@ struct Greeting: Hashable, Sendable, Codable {
   var leader: Member?
   /// The voters that lost their data, if the rest is no majority.
   var lostMajority: [NodeID]?
+  /// The name that the server was given for its cluster, or else the stored one.
+  var name: String?
+  /// The addresses of its cluster's members.
+  var addresses: [String]?
+  /// The receiver, as the sender's membership describes it.
+  var recipient: Member?
 }
 
 extension ServiceCaller {
   /// Sends a `Codable` request once, and decodes the response.
-  func call<Response: Decodable>(
+  package func call<Response: Decodable>(
     _ name: String, with request: some Encodable, at address: String, member: NodeID?,
     within limit: Duration
   ) async throws(TransportError) -> Response {

@@ -5,13 +5,54 @@ struct Obstacle: Hashable, Sendable {
   let level: NodeLogger.Level
   let message: String
   let reason: String
+  /// Whether the server is unready even if its node works.
+  private(set) var isConflict = false
+  /// Whether it only concerns another server, and explains nothing about this one.
+  private(set) var isAboutOthers = false
 
   init(_ level: NodeLogger.Level, _ message: String, _ reason: String) {
     (self.level, self.message, self.reason) = (level, message, reason)
   }
 
+  var text: String { "\(self.message): \(self.reason)" }
+
+  private func marked(_ flag: WritableKeyPath<Obstacle, Bool>) -> Obstacle {
+    var obstacle = self
+    obstacle[keyPath: flag] = true
+    return obstacle
+  }
+
   static let removed = Obstacle(
-    .warning, "not a member", "this server was removed: stop it, or empty its directory to rejoin")
+    .warning, "not a member", "this server was removed: stop it, or empty its directory to rejoin"
+  ).marked(\.isConflict)
+
+  static func copy(_ doubt: String) -> Obstacle {
+    Obstacle(
+      .error, "data may be a copy",
+      "\(doubt), and no member has reached this server: correct its address, peers or directory; "
+        + "join or relocate it if it has moved; start a separate cluster from a backup")
+  }
+
+  static func formerCluster(of member: Member) -> Obstacle {
+    Obstacle(
+      .error, "two clusters",
+      "this cluster was bootstrapped at the addresses of an older one, which \(member) still "
+        + "serves: empty the directories of this cluster to rejoin it, or remove them from it"
+    ).marked(\.isConflict)
+  }
+
+  static func stranger(_ member: Member) -> Obstacle {
+    Obstacle(
+      .warning, "another cluster claims this server",
+      "\(member) has the data of another cluster at these addresses: stop it, or empty its directory"
+    ).marked(\.isAboutOthers)
+  }
+
+  static func sharedName(_ peer: String) -> Obstacle {
+    Obstacle(
+      .error, "peers disagree",
+      "the peer \(peer) may stand for several servers: list each server by its own address")
+  }
 
   static func abandoned(_ bound: [NodeID]) -> Obstacle {
     Obstacle(

@@ -3,12 +3,14 @@ extension Engine {
   ///
   /// It must have a vote in the effective membership or in the last one known to be committed
   /// (openraft#2091), or be a learner whose log the voters need. It must not be a witness, be
-  /// installing a snapshot, have a hanging disk, or have paused with nobody to hand over to.
+  /// held, rolled back or installing a snapshot, have a hanging disk, or have paused with nobody to
+  /// hand over to.
   /// On a host, the servers of a quorum must be present.
   ///
   /// It is mutating but changes nothing, as `EnginePicture.swift` explains.
   var canCampaign: Bool {
     mutating get {
+      if self.isHeld || self.isRolledBack { return false }
       if self.isPaused, self.effective?.voters == [self.id] { return false }
       if self.configuration.allowsSilence, !self.couldBeElected { return false }
       let mayCampaign =
@@ -191,6 +193,7 @@ extension Engine {
       return
     }
     self.woken()
+    self.isHeld = false
     let isTransfer = request.transferredFrom == self.vote && self.vote.isCommitted
     let isFree = isTransfer || !self.isBound(against: sender.node)
     let isGranted = isFree && self.isEligible(request)
@@ -211,9 +214,10 @@ extension Engine {
   }
 
   /// Whether the candidate's log is at least as complete as this node's, and this node may adopt
-  /// its vote (§3.6.1).
+  /// its vote (§3.6.1); a node that was rolled back can tell neither.
   func isEligible(_ request: VoteRequest) -> Bool {
     request.lastLogID.isAtLeast(self.log.last) && self.allows(request.vote, after: self.vote)
+      && !self.isRolledBack
   }
 
   /// Whether this node must refuse its vote to the candidate: it leads with quorum contact, is

@@ -2,6 +2,7 @@ extension Engine {
   /// Adopts a leader's committed vote; `false` if this node holds a later vote.
   mutating func follow(_ leader: Vote, _ sender: Sender) -> Bool {
     guard self.allows(leader, after: self.vote) else { return false }
+    self.isHeld = false
     if leader != self.vote {
       self.stepDown(for: leader)
       self.adopt(leader)
@@ -34,6 +35,7 @@ extension Engine {
       switch self.compare(previous) {
       case .same: break
       case .different:
+        if runs.isEmpty { self.heartbeatMissed(previous, header) }
         let hint = self.log.lastLogID(notAfter: previous.index, ledAtMost: previous.leader)
         // The answer also confirms the promise, and therefore relies on the vote.
         self.respondToLeader(

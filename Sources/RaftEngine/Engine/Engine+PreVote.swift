@@ -24,13 +24,14 @@ extension Engine {
 
   /// Answers as it would answer the vote request, without adopting the vote.
   ///
-  /// Only ``isNeeded`` may change, and a silence ends.
+  /// Only ``isNeeded`` and ``isHeld`` may change, and a silence ends.
   mutating func preVoteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
     guard Self.isWellFormed(request, from: sender) else {
       self.respond(ticket, .refused(.malformed))
       return
     }
     self.woken()
+    self.isHeld = false
     let isFree = !self.isBound(against: sender.node)
     let isGranted = isFree && self.isEligible(request)
     if isFree, !isGranted { self.noticeNeed(of: request) }

@@ -190,7 +190,8 @@ extension Engine {
   mutating func sendHeartbeat(to place: Int, _ lead: inout Leadership, promise: Int64? = nil) {
     let matched = lead.progress[place].matched.flatMap { self.log.logID(at: $0) }
     let header = AppendHeader(
-      vote: self.vote, previous: matched, committed: self.committed,
+      vote: self.vote, previous: matched ?? self.lostPosition(of: lead.progress[place]),
+      committed: self.committed,
       promise: promise ?? self.promiseAsked(since: lead.contact),
       session: lead.progress[place].session)
     let message = self.nextMessage()
@@ -302,7 +303,7 @@ extension Engine {
   }
 
   /// Begins a new session with a peer as if it were new; what was committed with its help stays so.
-  private mutating func startOver(_ place: Int, _ lead: inout Leadership) {
+  mutating func startOver(_ place: Int, _ lead: inout Leadership) {
     guard let last = self.log.last else { return }
     self.sessions += 1
     let isVoter = lead.progress[place].isVoter

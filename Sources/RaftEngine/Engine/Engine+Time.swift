@@ -100,6 +100,7 @@ extension Engine {
       self.isHeartbeatDue = self.switches.areHeartbeatsOn
       self.forgetDismissedPeers(&lead)
       self.maintainMembership(&lead)
+      if self.configuration.refillsRolledBackPeers { self.refillRolledBackPeers(&lead) }
       // A leader that is a quorum by itself gets no answers that would do this.
       self.renewContact(&lead)
       for place in lead.progress.indices {

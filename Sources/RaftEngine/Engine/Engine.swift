@@ -78,6 +78,12 @@ package struct Engine: Hashable, Sendable {
   /// Whether this learner may campaign, because a candidate with a shorter log asked for its vote;
   /// it ends when a leader with a quorum is heard (see ``noticeNeed(of:)``).
   var isNeeded = false
+  /// The last position that this node is known to have had before its data was rolled back.
+  var lostThrough: LogID?
+  /// Whether this node may be a copy of a member at another address, and so must not campaign.
+  ///
+  /// The runtime sets it at the start. A request that reaches the node ends it.
+  package var isHeld = false
   package internal(set) var lastTimestamp: Timestamp
   var sessions: UInt64 = 0
   var messages: UInt64 = 0
@@ -282,9 +288,11 @@ extension Engine {
   }
 
   /// The leader that this node knows a quorum to have elected; `nil` if it knows none.
+  ///
+  /// A node that is held names none, since it would send clients to the cluster that it was copied from.
   @inline(__always)
   package var leader: NodeID? {
-    self.vote.isCommitted && (self.isLeader || self.vote.leader.node != self.id)
+    self.vote.isCommitted && !self.isHeld && (self.isLeader || self.vote.leader.node != self.id)
       ? self.vote.leader.node : nil
   }
 

@@ -53,6 +53,8 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var backoffMax: Int64 = 1_000_000_000
   /// How many committed entries a marked learner may lack when it is promoted.
   package var promotionLag = 100
+  /// Whether a leader sends lost entries again as soon as that is safe, without an operator.
+  package var refillsRolledBackPeers = false
   /// How long a transfer of leadership may take.
   package var transferTimeout: Int64 = 300_000_000
   /// A disk counts as hanging if it has reported no write for this time while some wait; `nil` for

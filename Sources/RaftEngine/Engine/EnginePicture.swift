@@ -10,6 +10,11 @@ package struct EnginePicture: Sendable {
   /// The quorum contact: when the messages were sent that a quorum has answered; `nil` if this node
   /// does not lead.
   package let contact: Instant?
+  /// Until when this node counts as having contact with a leader, which may be itself.
+  package let leaderContactEnd: Instant?
+  /// Whether the present leader has committed an entry, and so knows all that are committed.
+  package let hasHeardLeadersCommit: Bool
+  package let isRolledBack: Bool
 }
 
 // These functions change nothing, but are mutating: calling a nonmutating function from outside
@@ -18,13 +23,18 @@ extension Engine {
   /// The state that metrics report.
   package mutating func picture() -> EnginePicture {
     let isLeader = self.isLeader
+    let hasQuorumContact = isLeader && self.hasQuorumContact
     return EnginePicture(
       state: self.serverState, leader: self.leader,
       transferTarget: isLeader ? self.transferTarget : nil,
       removedAt: self.removedAt, durableLogID: self.durableLogID,
       committedAnywhere: self.committedAnywhere,
-      hasQuorumContact: isLeader && self.hasQuorumContact,
-      contact: isLeader ? self.leaderships[0].contact : nil)
+      hasQuorumContact: hasQuorumContact, contact: isLeader ? self.leaderships[0].contact : nil,
+      leaderContactEnd: hasQuorumContact
+        ? self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
+        : isLeader ? nil : self.leaderExpectedUntil,
+      hasHeardLeadersCommit: self.committedHeard?.leader == self.vote.leader,
+      isRolledBack: self.isRolledBack)
   }
 
   /// The server state, and whether this node knows a leader.

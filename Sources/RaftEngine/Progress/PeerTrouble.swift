@@ -27,7 +27,8 @@ public enum PeerTrouble: Hashable, Sendable {
   case entryTooLarge(LogIndex)
   /// The peer's log lacks entries that it had confirmed as durable, through this index.
   ///
-  /// The leader sends it nothing, and counts none of its responses, until an operator decides.
+  /// The leader sends it no entries, and counts none of its responses, until an operator decides. A
+  /// server with peers, or a host, refills it by itself when that is safe.
   case lostData(confirmed: LogIndex)
 }
 

@@ -70,6 +70,8 @@ package struct Progress: Hashable, Sendable {
   var failures = 0
   /// Why the peer does not get what it lacks.
   package internal(set) var trouble: PeerTrouble?
+  /// For a peer that lost entries: the first entry that was appended after this became known.
+  var refillFence: LogIndex?
   /// The most entries in one append, after the peer found one too large.
   var entriesMax: Int?
   /// While a snapshot is under way: the first index that the peer needs after it.

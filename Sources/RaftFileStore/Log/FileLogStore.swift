@@ -60,7 +60,8 @@ public final class FileLogStore: LogStore {
           delay,
           {
             Self.attempt(shared, writer) { writer throws(StorageError) in
-              try writer.seal()
+              // Otherwise a process that is killed would start without its last writes applied.
+              try writer.seal(after: shared.withLock { $0.queue.isIdle ? $0.queue.take() : nil })
               try writer.removeSurplus { shared.withLock { $0.queue.isIdle } }
             }
           }
@@ -132,7 +133,7 @@ public final class FileLogStore: LogStore {
     self.write(.purge(through: logID))
   }
 
-  /// Notes the committed position; written with the next batch.
+  /// Notes the committed position; written with the next batch or seal.
   public func note(committed: LogID) {
     self.write(.note(committed: committed))
   }

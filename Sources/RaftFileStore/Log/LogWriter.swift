@@ -157,8 +157,9 @@ struct LogWriter: Sendable {
     }
   }
 
-  /// Appends a seal; the seal itself is not synced.
-  mutating func seal() throws(StorageError) {
+  /// Appends the commit mark of a batch without other writes, and a seal; neither is synced.
+  mutating func seal(after marks: LogBatch? = nil) throws(StorageError) {
+    if let marks { try self.write(marks) }
     guard !self.isSealed else { return }
     try self.write(.seal)
     try self.flush()

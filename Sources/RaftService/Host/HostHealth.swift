@@ -8,8 +8,11 @@ final class HostHealth: Sendable {
   struct State {
     /// Whether the stored replicas run.
     var isOpen = false
+    var openedAt: Instant?
+    /// The revision of the directory that the replicas first followed.
+    var firstRevision: UInt64?
     /// Whether the replicas are those that the directory names.
-    var isCurrent = false
+    var isCurrent: Bool { self.firstRevision != nil }
     /// Whether the server has been drained, or is shutting down.
     var isDraining = false
     var isStopping = false

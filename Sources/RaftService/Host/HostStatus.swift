@@ -1,5 +1,5 @@
 public import Raft
-public import RaftCluster
+import RaftCluster
 import RaftCollections
 import RaftConcurrency
 import RaftFileStore
@@ -57,32 +57,7 @@ extension RaftHost {
     self.failure.current.map { ProbeResult(failure: "\($0)") } ?? self.directory.liveness
   }
 
-  /// Passes if the server has started the replicas that the directory names, and is in contact with its
-  /// leader.
-  ///
-  /// A replica that has stopped shows only in ``status``, since the other groups still work.
-  public var readiness: ProbeResult {
-    get async {
-      let own = await self.directory.readiness
-      guard own.passes else { return own }
-      let (isCurrent, isForgotten) = self.health.state.withLock { ($0.isCurrent, $0.isForgotten) }
-      guard !isForgotten else { return ProbeResult(failure: "the server is being removed") }
-      let isStalled = !self.health.beat.isWorking
-      return ProbeResult(
-        failure: !isCurrent
-          ? "the server is starting its groups" : isStalled ? "the disk has stalled" : nil)
-    }
-  }
-
-  /// Waits until ``readiness`` passes.
-  public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
-    let deadline = self.clock.now() + limit
-    while case let readiness = await self.readiness, !readiness.passes {
-      try await self.pause(until: deadline, readiness.description, for: .milliseconds(10))
-    }
-  }
-
-  /// What this server knows; no other server is asked, and no group is woken.
+  /// What this server knows; no group is woken.
   public var status: HostStatus {
     get async {
       let directory = (try? await self.directory.node.read { $0 }) ?? GroupDirectory()

@@ -63,7 +63,7 @@ extension RaftHost {
   /// Starts the stored replicas, which work even while the directory has no majority.
   func openReplicas() async {
     await self.store.groups.forEach(atOnce: 64) { if !Task.isCancelled { await self.start($0) } }
-    self.health.state.withLock { $0.isOpen = true }
+    self.health.state.withLock { ($0.isOpen, $0.openedAt) = (true, self.clock.now()) }
     self.opened.keep(())
   }
 
@@ -132,7 +132,8 @@ extension RaftHost {
       revision = next
       self.directoryChange.withLock { exchange(&$0, with: Promise()) }.keep(())
       self.health.state.withLock {
-        ($0.isCurrent, $0.isDraining, $0.isForgotten) = (true, isDraining, store == nil)
+        $0.firstRevision = $0.firstRevision ?? next
+        ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
       }
     }
   }

@@ -46,8 +46,11 @@ extension RaftHost {
     }
     // In tasks of their own, which the cancellation of the work does not reach before their turn.
     let steward = Task {
+      await self.directory.waitWhileHeld()
       await self.openReplicas()
       await withDiscardingTaskGroup { group in
+        // The first probe must not be the one that begins the wait for groups without a leader.
+        group.addTask { try? await self.waitUntilReady(within: .seconds(600)) }
         group.addTask { await self.followDirectory() }
         group.addTask { await self.place() }
         group.addTask { await self.balance() }

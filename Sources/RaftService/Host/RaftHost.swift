@@ -36,6 +36,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let health: HostHealth
   let makeNode: MakeNode
   let replicas = Guarded(ReplicaTable<Machine>())
+  let checks = Guarded(ReplicaChecks())
   /// Kept, and replaced, when the replicas have followed the next change of the directory.
   let directoryChange = Guarded(Promise<Void>())
   /// Kept when the stored replicas run.

@@ -4,8 +4,9 @@ package import RaftCluster
 /// The service calls of operators, after `ServiceRequest.operatorPrefix`.
 enum OperatorCall: String {
   case status, transfer, remove, backup, groups
+  case canStop = "can-stop"
 
-  /// The body of `transfer` and of `remove`.
+  /// The body of `transfer`, `remove` and `can-stop`.
   struct Change: Hashable, Codable {
     /// The longest time for which a server retries.
     static let millisecondsMax: UInt32 = 240_000
@@ -21,6 +22,7 @@ enum OperatorCall: String {
     case transferred(to: NodeID)
     case removed
     case notMember
+    case checked(ProbeResult)
     case failed(ClusterError)
   }
 }
@@ -63,6 +65,14 @@ package struct OperatorClient: Sendable {
   /// Removes a member; `false` if there is none with this ID.
   package func removeMember(_ id: NodeID) async throws(ClusterError) -> Bool {
     try await self.change(.remove, id) == .removed
+  }
+
+  /// Whether the cluster keeps its majorities without this member.
+  package func canStop(_ id: NodeID) async throws(ClusterError) -> ProbeResult {
+    guard case .checked(let result) = try await self.change(.canStop, id) else {
+      throw self.malformed
+    }
+    return result
   }
 
   /// Downloads a backup; the timeout applies to each piece.

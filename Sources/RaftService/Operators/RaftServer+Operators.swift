@@ -3,11 +3,13 @@ import RaftCluster
 import RaftConcurrency
 
 extension RaftServer {
-  /// What this server knows about itself and its cluster; no other server is asked.
+  /// What this server knows about itself and its cluster.
   public var status: ServerStatus {
     get async {
       let readiness = await self.readiness
-      return ServerStatus(self.node.metrics, at: self.member.address, readiness: readiness)
+      return ServerStatus(
+        self.node.metrics, at: self.member.address, readiness: readiness,
+        failuresTolerated: self.failuresTolerated)
     }
   }
 
@@ -26,6 +28,14 @@ extension RaftServer {
       return [UInt8](encoding: status)
     case .backup:
       return try await self.respondToBackup(request.body)
+    case .canStop:
+      let change: OperatorCall.Change = try request.body.decoded()
+      do throws(ClusterError) {
+        let result = try await self.canStop(change.node ?? self.node.id, within: change.limit)
+        return [UInt8](encoding: OperatorCall.Outcome.checked(result))
+      } catch {
+        return [UInt8](encoding: OperatorCall.Outcome.failed(error))
+      }
     case .transfer, .remove:
       let change: OperatorCall.Change = try request.body.decoded()
       self.logger.log(
@@ -66,10 +76,7 @@ extension RaftServer {
   {
     guard let id = change.node else { throw ClusterError(.invalid, "no member is named") }
     let deadline = self.node.clock.now() + change.limit
-    // This server's membership may be out of date; only one that applies its log can make sure.
-    if self.member.role == .replica, self.node.metrics.pause == nil {
-      try await self.read(within: change.limit) { _ in }
-    }
+    try await self.confirmMembership(within: change.limit)
     let metrics = (try? await self.node.withState { $0 }) ?? self.node.metrics
     let memberships = [metrics.effectiveMembership, metrics.committedMembership]
     guard memberships.contains(where: { $0.membership?.isMember(id) ?? true }) else {
@@ -88,6 +95,13 @@ extension RaftServer {
 /// What operators ask of the host that a server belongs to.
 protocol OperatedHost: Sendable {
   var status: HostStatus { get async }
+  var readiness: ProbeResult { get async }
+  /// The least number of further failures that a group which this server leads tolerates.
+  var groupFailuresTolerated: Int? { get }
+
+  /// The numbers of the groups with a replica on a server, and their names for messages.
+  func groups(on server: NodeID) async -> [(UInt64, String)]
+  func describeGroups(of survey: Survey, in response: inout Survey.Response)
 
   func removeServer(_ id: NodeID, within limit: Duration) async throws(ClusterError)
 }

@@ -42,12 +42,17 @@ public struct ServerStatus: Hashable, Sendable, Codable {
   public let machineVersion: Int
   /// Whether clients should be sent to it, and why not.
   public let readiness: ProbeResult
+  /// How many more voters may fail; `nil` unless it leads. See ``RaftServer/failuresTolerated``.
+  public let failuresTolerated: Int?
   /// The members, sorted by ID.
   public let members: [MemberState]
   /// Problems of its disk and, on a leader, replicas whose state or clock differs.
   public let warnings: [String]
 
-  init(_ metrics: Metrics, at address: String, readiness: ProbeResult) {
+  init(
+    _ metrics: Metrics, at address: String, readiness: ProbeResult, failuresTolerated: Int? = nil
+  ) {
+    self.failuresTolerated = failuresTolerated
     (self.id, self.address, self.role) = (metrics.id, address, metrics.role)
     (self.state, self.term, self.leader) = (metrics.state, metrics.term, metrics.leader)
     self.hasQuorumContact = metrics.state == .leader && metrics.hasQuorumContact

@@ -10,6 +10,7 @@ struct StandingGauges {
   /// How long the node has had its present state, such as that of the leader.
   let stateAge: Duration
   let isReady: Bool
+  var failuresTolerated: Int?
 
   private var metrics: Metrics { self.standing.metrics }
   private var now: Timestamp { self.standing.now }
@@ -34,6 +35,9 @@ struct StandingGauges {
       "raft_machine_version", self.metrics.machineVersion, "The state machine's version in force.")
     page.gauge(
       "raft_apply_paused", self.metrics.pause == nil ? 0 : 1, "Whether applying has paused.")
+    page.gauge(
+      "raft_failures_tolerated", self.failuresTolerated,
+      "How many more voters may fail before a group that this server leads stops.")
     if self.metrics.state == .leader { self.addLeadership(to: &page) }
     return page.text
   }
@@ -99,7 +103,7 @@ extension RaftServer {
     get async {
       let gauges = await StandingGauges(
         standing: self.node.standing, stateAge: self.measures?.stateAge ?? .zero,
-        isReady: self.readiness.passes)
+        isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated)
       return (self.measures?.text ?? "") + gauges.text
         + (self.options.transport.security?.prometheusText ?? "")
     }

@@ -22,6 +22,10 @@ extension Guide {
       "The raft addresses of the initial servers, the same list on all. The server then forms or "
         + "joins the cluster by itself, also after a lost disk or corruption."),
     Option(
+      "cluster-name", "NAME",
+      "Take part only in a cluster with this name, the same on all its servers. It keeps clusters "
+        + "apart whose addresses are reused or whose volumes are cloned."),
+    Option(
       "forward-writes", nil,
       "Take /write at any replica, and apply it exactly once. Default: redirect to the leader."),
     Option(

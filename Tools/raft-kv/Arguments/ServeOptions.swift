@@ -35,6 +35,8 @@ struct ServeOptions: Equatable, HostOptions {
   var rebuildFrom: [SocketAddress] = []
   /// The raft addresses of the initial servers.
   var peers: [SocketAddress] = []
+  /// The name of the cluster that the server is meant for.
+  var clusterName: String?
   /// Whether any replica takes writes.
   var forwardsWrites = false
   /// The backup from which a new cluster takes its state.
@@ -128,6 +130,12 @@ struct ServeOptions: Equatable, HostOptions {
     if let peer = self.peers.first(where: { $0.isUnspecified || $0.port == 0 }) {
       throw arguments.error("--peers: \(peer) is not an address at which a server is reached")
     }
+    var named = ServerOptions(address: "")
+    named.clusterName = arguments.value("cluster-name")
+    do { try named.checkClusterName() } catch {
+      throw arguments.error("--cluster-name: \(error.message)")
+    }
+    self.clusterName = named.clusterName
     self.restore = arguments.value("restore")
     if self.restore == "" { throw arguments.error("--restore is empty: give a file") }
     self.forwardsWrites = arguments.has("forward-writes")

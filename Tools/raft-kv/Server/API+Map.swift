@@ -43,7 +43,11 @@ extension API {
     _ request: ListRequest
   ) async throws(LinearizableReadError) -> KVMachine.Listing {
     do throws(ReadError) {
-      if !request.isLocal { try await self.node.linearizableRead(.readIndex) }
+      if request.isLocal {
+        try self.requireFilled()
+      } else {
+        try await self.node.linearizableRead(.readIndex)
+      }
       let applied = self.appliedIndex
       let listing = try await self.node.read { replica in
         Result {

@@ -58,7 +58,7 @@ struct API: Sendable {
         await self.answerWrite(request)
       }
     case (.post, "/read"):
-      await Self.reply(to: request, self.read)
+      await Self.reply(to: request, self.localRead)
     case (.post, "/linearizable_read"):
       await Self.reply(to: request, self.linearizableRead)
     case (.post, "/lease_read"):
@@ -212,6 +212,21 @@ struct API: Sendable {
   }
 
   // MARK: Data
+
+  /// Rejects a read of this server's map while the cluster has not filled it.
+  ///
+  /// A server without peers that belongs to no cluster reads its empty map, as that of openraft does.
+  func requireFilled() throws(ReadError) {
+    guard !self.node.isFilled, self.node.isFillable,
+      self.formsCluster || self.node.metrics.cluster != nil
+    else { return }
+    throw .notLeader(self.node.leader.flatMap { $0.id == self.node.id ? nil : $0 })
+  }
+
+  private func localRead(_ key: String) async throws(ReadError) -> KVResponse {
+    try self.requireFilled()
+    return try await self.read(key)
+  }
 
   private func read(_ key: String) async throws(ReadError) -> KVResponse {
     switch try await self.node.read({ $0.read(Key(key)) }) {

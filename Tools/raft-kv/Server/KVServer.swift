@@ -65,6 +65,7 @@ struct KVServer: Sendable {
     var host = try ServerHost(self.options, data: self.options.data, logger: self.logger)
     let requestBytesMax = self.options.configuration.writeBytesMax + 1 << 20
     host.settings.peers = self.options.peers.map { "\($0)" }
+    host.settings.clusterName = self.options.clusterName
     host.settings.restore = self.options.restore
     host.settings.allowsOperators = self.options.allowsOperators
     host.settings.isStateInMemory = self.options.store != .rocksdb

@@ -58,6 +58,18 @@ extension Guide {
       """,
     examples: ["raftctl remove 3 10.0.0.1:7000"])
 
+  static let canStop = Guide(
+    summary: "Says whether a server can be stopped now without costing a majority.",
+    operands: ["ID", "ADDR"], options: connecting,
+    text: """
+      Any member takes the request, and asks the others. The exit status is 0 if the cluster, and each
+      group of a host, keeps a majority of ready voters without that server, and 1 with the reason if
+      not. Stop one server at a time: the answer reserves nothing.
+
+      \(access)
+      """,
+    examples: ["raftctl can-stop 3 10.0.0.1:7000"])
+
   static let backUp = Guide(
     summary: "Writes the state of a running cluster to a file.",
     operands: ["FILE", "ADDR"],

@@ -13,6 +13,7 @@ enum Invocation: Command, Equatable {
   case groups(GroupsVerb)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
+  case canStop(NodeID, OperatorOptions)
   case backUp(BackupVerb, OperatorOptions)
   case verifyBackup(BackupVerb)
   case extractBackup(BackupVerb, to: String)
@@ -26,11 +27,9 @@ enum Invocation: Command, Equatable {
       try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
     },
     .init("remove", .remove) {
-      guard let id = UInt64($0.operands[0]) else {
-        throw $0.error("ID: '\($0.operands[0])' is not a node ID")
-      }
-      return try .remove(NodeID(id), OperatorOptions($0))
+      try .remove(Self.id($0), OperatorOptions($0))
     },
+    .init("can-stop", .canStop) { try .canStop(Self.id($0), OperatorOptions($0)) },
     .init("backup verify", .verifyBackup) { try .verifyBackup(BackupVerb($0)) },
     .init("backup extract", .extractBackup) {
       try .extractBackup(BackupVerb($0), to: $0.operands[1])
@@ -45,6 +44,13 @@ enum Invocation: Command, Equatable {
     .init("certificates make", .makeCertificates) { try .makeCertificates(CertificatesVerb($0)) },
   ]
 
+  private static func id(_ arguments: Arguments) throws(UsageError) -> NodeID {
+    guard let id = UInt64(arguments.operands[0]) else {
+      throw arguments.error("ID: '\(arguments.operands[0])' is not a node ID")
+    }
+    return NodeID(id)
+  }
+
   /// Runs the verb; a backup ends early when `stop` is kept.
   func perform(until stop: Promise<ExitCode> = Promise()) async throws(Failure) -> Report {
     switch self {
@@ -58,6 +64,7 @@ enum Invocation: Command, Equatable {
     case .groups(let verb): try await verb.show()
     case .transfer(let id, let options): try await MemberVerbs(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberVerbs(options: options).remove(id)
+    case .canStop(let id, let options): try await MemberVerbs(options: options).canStop(id)
     case .backUp(let verb, let options): try await verb.take(options, until: stop)
     case .verifyBackup(let verb): try await verb.verify()
     case .extractBackup(let verb, let output): try await verb.verify(extractingTo: output)

@@ -21,6 +21,20 @@ struct MemberVerbs {
     }
   }
 
+  func canStop(_ id: NodeID) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      let result: ProbeResult
+      do throws(ClusterError) {
+        result = try await client(self.options.servers[0]).canStop(id)
+      } catch {
+        guard error.kind == .notFound else { throw error }
+        throw Failure(.noMatch, error.message)
+      }
+      guard result.passes else { throw Failure(.failed, "do not stop server \(id): \(result)") }
+      return self.report("server \(id) can be stopped", json: "{\"can_stop\":\(id)}")
+    }
+  }
+
   private func report(_ text: String, json: String) -> Report {
     Report(output: (self.options.format == .json ? json : text) + "\n")
   }

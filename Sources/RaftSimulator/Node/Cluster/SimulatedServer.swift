@@ -16,12 +16,13 @@ final class SimulatedServer: Sendable {
       guard !transport.life.isDead else { return }
       world.note(.command, id, "log (\(record.message): \(record.fields["reason"] ?? "-"))")
     }
+    let member = world.profile.member(node.id)
     let formation = Formation(
-      node, as: world.profile.member(node.id), peers: peers.map(\.address), caller: transport,
-      logger: logger)
-    let forwarding = Forwarding(node, caller: transport, seed: world.next())
+      node, as: member, ServerIdentity(address: member.address, peers: peers.map(\.address)),
+      caller: transport, logger: logger)
+    let forwarding = Forwarding(node, caller: formation.memberCaller, seed: world.next())
     (self.formation, self.forwarding) = (formation, forwarding)
-    self.administration = Administration(node, caller: transport)
+    self.administration = Administration(node, caller: formation.memberCaller)
     self.task = Task {
       await withDiscardingTaskGroup { group in
         group.addTask { await forwarding.run() }

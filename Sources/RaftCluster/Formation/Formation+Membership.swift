@@ -1,0 +1,134 @@
+package import Raft
+import RaftConcurrency
+
+// What a server does while it is a member.
+extension Formation {
+  /// Finds out whether the majority is lost, or another server or cluster has taken this one's place.
+  func watch(_ metrics: Metrics) async {
+    guard let own = await self.greeting(), let membership = metrics.effectiveMembership.membership
+    else { return }
+    var (lost, obstacle): ([NodeID]?, Obstacle?) = (nil, self.rivalry(own))
+    if own.leader == nil, !metrics.isHeld {
+      let voters = membership.members.filter { membership.isVoter($0.id) && $0.id != metrics.id }
+      let greetings = await self.greet(voters.map(\.address), own)
+        .compactMap { try? $0.result.get() }
+      let replaced = greetings.map(\.member)
+        .filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
+      if !membership.isQuorum(where: { !replaced.contains($0) }) { lost = replaced }
+      let leader = greetings.first { $0.cluster == own.cluster && $0.leader?.id == $0.member.id }
+      if let named = leader?.recipient?.incarnation, named != own.member.incarnation {
+        obstacle = .removed
+      }
+    }
+    self.state.withLock { $0.lostMajority = lost }
+    self.report(obstacle ?? lost.map(Obstacle.majority))
+  }
+
+  /// The other cluster that counts on this server, and that it would have joined while it was empty.
+  ///
+  /// Only one with a leader makes the server unready. Otherwise a single server with an old disk could
+  /// take a healthy cluster out of service.
+  private func rivalry(_ own: Greeting) -> Obstacle? {
+    let rivals = self.claims.filter {
+      $0.cluster != own.cluster && $0.recipient?.incarnation != nil
+        && $0.voters.contains(own.member.id) && $0.recipient?.id == own.member.id
+        && own.objection(to: $0) == nil
+    }
+    return rivals.first { $0.leader != nil }.map { .formerCluster(of: $0.member) }
+      ?? rivals.first.map { .stranger($0.member) }
+  }
+
+  /// Greets the members that may have lost their disks, and all while there is no leader.
+  ///
+  /// If all of their own peers are empty too, nothing else keeps them from a second bootstrap. A member
+  /// that is held learns from the greeting that its cluster reaches it.
+  func announce() async {
+    let pending = Guarded<[NodeID: Instant]>([:])
+    await withDiscardingTaskGroup { group in
+      while !Task.isCancelled {
+        let (metrics, now) = (self.node.metrics, self.node.clock.now())
+        let members = await self.absentMembers(in: metrics)
+        pending.withLock { $0 = $0.filter { now < $0.value } }
+        if !members.isEmpty, let own = await self.greeting() {
+          for member in members where pending.withLock({ $0[member.id] == nil }) {
+            // A server that does not respond gets fewer greetings, and does not delay the others.
+            pending.withLock { $0[member.id] = now + .milliseconds(500) }
+            group.addTask {
+              var greeting = own
+              greeting.recipient = member
+              _ = await self.greet([member.address], greeting)
+              pending.withLock { $0[member.id] = nil }
+            }
+          }
+        }
+        await self.node.clock.sleep(for: Self.pause)
+      }
+    }
+  }
+
+  private func absentMembers(in metrics: Metrics) async -> [Member] {
+    let members = (metrics.effectiveMembership.membership?.members ?? []).map(self.identity.located)
+    // Another address than its own may lead to this server, for example a published port.
+    let isPublished = members.contains { $0.id == metrics.id && $0.address != self.member.address }
+    let others = members.filter { $0.id != metrics.id || metrics.isHeld && isPublished }
+    guard !others.isEmpty, metrics.isHeld || self.standing(in: metrics) == .member else {
+      return []
+    }
+    guard await self.node.hasLeaderContact else { return others }
+    let faulty = metrics.replication.filter { $0.trouble != nil || $0.replacedBy != nil }
+    return others.filter { member in faulty.contains { $0.id == member.id } }
+  }
+
+  /// Logs why the node is held, unless its cluster reaches it soon.
+  func reportHold() async {
+    await self.node.clock.sleep(for: Self.timeout)
+    guard !Task.isCancelled, let hold = self.hold else { return }
+    self.logger.log(hold.level, hold.message, ["reason": hold.reason])
+  }
+
+  /// Returns an error if an operator adds this server to a cluster with another name.
+  package func nameConflict() async -> StorageError? {
+    guard self.identity.name != nil else { return nil }
+    for await logged in self.node.watch(\.effectiveMembership) {
+      guard let membership = logged.membership, let own = self.node.identity else { continue }
+      do { try self.identity.checkName(of: membership, self.node.id, own.incarnation) } catch {
+        return error
+      }
+    }
+    return nil
+  }
+
+  /// As the leader, stores the cluster's name once all members have been given it.
+  ///
+  /// So a wrong name on one server of a running cluster never locks the others out.
+  func recordName(_ name: String) async {
+    while !Task.isCancelled, case let metrics = self.node.metrics, metrics.failure == nil {
+      let (logged, key) = (metrics.effectiveMembership, ServerIdentity.nameKey)
+      if metrics.state == .leader, var members = logged.membership?.members,
+        members.contains(where: { $0.metadata[key] != name }), let own = await self.greeting()
+      {
+        let others = members.filter { $0.id != metrics.id }.map(\.address)
+        let agreeing = await self.greet(others, own).compactMap { try? $0.result.get() }
+          .count { $0.cluster == own.cluster && $0.name == name }
+        for index in members.indices { members[index].metadata[key] = name }
+        if agreeing == others.count {
+          _ = try? await self.node.changeMembership(.updateMembers(members), if: logged.logID)
+        }
+      }
+      await self.node.clock.sleep(for: Self.pause * 5)
+    }
+  }
+}
+
+/// Sends calls only while the node is not held.
+struct GatedCaller<Machine: StateMachine>: ServiceCaller {
+  let formation: Formation<Machine>
+
+  func call(
+    _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
+  ) async throws(TransportError) -> [UInt8] {
+    if let hold = self.formation.hold { throw .unreachable(hold.reason) }
+    return try await self.formation.caller.call(
+      name, body, at: address, member: member, within: limit)
+  }
+}

@@ -1,0 +1,98 @@
+package import Raft
+
+/// What a server was told about itself and its cluster, which it compares with its stored membership.
+package struct ServerIdentity: Sendable {
+  /// The key of the cluster's name in the metadata of its members.
+  static let nameKey = "raft.cluster-name"
+
+  /// The name of the cluster that the server is meant for.
+  let name: String?
+  /// Sorted, and in lower case.
+  let peers: [String]
+  /// `nil` if the system chooses the port, so that the address says nothing about the server.
+  private let address: String?
+  private let relocation: Relocation?
+
+  package init(
+    address: String?, peers: [String], name: String? = nil, relocation: Relocation? = nil
+  ) {
+    (self.address, self.peers) = (address?.lowercased(), peers.sorted())
+    (self.name, self.relocation) = (name, relocation)
+  }
+
+  /// The member at the address at which it is reached now.
+  func located(_ member: Member) -> Member { self.relocation?.relocated(member) ?? member }
+
+  /// Throws if this data is a member of a cluster with another name.
+  func checkName(of membership: Membership, _ id: NodeID, _ incarnation: Incarnation)
+    throws(StorageError)
+  {
+    guard let name, let stored = membership.name, stored != name,
+      membership.incarnation(of: id) == incarnation
+    else { return }
+    throw StorageError(
+      .foreign,
+      "the data belongs to the cluster '\(stored)', not to '\(name)': correct the cluster name, or "
+        + "start the server with an empty directory")
+  }
+
+  /// Why the data may be a copy of a member that runs elsewhere; `nil` if nothing suggests that.
+  ///
+  /// A copy would send requests to the addresses in its membership, and so reach the first cluster.
+  func doubt(about membership: Membership, _ id: NodeID) -> String? {
+    guard let address, membership.members.count > 1, let own = membership.member(id) else {
+      return nil
+    }
+    let addresses = membership.members.map { self.located($0).address.lowercased() }
+    guard self.located(own).address.lowercased() == address else {
+      return "its cluster knows node \(id) at \(self.located(own).address), not at \(address)"
+    }
+    let others = self.peers.filter { $0 != address }
+    guard !others.isEmpty, !others.contains(where: addresses.contains) else { return nil }
+    return "its cluster has the members \(addresses), and none of its peers \(others)"
+  }
+}
+
+extension Membership {
+  /// The name of the cluster; the survivor of an unsafe recovery may begin one with another name.
+  var name: String? {
+    guard self.members.count > 1 || self.members[0].metadata[UnsafeRecovery.Record.key] == nil
+    else { return nil }
+    return self.members.lazy.compactMap { $0.metadata[ServerIdentity.nameKey] }.first
+  }
+}
+
+extension Greeting {
+  /// Why the other server's cluster is not the one that this server is meant for; `nil` if it is.
+  ///
+  /// - Parameter confirmed: The peers that have responded as members of that cluster.
+  func objection(to other: Greeting, confirmed: [String] = []) -> String? {
+    guard self.name == other.name else {
+      return "the cluster of \(other.member) has \(other.nameText), and this server "
+        + "\(self.nameText): correct the cluster name or the peers"
+    }
+    guard self.name == nil else { return nil }
+    let members = (other.addresses ?? [other.member.address]).map { $0.lowercased() }
+    let known = Set(members + other.peers + confirmed)
+    let peers = self.peers.filter { $0 != self.member.address.lowercased() }
+    // Lists only grow, but a server may be given just a part of its cluster's.
+    let hasGrown = [other.peers, members].contains {
+      !$0.isEmpty && $0.allSatisfy(self.peers.contains)
+    }
+    let isPart =
+      peers.isEmpty
+      ? other.recipient?.id ?? self.member.id == self.member.id
+      : peers.count(where: known.contains) * 2 > peers.count
+    guard !hasGrown, !isPart else { return nil }
+    return "\(other.member) belongs to a cluster of \(members), and this server has the peers "
+      + "\(self.peers): correct the peers, give the two clusters names, or remove this address "
+      + "from that cluster"
+  }
+
+  /// Whether both servers name their clusters, and the names differ.
+  func isStranger(_ other: Greeting) -> Bool {
+    self.name != nil && other.name != nil && self.name != other.name
+  }
+
+  var nameText: String { self.name.map { "the name '\($0)'" } ?? "no name" }
+}

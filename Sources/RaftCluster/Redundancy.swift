@@ -1,0 +1,113 @@
+package import Raft
+
+extension Metrics {
+  /// Why this replica does not add to its group's redundancy; `nil` if it does, or is a learner for good.
+  ///
+  /// It is judged by its log alone, and does not know whether it still has a leader.
+  package func shortfall(as incarnation: Incarnation, mustVote: Bool = false) -> String? {
+    guard let membership = self.effectiveMembership.membership, self.removedAt == nil,
+      let member = membership.member(self.id), membership.names(incarnation, as: self.id)
+    else { return "is not a member of a cluster" }
+    if self.isRolledBack { return "runs on an old copy of its data, and waits for its leader" }
+    // Until its promotion is committed, the former voters alone must form a majority.
+    let committed = self.committedMembership.membership
+    let votes =
+      committed?.configurations[0].contains(self.id) == true
+      && committed?.names(incarnation, as: self.id) == true
+    let shallVote = mustVote || member.isPromotedWhenCaughtUp || membership.isVoter(self.id)
+    guard votes || !shallVote, self.flushed.logID.nextIndex >= self.dueIndex ?? 0 else {
+      return "is catching up"
+    }
+    return nil
+  }
+
+  /// Whether the machine has applied what was committed some seconds ago.
+  package var isCurrent: Bool { self.dueIndex.map { self.applied.nextIndex >= $0 } ?? false }
+
+  /// On a leader: whether it knows no reason why the peer could not help to commit the next entry.
+  package func isCurrent(_ peer: Replication) -> Bool {
+    peer.trouble == nil && self.holdsLog(peer)
+  }
+
+  fileprivate func holdsLog(_ peer: Replication) -> Bool {
+    guard let due = self.dueIndex, peer.replacedBy == nil, !peer.isPaused else { return false }
+    return peer.phase != .sendingSnapshot && peer.matched.nextIndex >= due
+  }
+}
+
+/// What a leader knows about the copies of its log.
+package struct Redundancy: Sendable {
+  /// The committed and the effective membership; a decision may need a majority of either.
+  private let memberships: [Membership]
+  /// The members that respond and are current.
+  private let current: [NodeID]
+
+  /// `nil` unless the node leads with quorum contact.
+  package init?<Machine>(of node: RaftNode<Machine>) {
+    let (metrics, now) = (node.metrics, node.now)
+    guard metrics.state == .leader, metrics.hasQuorumContact else { return nil }
+    self.memberships = [metrics.committedMembership, metrics.effectiveMembership]
+      .compactMap(\.membership)
+    let (hosting, limit) = (node.hosting, node.configuration.electionTimeoutMax.nanoseconds)
+    let present = hosting?.host.present
+    let peers = metrics.replication.filter { peer in
+      guard present?.contains(peer.id) != false else { return false }
+      // What a silent leader has last heard is old, but its host watches the other servers.
+      guard hosting?.isSilent != true else { return metrics.holdsLog(peer) }
+      let age = peer.acknowledgedAt.map { max(now, $0).nanoseconds - $0.nanoseconds }
+      return metrics.isCurrent(peer) && (hosting != nil || age ?? .max < limit)
+    }
+    let isStalled = if case .stalled? = metrics.storageTrouble { true } else { false }
+    self.current = peers.map(\.id) + (isStalled ? [] : [metrics.id])
+  }
+
+  /// How many more voters may fail before the group stops.
+  package var failuresTolerated: Int {
+    let spares = self.memberships.flatMap(\.configurations).map { voters in
+      voters.count(where: self.current.contains) - (voters.count / 2 + 1)
+    }
+    return max(0, spares.min() ?? 0)
+  }
+
+  /// Whether the group would work with these servers alone.
+  package func works(on servers: [NodeID]) -> Bool {
+    self.memberships.allSatisfy { membership in
+      membership.isQuorum { servers.contains($0) && self.current.contains($0) }
+    }
+  }
+}
+
+extension RaftNode {
+  /// Why this node, on a server of its own, cannot serve or does not add to the redundancy.
+  ///
+  /// - Parameters:
+  ///   - formation: Knows the causes that lie outside the node.
+  ///   - needsLeader: Whether a member without a leader is unready.
+  package func reasonAgainstReadiness(_ formation: Formation<Machine>?, needsLeader: Bool = true)
+    async -> String?
+  {
+    let standing = await self.standing
+    let metrics = standing.metrics
+    if let failure = metrics.failure { return "\(failure)" }
+    if let pause = metrics.pause { return "\(pause)" }
+    guard let identity = self.identity else { return "the server is starting" }
+    if let conflict = formation?.conflict { return conflict }
+    if case .stalled? = metrics.storageTrouble { return "the server's disk has stalled" }
+    let membership = metrics.effectiveMembership.membership
+    let isMember = membership?.isMember(metrics.id) == true && metrics.removedAt == nil
+    if isMember, needsLeader, !standing.hasLeaderContact, !metrics.isRolledBack {
+      return formation?.obstacle ?? "the server has no contact with a leader"
+    }
+    if let shortfall = metrics.shortfall(as: identity.incarnation) {
+      return formation?.obstacle ?? "the server \(shortfall)"
+    }
+    return metrics.isCurrent || !standing.hasLeaderContact ? nil : "the server is catching up"
+  }
+
+  /// Whether the machine has the cluster's state, if perhaps an old one, and not its initial state or a
+  /// part of what it is being filled with.
+  package var isFilled: Bool {
+    let metrics = self.metrics
+    return metrics.hasCaughtUp || self.identity?.wasMember == true && metrics.applied != nil
+  }
+}

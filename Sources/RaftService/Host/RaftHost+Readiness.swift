@@ -1,0 +1,199 @@
+public import Raft
+public import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+
+/// What the leaders of groups have said about replicas that cannot show that they are current.
+///
+/// A silent replica gets no message after a restart, and an empty one cannot tell a group that will
+/// fill it from one that is broken.
+struct ReplicaChecks {
+  /// The replicas that have had all that their leaders had applied.
+  var confirmed: [UInt64: Incarnation] = [:]
+  /// The groups that no server leads, and from when on they count as broken.
+  var leaderless: [UInt64: Instant] = [:]
+}
+
+extension RaftHost {
+  /// A replica that may not be a current voter.
+  private struct Suspect {
+    let name: String
+    let group: GroupDirectory.Group
+    /// Why it is none; `nil` if only its leader knows.
+    let shortfall: String?
+    let applied: UInt64
+    let incarnation: Incarnation
+  }
+
+  /// How long a group may lack a leader before it counts as broken.
+  private var electionLimit: Duration { self.options.configuration.electionTimeoutMax * 5 }
+
+  /// Passes if the server can serve, and each of its replicas is a current voter of its group.
+  ///
+  /// Trouble elsewhere does not count: a group that has no leader or whose machine has failed, and a
+  /// directory without a majority. It shows in ``status`` and ``canStop(_:within:)``.
+  public var readiness: ProbeResult {
+    get async { ProbeResult(failure: await self.reasonAgainstReadiness()) }
+  }
+
+  /// Waits until ``readiness`` passes.
+  public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
+    let deadline = self.clock.now() + limit
+    while let reason = await self.reasonAgainstReadiness() {
+      // Each look at many groups takes time from their start.
+      let time = Duration.milliseconds(10 + self.replicas.withLock { $0.all.count } / 20)
+      try await self.pause(until: deadline, reason, for: time)
+    }
+  }
+
+  /// Passes if the directory and every group keep a majority of current voters without this server.
+  ///
+  /// See ``RaftServer/canStop(_:within:)``.
+  public func canStop(_ id: NodeID, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> ProbeResult
+  {
+    try await self.directory.canStop(id, within: limit)
+  }
+
+  /// How many more servers may fail before the directory or a group stops, of those that this server
+  /// leads; `nil` if it leads none.
+  public var failuresTolerated: Int? { self.directory.failuresTolerated }
+
+  private func reasonAgainstReadiness() async -> String? {
+    if let failure = self.failure.current { return "\(failure)" }
+    let state = self.health.state.withLock { $0 }
+    // Stored groups work without the directory, once it is clear that no election is to be awaited.
+    let isLate = state.openedAt.map { $0 + self.electionLimit <= self.clock.now() } ?? false
+    if let reason = await self.directory.reasonAgainstReadiness(
+      needsLeader: !state.isCurrent && !isLate)
+    {
+      return reason
+    }
+    guard !state.isForgotten else { return "the server is being removed" }
+    let hasDirectory = await self.directory.node.hasLeaderContact
+    guard state.isOpen, state.isCurrent || !hasDirectory,
+      let directory = try? await self.directory.node.read({ $0 })
+    else { return "the server is starting its groups" }
+    guard self.health.beat.isWorking else { return "the disk has stalled" }
+    if !hasDirectory, await !self.hasWorkingGroup() {
+      return await self.directory.reasonAgainstReadiness()
+    }
+    let suspects = self.suspects(in: directory, since: state.firstRevision)
+    guard let suspect = await self.lacking(among: suspects) else { return nil }
+    return "the replica of '\(suspect.name)' \(suspect.shortfall ?? "is catching up")"
+  }
+
+  private func hasWorkingGroup() async -> Bool {
+    for server in self.replicas.withLock({ Array($0.running.values) })
+    where await server.node.hasLeaderContact {
+      return true
+    }
+    return false
+  }
+
+  private func suspects(in directory: GroupDirectory, since revision: UInt64?) -> [Suspect] {
+    let (id, replicas) = (self.member.id, self.replicas.withLock { $0.all })
+    let confirmed = self.checks.withLock { checks in
+      if checks.confirmed.count > replicas.count {
+        checks.confirmed = checks.confirmed.filter { replicas[$0.key] != nil }
+      }
+      return checks.confirmed
+    }
+    return directory.groups.compactMap { name, group in
+      // The group does not rely on a replica that a move is still filling.
+      guard let seat = group.seats.first(where: { $0.server == id }),
+        !group.arriving.contains(id) || group.lost.contains(id),
+        group.lost.count(where: group.seats.map(\.server).contains) * 2 < group.seats.count
+      else { return nil }
+      func suspect(_ shortfall: String?, applied: UInt64 = 0) -> Suspect {
+        Suspect(
+          name: name, group: group, shortfall: shortfall, applied: applied,
+          incarnation: seat.incarnation)
+      }
+      let replica = replicas[group.number]
+      if let failure = replica?.failure {
+        guard case .storage = failure else { return nil }
+        return suspect("has stopped: \(failure)")
+      }
+      let node =
+        replica?.log.identity?.incarnation == seat.incarnation ? replica?.server?.node : nil
+      let metrics = node?.metrics
+      // A group that was created beside this process has nothing yet that the replica could lack.
+      let isNew =
+        (group.founders.isEmpty || group.founders.contains(seat)) && !group.lost.contains(id)
+        && group.revision > revision ?? .max && node?.identity?.wasMember != true
+      guard !isNew || metrics?.hasCaughtUp == true, metrics?.pause == nil else { return nil }
+      guard let metrics else { return suspect("is starting") }
+      let shortfall = metrics.shortfall(as: seat.incarnation, mustVote: true)
+      let isKnown = metrics.hasCaughtUp || confirmed[group.number] == seat.incarnation
+      guard shortfall != nil || !isKnown else { return nil }
+      return suspect(
+        metrics.lastLogID == nil ? "is being filled" : shortfall,
+        applied: metrics.applied.nextIndex.rawValue)
+    }
+  }
+
+  /// Asks the leaders, and returns a replica that is not current although its group may work.
+  private func lacking(among suspects: [Suspect]) async -> Suspect? {
+    guard !suspects.isEmpty else {
+      self.checks.withLock { $0.leaderless = [:] }
+      return nil
+    }
+    let present = self.nodes.present
+    let responses = await self.directory.survey(
+      self.servers.filter { present.contains($0.id) }, of: suspects.map(\.group.number),
+      within: self.options.configuration.electionTimeoutMin / 2)
+    let leaders = Dictionary(
+      responses.values.flatMap { zip($0?.led ?? [], $0?.applied ?? []) }, uniquingKeysWith: max)
+    let running = Set(present + responses.values.flatMap { $0?.present ?? [] })
+    let now = self.clock.now()
+    return self.checks.withLock { checks in
+      // While elections make progress, the other groups get more time for theirs.
+      let hasProgress = checks.leaderless.keys.contains { leaders[$0] != nil }
+      let former = exchange(&checks.leaderless, with: [:])
+      let lacking = suspects.filter { suspect in
+        let (number, servers) = (suspect.group.number, suspect.group.seats.map(\.server))
+        let isOlder = servers.contains { responses[$0] == .some(nil) }
+        if let applied = leaders[number] ?? (isOlder ? 0 : nil) {
+          guard suspect.shortfall == nil, suspect.applied >= applied else { return true }
+          checks.confirmed[number] = suspect.incarnation
+          return false
+        }
+        let end = former[number].flatMap { hasProgress && now < $0 ? nil : $0 }
+        checks.leaderless[number] = end ?? now + self.electionLimit
+        // A server that runs, but did not respond, may be the leader.
+        let isUnknown = servers.contains { responses[$0] == nil && running.contains($0) }
+        return isUnknown || end.map { now < $0 } ?? true
+      }
+      return lacking.first
+    }
+  }
+
+  // MARK: For the other servers
+
+  var groupFailuresTolerated: Int? {
+    let led = self.replicas.withLock { $0.running.values.map(\.node) }
+      .filter { $0.hosting?.isLeader == true }
+    return led.map { Redundancy(of: $0)?.failuresTolerated ?? 0 }.min()
+  }
+
+  func groups(on server: NodeID) async -> [(UInt64, String)] {
+    let groups = try? await self.directory.node.read { $0.groups }
+    return (groups ?? SortedMap()).compactMap { name, group in
+      let isThere = (group.seats + group.leaving).contains { $0.server == server }
+      return isThere && group.harmlessCount == nil ? (group.number, "the group '\(name)'") : nil
+    }
+  }
+
+  func describeGroups(of survey: Survey, in response: inout Survey.Response) {
+    let replicas = self.replicas.withLock { $0.all }
+    response.present = self.nodes.present
+    for number in survey.groups {
+      guard let node = replicas[number]?.server?.node, node.hosting?.isLeader == true else {
+        continue
+      }
+      survey.describe(node, as: number, in: &response)
+    }
+  }
+}

@@ -1,0 +1,132 @@
+public import Raft
+public import RaftCluster
+import RaftConcurrency
+
+/// Asks a server about the groups that it leads; number 0 is its own group, or a host's directory.
+struct Survey: Hashable, Sendable, Codable {
+  static let call = "survey"
+
+  struct Response: Hashable, Sendable, Codable {
+    /// Only if the request names no group.
+    var isReady: Bool?
+    /// The servers that a host has contact with.
+    var present: [NodeID] = []
+    /// The named groups that the server leads with quorum contact.
+    var led: [UInt64] = []
+    /// For each of them, the index after the last entry that its machine has applied.
+    var applied: [UInt64] = []
+    /// Those of them that would stop with only the `available` servers.
+    var atRisk: [UInt64] = []
+  }
+
+  let cluster: ClusterID?
+  let receiver: NodeID
+  let groups: [UInt64]
+  let available: [NodeID]?
+
+  /// Adds what a replica knows if it leads.
+  func describe<Machine>(
+    _ node: RaftNode<Machine>, as group: UInt64, in response: inout Response
+  ) {
+    guard let redundancy = Redundancy(of: node) else { return }
+    response.led.append(group)
+    response.applied.append(node.metrics.applied.nextIndex.rawValue)
+    if let available, !redundancy.works(on: available) { response.atRisk.append(group) }
+  }
+}
+
+extension RaftServer {
+  /// How many more voters may fail before the cluster stops; `nil` unless this server leads it.
+  ///
+  /// Only voters that respond and are current count. It is also the gauge `raft_failures_tolerated`.
+  public var failuresTolerated: Int? {
+    [Redundancy(of: self.node)?.failuresTolerated, self.host?.groupFailuresTolerated]
+      .compactMap { $0 }.min()
+  }
+
+  /// Passes if the cluster keeps a majority of ready voters without this member; call it on any server.
+  ///
+  /// The members are asked now. The result holds only until another server fails or is stopped, so
+  /// let one process at a time stop servers.
+  ///
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such member, and `unavailable` if
+  ///   no leader confirms the membership in time.
+  public func canStop(_ id: NodeID, within limit: Duration = .seconds(10))
+    async throws(ClusterError) -> ProbeResult
+  {
+    guard self.formation != nil else {
+      throw ClusterError(.invalid, "a server stops with all its groups: call RaftHost.canStop")
+    }
+    try await self.confirmMembership(within: limit)
+    let members = self.node.metrics.effectiveMembership.membership?.members ?? []
+    guard members.contains(where: { $0.id == id }) else {
+      throw ClusterError(.notFound, "server \(id) is not a member")
+    }
+    let time = max(.seconds(1), self.node.configuration.electionTimeoutMin)
+    let states = await self.survey(members, of: [], within: time)
+    // For an older release, the leader's view has to suffice.
+    let ready = states.filter { $0.key != id && $0.value?.isReady != false }.keys.sorted()
+    let groups = [(0, "the cluster")] + (await self.host?.groups(on: id) ?? [])
+    let responses = await self.survey(
+      members.filter { states[$0.id] != nil }, of: groups.map(\.0), available: ready, within: time)
+    let led = Set(responses.values.flatMap { $0?.led ?? [] })
+    let atRisk = Set(responses.values.flatMap { $0?.atRisk ?? [] })
+    if let (_, name) = groups.first(where: { atRisk.contains($0.0) }) {
+      let unready = members.map(\.id).filter { $0 != id && !ready.contains($0) }
+      let cause = unready.isEmpty ? "" : "; the servers \(unready) are not ready"
+      return ProbeResult(
+        failure: "without server \(id), \(name) has no majority of current voters\(cause)")
+    }
+    guard let (_, name) = groups.first(where: { !led.contains($0.0) }) else {
+      return ProbeResult(failure: nil)
+    }
+    guard !responses.values.contains(nil) else {
+      throw ClusterError(.unsupported, "\(name) may be led by an older release, which cannot tell")
+    }
+    return ProbeResult(failure: "\(name) has no leader")
+  }
+
+  /// Makes sure that the membership is not out of date; only a server that applies its log can.
+  func confirmMembership(within limit: Duration) async throws(ClusterError) {
+    guard self.member.role == .replica, self.node.metrics.pause == nil else { return }
+    try await self.read(within: limit) { _ in }
+  }
+
+  /// Asks these members at once; one that does not respond is left out, and an older release has `nil`.
+  func survey(
+    _ members: [Member], of groups: [UInt64], available: [NodeID]? = nil, within limit: Duration
+  ) async -> [NodeID: Survey.Response?] {
+    let responses = Guarded<[NodeID: Survey.Response?]>([:])
+    await members.forEach(atOnce: 64) { member in
+      let survey = Survey(
+        cluster: self.node.metrics.cluster, receiver: member.id, groups: groups,
+        available: available)
+      let response: Survey.Response?
+      do throws(TransportError) {
+        response =
+          member.id == self.node.id
+          ? await self.respond(to: survey)
+          : try await self.transport.call(
+            Survey.call, with: survey, at: member.address, member: member.id, within: limit)
+        if response == nil { return }
+      } catch {
+        guard case .unsupported = error else { return }
+        response = nil
+      }
+      responses.withLock { _ = $0.updateValue(response, forKey: member.id) }
+    }
+    return responses.withLock { $0 }
+  }
+
+  /// `nil` if the request is meant for another server.
+  func respond(to survey: Survey) async -> Survey.Response? {
+    guard survey.cluster == self.node.metrics.cluster, survey.receiver == self.node.id else {
+      return nil
+    }
+    guard !survey.groups.isEmpty else { return await .init(isReady: self.readiness.passes) }
+    var response = Survey.Response()
+    if survey.groups.contains(0) { survey.describe(self.node, as: 0, in: &response) }
+    self.host?.describeGroups(of: survey, in: &response)
+    return response
+  }
+}
