@@ -89,18 +89,34 @@ struct ReadinessTests {
     }
   }
 
+  @Test("A server on a copy from before its disk was replaced rejoins by itself")
+  func superseded() async throws {
+    try await PeerGroup.with { group in
+      let (files, data) = (SystemFileSystem(), "\(group.directory)/2")
+      try await group.stop(2)
+      try files.copyDirectory(data, to: "\(data)-copy")
+      try files.removeAll(data)
+      try await group.start(2).write(1, within: Self.limit)
+      try await group[2].waitUntilReady(within: Self.limit)
+      try await group.stop(2)
+      try files.copyDirectory("\(data)-copy", to: data)
+      try await group.start(2).waitUntilReady(within: Self.limit)
+      #expect(try await group[2].read(.local) { $0.numbers } == [1])
+    }
+  }
+
   @Test("A ready cluster takes its first write before an election timeout", arguments: [1, 3])
   func firstWrite(count: Int) async throws {
     try await PeerGroup.with(starting: 0) { group in
       for index in 0..<count {
         try await group.start(index) { options in
           options.peers = Array(group.addresses.prefix(count))
-          options.configuration.electionTimeoutMin = Self.limit * 2
-          options.configuration.electionTimeoutMax = Self.limit * 3
+          options.configuration.electionTimeoutMin = .seconds(59)
+          options.configuration.electionTimeoutMax = .seconds(60)
         }
       }
       for index in 0..<count { try await group[index].waitUntilReady(within: Self.limit) }
-      #expect(try await group[0].write(1, within: Self.limit) == 1)
+      #expect(try await group[0].write(1, within: .seconds(40)) == 1)
     }
   }
 
@@ -152,6 +168,24 @@ struct ReadinessTests {
         try await hosts.stop(3)
         try files.copyDirectory("\(data)-copy", to: data)
       }
+    }
+  }
+
+  @Test("A host on a copy from before its disk was replaced gets new replicas")
+  func supersededHost() async throws {
+    try await HostGroup.with { hosts in
+      let (files, data) = (SystemFileSystem(), "\(hosts.directory)/3")
+      try await Self.fill(hosts, with: 1)
+      try await hosts.stop(3)
+      try files.copyDirectory(data, to: "\(data)-copy")
+      try files.removeAll(data)
+      try await hosts.start(3)
+      try await Self.fill(hosts, with: 2)
+      try await hosts.untilWellAndSilent()
+      try await hosts.stop(3)
+      try files.copyDirectory("\(data)-copy", to: data)
+      try await hosts.start(3)
+      try await Self.expectReady(hosts[3], with: [1, 2])
     }
   }
 

@@ -16,8 +16,12 @@ extension Formation {
         .filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
       if !membership.isQuorum(where: { !replaced.contains($0) }) { lost = replaced }
       let leader = greetings.first { $0.cluster == own.cluster && $0.leader?.id == $0.member.id }
-      if let named = leader?.recipient?.incarnation, named != own.member.incarnation {
-        obstacle = .removed
+      if let named = leader?.recipient,
+        named.incarnation ?? own.member.incarnation != own.member.incarnation
+      {
+        // It joins as a server with a lost disk does. One at another address has taken the ID for good.
+        let isOwn = named.address == own.member.address && !metrics.hasCaughtUp
+        if isOwn { self.state.withLock { $0.isSuperseded = true } } else { obstacle = .removed }
       }
     }
     self.state.withLock { $0.lostMajority = lost }

@@ -20,6 +20,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     /// Whether the server responds to greetings.
     var isRunning = false
     var wasMember = false
+    /// Whether the data is an old copy, of an incarnation that another one at this address has replaced.
+    var isSuperseded = false
     var backup: UInt64?
     var lostMajority: [NodeID]?
     var obstacle: Obstacle?
@@ -141,10 +143,12 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
     let isCommitted = isNamed(in: metrics.committedMembership)
     let isEffective = isNamed(in: metrics.effectiveMembership)
-    let wasMember = self.state.withLock { state in
+    let (wasMember, isSuperseded) = self.state.withLock { state in
       state.wasMember = state.wasMember || isCommitted
-      return state.wasMember
+      if isCommitted, metrics.hasCaughtUp { state.isSuperseded = false }
+      return (state.wasMember, state.isSuperseded)
     }
+    if isSuperseded { return .joining }
     if wasMember, !isEffective || metrics.removedAt != nil { return .removed }
     let isVoter = metrics.effectiveMembership.membership?.isVoter(metrics.id) == true
     return isEffective && (isCommitted || isVoter) ? .member : .joining

@@ -144,9 +144,9 @@ extension RaftHost {
   private func register() async -> Bool {
     let (id, store) = (self.member.id, self.store.incarnation)
     while !Task.isCancelled {
-      if let known = try? await self.directory.read({ [$0.store(of: id)] }) {
-        guard known != [store] else { return true }
-        guard self.store.groups.isEmpty else {
+      if let directory = try? await self.directory.read({ $0 }) {
+        guard directory.store(of: id) != store else { return true }
+        guard self.store.groups.isEmpty || self.isOldCopy(in: directory) else {
           // Following this directory would delete all replicas.
           let reason =
             "the cluster does not know the groups of this server: they belong to another one"
@@ -158,6 +158,18 @@ extension RaftHost {
       await self.clock.sleep(for: .milliseconds(20))
     }
     return false
+  }
+
+  /// Whether this disk is a copy from before its replacement, and no group needs what it has.
+  private func isOldCopy(in directory: GroupDirectory) -> Bool {
+    let (id, stored) = (self.member.id, Set(self.store.groups.map(\.group)))
+    guard self.directory.node.identity?.wasMember == true, directory.store(of: id) != nil else {
+      return false
+    }
+    return directory.groups.allSatisfy { _, group in
+      let others = group.seats.count { $0.server != id && !group.lost.contains($0.server) }
+      return !stored.contains(group.number) || others * 2 > group.seats.count || group.seats.isEmpty
+    }
   }
 
   private func orders(in directory: GroupDirectory, after revision: UInt64?) -> [Order] {
