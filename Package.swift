@@ -418,6 +418,8 @@ if case var pending = names(in: "SWIFT_RAFT_ONLY"), !pending.isEmpty {
     }
   }
   package.targets.removeAll { !kept.contains($0.name) }
+  // SwiftPM fetches a package that no target uses, whatever the traits are.
+  if !kept.contains("RaftService") { package.dependencies = [] }
   package.products.removeAll { product in
     let targets = (product as? Product.Library)?.targets ?? [product.name]
     return !targets.allSatisfy(kept.contains)
