@@ -15,25 +15,58 @@ VERSION ?=
 JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
 # The releases before the newest one, which .ci/build-released names.
-OLDER_RELEASES := 971217d
+OLDER_RELEASES := 7dc0d24 971217d
+# Options of `make build` and `make test`; .ci/run sets them.
+BUILD_FLAGS ?=
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
 
+# The parts of the tests: their test targets, and the programs that these start.
+PART_engine := RaftEngineTests
+PART_core := RaftTests RaftPlatformTests RaftCollectionsTests RaftCodecTests RaftJSONTests
+PART_core += RaftSessionsTests RaftCoordinationTests
+PART_storage := RaftFilesTests RaftStoreCodingTests RaftMemoryStoreTests RaftFileStoreTests
+PART_storage += RaftRocksDBStoreTests
+PART_network := RaftSocketsTests RaftHTTPTests RaftTLSTests RaftHTTPTransportTests RaftTCPTransportTests
+PART_network += RaftTransportTestingTests
+PART_server := RaftServiceTests RaftSQLiteTests RaftServingTests
+PART_simulator := RaftSimulatorTests
+PART_programs := RaftCommandLineTests RaftKVTests RaftControlTests RaftBenchTests RaftChaosTests
+PART_programs += raft-sim sensor-fleet CRaftFaults
+PART_fleet := SensorFleetModelTests SensorFleetTests CRaftFaults
+PARTS := $(addprefix test-,engine core storage network server simulator programs fleet)
+comma := ,
+space := $() $()
+
+# These have the traits whose libraries are installed, unless the variable names others, or none.
+WITH_TRAITS := verify older-releases build released test examples interface upgrade $(PARTS)
+$(WITH_TRAITS): export SWIFT_RAFT_TRAITS ?= $(shell .ci/installed-traits)
+
+# Commands for .ci/together. The upgrades use different ports; the other two use the same.
+UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade, \
+  "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
+INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
+
+.PHONY: $(PARTS) released plain-build plain-test install-packages
 .PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
 help:
-	@echo "make verify    what CI checks:"
+	@echo "make test-engine  builds and runs a part of the tests; so do test-core, test-storage, test-network,"
+	@echo "               test-server, test-simulator, test-programs and test-fleet"
+	@echo "make verify    what CI checks, with the traits whose libraries are installed, or SWIFT_RAFT_TRAITS:"
 	@echo "  make lint      the layout of the Swift sources"
-	@echo "  make manifest  no pinned dependencies"
+	@echo "  make manifest  no pinned dependencies; every test target is in a part"
 	@echo "  make scripts   the syntax of the shell scripts"
 	@echo "  make links     files, headings and paths that the documents name"
 	@echo "  make build     everything, warnings being errors"
+	@echo "  make plain-build  swift build, without traits"
 	@echo "  make test      all tests: swift test"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
 	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
 	@echo "  make upgrade   rolling upgrades under load: from that release, and of a state machine"
 	@echo "  make mutants-check  every known bug has its place in the sources, and its row"
 	@echo "make verify-all  the above, and the long checks:"
+	@echo "  make plain-test  swift test, without traits"
 	@echo "  make release   everything, as a release build"
 	@echo "  make older-releases  interface and upgrade for the other releases"
 	@echo "  make outside   packages outside of this one pass their tests and run clusters"
@@ -46,7 +79,7 @@ help:
 	@echo "  make bench-check  instructions, allocations and memory of fixed workloads; installs valgrind"
 	@echo "  make kqueue    the event loop with kqueue instead of epoll, as on macOS"
 	@echo "  make cross     what has changed, or TARGETS, type-checks for macOS and musl; installs their headers"
-	@echo "  make traits    RocksDB, SQLite and TLS, with their package traits; installs their libraries"
+	@echo "  make traits    faults, benchmarks and pages with RocksDB, SQLite and TLS; installs their libraries"
 	@echo "  make memory    the servers under 512 MiB, with the largest requests"
 	@echo "make dist      stripped programs with a static Swift runtime, and TRAITS such as TLS: .build/dist"
 	@echo "make crash-suite  the file store, crashed before each file operation, in every manner"
@@ -62,10 +95,15 @@ help:
 	@echo "make chaos     80 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
 	@echo "make clean     remove everything that was built"
 
-verify: lint manifest scripts links build test examples interface upgrade mutants-check
+# Nothing runs beside the tests, many of which need real time.
+verify: lint manifest scripts links
+	@.ci/timed builds .ci/together "$(MAKE) build" "nice $(MAKE) released" "nice $(MAKE) plain-build mutants-check"
+	@$(MAKE) test
+	@.ci/timed compatibility .ci/together $(UPGRADES) $(INTERFACES)
 	@echo "verified"
 
-verify-all: verify release older-releases outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross traits memory
+# The parts with traits come first, since a change of traits rebuilds everything.
+verify-all: install-packages verify older-releases traits plain-test release outside dependency dist-check docs simulate demos chaos-smoke fuzz-smoke bench-smoke bench-check kqueue cross memory
 	@echo "verified, with the long checks"
 
 older-releases:
@@ -99,11 +137,28 @@ scripts:
 links:
 	@.ci/timed links .ci/check-links
 
+install-packages:
+	@.ci/timed system .ci/install-packages
+
 build:
-	@.ci/timed build $(SWIFT) build --build-tests
+	@.ci/timed build $(SWIFT) build --build-tests $(BUILD_FLAGS)
+
+released:
+	@.ci/timed released .ci/build-released
+
+plain-build:
+	@SWIFT_RAFT_TRAITS= .ci/timed plain-build $(SWIFT) build --scratch-path .build/plain
 
 test:
-	@.ci/timed test $(SWIFT) test
+	@.ci/timed test $(SWIFT) test $(BUILD_FLAGS)
+
+plain-test:
+	@SWIFT_RAFT_TRAITS= .ci/timed plain-test $(SWIFT) test
+
+# The parts share a build directory, which has no index and no debug information. FILTER selects tests.
+$(PARTS): test-%:
+	@SWIFT_RAFT_ONLY=$(subst $(space),$(comma),$(PART_$*)) .ci/timed $@ $(SWIFT) test --scratch-path .build/parts \
+	  --disable-index-store -debug-info-format none $(if $(FILTER),--filter '$(FILTER)')
 
 # Before the parts that run release builds, which find theirs made.
 release:
@@ -112,7 +167,7 @@ release:
 crash-suite:
 	@.ci/timed crash-suite .ci/crash-suite
 
-examples:
+examples: build
 	@.ci/timed examples .ci/check-examples
 
 outside:
@@ -131,7 +186,7 @@ dist-check: dist
 docs:
 	@.ci/timed docs .ci/build-docs
 
-interface:
+interface: build
 	@.ci/timed interface .ci/check-interface
 
 kqueue:
@@ -140,7 +195,8 @@ kqueue:
 cross:
 	@.ci/timed cross .ci/check-cross $(TARGETS)
 
-traits:
+traits: install-packages
+	@$(MAKE) build SWIFT_RAFT_TRAITS=RocksDB,SQLite,TLS
 	@.ci/timed traits .ci/check-traits
 
 simulate:
@@ -193,10 +249,8 @@ chaos:
 	.build/release/raft-chaos run --self-healing --rounds 30
 	.build/release/raft-chaos flips --count 60
 
-upgrade: build
-	@.ci/timed upgrade .ci/check-upgrade
-	@.ci/timed fleet-upgrade .ci/check-fleet-upgrade
-	@.ci/timed machine-upgrade .ci/check-machine-upgrade
+upgrade: build released
+	@.ci/together $(UPGRADES)
 
 clean:
 	$(SWIFT) package clean

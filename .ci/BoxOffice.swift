@@ -1,5 +1,5 @@
 // The application of check-machine-upgrade; `-D SECOND` builds its second version, and
-// `-D RELEASED` its first one for the library of 7dc0d24.
+// `-D WITHOUT_PEERS` its first one for the library of 7dc0d24.
 import RaftHTTP
 import RaftService
 
@@ -51,7 +51,7 @@ struct BoxOffice: SynchronousStateMachine, Codable {
     configuration.entriesKept = 5
     let members = (1...3).map { Member(id: NodeID($0), address: "127.0.0.1:\(port + $0)") }
     let (address, api) = ("127.0.0.1:\(port + id)", "127.0.0.1:\(port + 3 + id)")
-    #if !RELEASED
+    #if !WITHOUT_PEERS
     if words.last == "peers" {
       let server = try await RaftServer(
         BoxOffice(), at: address, in: words[3], peers: members.map(\.address)
@@ -95,7 +95,7 @@ struct BoxOffice: SynchronousStateMachine, Codable {
     case "/refund": return "\(try await node.write(.refund(order: order)))"
     #endif
     case "/lead": return "\(try await node.transferLeadership(to: 1))"
-    #if !RELEASED
+    #if !WITHOUT_PEERS
     case "/version": return "\(node.metrics.machineVersion)"
     #endif
     default:
