@@ -18,7 +18,10 @@ env:
 jobs:
   linux:
     runs-on: ubuntu-24.04
-    container: swift:6.3.1-bookworm
+    container:
+      image: swift:6.3.1-bookworm
+      # Without an init process nothing reaps orphans, and tests take the zombies for running servers.
+      options: --init
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
@@ -30,7 +33,9 @@ jobs:
 
   service-traits:
     runs-on: ubuntu-24.04
-    container: swift:6.3.1-bookworm
+    container:
+      image: swift:6.3.1-bookworm
+      options: --init
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5

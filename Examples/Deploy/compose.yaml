@@ -2,7 +2,9 @@ name: raft-kv
 
 x-options: &options
   RAFT_KV_PEERS: kv1:22001,kv2:22001,kv3:22001
+  RAFT_KV_CLUSTER_NAME: ${COMPOSE_PROJECT_NAME}
   RAFT_KV_FORWARD_WRITES: "true"
+  RAFT_KV_ALLOW_OPERATORS: "true"
 
 # No depends_on: no server is ready until all three run.
 x-server: &server

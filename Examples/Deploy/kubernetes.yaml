@@ -29,8 +29,12 @@ metadata: { name: raft-kv }
 spec:
   serviceName: raft-kv-peers
   replicas: 3
-  # No pod is ready until all three run. Updates still replace one pod at a time.
+  # No pod is ready until all three run.
   podManagementPolicy: Parallel
+  # A rolling update of parallel pods deletes a healthy one while another is not ready. Use update-pods.sh.
+  updateStrategy: { type: OnDelete }
+  # With Delete, scaling to zero would destroy the cluster.
+  persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
   selector: { matchLabels: { app: raft-kv } }
   template:
     metadata: { labels: { app: raft-kv } }
@@ -46,6 +50,8 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
+          # Nodes that cannot take these pods, such as the control plane, must not count as empty.
+          nodeTaintsPolicy: Honor
           labelSelector: { matchLabels: { app: raft-kv } }
       containers:
         - name: raft-kv
@@ -55,7 +61,9 @@ spec:
             - --advertise-api-addr=$(POD).$(DOMAIN):21001
             - --advertise-raft-addr=$(POD).$(DOMAIN):22001
             - --peers=raft-kv-0.$(DOMAIN):22001,raft-kv-1.$(DOMAIN):22001,raft-kv-2.$(DOMAIN):22001
+            - --cluster-name=$(NAMESPACE)-raft-kv
             - --forward-writes
+            - --allow-operators
             - --shutdown-delay=5000
             - --log-format=json
           env:

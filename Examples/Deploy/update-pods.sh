@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# Replaces the pods of kubernetes.yaml that do not have the current template, one at a time, and each only
+# when the cluster can spare it. It may be interrupted and run again. Needs kubectl and jq.
+# Usage: update-pods.sh [NAMESPACE]
+set -euo pipefail
+namespace=${1:-$(kubectl get statefulset raft-kv -o 'jsonpath={.metadata.namespace}')}
+k() { kubectl --namespace "$namespace" "$@"; }
+field() { k get statefulset raft-kv -o "jsonpath={$1}"; }
+
+# Prints the pods with an earlier template, once the controller has seen the current one.
+outdated() {
+  until [ "$(field .status.observedGeneration)" = "$(field .metadata.generation)" ]; do sleep 1; done
+  k get pods -l "app=raft-kv,controller-revision-hash!=$(field .status.updateRevision)" \
+    -o 'jsonpath={.items[*].metadata.name}'
+}
+
+# Unlike a deletion, an eviction obeys the disruption budget. The budget counts only pods, so the cluster is
+# asked too: it also knows voters that have none.
+evict() {
+  local id
+  id=$(k exec "$1" -- curl -fsS --noproxy '*' http://127.0.0.1:21001/metrics | jq -e '(.Ok // .).id') &&
+    k exec "$1" -- raftctl can-stop "$id" 127.0.0.1:22001 &&
+    echo '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"'"$1"'"}}' |
+    k create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f - > /dev/null
+}
+
+while pods=$(outdated) || exit; [ -n "$pods" ]; do
+  for pod in $pods; do
+    uid=$(k get pod "$pod" -o 'jsonpath={.metadata.uid}') || continue
+    evict "$pod" || continue
+    echo "$pod is evicted"
+    while [ "$(k get pod "$pod" --ignore-not-found -o 'jsonpath={.metadata.uid}')" = "$uid" ]; do sleep 1; done
+    break
+  done
+  sleep 2
+done
+until k get statefulset raft-kv -o json |
+  jq '.spec.replicas as $all | .status | .updatedReplicas == $all and .readyReplicas == $all' | grep true > /dev/null; do
+  sleep 2
+done
+echo "all pods are updated and ready"
