@@ -16,7 +16,7 @@ JOBS ?= $(shell getconf _NPROCESSORS_ONLN)
 SWIFT_SOURCES := Package.swift Sources Tools Tests Mutants Pages Examples Fuzzing $(wildcard .ci/*.swift)
 # The releases before the newest one, which .ci/build-released names.
 OLDER_RELEASES := 7dc0d24 971217d
-# Options of `make build` and `make test`; .ci/run sets them.
+# Options of `make build`; .ci/run sets them.
 BUILD_FLAGS ?=
 MUTANTS = $(SWIFT) run --package-path Mutants --scratch-path .build/mutants-tool mutants
 
@@ -95,10 +95,11 @@ help:
 	@echo "make chaos     80 rounds of real servers under faults, and 60 flipped bits: raft-chaos"
 	@echo "make clean     remove everything that was built"
 
-# Nothing runs beside the tests, many of which need real time.
+# Nothing runs beside the tests, many of which need real time. Nothing builds again: SwiftPM passes the traits
+# in a new order each time, which would repeat a whole-module build.
 verify: lint manifest scripts links
 	@.ci/timed builds .ci/together "$(MAKE) build" "nice $(MAKE) released" "nice $(MAKE) plain-build mutants-check"
-	@$(MAKE) test
+	@.ci/timed test $(SWIFT) test --skip-build
 	@.ci/timed compatibility .ci/together $(UPGRADES) $(INTERFACES)
 	@echo "verified"
 
@@ -150,15 +151,15 @@ plain-build:
 	@SWIFT_RAFT_TRAITS= .ci/timed plain-build $(SWIFT) build --scratch-path .build/plain
 
 test:
-	@.ci/timed test $(SWIFT) test $(BUILD_FLAGS)
+	@.ci/timed test $(SWIFT) test
 
 plain-test:
 	@SWIFT_RAFT_TRAITS= .ci/timed plain-test $(SWIFT) test
 
-# The parts share a build directory, which has no index and no debug information. FILTER selects tests.
+# The parts share a build directory, which has no debug information. FILTER selects tests.
 $(PARTS): test-%:
 	@SWIFT_RAFT_ONLY=$(subst $(space),$(comma),$(PART_$*)) .ci/timed $@ $(SWIFT) test --scratch-path .build/parts \
-	  --disable-index-store -debug-info-format none $(if $(FILTER),--filter '$(FILTER)')
+	  -debug-info-format none -Xswiftc -index-ignore-system-modules $(if $(FILTER),--filter '$(FILTER)')
 
 # Before the parts that run release builds, which find theirs made.
 release:
