@@ -68,8 +68,7 @@ final class DurablePart: @unchecked Sendable {
     let position = try await ResponseJournal.current.withValue(self.isPartly ? self.journal : nil) {
       try await machine.recover()
     }
-    for notes in try self.store.notes() { try self.journal.load(notes) }
-    self.cluster = self.journal.take(of: .cluster, at: 0).map { ($0, false) }
+    self.cluster = try self.journal.load(self.store.notes()).map { ($0, false) }
     self.envelopes(false)?.keepResponses(in: self.journal)
     return position
   }

@@ -25,7 +25,13 @@ package final class ResponseJournal: @unchecked Sendable {
 
   private var batch = PayloadWriter()
   private var bytesSinceMark = 0
+  /// The notes that replay has not reached, with the last index of each; the oldest is last.
+  ///
+  /// They stay encoded, since there can be millions of responses.
+  private var unread: [(last: UInt64, notes: [UInt8])] = []
+  /// The responses of the batch that is replayed, and its last index.
   private var stored: [Place: [UInt8]] = [:]
+  private var storedThrough: UInt64?
 
   /// Adds an encoded response to the notes of the present batch.
   package func add(_ response: [UInt8], of keeper: Keeper, at index: LogIndex) {
@@ -38,25 +44,49 @@ package final class ResponseJournal: @unchecked Sendable {
   }
 
   /// The stored response of an entry that is replayed; `nil` if it was not kept.
+  ///
+  /// The index must not decrease from one call to the next.
   package func take(of keeper: Keeper, at index: LogIndex) -> [UInt8]? {
-    self.stored.removeValue(forKey: Place(keeper: keeper.rawValue, index: index.rawValue))
+    while self.storedThrough.map({ $0 < index.rawValue }) ?? true, let next = self.unread.popLast()
+    {
+      (self.stored, self.storedThrough) = ([:], next.last)
+      guard next.last >= index.rawValue else { continue }
+      try? Self.read(next.notes) { self.stored[$0] = $1 }
+    }
+    return self.stored.removeValue(forKey: Place(keeper: keeper.rawValue, index: index.rawValue))
   }
 
   /// Ends the batch, before which all entries are replayed, and returns its notes.
   func takeNotes() -> [UInt8] {
-    if !self.stored.isEmpty { self.stored = [:] }
+    if !self.stored.isEmpty || !self.unread.isEmpty { (self.stored, self.unread) = ([:], []) }
     return exchange(&self.batch, with: PayloadWriter()).bytes
   }
 
   func noteMark() { self.bytesSinceMark = 0 }
 
-  /// Reads the notes of a batch.
-  func load(_ notes: [UInt8]) throws(StorageError) {
+  /// Takes the notes of all batches, and returns the cluster that they name.
+  func load(_ batches: [[UInt8]]) throws(StorageError) -> [UInt8]? {
+    var cluster: [UInt8]?
+    (self.unread, self.stored, self.storedThrough) = ([], [:], nil)
+    for notes in batches {
+      var last: UInt64 = 0
+      try Self.read(notes) { place, bytes in
+        last = max(last, place.index)
+        if place.keeper == Keeper.cluster.rawValue { cluster = bytes }
+      }
+      self.unread.append((last, notes))
+    }
+    self.unread.sort { $0.last > $1.last }
+    return cluster
+  }
+
+  private static func read(_ notes: [UInt8], _ body: (Place, [UInt8]) -> Void) throws(StorageError)
+  {
     var reader = PayloadReader(notes)
     do {
       while !reader.isAtEnd {
         let place = try Place(keeper: reader.read(), index: reader.read())
-        self.stored[place] = try reader.read(count: Int(reader.read(UInt32.self)))
+        body(place, try reader.read(count: Int(reader.read(UInt32.self))))
       }
     } catch {
       throw StorageError(.corrupted, "the state machine's notes of responses are corrupt: \(error)")
