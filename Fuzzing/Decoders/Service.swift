@@ -27,7 +27,10 @@ extension Decoder {
         ]),
       Decoder("service-calls", oneOf: serviceCalls),
       // Only a node writes the state, so the bytes stay as they are.
-      Decoder("service-states", [serviceState], write: { $0 }, read: Self.checked(serviceState:)),
+      Decoder(
+        "service-states", [nil, 3].map(serviceState), write: { $0 },
+        read: Self.checked(serviceState:)),
+      Decoder("responses", responses, write: Self.bytes(of:), read: Self.responses(in:)),
     ]
   }
 
@@ -94,6 +97,7 @@ extension Decoder {
     return [
       WriteEnvelope(origin: 1, serial: 2), WriteEnvelope(key: key), WriteEnvelope(fence: fence),
       WriteEnvelope(key: key, fence: fence),
+      WriteEnvelope(key: .init(text: "order-2", fingerprint: 3, lifetime: 4, keysMax: 5)),
       WriteEnvelope(coordination: .release(name: "job", claim: 6)),
     ]
   }
@@ -112,7 +116,27 @@ extension Decoder {
     }
   }
 
-  private static var serviceState: [UInt8] {
+  private typealias Responses = [Result<Int, ClusterError>?]
+
+  private static var responses: [Responses] {
+    [[], [nil, .success(1), .failure(ClusterError(.invalid, "no"))]]
+  }
+
+  private static func bytes(of responses: Responses) -> [UInt8] {
+    var writer = PayloadWriter()
+    _ = ResponseCoder<Responses>.make().encode(responses, &writer)
+    return writer.bytes
+  }
+
+  private static func responses(in bytes: [UInt8]) throws -> Responses {
+    var reader = PayloadReader(bytes)
+    guard let responses = try ResponseCoder<Responses>.make().decode(&reader) else {
+      throw Refused()
+    }
+    return responses
+  }
+
+  private static func serviceState(keysMax: UInt32?) -> [UInt8] {
     var (locks, keys, state) = (PayloadWriter(), PayloadWriter(), PayloadWriter())
     locks.encode(Coordination())
     for (key, response) in [("a", [UInt8]()), ("b", [UInt8](repeating: 1, count: 200))] {
@@ -122,7 +146,8 @@ extension Decoder {
       keys.write(response)
     }
     state.write(PayloadReader.envelopeMark)
-    state.write(UInt8(1))
+    state.write(UInt8(keysMax == nil ? 1 : 2))
+    if let keysMax { state.write(keysMax) }
     for piece in [locks.bytes, keys.bytes, []] {
       state.write(UInt32(piece.count))
       state.write(piece)

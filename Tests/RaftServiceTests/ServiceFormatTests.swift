@@ -77,16 +77,16 @@ struct ServiceFormatTests {
 
   @Test("Keys expire and are limited; the oldest large responses go first, and their keys stay")
   func keyTable() {
-    var table = KeyTable()
+    let table = KeyTable()
     (table.keysMax, table.largeBytesMax) = (6, 1000)
     for time: UInt64 in 1...5 { table.add(Self.record(until: time, bytes: 250), for: "\(time)") }
     table.add(Self.record(until: 6, bytes: 251), for: "6")
-    #expect(table.isFull)
+    #expect(table.isFull())
     let sizes = (1...6).map { table.record(of: "\($0)", at: .epoch)?.response.count }
     #expect(sizes == [0, 250, 250, 250, 250, 0])
     #expect(table.record(of: "2", at: Timestamp(nanoseconds: 2)) == nil)
     table.expire(at: Timestamp(nanoseconds: 1))
-    #expect(!table.isFull)
+    #expect(!table.isFull())
   }
 
   @Test("IDs, members and errors are Codable")

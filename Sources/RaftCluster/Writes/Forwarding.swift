@@ -2,17 +2,24 @@ package import Raft
 import RaftConcurrency
 package import RaftCoordination
 import RaftSessions
+import Synchronization
 
 /// Takes writes at any replica, and gets each into the log exactly once.
 ///
 /// The ``Outbox`` decides what is sent, and the leader's ``BatchLedger`` drops repeated batches. The
 /// writer gets the response that its own server's machine returns.
 package final class Forwarding<Machine: StateMachine>: Sendable {
-  private let node: RaftNode<Machine>
+  /// `nil` in the simulator, whose keys have the limit of a million and expire only by writes.
+  package let keys: KeyService?
+  let node: RaftNode<Machine>
   private let caller: any ServiceCaller
-  private let keyLifetime: UInt64
+  let keyLifetime: UInt64
+  let coder = ResponseCoder<Machine.Response>.make()
+  let hasWarned = Atomic(false)
+  /// The task that removes expired keys; there is none without keys.
+  let sweeper = Guarded<(task: Task<Void, Never>?, isClosed: Bool)>((nil, false))
   private let outbox: Outbox
-  private let applier: EnvelopeApplier
+  let applier: EnvelopeApplier
   private let ledger = Guarded(BatchLedger())
   /// Has an element whenever there may be something to send; `nil` on a host.
   private let wakeups: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation)?
@@ -29,9 +36,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   package init(
     _ node: RaftNode<Machine>, caller: any ServiceCaller,
     seed: UInt64 = .random(in: .min ... .max), keyLifetime: Duration = .seconds(600),
-    isStateInMemory: Bool = false
+    keys: KeyService? = nil, isStateInMemory: Bool = false
   ) {
-    (self.node, self.caller) = (node, caller)
+    (self.node, self.caller, self.keys) = (node, caller, keys)
     self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
     let (host, sender) = (node.hosting?.host, Sender())
     self.wakeups = host == nil ? AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1)) : nil
@@ -43,7 +50,10 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       forwarding.takeJobs { job in Task.detached(executorPreference: host?.executor) { await job() }
       }
     }
-    self.applier = EnvelopeApplier(self.outbox)
+    // Weak, since the service holds the node, and that the applier.
+    self.applier = EnvelopeApplier(self.outbox) { [coder, weak keys] in Self.encode($0, coder, keys)
+    }
+    if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
     node.handleEnvelopes(with: self.applier)
     if isStateInMemory { self.outbox.allowState() }
     if node.configuration.role == .witness { self.close("a witness takes no writes") }
@@ -73,6 +83,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private func close(_ reason: String) {
     self.outbox.close(reason)
     self.wakeups?.continuation.finish()
+    self.stopSweeping(isClosed: true)
   }
 
   /// Sends writes until the node stops or the task is cancelled.
@@ -88,6 +99,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       group.addTask {
         for await case let pause? in self.node.watch(\.pause) { self.close("\(pause)") }
       }
+      if let keys { group.addTask { await keys.run(beside: self.node) } }
       for await _ in wakeups { self.takeJobs { job in group.addTask { await job() } } }
       group.cancelAll()
     }
@@ -113,9 +125,14 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       throw ClusterError(.invalid, (error as? ClusterError)?.message ?? "\(error)")
     }
     var envelope = WriteEnvelope(fence: fence)
-    if let key { envelope.key = try self.key(key, of: command) }
+    if let key {
+      envelope.key = try self.key(key, of: command)
+      envelope.key?.keysMax = await self.keys?.limit(for: self.applier.gauge)
+      self.warnOfUncodableResponse()
+    }
     do throws(ClusterError) {
-      return try await self.submit(envelope, version: Machine.version(of: command), within: limit) {
+      let version = Machine.version(of: command)
+      return try await self.submit(envelope, version: version, within: limit, coder: self.coder) {
         $0.encode(command, of: Machine.self)
       }
     } catch {
@@ -168,8 +185,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     guard WriteEnvelope.Key.lengths.contains(text.utf8.count) else {
       throw ClusterError(.invalid, "an idempotency key has 1 to 256 bytes")
     }
-    guard self.keyLifetime > 0 else {
-      throw ClusterError(.unsupported, "idempotency keys need a positive ServerOptions.keyLifetime")
+    guard self.keyLifetime > 0, self.keys?.keysMax != 0 else {
+      throw ClusterError(
+        .unsupported, "idempotency keys need a positive ServerOptions.keyLifetime and keyCountMax")
     }
     var writer = PayloadWriter()
     writer.isCanonical = true
@@ -179,8 +197,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
       lifetime: self.keyLifetime)
   }
 
-  private func submit<Response>(
+  func submit<Response>(
     _ envelope: WriteEnvelope, version: Int, within limit: Duration,
+    coder: ResponseCoder<Response>? = nil,
     command: (inout PayloadWriter) -> Void
   ) async throws(ClusterError) -> Response {
     var envelope = envelope
@@ -200,9 +219,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     case .repeated(let bytes):
       if Response.self == Void.self, let response = () as? Response { return response }
       var reader = PayloadReader(bytes)
-      if let type = Response.self as? any Decodable.Type,
-        let decoded = try? reader.decode(type) as Any, let response = decoded as? Response
-      {
+      if let coder, case .success(let response?) = Result(catching: { try coder.decode(&reader) }) {
         return response
       }
     }
@@ -260,6 +277,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   /// Handles the batch of another server.
   package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    guard request.name != KeyService.call else { return [ServiceState.version] }
     guard request.name == ForwardedBatch.call else { return nil }
     let (batch, metrics) = (try ForwardedBatch(request.body), self.node.metrics)
     guard metrics.state == .leader, metrics.vote.leader == batch.leadership,

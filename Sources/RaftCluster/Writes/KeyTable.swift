@@ -1,17 +1,22 @@
 import Raft
 import RaftCollections
-import RaftCoordination
 
 /// The idempotency keys of recent writes, with their encoded responses.
 ///
-/// Which keys it has depends on the log alone. Which responses it has may differ between builds, and
-/// changes only what a retry is told.
-struct KeyTable: Sendable {
+/// Which keys are live, and whether the table is full, depends on the log alone, and not on when expired
+/// keys are removed. Which responses it has may differ between builds, and changes only what a retry is
+/// told. Only whoever has the node's machine may use it.
+final class KeyTable: @unchecked Sendable {
   struct Record: Sendable {
     let expiry: Expiry
     let fingerprint: UInt64
     /// Empty if it was discarded.
     var response: [UInt8]
+    /// A response that cannot be encoded, and so is in no snapshot.
+    var value: (any Sendable)?
+
+    /// What it counts towards ``largeBytesMax``; the size of a value is a guess.
+    fileprivate var weight: Int { self.value == nil ? self.response.count : 256 }
   }
 
   struct Expiry: Comparable, Sendable {
@@ -24,85 +29,188 @@ struct KeyTable: Sendable {
     }
   }
 
-  /// Further keys are rejected, since forgetting one early could apply its command twice.
-  var keysMax = 1_000_000
-  /// Beyond this many bytes of large responses, the oldest are discarded.
-  var largeBytesMax = 64 << 20
-  private static let smallBytesMax = 128
-
-  private var records = SortedMap<Text, Record>()
-  private var expiries = SortedMap<Expiry, Text>()
-  private var large = SortedMap<Expiry, Text>()
-  private var largeBytes = 0
-
-  var isFull: Bool { self.records.count >= self.keysMax }
-
-  func record(of key: String, at now: Timestamp) -> Record? {
-    self.records[Text(key)].flatMap { $0.expiry.time > now.nanoseconds ? $0 : nil }
+  /// Pages whose records expire in order; there are several only if servers differ in their lifetimes.
+  private struct Lane {
+    var pages = Deque<Int>()
+    var firstTime: UInt64
+    var lastTime: UInt64
   }
 
-  /// Removes a few expired keys: more than a write adds, but never a long list at once.
-  mutating func expire(at now: Timestamp) {
-    for _ in 0..<min(8, self.expiries.count) {
-      guard let first = self.expiries.first, first.key.time <= now.nanoseconds else { return }
-      self.remove(first.value)
+  /// The limit of the release 9d37ca0, which holds until the log names another.
+  static var releasedKeysMax: Int { 1_000_000 }
+  static var keysMaxRange: ClosedRange<Int> { 1...100_000_000 }
+  /// A longer response is discarded, since it would displace many others.
+  static var responseBytesMax: Int { 16 << 20 }
+  private static var smallBytesMax: Int { 128 }
+
+  /// The limit that the log has named last; from the first one on, the state has version 2.
+  var keysMax: Int?
+  /// Beyond this many bytes of large responses, the oldest are discarded.
+  var largeBytesMax = 4 * KeyTable.responseBytesMax
+  /// The number of keys, with expired ones that are not removed yet.
+  private(set) var count = 0
+
+  /// The time of the log.
+  private var now: UInt64 = 0
+  private var index = KeyIndex()
+  private var lanes: [Lane] = []
+  /// The pages by their numbers, and the numbers that are free.
+  private var pages: [KeyPage?] = []
+  private var freePages: [Int] = []
+  private var large = SortedMap<Expiry, Record>()
+  private var largeBytes = 0
+
+  /// The memory of keys and responses.
+  var byteCount: Int {
+    self.pages.reduce(self.index.byteCount + self.largeBytes) { $0 + ($1?.block.bytes.count ?? 0) }
+  }
+
+  /// The time of the log at which the next page can be released.
+  var nextRelease: Timestamp? {
+    self.lanes.compactMap { self.pages[$0.pages[0]]?.lastTime }.min().map { .init(nanoseconds: $0) }
+  }
+
+  /// Whether further keys are rejected, since forgetting one early could apply its command twice.
+  func isFull() -> Bool {
+    while self.count >= self.keysMax ?? Self.releasedKeysMax {
+      guard self.removeExpired(atMost: 1) else { return true }
+    }
+    return false
+  }
+
+  func record(of key: String, at now: Timestamp) -> Record? {
+    var key = key
+    return key.withUTF8 { text in
+      // A long key may have been stored before the state had version 2.
+      let text = UnsafeRawBufferPointer(text)
+      return self.record(of: text, at: now)
+        ?? self.digest(of: text)?.withUnsafeBytes { self.record(of: $0, at: now) }
     }
   }
 
-  mutating func add(_ record: Record, for key: String) {
-    let key = Text(key)
-    self.remove(key)
-    self.records[key] = record
-    self.expiries[record.expiry] = key
-    guard record.response.count > Self.smallBytesMax else { return }
-    self.large[record.expiry] = key
-    self.largeBytes += record.response.count
-    // One response must not displace all others.
-    if record.response.count > self.largeBytesMax / 4 { self.discardResponse(record.expiry) }
+  /// Advances the time, and removes a few expired keys: more than a write adds.
+  func expire(at now: Timestamp) {
+    self.now = now.nanoseconds
+    self.removeExpired(atMost: 8)
+  }
+
+  /// Removes keys that have expired by the time of the log; returns whether there were that many.
+  @discardableResult
+  func removeExpired(atMost count: Int) -> Bool {
+    for _ in 0..<count {
+      guard let lane = self.lanes.firstIndex(where: { $0.firstTime <= self.now }) else {
+        return false
+      }
+      self.removeFirst(of: lane)
+    }
+    return true
+  }
+
+  /// Adds a key that is not live.
+  func add(_ record: Record, for key: String) {
+    var key = key
+    key.withUTF8 { self.add(record, for: UnsafeRawBufferPointer($0)) }
+  }
+
+  /// Adds a key that is not live, by its text or its digest.
+  func add(_ record: Record, for key: UnsafeRawBufferPointer) {
+    if let digest = self.digest(of: key) {
+      return digest.withUnsafeBytes { self.add(record, for: $0) }
+    }
+    let isSmall = record.weight <= Self.smallBytesMax
+    let place = (isSmall ? record.response : []).withUnsafeBytes {
+      self.append(
+        .init(expiry: record.expiry, fingerprint: record.fingerprint, key: key, response: $0))
+    }
+    self.index.set(place, of: KeyIndex.hash(key)) { self.entry(at: $0).key.elementsEqual(key) }
+    self.count += 1
+    guard !isSmall, record.weight <= self.largeBytesMax / 4 else { return }
+    var record = record
+    // The encoder's array has spare capacity.
+    record.response = record.response.withUnsafeBytes { Array($0) }
+    self.largeBytes += record.weight
+    self.largeBytes -= self.large.updateValue(record, forKey: record.expiry)?.weight ?? 0
     while self.largeBytes > self.largeBytesMax, let oldest = self.large.first {
       self.discardResponse(oldest.key)
     }
   }
 
-  private mutating func remove(_ key: Text) {
-    guard let expiry = self.records[key]?.expiry else { return }
-    self.discardResponse(expiry)
-    self.records[key] = nil
-    self.expiries[expiry] = nil
+  /// The live keys, in pages that it shares with the table.
+  func freeze() -> FrozenKeys {
+    FrozenKeys(
+      pages: self.lanes.flatMap { $0.pages.compactMap { self.pages[$0] } }, large: self.large,
+      now: self.now, keysMax: self.keysMax)
   }
 
-  private mutating func discardResponse(_ expiry: Expiry) {
-    guard let key = self.large.removeValue(forKey: expiry) else { return }
-    self.largeBytes -= self.records[key]?.response.count ?? 0
-    self.records[key]?.response = []
+  // MARK: Pages
+
+  private func digest(of key: UnsafeRawBufferPointer) -> [UInt8]? {
+    self.keysMax != nil && key.count > KeyDigest.textBytesMax ? KeyDigest.of(key) : nil
   }
 
-  // MARK: Snapshots
-
-  func write(to sink: SnapshotSink) async throws {
-    var piece = PayloadWriter()
-    for (key, record) in self.records {
-      piece.write(key.string)
-      piece.write(record.expiry.time)
-      piece.write(record.expiry.index)
-      piece.write(record.fingerprint)
-      piece.write(UInt32(record.response.count))
-      piece.write(record.response)
-      if piece.bytes.count >= 1 << 16 {
-        try await sink.write(piece: exchange(&piece, with: .init()))
-      }
+  private func record(of key: UnsafeRawBufferPointer, at now: Timestamp) -> Record? {
+    defer { withExtendedLifetime(self) {} }
+    let place = self.index.place(of: KeyIndex.hash(key)) {
+      self.entry(at: $0).key.elementsEqual(key)
     }
-    if !piece.bytes.isEmpty { try await sink.write(piece: piece) }
+    guard let entry = place.map(self.entry), entry.expiry.time > now.nanoseconds else { return nil }
+    return (entry.response.isEmpty ? self.large[entry.expiry] : nil) ?? Record(entry)
   }
 
-  mutating func read(_ piece: PayloadReader) throws {
-    var piece = piece
-    while !piece.isAtEnd {
-      let key = try piece.read(String.self)
-      let record = try Record(
-        expiry: Expiry(time: piece.read(), index: piece.read()), fingerprint: piece.read(),
-        response: piece.read(count: Int(piece.read(UInt32.self))))
-      self.add(record, for: key)
+  private static func place(_ page: Int, _ offset: Int) -> UInt64 {
+    UInt64(page + 1) << KeyPage.offsetBits | UInt64(offset)
+  }
+
+  private func page(_ number: Int) -> KeyPage {
+    guard let page = self.pages[number] else { preconditionFailure("a key's page is released") }
+    return page
+  }
+
+  private func entry(at place: UInt64) -> KeyPage.Entry {
+    let offset = Int(place & (1 << KeyPage.offsetBits - 1))
+    return self.page(Int(place >> KeyPage.offsetBits) - 1).entry(at: offset).entry
+  }
+
+  /// Appends an entry to the first lane that stays in order, and returns its place.
+  private func append(_ entry: KeyPage.Entry) -> UInt64 {
+    let time = entry.expiry.time
+    let lane = self.lanes.firstIndex { $0.lastTime <= time } ?? self.lanes.count
+    if lane == self.lanes.count { self.lanes.append(Lane(firstTime: time, lastTime: time)) }
+    self.lanes[lane].lastTime = time
+    var number = self.lanes[lane].pages.last ?? -1
+    if number < 0 || !self.page(number).hasRoom(for: entry) {
+      number = self.freePages.popLast() ?? self.pages.count
+      if number == self.pages.count { self.pages.append(nil) }
+      // Pages grow with the table, since a host has many small ones.
+      self.pages[number] = KeyPage(for: entry, byteCount: 256 + 8 * self.count)
+      self.lanes[lane].pages.append(number)
     }
+    return Self.place(number, self.pages[number]?.append(entry) ?? 0)
+  }
+
+  private func removeFirst(of lane: Int) {
+    let number = self.lanes[lane].pages[0]
+    let page = self.page(number)
+    defer { withExtendedLifetime(page) {} }
+    let range = page.range
+    let (entry, end) = page.entry(at: range.lowerBound)
+    self.index.remove(Self.place(number, range.lowerBound), of: KeyIndex.hash(entry.key))
+    if entry.response.isEmpty { self.discardResponse(entry.expiry) }
+    self.count -= 1
+    self.pages[number]?.range = end..<range.upperBound
+    if end == range.upperBound {
+      self.pages[number] = nil
+      self.freePages.append(self.lanes[lane].pages.removeFirst())
+    }
+    if let page = self.lanes[lane].pages.first.map(self.page) {
+      self.lanes[lane].firstTime = page.entry(at: page.range.lowerBound).entry.expiry.time
+    } else {
+      self.lanes.remove(at: lane)
+    }
+    if self.count == 0 { (self.index, self.pages, self.freePages) = (KeyIndex(), [], []) }
+  }
+
+  private func discardResponse(_ expiry: Expiry) {
+    self.largeBytes -= self.large.removeValue(forKey: expiry)?.weight ?? 0
   }
 }

@@ -1,13 +1,14 @@
 package import Raft
 import RaftCoordination
+import Synchronization
 
 /// The locks and idempotency keys that are replicated beside the application's state.
 package struct ServiceState: Sendable {
   var coordination = Coordination()
-  var keys = KeyTable()
+  let keys = KeyTable()
 
-  /// The version of the state in snapshots.
-  package static let version: UInt8 = 1
+  /// The newest version of the state in snapshots.
+  package static let version: UInt8 = 2
 
   /// Reads the state at the beginning of a snapshot, and returns the machine's part too.
   package static func read(from snapshot: SnapshotMeta, _ content: any SnapshotReader) async throws
@@ -21,31 +22,42 @@ package struct ServiceState: Sendable {
     guard let head = try await reader.peek(9), PayloadReader(head).isEnvelope else {
       return (state, reader)
     }
-    guard try await reader.read(9)[8] == Self.version, var locks = try await reader.nextPiece()
-    else {
+    let version = try await reader.read(9)[8]
+    if version == 2 {
+      var limit = PayloadReader(try await reader.read(4))
+      state.keys.keysMax = Int(try limit.read(UInt32.self))
+    }
+    guard (1...Self.version).contains(version), var locks = try await reader.nextPiece() else {
       throw ApplyPause(
         at: snapshot.lastLogID.index, reason: "the snapshot has locks and keys in an unknown form")
     }
     state.coordination = try locks.decode()
-    while let piece = try await reader.nextPiece() { try state.keys.read(piece) }
+    try await state.keys.read(from: reader)
     return (state, reader)
   }
 
   struct Frozen: FrozenState {
-    let state: ServiceState
+    let coordination: Coordination
+    let keys: FrozenKeys
     let machine: any FrozenState
+
+    init(state: ServiceState, machine: any FrozenState) {
+      (self.coordination, self.keys) = (state.coordination, state.keys.freeze())
+      self.machine = machine
+    }
 
     var form: SnapshotMeta.Form { self.machine.form }
 
     func write(to sink: SnapshotSink) async throws {
       try await sink.write {
         $0.write(PayloadReader.envelopeMark)
-        $0.write(ServiceState.version)
+        $0.write(UInt8(self.keys.keysMax == nil ? 1 : 2))
+        if let keysMax = self.keys.keysMax { $0.write(UInt32(keysMax)) }
       }
       var locks = sink.makeWriter()
-      locks.encode(self.state.coordination)
+      locks.encode(self.coordination)
       try await sink.write(piece: locks)
-      try await self.state.keys.write(to: sink)
+      try await self.keys.write(to: sink)
       try await sink.write(piece: PayloadWriter())
       try await self.machine.write(to: sink)
     }
@@ -57,15 +69,29 @@ package struct ServiceState: Sendable {
 /// Only whoever has the node's machine may use it.
 final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private(set) var state = ServiceState()
+  let gauge = KeyService.Gauge()
+  /// Called when the first key is stored, also after a time without any; set before the node runs.
+  var onKeys: @Sendable () -> Void = {}
   private let outbox: Outbox
+  /// Returns the bytes of a response, or else the response itself if it stays in memory.
+  private let encode: (any Sendable) -> (bytes: [UInt8], value: (any Sendable)?)
   /// The envelope whose command the machine is applying.
   private var current: (envelope: WriteEnvelope, context: ApplyContext)?
   /// Its serial instead, if it is this server's and has no other parts.
   private var plain: UInt64?
   private var journal: ResponseJournal?
 
-  init(_ outbox: Outbox) {
-    self.outbox = outbox
+  init(_ outbox: Outbox, encode: @escaping (any Sendable) -> ([UInt8], (any Sendable)?)) {
+    (self.outbox, self.encode) = (outbox, encode)
+  }
+
+  /// Publishes the size of the table of keys.
+  func measureKeys() {
+    let keys = self.state.keys
+    self.gauge.keysMax.store(keys.keysMax ?? 0, ordering: .relaxed)
+    let wasEmpty = self.gauge.count.load(ordering: .relaxed) == 0
+    self.gauge.count.store(keys.count, ordering: .relaxed)
+    if wasEmpty, keys.count > 0 { self.onKeys() }
   }
 
   func machineRecovered(isInMemory: Bool) {
@@ -78,7 +104,10 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   }
 
   func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
-    self.state.keys.expire(at: context.timestamp)
+    if self.state.keys.count > 0 {
+      self.state.keys.expire(at: context.timestamp)
+      self.measureKeys()
+    }
     if let (origin, serial) = WriteEnvelope.readPlain(from: &payload) {
       guard origin == self.outbox.origin else { return .apply }
       self.plain = serial
@@ -102,13 +131,14 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
       return .applied(self.state.coordination.apply(command, in: context))
     }
     if let key = envelope.key {
+      if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
       if let earlier = self.state.keys.record(of: key.text, at: context.timestamp) {
-        guard earlier.fingerprint != key.fingerprint else { return .repeated(earlier.response) }
+        guard earlier.fingerprint != key.fingerprint else {
+          return earlier.value.map { .applied($0) } ?? .repeated(earlier.response)
+        }
         return .failed(ClusterError(.keyReused, "the idempotency key belongs to another command"))
       }
-      guard !self.state.keys.isFull else {
-        return .failed(ClusterError(.overloaded, "a million idempotency keys have not expired yet"))
-      }
+      guard !self.state.keys.isFull() else { return .failed(.tooManyKeys(self.state.keys.keysMax)) }
     }
     guard let fence = envelope.fence,
       !self.state.coordination.holders(of: fence.name, at: context.timestamp)
@@ -123,11 +153,9 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     }
     guard let (envelope, context) = self.current.take() else { return }
     if let key = envelope.key {
-      var writer = PayloadWriter()
-      if let response = response as? any Encodable { writer.encode(response) }
-      let bytes = (try? writer.checked()) ?? []
+      let (bytes, value) = self.encode(response)
       self.journal?.add(bytes, of: .key, at: context.logID.index)
-      self.keep(bytes, for: key, in: context)
+      self.keep(bytes, value, for: key, in: context)
     }
     guard envelope.origin == self.outbox.origin else { return }
     self.outbox.complete(envelope.serial, with: .applied(response))
@@ -136,15 +164,21 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   func finishReplay() {
     self.plain = nil
     guard let (envelope, context) = self.current.take(), let key = envelope.key else { return }
-    self.keep(self.journal?.take(of: .key, at: context.logID.index) ?? [], for: key, in: context)
+    let bytes = self.journal?.take(of: .key, at: context.logID.index)
+    self.keep(bytes ?? [], nil, for: key, in: context)
   }
 
-  private func keep(_ response: [UInt8], for key: WriteEnvelope.Key, in context: ApplyContext) {
+  private func keep(
+    _ response: [UInt8], _ value: (any Sendable)?, for key: WriteEnvelope.Key,
+    in context: ApplyContext
+  ) {
     let now = context.timestamp.nanoseconds
     let expiry = KeyTable.Expiry(
       time: now + min(key.lifetime, .max - now), index: context.logID.index.rawValue)
     self.state.keys.add(
-      .init(expiry: expiry, fingerprint: key.fingerprint, response: response), for: key.text)
+      .init(expiry: expiry, fingerprint: key.fingerprint, response: response, value: value),
+      for: key.text)
+    self.measureKeys()
   }
 
   func reach(_ leadership: LeaderID) { self.outbox.reach(leadership) }
@@ -160,6 +194,17 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.state = ServiceState()
     let (state, rest) = try await ServiceState.read(from: snapshot, content)
     self.state = state
+    self.measureKeys()
     return rest
+  }
+}
+
+extension ClusterError {
+  fileprivate static func tooManyKeys(_ keysMax: Int?) -> ClusterError {
+    ClusterError(
+      .overloaded,
+      keysMax.map { "\($0) idempotency keys have not expired yet: raise ServerOptions.keyCountMax" }
+        ?? "a million idempotency keys have not expired yet, and more need this release of the "
+        + "library on all members: upgrade, start or remove the others")
   }
 }

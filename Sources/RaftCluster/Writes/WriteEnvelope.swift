@@ -12,6 +12,8 @@ package struct WriteEnvelope: Hashable, Sendable {
     let fingerprint: UInt64
     /// How long the key is kept, in nanoseconds.
     let lifetime: UInt64
+    /// The limit of keys from this entry on; the release 9d37ca0 cannot read an envelope with one.
+    var keysMax: Int?
   }
 
   /// A grant of a lock, without which the command is skipped.
@@ -37,6 +39,7 @@ package struct WriteEnvelope: Hashable, Sendable {
   /// One bit for each part that needs the replicated keys or locks.
   var flags: UInt8 {
     (self.key == nil ? 0 : 1) | (self.fence == nil ? 0 : 2) | (self.coordination == nil ? 0 : 4)
+      | (self.key?.keysMax == nil ? 0 : 8)
   }
 }
 
@@ -44,12 +47,19 @@ extension WriteEnvelope {
   /// Reads the envelope, and leaves the reader before the command.
   package init(from reader: inout PayloadReader) throws {
     guard try reader.read(UInt64.self) == PayloadReader.envelopeMark,
-      case let flags = try reader.read(UInt8.self), flags <= 4
+      case let flags = try reader.read(UInt8.self), flags <= 4 || flags | 2 == 11
     else { throw ClusterError(.unsupported, "the envelope has an unknown form") }
     self.origin = try reader.read()
     self.serial = try reader.read()
     if flags & 1 != 0 {
       self.key = try Key(text: reader.read(), fingerprint: reader.read(), lifetime: reader.read())
+    }
+    if flags & 8 != 0 {
+      let keysMax = Int(try reader.read(UInt32.self))
+      guard KeyTable.keysMaxRange.contains(keysMax) else {
+        throw ClusterError(.unsupported, "the envelope has a limit of \(keysMax) keys")
+      }
+      self.key?.keysMax = keysMax
     }
     if flags & 2 != 0 { self.fence = try Fence(name: reader.read(), token: reader.read()) }
     if flags & 4 != 0 { self.coordination = try Coordination.decode(reader) }
@@ -71,6 +81,7 @@ extension WriteEnvelope {
       writer.write(key.text)
       writer.write(key.fingerprint)
       writer.write(key.lifetime)
+      if let keysMax = key.keysMax { writer.write(UInt32(keysMax)) }
     }
     if let fence {
       writer.write(fence.name)

@@ -1,0 +1,134 @@
+package import Raft
+import RaftConcurrency
+import Synchronization
+
+/// What the idempotency keys of a server, or of all groups of a host, share: the limit, warnings, gauges,
+/// and the knowledge whether all members can read version 2 of the state.
+package final class KeyService: Sendable {
+  /// The size of one table, for any thread.
+  final class Gauge: Sendable {
+    let count = Atomic(0)
+    /// The limit that the log has named; 0 if none.
+    let keysMax = Atomic(0)
+  }
+
+  private struct State {
+    /// The members whose last response showed that they read version 2.
+    var confirmed: Set<NodeID> = []
+    /// The last survey that a write has asked for, when it began, and its result.
+    var survey: (task: Task<Bool, Never>, at: Instant)?
+    var verdict: Bool?
+    var warnings: Set<String> = []
+    var gauges: [ObjectIdentifier: Gauge] = [:]
+  }
+
+  /// The name of the service call, which earlier releases do not know.
+  static let call = "keys"
+
+  package let keysMax: Int
+  private let id: NodeID
+  private let members: @Sendable () -> [Member]
+  private let caller: any ServiceCaller
+  private let clock: any NodeClock
+  private let logger: NodeLogger
+  private let state = Guarded(State())
+
+  /// Creates it for the node of a server, or of a host's directory.
+  package init(
+    _ node: RaftNode<some StateMachine>, caller: any ServiceCaller, keysMax: Int, logger: NodeLogger
+  ) {
+    self.keysMax = min(max(keysMax, 0), KeyTable.keysMaxRange.upperBound)
+    (self.id, self.caller, self.clock, self.logger) = (node.id, caller, node.clock, logger)
+    self.members = { node.metrics.effectiveMembership.membership?.members ?? [] }
+  }
+
+  /// The keys of all tables, and how much of its limit the fullest one uses.
+  package var usage: (count: Int, percent: Int) {
+    self.state.withLock { Array($0.gauges.values) }.reduce((0, 0)) { usage, gauge in
+      let (count, named) = (
+        gauge.count.load(ordering: .relaxed), gauge.keysMax.load(ordering: .relaxed)
+      )
+      let limit = named > 0 ? self.keysMax : min(self.keysMax, KeyTable.releasedKeysMax)
+      return (usage.0 + count, max(usage.1, count * 100 / max(limit, 1)))
+    }
+  }
+
+  func add(_ gauge: Gauge) { self.state.withLock { $0.gauges[ObjectIdentifier(gauge)] = gauge } }
+
+  func remove(_ gauge: Gauge) { self.state.withLock { $0.gauges[ObjectIdentifier(gauge)] = nil } }
+
+  func warnOnce(_ message: String, _ field: String, _ value: String) {
+    guard self.state.withLock({ $0.warnings.insert(message + value).inserted }) else { return }
+    self.logger.log(.warning, message, [field: value])
+  }
+
+  /// The limit that the next envelope for this table names; `nil` while it needs none, or must have none.
+  ///
+  /// The first limit in the log ends the possibility of a rollback, so it comes as late as is safe.
+  func limit(for table: Gauge) async -> Int? {
+    guard table.keysMax.load(ordering: .relaxed) == 0 else { return self.keysMax }
+    guard
+      self.keysMax < KeyTable.releasedKeysMax
+        || table.count.load(ordering: .relaxed) >= KeyTable.releasedKeysMax / 2
+    else { return nil }
+    let now = self.clock.now()
+    let survey = self.state.withLock { state in
+      if state.survey.map({ $0.at + .seconds(2) <= now }) ?? true {
+        state.survey = (Task { await self.decide() }, now)
+      }
+      // After a failure, writes do not wait for members that may be down.
+      return state.verdict == false ? nil : state.survey?.task
+    }
+    return await survey?.value == true ? self.keysMax : nil
+  }
+
+  private func decide() async -> Bool {
+    let lacking = await self.survey(isComplete: true)
+    self.state.withLock { $0.verdict = lacking?.isEmpty ?? $0.verdict }
+    guard let lacking, !lacking.isEmpty else { return lacking != nil }
+    self.warnOnce(
+      "the limit of idempotency keys stays at a million until these members are upgraded, started "
+        + "or removed", "members", lacking.map { "\($0)" }.joined(separator: ", "))
+    return false
+  }
+
+  /// Asks each member until it has confirmed once, so that it is no obstacle when it is down later.
+  func run(beside node: RaftNode<some StateMachine>) async {
+    for await _ in node.watch(\.effectiveMembership) {
+      var pause = Duration.seconds(1)
+      while await self.survey(isComplete: false)?.isEmpty == false, !Task.isCancelled {
+        await self.clock.sleep(for: pause)
+        pause = min(pause * 2, .seconds(60))
+      }
+    }
+  }
+
+  /// Asks all members or the unconfirmed ones, and returns those that remain so; `nil` without members.
+  private func survey(isComplete: Bool) async -> [NodeID]? {
+    guard case let members = self.members(), !members.isEmpty else { return nil }
+    let others = members.filter { $0.id != self.id && $0.role == .replica }
+    await withDiscardingTaskGroup { group in
+      for member in others where isComplete || !self.hasConfirmed(member.id) {
+        group.addTask { await self.ask(member) }
+      }
+    }
+    return others.map(\.id).filter { !self.hasConfirmed($0) }
+  }
+
+  func hasConfirmed(_ member: NodeID) -> Bool {
+    self.state.withLock { $0.confirmed.contains(member) }
+  }
+
+  private func ask(_ member: Member) async {
+    // Writes may wait for this, and a confirmed member is asked only to notice a rollback.
+    let limit = Duration.milliseconds(self.hasConfirmed(member.id) ? 300 : 1500)
+    do {
+      let reply = try await self.caller.call(
+        Self.call, [], at: member.address, member: member.id, within: limit)
+      guard reply.first ?? 0 >= ServiceState.version else { return }
+      self.state.withLock { _ = $0.confirmed.insert(member.id) }
+    } catch {
+      if case .unsupported = error { self.state.withLock { _ = $0.confirmed.remove(member.id) } }
+    }
+  }
+}
