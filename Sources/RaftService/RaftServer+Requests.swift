@@ -11,7 +11,7 @@ extension RaftServer {
   ///   - command: The command.
   ///   - key: Makes the retries of your own clients safe: for ``ServerOptions/keyLifetime``, the same
   ///     command with this key gets the first response at any server, and is not applied again. It has
-  ///     1 to 256 bytes, and needs a `Codable` response.
+  ///     1 to 256 bytes, and needs a response that is `Codable`, `Void`, or a `Result` of such types.
   ///   - limit: How long to retry.
   /// - Throws: `ClusterError`, which says whether the command may have taken effect.
   @discardableResult

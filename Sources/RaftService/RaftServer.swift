@@ -215,6 +215,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     let caller = self.formation?.memberCaller ?? self.transport
     self.forwarding = Forwarding(
       self.node, caller: caller, keyLifetime: options.keyLifetime,
+      keys: KeyService(self.node, caller: caller, keysMax: options.keyCountMax, logger: logger),
       isStateInMemory: options.isStateInMemory)
     self.administration = Administration(self.node, caller: caller)
     let measures = MeasureBoard()
@@ -235,7 +236,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     (self.port, self.transport, self.settings) = (host.port, host.transport, host.settings)
     (self.formation, self.measures) = (nil, nil)
     self.forwarding = Forwarding(
-      node, caller: caller, keyLifetime: host.options.keyLifetime,
+      node, caller: caller, keyLifetime: host.options.keyLifetime, keys: host.forwarding.keys,
       isStateInMemory: host.options.isStateInMemory)
     self.administration = Administration(node, caller: caller)
     self.lifecycle.phase.withLock { $0 = .running }

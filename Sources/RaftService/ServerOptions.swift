@@ -29,6 +29,11 @@ public struct ServerOptions: Sendable {
   public var allowsOperators = false
   /// How long the cluster remembers the idempotency keys of this server's writes.
   public var keyLifetime: Duration = .seconds(600)
+  /// How many idempotency keys a cluster, or each group of a host, keeps: 1 to 100 million.
+  ///
+  /// While that many have not expired, writes with new keys are rejected as `overloaded`. A key takes
+  /// about 64 bytes and its response. Give all servers the same value.
+  public var keyCountMax = 10_000_000
   /// Declares that the machine stores nothing itself although it implements `recover()`.
   ///
   /// Locks and idempotency keys need a machine in memory, or a `DurableStateMachine`.

@@ -1,4 +1,5 @@
 import Raft
+import RaftCluster
 import RaftHTTPTransport
 import RaftSockets
 import RaftTCPTransport
@@ -105,6 +106,7 @@ extension RaftServer {
         standing: self.node.standing, stateAge: self.measures?.stateAge ?? .zero,
         isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated)
       return (self.measures?.text ?? "") + gauges.text
+        + (self.forwarding.keys?.prometheusText ?? "")
         + (self.options.transport.security?.prometheusText ?? "")
     }
   }
