@@ -13,6 +13,8 @@ final class ConnectionPool {
   /// Connections being made, by the exchange that needs them.
   private var dialing: [ObjectIdentifier: Exchange] = [:]
   private var waiting = Deque<Exchange>()
+  /// Whether the server has no connection, and the last attempt failed; all then share one attempt.
+  private var isDown = false
 
   init(of address: SocketAddress, core: ClientCore) {
     self.address = address
@@ -25,7 +27,7 @@ final class ConnectionPool {
 
   private var hasCapacity: Bool {
     self.idle.count + self.active.count + self.dialing.count
-      < self.configuration.connectionsPerServer
+      < (self.isDown ? 1 : self.configuration.connectionsPerServer)
   }
 
   // MARK: Exchanges
@@ -74,14 +76,25 @@ final class ConnectionPool {
 
   private func dial(_ exchange: Exchange) {
     self.dialing[ObjectIdentifier(exchange)] = exchange
+    let isShared = self.isDown
     let operation = ConnectOperation(
       to: self.address, on: self.loop, within: self.configuration.connectTimeout
     ) { result in
       self.dialing[ObjectIdentifier(exchange)] = nil
+      self.note(result, isShared: isShared)
       self.dialed(exchange, result)
       self.serveWaiting()
     }
     exchange.stage = .dialing(operation)
+  }
+
+  /// Notes whether the server is down; the failure of a shared attempt is that of all who wait.
+  private func note(_ result: Result<Connection, SocketError>, isShared: Bool) {
+    self.isDown = false
+    guard case .failure(let error) = result, self.idle.isEmpty, self.active.isEmpty else { return }
+    self.isDown = true
+    guard isShared, error != .cancelled, error != .loopStopped else { return }
+    while let exchange = self.waiting.popFirst() { self.failUnsent(exchange, reason: "\(error)") }
   }
 
   private func dialed(_ exchange: Exchange, _ result: Result<Connection, SocketError>) {

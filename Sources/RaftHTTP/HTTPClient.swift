@@ -4,8 +4,8 @@ public import RaftSockets
 ///
 /// Each server has its own pool. If the server has closed a kept connection, the request is sent
 /// once more over a new one, provided that nothing was sent or the request may be retried.
-/// Otherwise the error says whether the server may have processed it. All methods may be called
-/// from any thread.
+/// Otherwise the error says whether the server may have processed it. While a server cannot be
+/// reached, its requests share one attempt to connect. All methods may be called from any thread.
 public final class HTTPClient: Sendable {
   /// The limits of a client.
   public struct Configuration: Sendable {

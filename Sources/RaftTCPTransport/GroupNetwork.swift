@@ -58,6 +58,17 @@ package final class GroupNetwork: Sendable {
     for peer in former.values { peer.connection.close() }
   }
 
+  /// Fails all that waits for a server, such as snapshots, which would hold up those for the others.
+  package func reset(_ id: NodeID) {
+    let former = self.state.withLock { state -> FramePeerConnection? in
+      guard let (address, former) = state.peers[id] else { return nil }
+      state.peers[id] = self.transport
+        .frameConnection(to: Member(id: id, address: address), isShared: true).map { (address, $0) }
+      return former
+    }
+    former?.close()
+  }
+
   /// The transport of one group, or for the calls of the host itself.
   package func view(of group: UInt64) -> any Transport & ServiceCaller {
     View(network: self, group: group)

@@ -138,7 +138,7 @@ final class FramePeerConnection: AppendStreaming {
     defer { lanes.run { $0.snapshots.hangUp() } }
     // A frame also needs space for the description of its bytes.
     let bytesMax = max(1, frameBytesMax / 2)
-    let sender = SnapshotSender(at: self.pace, isClosed: { closing.current != nil })
+    let sender = SnapshotSender(at: self.pace) { (closing.current ?? self.closing.current) != nil }
     return try await sender.send(request, inPiecesOf: bytesMax, until: deadline) {
       (piece, limit) async throws(TransportError) in
       let message = WireMessage.snapshotPiece(

@@ -22,8 +22,8 @@ final class Lane: ConnectionHandler, LoopResident {
   private let peer: PeerFacts
   private var stage = Stage.closed
   private var reader: FrameReader
-  /// Messages to be sent when the lane is open, in order.
-  private var waiting: [(exchange: UInt64, question: Question)] = []
+  /// Messages to be sent when the lane is open, by exchange; thousands may be given up one by one.
+  private var waiting: [UInt64: Question] = [:]
   /// The message header for the request for frames.
   private var greeting: Contact?
   /// Messages that wait for their answers, by exchange.
@@ -80,7 +80,7 @@ final class Lane: ConnectionHandler, LoopResident {
     } else if self.waiting.count >= self.questionsMax {
       question.answer(.failure(.failed(.unreachable("too many messages wait for a connection"))))
     } else {
-      self.waiting.append((exchange, question))
+      self.waiting[exchange] = question
       if case .closed = self.stage { self.dial() }
     }
     return exchange
@@ -169,9 +169,9 @@ final class Lane: ConnectionHandler, LoopResident {
       self.peer.noteFrames(bytesMax: frameBytesMax)
       self.stage = .open(connection)
       self.silence?.move(to: Self.idleMax)
-      let waiting = self.waiting
-      self.waiting = []
-      for (exchange, question) in waiting { self.send(question, exchange, over: connection) }
+      for (exchange, question) in self.takeWaiting() {
+        self.send(question, exchange, over: connection)
+      }
     case .unknown:
       self.peer.noteJSON()
       self.attempts = 0
@@ -213,9 +213,13 @@ final class Lane: ConnectionHandler, LoopResident {
   }
 
   private func answerWaiting(_ failure: LaneFailure) {
-    let waiting = self.waiting
-    self.waiting = []
-    for (_, question) in waiting { question.answer(.failure(failure)) }
+    for (_, question) in self.takeWaiting() { question.answer(.failure(failure)) }
+  }
+
+  /// Removes the waiting messages, and returns them in the order of the calls.
+  private func takeWaiting() -> [(key: UInt64, value: Question)] {
+    defer { self.waiting = [:] }
+    return self.waiting.sorted { $0.key < $1.key }
   }
 
   // MARK: Events of the connection
@@ -309,7 +313,7 @@ final class Lane: ConnectionHandler, LoopResident {
   /// Forgets a message; its answer is ignored.
   func giveUp(_ exchange: UInt64) {
     self.asked[exchange] = nil
-    self.waiting.removeAll { $0.exchange == exchange }
+    self.waiting[exchange] = nil
   }
 
   /// Closes the connection until the lane is needed again.
