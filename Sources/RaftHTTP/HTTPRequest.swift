@@ -21,6 +21,8 @@ public struct HTTPRequest: Sendable {
   public internal(set) var peer: SocketAddress?
   /// The sender as its certificate names it; `nil` if the connection is plain, or the request is
   /// being sent.
+  ///
+  /// An encrypted client without a certificate has one, too: check `identity?.isAuthenticated`.
   public package(set) var identity: PeerIdentity?
   /// The member whose certificate the server of an encrypted connection must have.
   package var member: UInt64?

@@ -50,8 +50,15 @@ public final class HTTPServer: Sendable {
     public var screen: (@Sendable (HTTPRequest) -> Screening)?
     /// How connections are encrypted; `nil`, the default, for plain text.
     ///
-    /// Requests then name the client, if it has a certificate: ``HTTPRequest/identity``.
+    /// Encryption alone admits every client: set ``clientCertificate``, too.
     public var security: ConnectionSecurity?
+    /// Whether clients need a certificate.
+    ///
+    /// `nil`, the default, is ``HTTPServer/ClientCertificate/optional``, and a server with ``security``
+    /// then writes a warning to standard error.
+    public var clientCertificate: ClientCertificate?
+    /// Takes that warning.
+    package var warn: @Sendable (String) -> Void = HTTPServer.writeWarning
     /// Called on the loop with the reason when the encryption of a connection fails.
     package var reportInsecurity: (@Sendable (SocketAddress, String) -> Void)?
     /// Whether the servers of a cluster connect to this port; they have priority over clients when
@@ -119,11 +126,12 @@ public final class HTTPServer: Sendable {
     handler: @escaping Handler
   ) async throws(SocketError) -> HTTPServer {
     precondition(configuration.connections > 0, "a server needs at least one connection")
-    let core = LoopConfined(ServerCore(loop, configuration, handler), to: loop)
+    let core = LoopConfined(ServerCore(loop, configuration.checkingCertificates, handler), to: loop)
     let listener = try await Listener.bind(to: address, on: loop) { connection in
       core.onLoop.accepted(connection)
     }
     try await loop.run { core.onLoop.listens(listener) }
+    configuration.warnOfAnonymousClients(at: listener.address)
     return HTTPServer(address: listener.address, core: core)
   }
 

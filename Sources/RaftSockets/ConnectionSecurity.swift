@@ -85,6 +85,9 @@ public struct PeerIdentity: Hashable, Sendable {
   /// Why the certificate is no member's, if the name does not show that.
   package var remark: String?
 
+  /// Whether the peer has a certificate of a trusted authority that names no other cluster.
+  public var isAuthenticated: Bool { self.name != nil }
+
   /// Creates an identity.
   public init(name: String?, member: UInt64?) {
     self.name = name

@@ -16,6 +16,9 @@ extension ConnectionSecurity {
   /// tokens are used; one with the URI `raft://orders` accepts the members of that cluster under
   /// any address, and one without it the host that its address names.
   ///
+  /// An application's `HTTPServer` admits clients without a certificate, unless its configuration has
+  /// `clientCertificate = .required`.
+  ///
   /// A raft port looks for replaced files every second, other users at their next connection. The
   /// earlier files stay in use if the new certificate is missing, not valid now, from an authority
   /// that is not trusted, or somebody else's.

@@ -159,6 +159,8 @@ package struct ServerHost: Sendable {
       }
     }
     api.security = self.security.connections
+    // The screen checks certificates and tokens, and probes have neither.
+    api.clientCertificate = api.screen == nil ? nil : .optional
     if self.loop == nil { api.handlerExecutor = loop }
     if let screen = api.screen {
       api.screen = { Self.isProbe($0) ? .limit(bodyBytes: 0) : screen($0) }

@@ -31,6 +31,8 @@ extension HTTPServer.Configuration {
   ///
   /// It uses the present `security` and `reportInsecurity`.
   package mutating func admitOnlyMembers() {
+    // Operators may have a token instead, and peers are plain while TLS is being enabled.
+    self.clientCertificate = .optional
     self.screen = { [report = self.reportInsecurity, security = self.security] request in
       let isForOperators = ServiceRoute.isForOperators(request)
       let admitted: HTTPServer.Screening =

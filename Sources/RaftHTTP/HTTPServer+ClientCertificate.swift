@@ -1,0 +1,44 @@
+import RaftPlatform
+import RaftSockets
+
+extension HTTPServer {
+  /// Whether the clients of a server must prove who they are.
+  public enum ClientCertificate: Sendable {
+    /// A client needs a certificate of a trusted authority that names no other cluster.
+    ///
+    /// Other requests, also plain ones in any mode, get 401 before the screen or the handler sees them.
+    case required
+    /// Every client is admitted; the screen or the handler checks tokens, or
+    /// `request.identity?.isAuthenticated`.
+    case optional
+  }
+
+  static func writeWarning(_ text: String) {
+    let line = Array("warning: \(text)\n".utf8)
+    _ = write(STDERR_FILENO, line, line.count)
+  }
+}
+
+extension HTTPServer.Configuration {
+  /// These settings, with a screen that enforces ``clientCertificate``.
+  var checkingCertificates: Self {
+    guard self.clientCertificate == .required else { return self }
+    var checking = self
+    checking.screen = { [screen] request in
+      guard request.identity?.isAuthenticated != true else { return screen?(request) ?? .accept }
+      let reason = request.identity?.remark ?? "this port needs a client certificate"
+      // The challenge makes a client in the mode `allow` show its certificate.
+      return .reject(.challenge(.unauthorized, reason))
+    }
+    return checking
+  }
+
+  func warnOfAnonymousClients(at address: SocketAddress) {
+    guard self.security != nil, self.clientCertificate == nil else { return }
+    self.warn(
+      """
+      the HTTP server at \(address) uses TLS, but admits clients without a certificate: set \
+      clientCertificate in its configuration to .required, or to .optional if you check clients yourself
+      """)
+  }
+}
