@@ -42,7 +42,9 @@ struct HostFailureTests {
       try await hosts.untilWellAndSilent()
       for id in [3, 2] {
         for name in ["led", "followed"] {
-          try await hosts[id].group(name).node.core.post(.stop(.stateMachine("it threw")))
+          // A failure that is not retried.
+          let error = StorageError(.foreign, "it is of a newer format")
+          try await hosts[id].group(name).node.core.post(.stop(.storage(error)))
         }
       }
       try await hosts[1].createGroup("broken at 1", on: [1], within: Self.limit)

@@ -25,6 +25,7 @@ package final class HostedNode: Sendable {
   package let host: NodeHost
   package let group: UInt64
   private let state: Guarded<State>
+  private let tasksEnded = Promise<Void>()
 
   fileprivate init<Machine>(_ node: RaftNode<Machine>, of group: UInt64, on host: NodeHost) {
     (self.host, self.group) = (host, group)
@@ -49,6 +50,9 @@ package final class HostedNode: Sendable {
   /// Whether the node knows that it is no member of its group: not yet, or no longer.
   package var isOutsider: Bool { self.state.withLock { $0.isOutsider } }
 
+  /// Whether the node has stopped and no longer uses its machine, which may hang for longer.
+  package var hasReleasedMachine: Bool { self.tasksEnded.current != nil }
+
   /// Sets the observer; call it before the node starts.
   package func observe(_ observer: @escaping Observer) {
     self.state.withLock { $0.observer = observer }
@@ -66,7 +70,13 @@ package final class HostedNode: Sendable {
     guard let core = self.core else { return ended(.shutdown) }
     self.host.add(self)
     let tasks = await core.launch(on: self.host.executor) ?? []
-    let onStop: @Sendable () -> Void = { Task.detached { ended(await core.join(tasks)) } }
+    let onStop: @Sendable () -> Void = { [tasksEnded] in
+      Task.detached {
+        ended(await core.join(tasks))
+        for task in tasks { await task.value }
+        tasksEnded.keep(())
+      }
+    }
     let hasStopped = self.state.withLock { state in
       if state.core != nil { state.onStop = onStop }
       return state.core == nil

@@ -69,32 +69,46 @@ package struct LeaderBalance {
   private let mean: Double
   /// A smaller difference is not worth the transfers.
   private let tolerance: Int
+  private let isLeaving: Bool
 
-  /// - Parameter isLeaving: Whether this server gives all of its leaderships away.
-  package init(own: Int, others: [NodeID: Int], isLeaving: Bool) {
-    (self.own, self.others) = (own, others)
+  /// Creates the balance of one round.
+  ///
+  /// - Parameters:
+  ///   - isLeaving: Whether this server gives all of its leaderships away.
+  ///   - evensOut: Whether the counts alone are a reason for transfers.
+  package init(own: Int, others: [NodeID: Int], isLeaving: Bool, evensOut: Bool) {
+    (self.own, self.others, self.isLeaving) = (own, others, isLeaving)
     self.mean = isLeaving ? 0 : Double(others.values.reduce(own, +)) / Double(others.count + 1)
-    self.tolerance = isLeaving ? .min / 2 : 1 + Int(self.mean) / 100
+    self.tolerance = isLeaving ? .min / 2 : !evensOut ? .max : 1 + Int(self.mean) / 100
   }
 
-  /// Whether no transfer would be an improvement.
+  /// Whether no transfer would improve the counts.
   package var isEven: Bool {
     Double(self.own) <= self.mean || others.values.allSatisfy { self.own - $0 <= self.tolerance }
   }
 
   /// The server that shall take over the group with these metrics, if any.
-  package mutating func successor(in metrics: Metrics) -> NodeID? {
-    guard !self.isEven, metrics.hasQuorumContact, metrics.transferTarget == nil,
+  ///
+  /// A server that reaches more of the group's members comes first, whatever the counts. For the counts
+  /// alone, a leadership goes only to a server that reaches them all.
+  package mutating func successor(in metrics: Metrics, over links: Links) -> NodeID? {
+    guard metrics.hasQuorumContact, metrics.transferTarget == nil,
       let membership = metrics.effectiveMembership.membership, !membership.isJoint
     else { return nil }
+    let members = membership.members.map(\.id)
     // Writes wait during a transfer, so the successor must have nearly all entries.
     let candidates = metrics.replication.filter {
       membership.isVoter($0.id) && MoveStep.isCurrent($0, in: metrics)
     }
-    let counted = candidates.compactMap { peer in self.others[peer.id].map { ($0, peer.id) } }
-    guard let (count, id) = counted.min(by: <), self.own - count > self.tolerance else {
-      return nil
+    let missed = links.brokenCount(from: metrics.id, to: members)
+    let counted = candidates.compactMap { peer -> (Int, Int, NodeID)? in
+      guard let count = self.others[peer.id] else { return nil }
+      let doubts = links.doubtfulCount(from: peer.id, to: members)
+      let isBetter = doubts < missed && links.isKnown(peer.id)
+      let isEvener = !self.isEven && self.own - count > self.tolerance && doubts == 0
+      return self.isLeaving || isBetter || isEvener ? (doubts, count, peer.id) : nil
     }
+    guard let (_, count, id) = counted.min(by: <) else { return nil }
     (self.own, self.others[id]) = (self.own - 1, count + 1)
     return id
   }

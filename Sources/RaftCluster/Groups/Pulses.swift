@@ -18,6 +18,8 @@ package final class Pulses: Sendable {
     /// Whether it should be given leaderships.
     package var takesLeaders: Bool
     package var leaderCount = 0
+    /// The servers that are present for it; `nil` from a release that does not say.
+    package var present: [NodeID]?
     /// Changes with each start, and whenever a node stops.
     var number: UInt64 = 0
 
@@ -203,6 +205,7 @@ package final class Pulses: Sendable {
     guard request.name == Self.pulseCall else { return nil }
     var beat = self.own()
     (beat.number, beat.leaderCount) = (self.seed &+ self.host.stopCount, self.host.leaderCount)
+    beat.present = self.host.present
     return [UInt8](encoding: beat)
   }
 

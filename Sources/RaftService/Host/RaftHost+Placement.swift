@@ -100,35 +100,50 @@ extension RaftHost {
     return (try? await node.wait(for: stored, within: node.configuration.electionTimeoutMax)) != nil
   }
 
-  /// Gives leaderships to servers that have fewer, until the task is cancelled.
+  /// Gives leaderships to servers that reach more replicas, or have fewer, until the task is cancelled.
   func balance() async {
-    var fruitless: (counts: [NodeID: Int], until: Instant)?
+    let id = self.member.id
+    var links = Links(timeout: self.options.configuration.electionTimeoutMax)
+    var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
     while !Task.isCancelled {
       // The counts of the others must show the last round.
       await self.clock.sleep(for: self.pulses.interval * 2)
-      let isDraining = self.health.state.withLock { $0.isDraining }
-      guard self.options.balancesLeaders || isDraining else { continue }
-      var counts = self.pulses.beats.filter(\.value.takesLeaders).mapValues(\.leaderCount)
+      let beats = self.pulses.beats
+      var reports = beats.compactMapValues(\.present)
+      reports[id] = self.nodes.present
+      links.note(reports, at: self.clock.now())
+      let broken = links.brokenCount(from: id, to: self.servers.map(\.id))
+      var counts = beats.filter(\.value.takesLeaders).mapValues(\.leaderCount)
+      let others = counts
       var balance = LeaderBalance(
-        own: self.nodes.leaderCount, others: counts, isLeaving: isDraining)
-      counts[self.member.id] = self.nodes.leaderCount
+        own: self.nodes.leaderCount, others: others,
+        isLeaving: self.health.state.withLock { $0.isDraining },
+        evensOut: self.options.balancesLeaders)
+      counts[id] = self.nodes.leaderCount
       // Where the replicas are may allow nothing better; then the groups are not searched each time.
-      guard !balance.isEven,
-        fruitless.map({ $0.counts != counts || $0.until <= self.clock.now() }) ?? true
+      guard !balance.isEven || broken > 0,
+        fruitless.map({ ($0.counts, $0.broken) != (counts, broken) || $0.until <= self.clock.now() }
+        )
+          ?? true
       else { continue }
       var transfers: [(RaftNode<Machine>, NodeID)] = []
       // Silent groups first, since writes wait during a transfer.
       let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isSilent) }
       for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
-        guard transfers.count < Self.transfersMax, !balance.isEven else { break }
+        guard transfers.count < Self.transfersMax, !balance.isEven || broken > 0 else { break }
         guard let node = self.replicas.withLock({ $0.all[hosted.group]?.server?.node }),
-          let successor = balance.successor(in: node.metrics)
+          let successor = balance.successor(in: node.metrics, over: links)
         else { continue }
         transfers.append((node, successor))
       }
-      fruitless = transfers.isEmpty ? (counts, self.clock.now() + .seconds(5)) : nil
+      fruitless = transfers.isEmpty ? (counts, broken, self.clock.now() + .seconds(5)) : nil
       await transfers.forEach(atOnce: Self.transfersMax) { node, successor in
         _ = try? await node.transferLeadership(to: successor)
+      }
+      // A server that is cut off from the directory's leader would learn of no new group.
+      balance = LeaderBalance(own: 1, others: others, isLeaving: false, evensOut: false)
+      if let successor = balance.successor(in: self.directory.node.metrics, over: links) {
+        _ = try? await self.directory.node.transferLeadership(to: successor)
       }
     }
   }

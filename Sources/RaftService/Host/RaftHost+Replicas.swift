@@ -10,6 +10,8 @@ import RaftTCPTransport
 struct ReplicaOrder: Sendable {
   let number: UInt64
   var record: (name: String, group: GroupDirectory.Group)?
+  /// Whether it is no order of the directory, but only restarts a replica that has failed.
+  var isRetry = false
 }
 
 /// The replicas of one host.
@@ -42,6 +44,8 @@ struct ReplicaTable<Machine: StateMachine> {
   var orders: [UInt64: ReplicaOrder?] = [:]
   /// The groups whose replicas are corrupt.
   var corrupt: Set<UInt64> = []
+  /// The replicas that have failed and are restarted, until they have worked for a while.
+  var retries: [UInt64: ReplicaRetry] = [:]
   /// For replicas whose incarnation is destroyed: that of their seat when this process first saw it.
   var presumed: [UInt64: Incarnation] = [:]
 
@@ -67,7 +71,7 @@ extension RaftHost {
     self.opened.keep(())
   }
 
-  private func start(_ log: GroupLog) async {
+  func start(_ log: GroupLog) async {
     let (group, name) = (log.group, log.identity?.name ?? "")
     var logger = self.logger
     logger.fields["group"] = name
@@ -92,7 +96,13 @@ extension RaftHost {
       return self.end(
         replica, (error as? StorageError).map(NodeFailure.storage) ?? .stateMachine("\(error)"))
     }
-    self.replicas.withLock { ($0.all[group], $0.running[name]) = (replica, replica.server) }
+    self.replicas.withLock { table in
+      table.all[group] = replica
+      // The name of a replica that is restarted may have passed to a newer group.
+      if table.running[name]?.node.hosting?.group ?? 0 <= group {
+        table.running[name] = replica.server
+      }
+    }
     await replica.server?.node.hosting?.start { self.end(replica, $0) }
   }
 
@@ -103,14 +113,22 @@ extension RaftHost {
       let lifecycle = server.lifecycle
       for step in [lifecycle.stopping, lifecycle.releasing, lifecycle.stopped] { step.keep(()) }
     }
-    self.replicas.withLock { table in
+    let (group, now) = (replica.log.group, self.clock.now())
+    let isFailure = failure != .shutdown && !self.store.hasFailed
+    // Before the replica counts as ended, since its deletion or restart withdraws this.
+    if isFailure { self.pulses.note(group, hasFailed: true) }
+    let hasRun = replica.server?.node.identity != nil
+    let retry = self.replicas.withLock { table in
       if table.running[name] === replica.server { table.running[name] = nil }
       replica.ended.keep(failure)
-      if replica.isCorrupt { table.corrupt.insert(replica.log.group) }
+      if replica.isCorrupt { table.corrupt.insert(group) }
+      table.retries[group] = ReplicaRetry(
+        after: failure, hasRun: hasRun, previous: table.retries[group], at: now)
+      return table.retries[group]
     }
-    guard failure != .shutdown, !self.store.hasFailed else { return }
-    self.pulses.note(replica.log.group, hasFailed: true)
-    self.logger.log(.error, "replica stopped", ["group": name, "reason": failure])
+    guard isFailure, retry?.count ?? 1 == 1 else { return }
+    self.logger.log(
+      .error, "replica stopped", ["group": name, "reason": failure, "retried": retry != nil])
   }
 
   // MARK: Following the directory
@@ -125,7 +143,7 @@ extension RaftHost {
         let (orders, next, isDraining, store) = try? await self.directory.node.read({ [revision] in
           (self.orders(in: $0, after: revision), $0.revision, $0.isDraining(id), $0.store(of: id))
         })
-      else { return }
+      else { continue }
       // A name may pass from a removed group to a new one.
       await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.submit($0) }
       await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.submit($0) }
@@ -192,10 +210,12 @@ extension RaftHost {
   }
 
   /// Carries out a group's orders one after the other; a replica that is slow to stop delays no other.
-  private func submit(_ order: Order) async {
+  func submit(_ order: ReplicaOrder) async {
     let number = order.number
-    let (isBusy, exists) = self.replicas.withLock {
-      ($0.orders.updateValue(order, forKey: number) != nil, $0.all[number] != nil)
+    let (isBusy, exists) = self.replicas.withLock { table in
+      let isBusy = table.orders[number] != nil
+      if !isBusy || !order.isRetry { table.orders[number] = order }
+      return (isBusy, table.all[number] != nil)
     }
     guard !isBusy else { return }
     let done = Promise<Void>()
@@ -214,6 +234,7 @@ extension RaftHost {
 
   private func carryOut(_ order: Order) async {
     guard !self.health.state.withLock({ $0.isStopping }) else { return }
+    guard !order.isRetry else { return await self.restart(order.number) }
     let group = order.record?.group
     let seat = group.flatMap { ($0.seats + $0.leaving).first { $0.server == self.member.id } }
     let isWanted = seat != nil && group?.harmlessCount == nil
@@ -244,12 +265,18 @@ extension RaftHost {
     async
   {
     if self.replicas.withLock({ $0.all[group.number] == nil }) {
+      // An error is a failure of the whole store, which ends the host.
       guard
         let log = try? await self.store.create(
           group.number, named: name, incarnation: seat.incarnation)
       else { return }
       await self.start(log)
     }
+    self.scheduleBootstrap(of: group, at: seat)
+  }
+
+  /// Lets the replica write the first entry of its group, if it is a founder and has none.
+  func scheduleBootstrap(of group: GroupDirectory.Group, at seat: GroupDirectory.Seat) {
     guard let place = group.founders.firstIndex(of: seat),
       let node = self.replicas.withLock({ $0.all[group.number] })?.server?.node,
       node.metrics.lastLogID == nil, let own = self.directory.node.metrics.cluster
@@ -295,6 +322,7 @@ extension RaftHost {
       table.all[replica.log.group] = nil
       table.corrupt.remove(replica.log.group)
       table.presumed[replica.log.group] = nil
+      table.retries[replica.log.group] = nil
     }
   }
 

@@ -52,6 +52,7 @@ extension RaftHost {
         // The first probe must not be the one that begins the wait for groups without a leader.
         group.addTask { try? await self.waitUntilReady(within: .seconds(600)) }
         group.addTask { await self.followDirectory() }
+        group.addTask { await self.retryReplicas() }
         group.addTask { await self.place() }
         group.addTask { await self.balance() }
       }
@@ -94,6 +95,7 @@ extension RaftHost {
         }
       }
       var known = self.nodes.present
+      var deadlines: [NodeID: Instant] = [:]
       while !Task.isCancelled {
         await self.clock.sleep(for: self.pulses.interval * 2)
         self.pulses.publish()
@@ -103,6 +105,7 @@ extension RaftHost {
           let reason = id == self.member.id ? "the disk has stalled" : "it does not respond"
           self.logger.log(.warning, "server is absent", ["server": id, "reason": reason])
         }
+        deadlines = self.resetAbsentServers(at: deadlines)
         for id in present where !known.contains(id) {
           self.logger.log(.info, "server is present", ["server": id])
         }
@@ -110,6 +113,18 @@ extension RaftHost {
       }
     }
     self.pulses.watch([])
+  }
+
+  /// Gives up the requests to each server that stays absent, once; returns the new deadlines.
+  private func resetAbsentServers(at deadlines: [NodeID: Instant]) -> [NodeID: Instant] {
+    let (now, present) = (self.clock.now(), self.nodes.present)
+    var next: [NodeID: Instant] = [:]
+    for id in self.servers.map(\.id) where !present.contains(id) {
+      let deadline = deadlines[id] ?? now + self.options.configuration.electionTimeoutMax * 2
+      next[id] = deadline <= now ? .distantFuture : deadline
+      if deadline <= now { self.network.reset(id) }
+    }
+    return next
   }
 
   /// Ends locks and writes, and then the nodes: leaders first, so that they can hand over.
