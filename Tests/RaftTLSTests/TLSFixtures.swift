@@ -63,6 +63,7 @@ func withServer(
     configuration.limits.bodyBytes = 32 << 20
     configuration.security = try certificates.member(1)
     configuration.security?.mode = mode
+    configuration.clientCertificate = .optional
     let server = try await HTTPServer.bind(
       to: .loopback(port: 0), on: loop, configuration
     ) { request in

@@ -5,6 +5,8 @@ import RaftFileStore
 
 /// When a replica that has failed is started again.
 struct ReplicaRetry: Sendable {
+  /// The last failure.
+  let failure: NodeFailure
   /// How often it has failed without working in between.
   let count: Int
   /// When it is started again, or was.
@@ -22,7 +24,7 @@ struct ReplicaRetry: Sendable {
     case .storage, .stateMachine: if hasRun { pauses = .seconds(10)...Duration.seconds(600) }
     default: return nil
     }
-    self.count = (previous?.count ?? 0) + 1
+    (self.failure, self.count) = (failure, (previous?.count ?? 0) + 1)
     let pause = min(pauses.lowerBound * (1 << min(self.count - 1, 10)), pauses.upperBound)
     // Replicas that failed together would otherwise meet the same shortage again.
     self.due = now + pause * Double.random(in: 0.75...1)
@@ -72,6 +74,7 @@ extension RaftHost {
       return self.failure.keep(StorageError(.application, "\(reason): restart the server"))
     }
     replica.log.reopen()
+    self.checks.withLock { $0.confirmed[number] = nil }
     self.pulses.note(number, hasFailed: false)
     await self.start(replica.log)
     // A follower starts silent, and its leader has given it up.
