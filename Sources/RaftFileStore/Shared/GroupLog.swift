@@ -133,6 +133,9 @@ package final class GroupLog: LogStore, @unchecked Sendable {
     return answer.slices
   }
 
+  /// Lets another node load the log, once the former one has closed it.
+  package func reopen() { self.log.state.withLock { _ in self.queue = LogQueue() } }
+
   /// Waits until this group's writes are durable; the store stays open.
   package func close() async {
     guard self.log.state.withLock({ _ in self.queue.close() }) else { return }

@@ -10,6 +10,8 @@ package final class SharedStore: Sendable {
   private let log: SharedLog
   private let scrubber: Scrubber?
   private let isClosed = Guarded(false)
+  /// The directories of former replicas that could not be removed yet.
+  private let leftovers = Guarded<[String]>([])
 
   private var folder: Folder { self.log.folder }
 
@@ -88,8 +90,21 @@ package final class SharedStore: Sendable {
   package func remove(_ log: GroupLog) async throws(StorageError) {
     await log.close()
     try await self.log.perform(.remove(log))
-    // After a failure, the next start removes them.
-    try? await self.folder.thread.run { () throws(StorageError) in try self.removeAll(log.directory)
+    await self.removeFiles(at: log.directory)
+  }
+
+  /// Tries again to remove the files of former replicas; so does the next start.
+  package func removeLeftovers() async {
+    for path in self.leftovers.withLock({ exchange(&$0, with: []) }) {
+      await self.removeFiles(at: path)
+    }
+  }
+
+  private func removeFiles(at path: String) async {
+    do {
+      try await self.folder.thread.run { () throws(StorageError) in try self.removeAll(path) }
+    } catch {
+      self.leftovers.withLock { $0.append(path) }
     }
   }
 

@@ -93,7 +93,8 @@ extension RaftHost {
   }
 
   private func suspects(in directory: GroupDirectory, since revision: UInt64?) -> [Suspect] {
-    let (id, replicas) = (self.member.id, self.replicas.withLock { $0.all })
+    let id = self.member.id
+    let (replicas, retries) = self.replicas.withLock { ($0.all, $0.retries) }
     let confirmed = self.checks.withLock { checks in
       if checks.confirmed.count > replicas.count {
         checks.confirmed = checks.confirmed.filter { replicas[$0.key] != nil }
@@ -112,6 +113,8 @@ extension RaftHost {
           incarnation: seat.incarnation)
       }
       let replica = replicas[group.number]
+      // A machine that has failed is likely to fail again, on all servers, each time it is restarted.
+      if case .stateMachine? = retries[group.number]?.failure { return nil }
       if let failure = replica?.failure {
         guard case .storage = failure else { return nil }
         return suspect("has stopped: \(failure)")
