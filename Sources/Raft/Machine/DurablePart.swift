@@ -97,8 +97,11 @@ final class DurablePart: @unchecked Sendable {
   /// Ends a batch.
   func commit(through position: LogID) throws {
     try self.finishBatch()
-    if let cluster, !cluster.isNoted { self.journal.add(cluster.id, of: .cluster, at: 0) }
-    self.cluster?.isNoted = true
+    // A batch that was only replayed has its notes already, which new ones would replace.
+    if let cluster, !cluster.isNoted, self.reached != position.index {
+      self.journal.add(cluster.id, of: .cluster, at: 0)
+      self.cluster?.isNoted = true
+    }
     try self.store.commit(through: position, notes: self.journal.takeNotes())
     self.reached = position.index
   }
