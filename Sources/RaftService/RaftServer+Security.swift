@@ -3,10 +3,11 @@ import RaftConcurrency
 import RaftSockets
 import RaftTCPTransport
 
-/// Why a server was not added to the cluster.
+/// Why a server was not added to the cluster, or not removed.
 package struct AdmissionError: Error, Hashable, CustomStringConvertible {
   package let error: MembershipChangeError
-  /// Why the leader and the server do not accept each other's encryption, if that is the cause.
+  /// Why the leader and the server do not accept each other's encryption, or why there would be
+  /// no majority, if that is the cause.
   package let reason: String?
 
   package init(_ error: MembershipChangeError, reason: String? = nil) {
@@ -14,7 +15,9 @@ package struct AdmissionError: Error, Hashable, CustomStringConvertible {
   }
 
   package var description: String {
-    guard let reason, case .notCaughtUp(let id) = self.error else { return "\(self.error)" }
+    guard let reason, case .notCaughtUp(let id) = self.error else {
+      return self.reason ?? "\(self.error)"
+    }
     return "the leader cannot replicate to node \(id): \(reason)"
   }
 }

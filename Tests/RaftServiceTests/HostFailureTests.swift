@@ -17,9 +17,8 @@ struct HostFailureTests {
     try await HostGroup.with { hosts in
       try await hosts.stop(2)
       try await hosts[1].directory.read(within: Self.limit) { _ in }
-      await hosts.expect(.outcomeUnknown) {
-        try await hosts[1].removeServer(3, within: .seconds(5).patient)
-      }
+      // As after a crash between the two steps of a removal.
+      try await hosts[1].directory.write(.forget(3), within: Self.limit)
       try await hosts.until { $0[1].readiness.description == "the server is being removed" }
       try await hosts.start(2)
       try await hosts.stop(3)

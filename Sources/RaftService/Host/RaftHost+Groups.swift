@@ -159,23 +159,44 @@ extension RaftHost {
 
   /// Removes a server without replicas from the cluster; it rejoins only with an empty directory.
   ///
-  /// After `outcomeUnknown`, the server may be a member that gets no replicas and is not ready. Repeat the
+  /// The removal is rejected if the servers that remain and respond would be no majority. After
+  /// `outcomeUnknown`, the server may be a member that gets no replicas and is not ready. Repeat the
   /// call, or restart the server to keep it.
   public func removeServer(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
     let deadline = self.clock.now() + limit
-    try await self.order(.forget(id), until: deadline)
+    let (store, isDraining, isNeeded) = try await self.directory.read(within: limit) {
+      ($0.store(of: id), $0.isDraining(id), $0.needs(id))
+    }
+    // A server that is forgotten is not ready, so a removal that the leader would reject does not begin.
+    while !isNeeded, case let rest = self.directory.node.voterIDs.filter({ $0 != id }),
+      !rest.isEmpty, rest.count(where: self.nodes.present.contains) <= rest.count / 2
+    {
+      try await self.pause(until: deadline, ClusterError.tooFewVoters(without: id).message)
+    }
+    try await self.order(.forget(id), until: max(deadline, self.clock.now() + .seconds(1)))
     do { try await self.directory.removeMember(id, within: deadline - self.clock.now()) } catch {
+      if !error.mayHaveTakenEffect, await self.readmit(id, store, isDraining) { throw error }
       throw ClusterError(
         .outcomeUnknown,
         "server \(id) gets no replicas, but may still be a member: \(error.message)")
     }
   }
 
+  /// Undoes the forgetting of a server; `false` if that fails.
+  private func readmit(_ id: NodeID, _ store: Incarnation?, _ isDraining: Bool) async -> Bool {
+    guard let store else { return true }
+    let deadline = self.clock.now() + .seconds(5)
+    guard (try? await self.order(.register(id, store: store.rawValue), until: deadline)) != nil
+    else { return false }
+    let drain = GroupDirectory.Command.drain(id, isDraining: isDraining, avoiding: self.absent)
+    return (try? await self.order(drain, until: deadline)) != nil
+  }
+
   /// Writes to the directory.
   @discardableResult
-  private func order(_ command: GroupDirectory.Command, until deadline: Instant)
+  func order(_ command: GroupDirectory.Command, until deadline: Instant)
     async throws(ClusterError) -> GroupDirectory.Response
   {
     let response = try await self.directory.write(command, within: deadline - self.clock.now())
@@ -203,7 +224,7 @@ extension RaftHost {
     }
   }
 
-  private func wait(
+  func wait(
     until deadline: Instant, _ reason: String,
     for isDone: @escaping @Sendable (GroupDirectory) -> Bool
   ) async throws(ClusterError) {

@@ -223,7 +223,7 @@ final class KVClient: Sendable {
       path, body, isRepeatable: true, attempt: self.patience.total
     ) { (error: AdmissionError) in
       switch error.error {
-      case .notCaughtUp where error.reason != nil: .refuse(error.description)
+      case _ where error.reason != nil: .refuse(error.description)
       case .notLeader(let hint): .askLeader(hint)
       case .outcomeUnknown: .unknown(error.description)
       case .noQuorum, .transferring, .inProgress, .stopped, .notCaughtUp:

@@ -146,6 +146,12 @@ struct API: Sendable {
   private func join(
     _ request: AddLearnerRequest
   ) async throws(AdmissionError) -> ClientWriteResponse<KVResponse> {
+    // A wrong address takes a voter out as a removal does.
+    if case let id = request.member.id, id != self.node.id, self.node.voterIDs.contains(id),
+      self.node.member(id)?.address != request.member.address
+    {
+      try await self.server.requireMajority(without: id)
+    }
     let receipt = try await self.server.admit(request.member) {
       () async throws(MembershipChangeError) in
       try await self.versions.admit(voters: [request.member])
@@ -156,9 +162,8 @@ struct API: Sendable {
 
   private func leave(
     _ request: ServerRequest
-  ) async throws(MembershipChangeError) -> ClientWriteResponse<KVResponse> {
-    Self.response(
-      to: try await self.node.removeMember(request.id, within: Self.catchUpTimeout))
+  ) async throws(AdmissionError) -> ClientWriteResponse<KVResponse> {
+    Self.response(to: try await self.server.release(request.id, within: Self.catchUpTimeout))
   }
 
   private func changeMembership(

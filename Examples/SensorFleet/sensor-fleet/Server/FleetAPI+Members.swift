@@ -109,7 +109,7 @@ extension FleetAPI {
         }
         guard lost == shortfall.members, lost.contains(NodeID(id)) else { throw error }
       }
-      _ = try await node.removeMember(NodeID(id), within: Self.joinTimeout)
+      try await self.server.release(NodeID(id), within: Self.joinTimeout)
       return Self.response(to: try await node.write(command))
     } catch let refusal as FleetRefusal {
       return Self.response(to: self.fleet.receipt(refusal))
@@ -127,7 +127,7 @@ extension FleetAPI {
       return .text("server \(id) still belongs to the fleet\n", .conflict)
     }
     do {
-      _ = try await self.fleet.node.removeMember(NodeID(id), within: Self.joinTimeout)
+      try await self.server.release(NodeID(id), within: Self.joinTimeout)
       return Self.response { $0.object { $0.member("left", id) } }
     } catch {
       return .text("\(error)\n", .serviceUnavailable)

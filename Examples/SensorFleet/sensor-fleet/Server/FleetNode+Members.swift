@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftJSON
+import RaftService
 import SensorFleetModel
 
 /// Keeps the members of the log's cluster in step with the servers of the fleet.
@@ -55,12 +56,11 @@ extension FleetNode {
         _ = try? await leadership.transferLeadership()
         return
       }
-      _ = try? await leadership.changeMembership(
-        .removeVoters([id]), removedVoters: .becomeLearners)
+      _ = try? await self.server.release(id, keepingAsLearner: true, within: Self.changeTimeout)
     }
     for id in self.node.learnerIDs where self.node.member(id)?.isPromotedWhenCaughtUp == false {
       switch fleet.server(ServerID(id.rawValue))?.state {
-      case nil: _ = try? await self.node.removeMember(id, within: Self.changeTimeout)
+      case nil: _ = try? await self.server.release(id, within: Self.changeTimeout)
       // It was lost while it left, and has come back.
       case .inService: _ = try? await leadership.write(.leave(ServerID(id.rawValue)))
       case .joining, .leaving, .failed: break
@@ -82,7 +82,7 @@ extension FleetNode {
     strangers = Dictionary(uniqueKeysWithValues: present.map { ($0, strangers[$0] ?? now) })
     for (server, since) in strangers
     where now - since > Self.registrationTime && self.obstacle(toLeaving: server) == nil {
-      _ = try? await self.node.removeMember(NodeID(server.rawValue), within: Self.changeTimeout)
+      _ = try? await self.server.release(NodeID(server.rawValue), within: Self.changeTimeout)
     }
   }
 

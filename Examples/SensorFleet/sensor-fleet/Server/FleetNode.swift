@@ -4,6 +4,7 @@ import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
+import RaftService
 import SensorFleetModel
 
 /// One server: its Raft node, its shards, and its connections to the others.
@@ -19,6 +20,7 @@ final class FleetNode: Sendable {
   let zone: String
   /// The path of its folder.
   let data: String
+  let server: RaftServer<FleetMachine>
   let node: RaftNode<FleetMachine>
   let host: FleetHost
   let http: HTTPClient
@@ -41,7 +43,7 @@ final class FleetNode: Sendable {
 
   init(
     member: Member, identity: FleetIdentity, zone: String, data: String,
-    node: RaftNode<FleetMachine>,
+    server: RaftServer<FleetMachine>,
     host: FleetHost, http: HTTPClient, cuts: Cuts
   ) {
     self.cuts = cuts
@@ -49,7 +51,8 @@ final class FleetNode: Sendable {
     self.identity = identity
     self.zone = zone
     self.data = data
-    self.node = node
+    self.server = server
+    self.node = server.node
     self.host = host
     self.http = http
   }

@@ -41,9 +41,8 @@ struct FleetServing: Sendable {
         id: id, machine: FleetMachine { host.follow($0, at: $1) }, logStore: store.log,
         snapshotStore: store.snapshots, options: settings)
     } service: { server, member, http, _ in
-      let node = server.node
       let fleet = FleetNode(
-        member: member, identity: identity, zone: options.zone, data: options.data, node: node,
+        member: member, identity: identity, zone: options.zone, data: options.data, server: server,
         host: host, http: http, cuts: self.cuts)
       return self.service(of: fleet, on: server, workload)
     }

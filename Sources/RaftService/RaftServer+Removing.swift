@@ -1,0 +1,52 @@
+package import Raft
+import RaftCluster
+
+// The guard of `removeMember`, for programs whose routes take requests only at the leader.
+extension RaftServer {
+  /// Removes a member or takes its vote, unless the voters that remain and respond are no majority.
+  @discardableResult
+  package func release(_ id: NodeID, keepingAsLearner: Bool = false, within limit: Duration)
+    async throws(AdmissionError) -> MembershipReceipt
+  {
+    let deadline = self.node.clock.now() + limit
+    while true {
+      let judged = self.node.metrics.effectiveMembership
+      let isMember = judged.membership?.isMember(id) == true
+      if isMember { try await self.requireMajority(without: id) }
+      do throws(MembershipChangeError) {
+        guard isMember else { return try await self.node.removeMember(id, within: limit) }
+        // Of two removals that were judged at the same time, the second is judged again.
+        return try await self.node.changeMembership(
+          keepingAsLearner
+            ? .removeVoters([id]) : .batch([.removeVoters([id]), .removeMembers([id])]),
+          removedVoters: keepingAsLearner ? .becomeLearners : .leave, if: judged.logID)
+      } catch {
+        switch error {
+        case .inProgress, .preconditionFailed:
+          guard self.node.clock.now() < deadline, !Task.isCancelled else { fallthrough }
+          await self.node.clock.sleep(for: .milliseconds(20))
+        default: throw AdmissionError(error)
+        }
+      }
+    }
+  }
+
+  /// Throws on a leader if the other voters do not respond as a majority within three seconds.
+  package func requireMajority(without id: NodeID) async throws(AdmissionError) {
+    let deadline = self.node.clock.now() + .seconds(3)
+    while self.node.isLeader, await !self.administration.hasQuorum(without: id) {
+      guard self.node.clock.now() < deadline, !Task.isCancelled else {
+        throw AdmissionError(.noQuorum, reason: ClusterError.tooFewVoters(without: id).message)
+      }
+    }
+  }
+}
+
+extension ClusterError {
+  static func tooFewVoters(without id: NodeID) -> ClusterError {
+    ClusterError(
+      .unavailable,
+      "without node \(id), too few voters would respond for a majority: start or remove those that "
+        + "are down first")
+  }
+}
