@@ -11,11 +11,47 @@ struct CorruptDirectory: Sendable {
   /// The directory, without a slash at its end.
   let path: String
 
+  init(path: String) {
+    var path = path
+    while path.count > 1, path.hasSuffix("/") { path.removeLast() }
+    self.path = path
+  }
+
   /// The marker files, beside the directory and in it: one exists until the server has rejoined.
   private var marks: [String] { [self.path + ".rebuilding", self.path + "/rebuilding"] }
 
   /// Whether the server still has to rejoin the cluster.
-  var isBeingRebuilt: Bool { self.marks.contains { access($0, F_OK) == 0 } }
+  var isBeingRebuilt: Bool { self.marker != nil }
+
+  /// The path of the marker file, if there is one.
+  var marker: String? { self.marks.first { access($0, F_OK) == 0 } }
+
+  /// Whether a marker lies beside a directory that was deleted or emptied.
+  var hasStaleMarker: Bool {
+    access(self.marks[0], F_OK) == 0 && access(self.marks[1], F_OK) != 0
+      && access(self.path + "/IDENTITY", F_OK) != 0 && access(self.path + "/log", F_OK) != 0
+  }
+
+  /// The directories that were set aside, beside this one and in it; each kind from old to new.
+  var setAsidePaths: [String] {
+    [self.realPath + ".damaged-", self.path + "/damaged-"].flatMap { start in
+      let parent = FilePath.parent(of: start)
+      let prefix = start.split(separator: "/").last ?? ""
+      return ((try? SystemFileSystem().names(in: parent)) ?? []).filter { $0.hasPrefix(prefix) }
+        .compactMap { Int($0.dropFirst(prefix.count)) }.sorted().map { "\(start)\($0)" }
+    }
+  }
+
+  /// Keeps servers and other recoveries out of the directory, which is created if it is missing.
+  func lock() throws(StorageError) -> any FileLock {
+    do throws(FileError) {
+      try SystemFileSystem().createDirectoryDurably(self.path)
+      return try SystemFileSystem().lock(self.path + "/LOCK")
+    } catch {
+      if case .locked = error.code { throw StorageError(.locked, "\(error)") }
+      throw StorageError(.io, "\(error)")
+    }
+  }
 
   /// Records that the server has rejoined the cluster.
   func endRebuilding() {
@@ -91,9 +127,9 @@ struct CorruptDirectory: Sendable {
   /// and so is an identity without its log: these two move last.
   static func order(_ names: [String]) -> [String] {
     let last = ["log", "IDENTITY"]
+    let staying = ["LOCK", "lost+found", "rebuilding", "salvage.new", "salvage.done"]
     let others = names.filter { name in
-      !last.contains(name) && !["LOCK", "lost+found", "rebuilding"].contains(name)
-        && !name.hasPrefix("damaged-")
+      !last.contains(name) && !staying.contains(name) && !name.hasPrefix("damaged-")
     }
     return others + last.filter(names.contains)
   }

@@ -1,10 +1,12 @@
 public import Raft
+import RaftConcurrency
+import RaftFiles
 
 /// Replaces the corrupt file store of a server with a copy from the cluster, without an operator.
 ///
 /// ```swift
 /// let rebuilder = Rebuilder(directory: "data")
-/// options.stopsOnCorruption = true
+/// rebuilder.prepare(&options)
 /// try await rebuilder.run {
 ///   try await FileStore.open(directory: "data", node: 3)
 /// } serve: { store in
@@ -15,37 +17,61 @@ public import Raft
 /// }
 /// ```
 ///
-/// The new data is another incarnation, which counts for no quorum until it has caught up. The other
-/// voters must therefore form a majority. The corrupt data is kept in `DIR.damaged-1`, or in
-/// `DIR/damaged-1` if the directory cannot be renamed.
+/// The new data is another incarnation, which counts for no quorum until it has caught up. So the server
+/// keeps its data, and waits, until the other voters of its cluster confirm that they are a working
+/// majority. The corrupt data then moves to `DIR.damaged-1`, or to `DIR/damaged-1` if the directory
+/// cannot be renamed. If the majority is lost, ``Salvage`` takes what is intact.
 public struct Rebuilder: Sendable {
   private let directory: CorruptDirectory
   private let logger: NodeLogger
+  private let state: Guarded<State>
+
+  private struct State {
+    var options: ServerOptions?
+    var obstacle: String?
+    var hasStaleMarker: Bool
+  }
 
   /// Creates a rebuilder for the directory of a file store.
   public init(directory: String, logger: NodeLogger = .standardError()) {
-    var path = directory
-    while path.count > 1, path.hasSuffix("/") { path.removeLast() }
-    self.directory = CorruptDirectory(path: path)
+    self.directory = CorruptDirectory(path: directory)
     self.logger = logger
+    self.state = Guarded(State(hasStaleMarker: self.directory.hasStaleMarker))
   }
+
+  /// Why the server waits with its corrupt data, and what to do; `nil` unless it waits.
+  ///
+  /// Meanwhile a readiness probe should fail with this text, and a liveness probe should pass.
+  public var obstacle: String? { self.state.withLock { $0.obstacle } }
 
   /// Whether the server still has to rejoin its cluster, also after a restart of the process.
   ///
   /// Such a server must not bootstrap: it would start a second cluster.
   public var isRebuilding: Bool { self.directory.isBeingRebuilt }
 
-  /// Opens the store and serves; whenever the store or the node finds corruption, moves the data
-  /// aside and starts again.
+  /// Opens the store and serves; whenever the store or the node finds corruption, waits for a majority
+  /// of the others, moves the data aside and starts again.
   ///
   /// - Parameters:
   ///   - open: Opens the store in the directory, and no other.
   ///   - serve: Runs a server with a new machine in its initial state.
   /// - Throws: Any other error of the two; the corruption if three rebuilds in a row ended with
-  ///   corruption before the server rejoined; `StorageError` if the data cannot be moved.
+  ///   corruption before the server rejoined; `StorageError` if the data cannot be moved. A
+  ///   cancellation ends the wait with the corruption.
   public func run<Store>(open: () async throws -> Store, serve: (Store) async throws -> Void)
     async throws
   {
+    try await self.run(open: open, serve: serve) { try await $0(nil) }
+  }
+
+  /// Waits for a majority; the function, if any, finds further raft addresses of the cluster.
+  package typealias Wait = @Sendable ((@Sendable () async -> [String])?) async throws -> Void
+
+  /// The same for a program that has more to do during the wait, which `waiting` must call.
+  package func run<Store>(
+    open: () async throws -> Store, serve: (Store) async throws -> Void,
+    waiting: (@escaping Wait) async throws -> Void
+  ) async throws {
     var attempts = 0
     while true {
       var isOpen = false
@@ -61,20 +87,74 @@ public struct Rebuilder: Sendable {
           throw error
         }
         self.logger.log(.error, "rebuilding after corruption", ["reason": cause])
+        try await waiting { [error] in
+          guard try await self.waitForMajority(asking: $0) else { throw error }
+        }
+        self.state.withLock { $0.hasStaleMarker = false }
         let path = try self.directory.setAside()
         self.logger.log(.warning, "corrupt data moved aside", ["directory": path])
       }
     }
   }
 
-  /// Prepares the options of a server with ``ServerOptions/peers``; call it before each start.
+  /// Returns `false` if the task is cancelled first.
+  private func waitForMajority(asking further: (@Sendable () async -> [String])?) async throws
+    -> Bool
+  {
+    var check = MajorityCheck(
+      directory: self.directory.path, options: self.state.withLock { $0.options })
+    var lock: (any FileLock)?
+    defer {
+      lock?.release()
+      self.state.withLock { $0.obstacle = nil }
+    }
+    while !Task.isCancelled {
+      switch try await check.run(asking: further?()) {
+      case .confirmed: return true
+      case .impossible:
+        let reason =
+          "the other servers cannot be asked: call Rebuilder.prepare before the store opens"
+        self.logger.log(.warning, "majority is not confirmed", ["reason": reason])
+        return true
+      case .unconfirmed(let reason):
+        // No recovery may begin while this process can still move the data.
+        lock = lock ?? (try? self.directory.lock())
+        self.report(reason)
+      }
+      try? await ContinuousClock().sleep(for: .milliseconds(500))
+    }
+    return false
+  }
+
+  private func report(_ reason: String) {
+    let obstacle = """
+      the data in \(self.directory.path) is corrupt, and stays until the other voters are a working \
+      majority (\(reason)): start them. If the majority is lost for good, stop all servers, and either \
+      perform an unsafe recovery, or empty all directories and restore a backup
+      """
+    guard self.state.withLock({ exchange(&$0.obstacle, with: obstacle) }) != obstacle,
+      !Task.isCancelled
+    else { return }
+    self.logger.log(.error, "waiting for a majority", ["reason": obstacle])
+  }
+
+  /// Prepares the options of a server; call it before the store is opened, at each start.
   ///
-  /// The server then stops on corruption, and while it is being rebuilt it only joins a cluster: it
-  /// neither bootstraps one nor restores a backup.
+  /// The rebuilder then knows the peers and certificates with which it asks for a majority. The server
+  /// stops on corruption, and while it is being rebuilt it only joins a cluster: it neither bootstraps
+  /// one nor restores a backup. Deleting its directory ends that.
   public func prepare(_ options: inout ServerOptions) {
+    let isStale = self.state.withLock { state in
+      state.options = options
+      return exchange(&state.hasStaleMarker, with: false)
+    }
+    // Only a server without peers needs the marker in order to rejoin.
+    if isStale, !options.peers.isEmpty || options.restore != nil { self.directory.endRebuilding() }
     options.stopsOnCorruption = true
     options.isRebuilding = self.isRebuilding
-    if options.isRebuilding { options.restore = nil }
+    guard let marker = self.directory.marker, let path = options.restore.take() else { return }
+    let reason = "the server is being rebuilt: to restore, stop it and delete \(marker)"
+    self.logger.log(.warning, "backup is ignored", ["path": path, "reason": reason])
   }
 
   /// If a server with ``ServerOptions/peers`` is being rebuilt, waits until it has rejoined by itself.

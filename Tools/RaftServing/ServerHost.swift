@@ -149,6 +149,28 @@ package struct ServerHost: Sendable {
     if let failure = failure.current { throw failure }
   }
 
+  /// Stands in for a server that cannot start yet: it is alive, and rejects requests with the reason.
+  package func standBy(
+    as id: NodeID, until end: Promise<Void>, whenReady: (Announcement) -> Void,
+    reason: @escaping @Sendable () -> String
+  ) async {
+    guard let loop = try? EventLoop.start(named: "raft-standby") else { return }
+    do {
+      let port = try await HTTPServer.bind(
+        to: self.options.api.listening, on: loop, self.portSettings(on: loop, for: Promise())
+      ) { $0.path == "/livez" ? .text("ok\n") : .text("\(reason())\n", .serviceUnavailable) }
+      let member = Member(id: id, address: self.settings.advertisedAddress ?? self.settings.address)
+      whenReady(
+        Announcement(
+          member: member, apiAddress: self.options.api.announced(from: port.address.port)))
+      await end.wait()
+      await port.shutdown(within: Self.drainTimeout)
+    } catch {
+      self.settings.logger.log(.warning, "port is unreachable", ["reason": error])
+    }
+    await loop.shutdown()
+  }
+
   private func portSettings(on loop: EventLoop, for service: Promise<HostedService>)
     -> HTTPServer.Configuration
   {

@@ -11,6 +11,8 @@ package enum Backup {
     /// Asks for the piece after the last one, or for that one again.
     case read(transfer: UInt64, offset: UInt64)
     case end(transfer: UInt64)
+    /// Asks for the index after the server's log; earlier releases reject it.
+    case logEnd
   }
 
   /// The response to a ``Request``.
@@ -22,6 +24,7 @@ package enum Backup {
     case piece([UInt8], total: UInt64)
     case ended
     case failed(ClusterError)
+    case logEnd(LogIndex)
   }
 
   /// Pulls a backup from a server, and gives the file its name once it is durable and verified.
@@ -41,7 +44,8 @@ package enum Backup {
       guard let response else { throw Self.unexpected }
       return response
     }
-    var opened: UInt64?
+    var (opened, end): (UInt64?, LogIndex?)
+    if consistency == .local, case .logEnd(let index)? = try? await send(.logEnd) { end = index }
     let result: Result<BackupInfo, any Error>
     do {
       result = .success(
@@ -66,7 +70,9 @@ package enum Backup {
     }
     // Otherwise the transfer expires.
     if let opened { _ = try? await send(.end(transfer: opened)) }
-    return try result.get()
+    var info = try result.get()
+    info.compare(withLogUpTo: end)
+    return info
   }
 
   private static let unexpected = ClusterError(.unsupported, "the response is not part of a backup")

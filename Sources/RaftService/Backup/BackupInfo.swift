@@ -20,6 +20,10 @@ public struct BackupInfo: Hashable, Sendable, Codable, CustomStringConvertible {
   public let byteCount: UInt64
   /// The XXH64 of the state's bytes.
   public let checksum: UInt64
+  /// How many entries of its server's log a local backup lacks; they may be acknowledged writes.
+  ///
+  /// It is `nil` if there are none, or if that is unknown: the file does not record it.
+  public internal(set) var unappliedCount: Int?
 
   /// Reads a whole backup file in bounded memory, checks it, and describes it.
   ///
@@ -36,7 +40,20 @@ public struct BackupInfo: Hashable, Sendable, Codable, CustomStringConvertible {
     \(self.isLocal ? "local backup" : "backup") of \(self.machine) version \(self.machineVersion) \
     through entry \(self.lastLogID.index) of cluster \(self.cluster?.description ?? "unknown"), \
     made by node \(self.node) at \(self.createdAt), \(self.byteCount) bytes
-    """
+    """ + (self.shortfall.map { "; \($0)" } ?? "")
+  }
+
+  var shortfall: String? {
+    self.unappliedCount.map {
+      "it lacks \($0) \($0 == 1 ? "entry" : "entries") that the server has logged but not applied, "
+        + "and that may be acknowledged writes; an unsafe recovery keeps them"
+    }
+  }
+
+  /// Counts the entries that it lacks of a log that ended before this index when the backup began.
+  mutating func compare(withLogUpTo end: LogIndex?) {
+    guard let end, end > self.lastLogID.index.next else { return }
+    self.unappliedCount = self.lastLogID.index.next.distance(to: end)
   }
 }
 

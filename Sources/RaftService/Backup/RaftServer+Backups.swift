@@ -13,6 +13,8 @@ extension RaftServer {
   ///   - path: The file, in an existing directory.
   ///   - consistency: By default the backup has every write that was acknowledged before the call,
   ///     which needs a quorum. With `.local` it has what this server has applied, and needs none.
+  ///     It may then lack acknowledged writes, even some in this server's log: see
+  ///     ``BackupInfo/unappliedCount``.
   ///   - progress: Called after each written piece.
   /// - Throws: `ClusterError` if there is no quorum, the server is a witness or the machine declines
   ///   the snapshot; `StorageError` if a file cannot be read or written; `CancellationError`.
@@ -22,11 +24,21 @@ extension RaftServer {
     progress: (@Sendable (BackupProgress) -> Void)? = nil
   ) async throws -> BackupInfo {
     var opened: BackupSource?
-    return try await Backup.write(to: path, progress: progress) { _ in
+    let end = consistency == .local ? await self.logEnd() : nil
+    var info = try await Backup.write(to: path, progress: progress) { _ in
       var source = if let opened { opened } else { try await self.backupSource(consistency) }
       defer { opened = source }
       return (try await source.next(), source.byteCount)
     }
+    info.compare(withLogUpTo: end)
+    if let reason = info.shortfall {
+      self.logger.log(.warning, "backup is incomplete", ["path": path, "reason": reason])
+    }
+    return info
+  }
+
+  private func logEnd() async -> LogIndex {
+    ((try? await self.node.withState { $0 }) ?? self.node.metrics).lastLogID.nextIndex
   }
 
   /// Handles a call of `Backup.download`; the caller has checked the client's rights.
@@ -56,6 +68,8 @@ extension RaftServer {
     case .end(let id):
       self.transfers.end(id)
       return .ended
+    case .logEnd:
+      return .logEnd(await self.logEnd())
     }
   }
 

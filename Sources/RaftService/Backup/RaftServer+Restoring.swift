@@ -1,9 +1,32 @@
 import Raft
 import RaftCluster
+import RaftTCPTransport
 
 extension RaftServer {
   /// The state of a backup, if this server is empty.
+  ///
+  /// A backup that cannot be used is no error while the peers have a cluster, which the server joins.
   func seed(from path: String?) async throws(StorageError) -> ClusterSeed? {
+    do { return try await self.readSeed(from: path) } catch {
+      guard self.formation != nil, await self.peersHaveCluster() else { throw error }
+      self.logger.log(.warning, "backup is ignored", ["path": path ?? "", "reason": error])
+      // Should that cluster vanish, the server must not bootstrap an empty one.
+      return ClusterSeed(checksum: 0) { _ in throw error }
+    }
+  }
+
+  /// Asks for a few seconds, since the peers may be starting too.
+  private func peersHaveCluster() async -> Bool {
+    let peers = ((try? self.options.peerAddresses()) ?? []).filter { $0 != self.member.address }
+    let deadline = self.node.clock.now() + .seconds(3)
+    while !peers.isEmpty, !Task.isCancelled, self.node.clock.now() < deadline {
+      if await PeerSurvey(of: peers, as: self.member, by: self.transport).hasCluster { return true }
+      await self.node.clock.sleep(for: .milliseconds(200))
+    }
+    return false
+  }
+
+  private func readSeed(from path: String?) async throws(StorageError) -> ClusterSeed? {
     guard let path, let metrics = try? await self.node.withState({ $0 })
     else { return nil }
     guard metrics.lastLogID == nil, metrics.cluster == nil || metrics.vote.term == 0 else {

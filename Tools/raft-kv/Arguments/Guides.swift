@@ -110,10 +110,11 @@ extension Guide {
       adds it again, or it rejoins by --peers.
 
       Corrupt data is never treated as missing. The server reports the file, the offset, and the
-      last entry that can be read. With --rebuild-from or several --peers it then replaces its data:
-      it renames the directory to DIR.damaged-1, which stays as evidence (a mount point keeps it in
-      DIR/damaged-1), and joins as with 'raft-kv join', without a vote until it has caught up. While
-      DIR.rebuilding or DIR/rebuilding exists, it retries, also after a restart.
+      last entry that can be read. With --rebuild-from or several --peers it waits until the other
+      voters are a working majority, and then replaces its data: it renames the directory to
+      DIR.damaged-1, which stays as evidence (a mount point keeps it in DIR/damaged-1), and joins as
+      with 'raft-kv join', without a vote until it has caught up. While DIR.rebuilding or
+      DIR/rebuilding exists, it retries, also after a restart.
       """,
     examples: [
       "raft-kv serve --id 1 --api-addr 127.0.0.1:21001 --raft-addr 127.0.0.1:22001 --data n1",
@@ -225,8 +226,10 @@ extension Guide {
     summary: "Removes a server from the cluster.",
     operands: ["ID"],
     options: Self.clientOptions,
-    text:
-      "The server first loses its vote, then its membership. It may be down; stop it afterwards.",
+    text: """
+      The server first loses its vote, then its membership. It may be down; stop it afterwards. The
+      request is rejected if the voters that remain and respond would be no majority.
+      """,
     examples: ["raft-kv leave 4"])
 
   static let transfer = Guide(

@@ -59,7 +59,11 @@ extension Guide {
       LOG_ID has lost the least. Recover that one, and no other. It becomes the only voter of a
       cluster with the next generation; entries that the others acknowledged without it are lost.
       All other servers are rejected from then on, even with their data: empty their directories,
-      start them, and add them with 'raft-kv join'.
+      start them, and add them with 'raft-kv join' unless they have --peers.
+
+      Of a corrupt directory, and of one that was set aside as DIR.damaged-N, the intact part is used:
+      the newest good snapshot, and the entries after it up to the first corrupt one. The output says
+      what is lost. This needs room for a copy; the corrupt files stay as evidence.
       """,
     examples: [
       "raft-kv recover --id 1 --data n1",

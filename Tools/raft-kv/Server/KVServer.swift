@@ -17,11 +17,13 @@ struct KVServer: Sendable {
   private static let bodyBytesMax = 64 << 20
 
   /// `nil` if the server stops at corruption instead.
-  private var rebuilder: Rebuilder? {
-    guard let data = self.options.data, self.options.store.hasFiles,
-      !self.options.rebuildFrom.isEmpty || self.options.peers.count > 1
-    else { return nil }
-    return Rebuilder(directory: data, logger: self.logger)
+  private let rebuilder: Rebuilder?
+
+  init(options: ServeOptions, logger: NodeLogger) {
+    (self.options, self.logger) = (options, logger)
+    let rebuilds =
+      options.store.hasFiles && (!options.rebuildFrom.isEmpty || options.peers.count > 1)
+    self.rebuilder = rebuilds ? options.data.map { Rebuilder(directory: $0, logger: logger) } : nil
   }
 
   /// Runs the server until `stop` is kept; `whenReady` is called again after each rebuild.
@@ -30,7 +32,13 @@ struct KVServer: Sendable {
   ) async throws {
     let open = { try await (self.host(), NodeStores(self.options)) }
     guard let rebuilder else { return try await self.serve(open(), until: stop, whenReady) }
-    try await rebuilder.run(open: open) { try await self.serve($0, until: stop, whenReady) }
+    do {
+      try await rebuilder.run(open: open) {
+        try await self.serve($0, until: stop, whenReady)
+      } waiting: {
+        try await self.wait($0, of: rebuilder, on: self.host(), until: stop, whenReady)
+      }
+    } catch is CancellationError where stop.current != nil {}
   }
 
   private func serve(

@@ -66,6 +66,16 @@ struct NodeStores: Sendable {
     #endif
   }
 
+  /// The map of a folder without its sessions, if it has a database of its own in SQLite.
+  static func database(in folder: String) throws(StorageError) -> (any DurableStateMachine)? {
+    guard Self.kind(of: folder) == .sqlite else { return nil }
+    #if SQLite
+    return SQLiteMap(in: folder)
+    #else
+    return try Self.sqlite(in: folder)
+    #endif
+  }
+
   private static func sqlite(in folder: String) throws(StorageError) -> KVReplica {
     #if SQLite
     KVReplica(storedIn: folder)

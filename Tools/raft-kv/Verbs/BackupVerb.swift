@@ -72,6 +72,7 @@ struct BackupVerb: Equatable, Sendable {
       writer.member("node_id", info.node.rawValue)
       writer.member("last_index", info.lastLogID.index.rawValue)
       writer.member("bytes", info.byteCount)
+      if let count = info.unappliedCount { writer.member("unapplied_entries", UInt64(count)) }
     }
     return Report(output: String(decoding: writer.finish(), as: UTF8.self) + "\n")
   }
@@ -88,7 +89,8 @@ extension Guide {
       The backup has every write that was acknowledged before the call, and the clients' sessions. It
       comes from the first server that can make it, needs the right 'operate', and replaces FILE only
       when it is complete and verified. --timeout applies to each piece. 'raft-kv serve --restore
-      FILE' starts a new cluster from it.
+      FILE' starts a new cluster from it. A local backup may lack acknowledged writes; the output says
+      how many entries of its server's log it lacks.
       """,
     examples: ["raft-kv backup monday.backup --cluster 127.0.0.1:21001,127.0.0.1:21002"])
 }

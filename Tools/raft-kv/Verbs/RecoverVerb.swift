@@ -3,6 +3,7 @@ import RaftCommandLine
 import RaftHTTPTransport
 import RaftJSON
 import RaftPlatform
+import RaftService
 
 /// The verb that continues a cluster from one server's folder after the majority was lost.
 struct RecoverVerb {
@@ -10,7 +11,10 @@ struct RecoverVerb {
 
   /// Examines the folder, and changes it only if `--unsafe` is given.
   func recover() async throws(Failure) -> Report {
-    let folder = self.options.data
+    let salvage = try await self.salvage()
+    // After an installation there is nothing left to discard.
+    defer { salvage?.discard() }
+    let folder = salvage?.directory ?? self.options.data
     guard access("\(folder)/IDENTITY", F_OK) == 0 else {
       throw Failure(.unusable, "there is no server's data in \(folder): correct --data")
     }
@@ -19,29 +23,49 @@ struct RecoverVerb {
       store = try await NodeStores.open(
         folder, of: self.options.id, as: NodeStores.kind(of: folder) ?? .file)
     } catch {
-      let advice = error.kind == .locked ? "; stop the server first" : ""
-      throw Failure(.unusable, "the data directory \(folder) cannot be used: \(error)\(advice)")
+      throw self.failure(error)
     }
-    do throws(UnsafeRecoveryError) {
+    do {
       let (id, log, snapshots) = (self.options.id, store.log, store.snapshots)
       let recovery =
-        self.options.isBackup
+        self.options.isBackup || salvage != nil
         ? try await UnsafeRecovery.examineBackup(id, logStore: log, snapshotStore: snapshots)
         : try await UnsafeRecovery.examine(id, logStore: log, snapshotStore: snapshots)
       guard let order = self.options.order else {
         await store.log.close()
-        return self.report(recovery, performed: nil)
+        return self.report(recovery, salvage, performed: nil)
       }
       guard order.last == Self.text(recovery.lastLogID) else {
-        throw .notAcknowledged(last: recovery.lastLogID)
+        throw UnsafeRecoveryError.notAcknowledged(last: recovery.lastLogID)
       }
       let record = try await recovery.perform(
         acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: order.reason)
-      return self.report(recovery, performed: record)
+      try salvage?.install()
+      return self.report(recovery, salvage, performed: record)
+    } catch let error as StorageError {
+      throw Failure(.failed, "the recovery was interrupted: \(error); run the command again")
     } catch {
       await store.log.close()
       throw Failure(.failed, "nothing was recovered: \(error)")
     }
+  }
+
+  /// A copy of what is intact, if the data is corrupt or was set aside.
+  private func salvage() async throws(Failure) -> Salvage? {
+    guard NodeStores.kind(of: self.options.data) != .rocksdb else { return nil }
+    do {
+      return try await Salvage.prepare(directory: self.options.data, node: self.options.id) {
+        try NodeStores.database(in: $0)
+      }
+    } catch {
+      throw self.failure(error)
+    }
+  }
+
+  private func failure(_ error: any Error) -> Failure {
+    let advice = (error as? StorageError)?.kind == .locked ? "; stop the server first" : ""
+    return Failure(
+      .unusable, "the data directory \(self.options.data) cannot be used: \(error)\(advice)")
   }
 
   private static func text(_ logID: LogID?) -> String {
@@ -49,11 +73,12 @@ struct RecoverVerb {
   }
 
   private func report(
-    _ recovery: UnsafeRecovery, performed record: UnsafeRecovery.Record?
+    _ recovery: UnsafeRecovery, _ salvage: Salvage?, performed record: UnsafeRecovery.Record?
   ) -> Report {
     switch self.options.format {
-    case .text: Report(output: self.words(recovery, performed: record))
-    case .json: Report(output: self.json(recovery, isPerformed: record != nil))
+    case .text:
+      Report(output: (salvage.map { "\($0)\n" } ?? "") + self.words(recovery, performed: record))
+    case .json: Report(output: self.json(recovery, salvage, isPerformed: record != nil))
     }
   }
 
@@ -73,12 +98,13 @@ struct RecoverVerb {
     }
     return """
       \(record)
-      Start the server, and add the others, with empty directories, by 'raft-kv join'.
+      Start the server with --data \(self.options.data), and the others with empty directories. Unless
+      they have --peers, add them by 'raft-kv join'.
 
       """
   }
 
-  private func json(_ recovery: UnsafeRecovery, isPerformed: Bool) -> String {
+  private func json(_ recovery: UnsafeRecovery, _ salvage: Salvage?, isPerformed: Bool) -> String {
     var writer = JSONWriter()
     writer.object { writer in
       writer.member("node_id", recovery.node)
@@ -89,6 +115,10 @@ struct RecoverVerb {
       writer.member("last", Self.text(recovery.lastLogID))
       writer.member("committed", recovery.committed)
       writer.member("undecided_entries", UInt64(recovery.undecidedCount))
+      if let salvage {
+        writer.member("source", salvage.source)
+        writer.member("losses") { $0.array(salvage.losses) { $0.write($1) } }
+      }
       writer.member("left_behind") { writer in
         writer.array(recovery.leftBehind) { writer, member in writer.write(member.id) }
       }

@@ -70,6 +70,7 @@ struct BackupVerb: Equatable, Sendable {
       writer.member("created_at", "\(info.createdAt)")
       writer.member("last_log_index", info.lastLogID.index.rawValue)
       writer.member("local", info.isLocal)
+      if let count = info.unappliedCount { writer.member("unapplied_entries", UInt64(count)) }
       writer.member("machine", info.machine)
       writer.member("machine_version", info.machineVersion)
       writer.member("bytes", info.byteCount)

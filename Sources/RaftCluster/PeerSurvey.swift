@@ -1,0 +1,82 @@
+package import Raft
+
+/// What other servers say about their cluster, for a server that takes no part in it at the moment.
+package struct PeerSurvey: Sendable {
+  /// Whether a cluster works without the server that asks.
+  package enum Finding: Hashable, Sendable {
+    /// Most voters respond, and follow one leader.
+    case majority
+    /// A leader claims a majority, which may still include the server that asks.
+    case leader(Member)
+    case noMajority(String)
+  }
+
+  private let responses: [FormationStep.Response]
+
+  /// Greets the servers as an empty one would, which changes nothing there.
+  package init(of addresses: [String], as member: Member, by caller: any ServiceCaller) async {
+    let own = Greeting(member: member, peers: [])
+    self.responses = await withTaskGroup(of: FormationStep.Response.self) { group in
+      for address in Set(addresses) {
+        group.addTask {
+          do throws(TransportError) {
+            let greeting: Greeting? = try await caller.call(
+              Greeting.call, with: own, at: address, member: nil, within: .seconds(2))
+            return (address, greeting.map { .success($0) } ?? .failure(.remote("it is starting")))
+          } catch {
+            return (address, .failure(error))
+          }
+        }
+      }
+      return await group.reduce(into: []) { $0.append($1) }.sorted { $0.address < $1.address }
+    }
+  }
+
+  private var greetings: [Greeting] { self.responses.compactMap { try? $0.result.get() } }
+
+  /// Whether any server belongs to a cluster.
+  package var hasCluster: Bool { self.greetings.contains { $0.cluster != nil } }
+
+  /// Whether a server does not know greetings.
+  package var isUnsupported: Bool {
+    self.responses.contains { if case .failure(.unsupported) = $0.result { true } else { false } }
+  }
+
+  /// The addresses of the leaders that the servers follow.
+  package var leaders: [String] { self.greetings.compactMap(\.leader?.address) }
+
+  /// Whether the others are a working majority of this cluster, or of one that was recovered from it.
+  ///
+  /// - Parameters:
+  ///   - cluster: The cluster; `nil` if it is unknown.
+  ///   - id: The node that does not count, if it is known.
+  ///   - peers: If there are any, one of them must follow the leader. A copy of a directory names
+  ///     the servers of the original.
+  package func finding(in cluster: ClusterID?, without id: NodeID?, peers: [String]) -> Finding {
+    func isOwn(_ other: Greeting) -> Bool {
+      other.cluster.map { cluster?.admits($0) ?? true } == true && other.member.id != id
+    }
+    for leader in self.greetings where isOwn(leader) && leader.leader?.id == leader.member.id {
+      let followers = self.responses.compactMap { address, result -> (String, NodeID)? in
+        guard let other = try? result.get(), other.cluster == leader.cluster, isOwn(other),
+          other.leader?.id == leader.member.id, !other.isJoining
+        else { return nil }
+        return (address, other.member.id)
+      }
+      guard peers.isEmpty || followers.contains(where: { peers.contains($0.0) }) else { continue }
+      let count = leader.voters.count(where: followers.map(\.1).contains)
+      return count > leader.voters.count / 2 ? .majority : .leader(leader.member)
+    }
+    let reasons = self.responses.map { address, result in
+      switch result {
+      case .failure(.unsupported): "\(address) runs a release that cannot tell"
+      case .failure: "\(address) does not respond"
+      case .success(let other) where other.cluster == nil: "\(address) is empty"
+      case .success(let other) where !isOwn(other): "\(address) belongs to another cluster"
+      case .success(let other):
+        "\(address) \(other.leader == nil ? "has no leader" : "has a leader that is not confirmed")"
+      }
+    }
+    return .noMajority(reasons.isEmpty ? "none is known" : reasons.joined(separator: ", "))
+  }
+}

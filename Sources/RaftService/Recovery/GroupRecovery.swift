@@ -1,0 +1,96 @@
+public import Raft
+package import RaftCluster
+import RaftConcurrency
+
+/// The replica from which a group that has lost its majority continues.
+public struct GroupRecovery: Hashable, Sendable, Codable, CustomStringConvertible {
+  /// The name of the group.
+  public let group: String
+  /// The server whose replica has the latest log.
+  public let survivor: Member
+  /// The end of that log; all entries through it take effect.
+  public let lastLogID: LogID
+  /// How many of these entries the survivor has not applied, and a local backup would lack.
+  public let unappliedCount: Int
+  /// The other servers of the group; what they still have of it is deleted.
+  public let leftBehind: [NodeID]
+
+  /// The survivor and the possible losses, in some lines for people.
+  public var description: String {
+    """
+    group '\(self.group)' continues from server \(self.survivor.id) (\(self.survivor.address))
+    its log ends at \(self.lastLogID); taking effect: \(self.unappliedCount) entries that it has not applied
+    left behind: servers \(self.leftBehind.map { "\($0)" }.joined(separator: ", "))
+    lost: what these acknowledged after \(self.lastLogID) without server \(self.survivor.id)
+    """
+  }
+
+  /// The body of an operator's call; without `last`, the group is only examined.
+  package struct Request: Hashable, Sendable, Codable {
+    let group: String
+    let lost: [NodeID]
+    package var last: LogID?
+    package var reason = ""
+    var milliseconds: UInt32 = 0
+
+    package init(group: String, lost: [NodeID]) { (self.group, self.lost) = (group, lost) }
+  }
+
+  package enum Response: Hashable, Sendable, Codable {
+    case done(GroupRecovery)
+    case failed(ClusterError)
+  }
+}
+
+/// What a host says about its replica of a group.
+struct ReplicaReport: Hashable, Sendable, Codable {
+  struct Question: Hashable, Codable {
+    let directory: ClusterID?
+    let seat: Incarnation
+  }
+
+  static let call = "replica"
+
+  /// `nil` if the replica is corrupt.
+  var incarnation: Incarnation?
+  /// `nil` if the replica is empty.
+  var cluster: ClusterID?
+  var last: LogID?
+  var applied: LogID?
+  /// The effective membership.
+  var members: [Member] = []
+  var configurations: [[NodeID]] = []
+  /// Whether a majority has just confirmed a read.
+  var hasMajority = false
+
+  func counts(_ id: NodeID, _ incarnation: Incarnation?) -> Bool {
+    incarnation != nil
+      && self.members.contains { $0.id == id && $0.incarnation ?? incarnation == incarnation }
+  }
+
+  /// Whether the replicas with these reports could elect this one.
+  func isElectable(by reports: [NodeID: ReplicaReport], as id: NodeID) -> Bool {
+    self.configurations.contains { $0.contains(id) } && self.counts(id, self.incarnation)
+      && self.configurations.allSatisfy { voters in
+        voters.count { voter in
+          guard let other = reports[voter] else { return false }
+          return self.counts(voter, other.incarnation) && self.last.isAtLeast(other.last)
+            && other.cluster ?? self.cluster == self.cluster
+        } > voters.count / 2
+      }
+  }
+}
+
+extension RaftServer {
+  func respondToRecovery(_ body: [UInt8]) async throws -> [UInt8] {
+    let request: GroupRecovery.Request = try body.decoded()
+    do throws(ClusterError) {
+      guard let host = self.lifecycle.host.withLock({ $0 }) else {
+        throw ClusterError(.invalid, "this is no host: stop the server, and recover its directory")
+      }
+      return [UInt8](encoding: GroupRecovery.Response.done(try await host.perform(request)))
+    } catch {
+      return [UInt8](encoding: GroupRecovery.Response.failed(error))
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import Raft
+import RaftCluster
+import RaftFileStore
+import RaftTCPTransport
+
+/// Asks whether a cluster works without a server whose data is corrupt, and whose node has stopped.
+struct MajorityCheck {
+  enum Result: Equatable {
+    case confirmed
+    case unconfirmed(String)
+    /// The program has not said how other servers are reached, and its data does not tell.
+    case impossible
+  }
+
+  private let options: ServerOptions?
+  private let node: NodeID?
+  private let cluster: ClusterID?
+  private let members: [Member]?
+  private var leaders: [String] = []
+  /// The leader that has claimed a majority in every round since then.
+  private var claim: (leader: Member, since: ContinuousClock.Instant)?
+
+  /// Reads what is intact of the server's identity and of its last membership; blocks.
+  init(directory: String, options: ServerOptions?) {
+    let view = try? FileStoreView.open(directory: directory)
+    defer { view?.close() }
+    let membership = view?.membership
+    (self.options, self.node, self.members) = (options, view?.log.node, membership?.members)
+    self.cluster = view?.log.cluster ?? membership?.terms.cluster
+  }
+
+  /// Asks the peers, the members, and the servers at these further addresses, once.
+  mutating func run(asking further: [String]?) async throws -> Result {
+    let own = (try? self.options?.announcedAddress()).map { "\($0)".lowercased() }
+    let peers = try self.options?.peerAddresses().filter { $0 != own } ?? []
+    guard self.members != nil || further != nil || !peers.isEmpty else { return .impossible }
+    let moved = self.options?.relocation?.moves.map(\.to) ?? []
+    let others = ((self.members ?? []) + moved).filter { $0.id != self.node }
+    let addresses = peers + others.map(\.address) + self.leaders + (further ?? [])
+    let transport = try TCPTransport(for: GroupDirectory.self, self.options?.transport ?? .init())
+    let survey = await PeerSurvey(
+      of: addresses.filter { $0 != own }, as: Member(id: self.node ?? 0, address: own ?? ""),
+      by: transport)
+    var isForeign = self.options == nil && survey.isUnsupported
+    for other in others where self.options == nil && !isForeign && !survey.hasCluster {
+      isForeign = await transport.securityProblem(with: other) != nil
+    }
+    await transport.close()
+    self.leaders = survey.leaders
+    return isForeign
+      ? .impossible
+      : self.judge(survey.finding(in: self.cluster, without: self.node, peers: peers))
+  }
+
+  private mutating func judge(_ finding: PeerSurvey.Finding) -> Result {
+    let former = self.claim.take()
+    switch finding {
+    case .majority: return .confirmed
+    case .noMajority(let reason): return .unconfirmed(reason)
+    case .leader(let leader):
+      // Not all voters may be known here. A leader without a majority soon stops claiming one.
+      let since = former.flatMap { $0.leader == leader ? $0.since : nil } ?? .now
+      self.claim = (leader, since)
+      let limit = max(.seconds(10), (self.options?.configuration.electionTimeoutMax ?? .zero) * 3)
+      return since + limit < .now ? .confirmed : .unconfirmed("too few follow the leader \(leader)")
+    }
+  }
+}
+
+extension FileStoreView {
+  /// The newest membership that can be read.
+  var membership: Membership? {
+    self.log.membership?.membership
+      ?? (try? self.snapshots())?.compactMap(\.meta?.membership.membership).last
+  }
+}

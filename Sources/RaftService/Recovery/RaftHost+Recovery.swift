@@ -1,0 +1,264 @@
+public import Raft
+public import RaftCluster
+import RaftCollections
+import RaftConcurrency
+import RaftFileStore
+import RaftTCPTransport
+
+// Groups with corrupt replicas, and groups that have lost their majority.
+extension RaftHost {
+  private typealias Reports = [NodeID: ReplicaReport]
+
+  /// Finds the best replica of a group that has lost its majority, at any server; changes nothing.
+  ///
+  /// - Parameters:
+  ///   - name: The name of the group.
+  ///   - lostServers: The group's servers that are gone for good; all others must respond. If they
+  ///     return while they cannot reach the directory, their replicas may form a second group.
+  ///   - limit: How long to wait for the directory, which needs its majority.
+  /// - Throws: `ClusterError`, of the kind `invalid` if the group has a majority or no survivor, and
+  ///   `unavailable` if a server that may have a better replica does not respond.
+  public func examineGroup(
+    _ name: String, lostServers: [NodeID] = [], within limit: Duration = .seconds(10)
+  ) async throws(ClusterError) -> GroupRecovery {
+    try await self.examine(name, lostServers, limit).recovery
+  }
+
+  /// Continues a group from this server's replica, with all entries of its log; this is unsafe.
+  ///
+  /// Call it at the survivor that ``examineGroup(_:lostServers:within:)`` names. Writes that only the
+  /// others had are lost. The group gets the next generation, so its former replicas are rejected; they
+  /// are replaced by empty ones, which the survivor fills. Until then it may have the only copy.
+  ///
+  /// After `outcomeUnknown`, repeat the call. If the group works but has too few replicas, call
+  /// ``moveGroup(_:to:within:)``.
+  ///
+  /// - Parameters:
+  ///   - name: The name of the group.
+  ///   - lostServers: As for the examination, which is repeated.
+  ///   - acknowledgement: The ``GroupRecovery/lastLogID`` of the examination.
+  ///   - reason: The person who decided, and why; at most 1000 bytes, kept in the membership.
+  ///   - limit: How long to wait.
+  /// - Throws: The errors of the examination; `misdirected` if another server has the best replica.
+  @discardableResult
+  public func recoverGroup(
+    _ name: String, lostServers: [NodeID] = [],
+    acknowledging acknowledgement: UnsafeRecovery.Acknowledgement, reason: String,
+    within limit: Duration = .seconds(300)
+  ) async throws(ClusterError) -> GroupRecovery {
+    let (id, deadline) = (self.member.id, self.clock.now() + limit)
+    let (recovery, group, reports) = try await self.examine(name, lostServers, limit)
+    guard recovery.survivor.id == id else {
+      throw ClusterError(.misdirected, "the best replica is on \(recovery.survivor): recover there")
+    }
+    guard acknowledgement == .everythingAfterMayBeLost(recovery.lastLogID) else {
+      throw ClusterError(
+        .invalid, "\(UnsafeRecoveryError.notAcknowledged(last: recovery.lastLogID))")
+    }
+    guard (1...1000).contains(reason.utf8.count) else {
+      throw ClusterError(.invalid, "\(UnsafeRecoveryError.noReason)")
+    }
+    // A former replica loses its seat, and is deleted when the group has settled without it.
+    let kept = group.seats.filter { seat in
+      seat.server == id
+        || reports[seat.server] == ReplicaReport(incarnation: seat.incarnation)
+          && !group.founders.contains(seat)
+    }.map(\.server)
+    let draining = try await self.directory.read(.local) { directory in
+      group.leaving.map(\.server).filter(directory.isDraining)
+    }
+    let servers = (group.seats + group.leaving).map(\.server).filter { !draining.contains($0) }
+      .prefix(max(group.seats.count, reports[id]?.configurations.last?.count ?? 0))
+    try await self.order(.move(name, to: kept.isEmpty ? [id] : kept), until: deadline)
+    do {
+      try await self.continueReplica(of: group.number, acknowledgement, reason, until: deadline)
+      self.logger.log(.warning, "group recovered", ["group": name, "reason": reason])
+      if Set(servers) != Set(kept) {
+        try await self.wait(until: deadline, "it has not settled") { $0.unsettled[name] == nil }
+        try await self.order(.move(name, to: Array(servers)), until: deadline)
+      } else {
+        try await self.group(name).read(within: deadline - self.clock.now()) { _ in }
+      }
+    } catch {
+      throw ClusterError(
+        .outcomeUnknown,
+        "the recovery of '\(name)' did not end (\(error)): repeat it, or if the group works, move "
+          + "it to the servers \(Array(servers))")
+    }
+    return recovery
+  }
+
+  func perform(_ request: GroupRecovery.Request) async throws(ClusterError) -> GroupRecovery {
+    let limit = OperatorCall.Change(node: nil, milliseconds: request.milliseconds).limit
+    guard let last = request.last else {
+      return try await self.examineGroup(request.group, lostServers: request.lost, within: limit)
+    }
+    return try await self.recoverGroup(
+      request.group, lostServers: request.lost, acknowledging: .everythingAfterMayBeLost(last),
+      reason: request.reason, within: limit)
+  }
+
+  private func examine(_ name: String, _ lost: [NodeID], _ limit: Duration)
+    async throws(ClusterError)
+    -> (recovery: GroupRecovery, group: GroupDirectory.Group, reports: Reports)
+  {
+    let group: GroupDirectory.Group
+    do { group = try await self.lookUp(name, within: limit) } catch {
+      guard error.kind == .unavailable else { throw error }
+      throw ClusterError(
+        .unavailable, "the directory needs its majority, or a recovery, first: \(error.message)")
+    }
+    let seats = group.seats + group.leaving
+    let reports = await self.reports(of: seats, in: group.number)
+    guard !reports.contains(where: { $1.hasMajority || $1.isElectable(by: reports, as: $0) }) else {
+      throw ClusterError(.invalid, "the group '\(name)' has a majority, and needs no recovery")
+    }
+    for id in seats.map(\.server) where reports[id] == nil {
+      guard !self.nodes.present.contains(id) else {
+        throw ClusterError(
+          .unavailable,
+          "server \(id) runs, but does not report on its replica: restart it, with this release")
+      }
+      guard lost.contains(id) else {
+        throw ClusterError(
+          .unavailable,
+          "server \(id) does not respond, and may have later entries or complete a majority: start "
+            + "it, or declare it lost")
+      }
+    }
+    let candidates = reports.compactMap { id, report -> (UInt32, LogID, NodeID)? in
+      guard let last = report.last, report.counts(id, report.incarnation) else { return nil }
+      return (report.cluster?.generation ?? 0, last, id)
+    }
+    guard let (_, last, id) = candidates.max(by: <),
+      let survivor = self.servers.first(where: { $0.id == id })
+    else {
+      throw ClusterError(.invalid, "no replica of '\(name)' is intact: remove and restore it")
+    }
+    let applied: LogID? = reports[id]?.applied
+    let recovery = GroupRecovery(
+      group: name, survivor: survivor, lastLogID: last,
+      unappliedCount: max(0, applied.nextIndex.distance(to: last.index.next)),
+      leftBehind: seats.map(\.server).filter { $0 != id }.sorted())
+    return (recovery, group, reports)
+  }
+
+  /// Stops the replica, makes it the only voter, and starts it again; the directory's orders wait.
+  private func continueReplica(
+    of number: UInt64, _ acknowledgement: UnsafeRecovery.Acknowledgement, _ reason: String,
+    until deadline: Instant
+  ) async throws {
+    while !self.replicas.withLock({ table in
+      table.orders[number] == nil && table.orders.updateValue(nil, forKey: number) == nil
+    }) {
+      try await self.pause(until: deadline, "the replica is busy")
+    }
+    // A cancellation must not leave the replica stopped.
+    let result = await Task {
+      guard !self.health.state.withLock({ $0.isStopping }),
+        let replica = self.replicas.withLock({ $0.all[number] })
+      else { throw ClusterError(.unavailable, "the replica has stopped") }
+      await replica.stop()
+      let log = replica.log
+      var failure: (any Error)?
+      do {
+        log.reopen()
+        try await UnsafeRecovery
+          .examineBackup(self.member.id, logStore: log, snapshotStore: log.snapshots)
+          .perform(acknowledging: acknowledgement, reason: reason, at: self.clock.timestamp())
+      } catch {
+        failure = error
+        await log.close()
+      }
+      log.reopen()
+      await self.start(log)
+      if let failure { throw failure }
+    }.result
+    if let order = self.replicas.withLock({ $0.orders.removeValue(forKey: number) ?? nil }) {
+      await self.submit(order)
+    }
+    try result.get()
+  }
+
+  // MARK: Corrupt replicas
+
+  /// Asks for a successor of each corrupt replica whose group works without it; its leader fills that.
+  func replaceCorruptReplicas() async {
+    let (id, numbers) = (self.member.id, self.replicas.withLock { $0.corrupt })
+    guard !numbers.isEmpty,
+      let groups = try? await self.directory.read({ directory in
+        // A move that is under way must end first.
+        directory.groups.filter {
+          numbers.contains($0.value.number) && directory.unsettled[$0.key] == nil
+        }.map { ($0.key, $0.value) }
+      })
+    else { return }
+    await groups.forEach(atOnce: 64) { name, group in
+      guard let seat = group.seats.first(where: { $0.server == id }),
+        let replica = self.replicas.withLock({ $0.all[group.number] }), replica.isCorrupt,
+        self.replicas.withLock({ $0.incarnation(of: replica, at: seat) }) == seat.incarnation
+      else { return }
+      let others = group.seats.filter { $0 != seat && self.nodes.present.contains($0.server) }
+      guard await self.reports(of: others, in: group.number).values.contains(where: \.hasMajority)
+      else {
+        guard self.replicas.withLock({ $0.waiting.insert(seat.incarnation).inserted }) else {
+          return
+        }
+        let reason =
+          "the corrupt replica stays until the others are a working majority: start them, with this "
+          + "release. If the majority is lost for good, recover the group, or remove and restore it"
+        return self.logger.log(.error, "waiting for a majority", ["group": name, "reason": reason])
+      }
+      guard (try? await self.directory.write(.renew(name, seat))) == .done else { return }
+      self.replicas.withLock { _ = $0.waiting.remove(seat.incarnation) }
+      self.logger.log(.warning, "rebuilding after corruption", ["group": name])
+    }
+  }
+
+  // MARK: Reports
+
+  /// The reports of those servers that respond.
+  private func reports(of seats: [GroupDirectory.Seat], in number: UInt64) async -> Reports {
+    let reports = Guarded(Reports())
+    await seats.forEach(atOnce: 16) { seat in
+      let cluster = self.directory.node.metrics.cluster
+      let body = [UInt8](
+        encoding: ReplicaReport.Question(directory: cluster, seat: seat.incarnation))
+      let response =
+        seat.server == self.member.id
+        ? try? await self.report(on: number, ServiceRequest(name: ReplicaReport.call, body: body))
+        : try? await self.network.view(of: number).call(
+          ReplicaReport.call, body, at: "", member: seat.server, within: .seconds(3))
+      let report = try? response?.decoded(as: ReplicaReport.self)
+      reports.withLock { $0[seat.server] = report }
+    }
+    return reports.withLock { $0 }
+  }
+
+  /// Responds with the report on the replica that has a seat; one that does not exist yet is empty.
+  func report(on number: UInt64, _ request: ServiceRequest) async throws -> [UInt8] {
+    let question: ReplicaReport.Question = try request.body.decoded()
+    guard question.directory == self.directory.node.metrics.cluster, self.opened.current != nil
+    else { throw ClusterError(.unavailable, "the server is starting, or of another cluster") }
+    var report = ReplicaReport(incarnation: question.seat)
+    guard let replica = self.replicas.withLock({ $0.all[number] }),
+      replica.log.identity?.incarnation ?? question.seat == question.seat
+    else { return [UInt8](encoding: report) }
+    guard !replica.isCorrupt else { return [UInt8](encoding: ReplicaReport()) }
+    guard let server = replica.server, replica.failure == nil else {
+      throw ClusterError(.unavailable, "the replica has stopped")
+    }
+    if await server.node.hasLeaderContact || server.node.hosting?.isSilent == true {
+      report.hasMajority = (try? await server.read(within: .seconds(1)) { _ in }) != nil
+    }
+    let metrics = try await server.node.withState { $0 }
+    let membership = metrics.effectiveMembership.membership
+    (report.cluster, report.last, report.applied) = (
+      metrics.cluster, metrics.lastLogID, metrics.applied
+    )
+    (report.members, report.configurations) = (
+      membership?.members ?? [], membership?.configurations ?? []
+    )
+    return [UInt8](encoding: report)
+  }
+}

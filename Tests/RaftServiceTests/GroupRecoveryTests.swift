@@ -1,0 +1,167 @@
+import RaftCluster
+import RaftFiles
+import TestPace
+import Testing
+
+@testable import RaftService
+
+@Suite("Groups that lose replicas", .realTime, .timeLimit(.minutes(5)))
+struct GroupRecoveryTests {
+  private static let limit = HostGroup.limit
+
+  /// Repeats the examination while servers start or their absence is not noticed yet.
+  private static func examine(_ host: HostGroup.Host, lost: [NodeID] = []) async throws
+    -> GroupRecovery
+  {
+    var found: GroupRecovery?
+    try await PeerGroup.until {
+      found = try? await host.examineGroup("a", lostServers: lost, within: Self.limit)
+      return found != nil
+    }
+    return try #require(found)
+  }
+
+  private static func expectRejection(
+    _ text: String, sourceLocation: SourceLocation = #_sourceLocation,
+    _ body: () async throws -> GroupRecovery
+  ) async throws {
+    try await PeerGroup.until(sourceLocation: sourceLocation) {
+      do { _ = try await body() } catch { return "\(error)".contains(text) }
+      return false
+    }
+  }
+
+  private static func recover(_ hosts: HostGroup, at id: Int, lost: [NodeID] = []) async throws {
+    let last = try await Self.examine(hosts[id], lost: lost).lastLogID
+    try await hosts[id].recoverGroup(
+      "a", lostServers: lost, acknowledging: .everythingAfterMayBeLost(last), reason: "Ann",
+      within: Self.limit)
+  }
+
+  private static func corrupt(_ text: String, at id: Int, _ hosts: HostGroup) throws {
+    let (files, logs) = (SystemFileSystem(), "\(hosts.directory)/\(id)/groups/log")
+    for path in try files.names(in: logs).map({ "\(logs)/\($0)" }) {
+      var bytes = try files.readFile(at: path)
+      guard let range = bytes.firstRange(of: text.utf8) else { continue }
+      bytes[range.lowerBound] ^= 1
+      try files.replaceFile(at: path, with: bytes)
+    }
+  }
+
+  @Test("The survivor's unapplied entries and keys are kept, and a local backup counts them")
+  func survivor() async throws {
+    try await HostGroup.with(5) {
+      $0.balancesLeaders = false
+    } body: { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 1, key: "one")
+      try await Self.expectRejection("has a majority") { try await hosts[4].examineGroup("a") }
+      let server = try await hosts[1].group("a")
+      try await server.transferLeadership(to: 1, within: Self.limit)
+      try await hosts.untilWellAndSilent()
+      // The leader logs one more entry, which only it has.
+      for id in [2, 3] { try await hosts[id].group("a").shutdown() }
+      let end = server.node.metrics.lastLogID
+      let write = Task { try await server.node.write(2) }
+      try await PeerGroup.until { server.node.metrics.lastLogID != end }
+      let path = "\(hosts.directory)/backup"
+      let info = try await server.backUp(to: path, consistency: .local)
+      #expect(info.unappliedCount == 1 && "\(info)".contains("it lacks 1 entry"))
+      #expect(hosts.count(ofMessage: "backup is incomplete") == 1)
+      let download = try await Backup.download(to: path, consistency: .local) {
+        try await server.respondToBackup($0)
+      }
+      #expect(download.unappliedCount == 1)
+
+      try await Self.expectRejection("does not report") {
+        try await hosts[1].examineGroup("a", lostServers: [2, 3])
+      }
+      for id in [2, 3] { try await hosts.stop(id, losingDisk: true) }
+      try await hosts.start(2)
+      try await Self.expectRejection("server 3 does not respond") {
+        try await hosts[1].examineGroup("a")
+      }
+      try await hosts.start(3)
+      for id in [2, 3] { try await hosts[id].waitUntilReady(within: Self.limit) }
+      let found = try await Self.examine(hosts[4])
+      #expect(found.survivor.id == 1 && found.unappliedCount == 1 && found.leftBehind == [2, 3])
+      for (id, last, reason, text) in [
+        (4, found.lastLogID, "Ann", "recover there"), (1, end, "Ann", "not what was acknowledged"),
+        (1, found.lastLogID, "", "a reason"),
+      ] {
+        try await Self.expectRejection(text) {
+          try await hosts[id].recoverGroup(
+            "a", acknowledging: .everythingAfterMayBeLost(last), reason: reason)
+        }
+      }
+      try await Self.recover(hosts, at: 1)
+      _ = await write.result
+      try await hosts.untilWellAndSilent()
+      #expect(try await hosts.write(1, to: "a", at: 3, key: "one") == 1)
+      #expect(try await hosts.read("a", at: 2) == [1, 2])
+      #expect(try await hosts[2].group("a").node.voterIDs == [1, 2, 3])
+    }
+  }
+
+  @Test("The latest of several survivors is chosen, and former replicas are replaced")
+  func fencing() async throws {
+    try await HostGroup.with(5) { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3, 4], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 2)
+      try await hosts[2].group("a").shutdown()
+      try await hosts.write(2, to: "a", at: 1)
+      for id in [2, 3, 4] { try await hosts.stop(id) }
+      try await hosts.start(2)
+      #expect(try await Self.examine(hosts[2], lost: [3, 4]).survivor.id == 1)
+      try await Self.recover(hosts, at: 1, lost: [3, 4])
+      try await hosts.write(3, to: "a", at: 1)
+      for id in [3, 4] { try await hosts.start(id) }
+      try await hosts.untilWellAndSilent()
+      for id in 1...4 { #expect(try await hosts.read("a", at: id) == [1, 2, 3]) }
+    }
+  }
+
+  @Test(
+    "Corrupt replicas stay without a majority, and both remedies work", arguments: [true, false])
+  func corruptMajority(recovers: Bool) async throws {
+    try await HostGroup.with { hosts in
+      let path = "\(hosts.directory)/backup"
+      try await hosts[1].createGroup("a", within: Self.limit)
+      try await hosts.write(1, to: "a", at: 1, key: "to be corrupted")
+      try await hosts[1].group("a").backUp(to: path)
+      for id in [2, 3] { _ = try await hosts.read("a", at: id) }
+      for id in [2, 3] { try await hosts.stop(id) }
+      for id in [2, 3] { try Self.corrupt("to be corrupted", at: id, hosts) }
+      for id in [2, 3] { try await hosts.start(id) }
+      try await PeerGroup.until { hosts.count(ofMessage: "waiting for a majority") == 2 }
+      #expect(hosts.count(ofMessage: "rebuilding after corruption") == 0)
+      if recovers {
+        try await Self.recover(hosts, at: 1)
+      } else {
+        try await hosts[1].removeGroup("a", within: Self.limit)
+        try await hosts[1].createGroup("a", restoring: path, within: Self.limit)
+      }
+      try await hosts.untilWellAndSilent()
+      for id in 1...3 { #expect(try await hosts.read("a", at: id) == [1]) }
+    }
+  }
+
+  @Test("Neither a move nor a removal costs a majority, and the server stays ready")
+  func guards() async throws {
+    try await HostGroup.with(4) { hosts in
+      try await hosts[1].createGroup("a", on: [1, 2, 3], within: Self.limit)
+      try await hosts.write(1, to: "a", at: 1)
+      try await hosts[1].removeServer(4, within: Self.limit)
+      try await hosts.stop(4)
+      try await hosts.stop(3)
+      await hosts.expect(.outcomeUnknown) {
+        try await hosts[1].moveGroup("a", to: [1, 3], within: .seconds(3))
+      }
+      #expect(try await hosts.write(2, to: "a", at: 2) == 2)
+      try await hosts[1].moveGroup("a", to: [1], within: Self.limit)
+      await hosts.expect(.unavailable) { try await hosts[1].removeServer(2, within: .seconds(3)) }
+      #expect(try await hosts[1].createGroup("b", on: [2], within: Self.limit))
+      try await hosts[2].waitUntilReady(within: Self.limit)
+    }
+  }
+}
