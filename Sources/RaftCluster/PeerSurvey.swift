@@ -49,12 +49,16 @@ package struct PeerSurvey: Sendable {
   ///
   /// - Parameters:
   ///   - cluster: The cluster; `nil` if it is unknown.
+  ///   - name: The name that the server was given for its cluster.
   ///   - id: The node that does not count, if it is known.
   ///   - peers: If there are any, one of them must follow the leader. A copy of a directory names
   ///     the servers of the original.
-  package func finding(in cluster: ClusterID?, without id: NodeID?, peers: [String]) -> Finding {
+  package func finding(
+    in cluster: ClusterID?, named name: String?, without id: NodeID?, peers: [String]
+  ) -> Finding {
     func isOwn(_ other: Greeting) -> Bool {
       other.cluster.map { cluster?.admits($0) ?? true } == true && other.member.id != id
+        && (name == nil || other.name ?? name == name)
     }
     for leader in self.greetings where isOwn(leader) && leader.leader?.id == leader.member.id {
       let followers = self.responses.compactMap { address, result -> (String, NodeID)? in

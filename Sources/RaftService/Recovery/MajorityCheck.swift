@@ -49,7 +49,9 @@ struct MajorityCheck {
     self.leaders = survey.leaders
     return isForeign
       ? .impossible
-      : self.judge(survey.finding(in: self.cluster, without: self.node, peers: peers))
+      : self.judge(
+        survey.finding(
+          in: self.cluster, named: self.options?.clusterName, without: self.node, peers: peers))
   }
 
   private mutating func judge(_ finding: PeerSurvey.Finding) -> Result {
