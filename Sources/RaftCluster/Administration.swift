@@ -103,7 +103,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
   }
 
   /// Whether the other voters could commit a removal, which would otherwise stop the cluster.
-  private func hasQuorum(without id: NodeID) async -> Bool {
+  package func hasQuorum(without id: NodeID) async -> Bool {
     let (own, asked) = (self.node.id, await self.node.standing.now)
     let rest = self.node.voterIDs.filter { $0 != id }
     // The node itself rejects the removal of the last voter.

@@ -129,7 +129,8 @@ extension HostStatus.Group {
     if group.leaving.isEmpty,
       group.lost.count(where: self.servers.contains) * 2 >= self.servers.count
     {
-      (self.isUnavailable, self.problem) = (true, "it has lost its majority: remove and restore it")
+      self.isUnavailable = true
+      self.problem = "it has lost its majority: remove and restore it, or recover it"
     } else if absent.count * 2 >= self.servers.count, !isMoving {
       (self.isUnavailable, self.problem) = (true, "no majority of its servers responds")
     } else if let failure = replica?.failure {

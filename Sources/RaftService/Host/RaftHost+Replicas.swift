@@ -48,6 +48,8 @@ struct ReplicaTable<Machine: StateMachine> {
   var retries: [UInt64: ReplicaRetry] = [:]
   /// For replicas whose incarnation is destroyed: that of their seat when this process first saw it.
   var presumed: [UInt64: Incarnation] = [:]
+  /// The corrupt replicas that are known to wait for a majority.
+  var waiting: Set<Incarnation> = []
 
   /// The incarnation of a replica; if it is unknown, it may be the seat's, which must not be used again.
   mutating func incarnation(of replica: Replica, at seat: GroupDirectory.Seat) -> Incarnation {
@@ -323,27 +325,6 @@ extension RaftHost {
       table.corrupt.remove(replica.log.group)
       table.presumed[replica.log.group] = nil
       table.retries[replica.log.group] = nil
-    }
-  }
-
-  /// Asks for a successor of each corrupt replica; the group's leader then fills it.
-  func replaceCorruptReplicas() async {
-    let (id, numbers) = (self.member.id, self.replicas.withLock { $0.corrupt })
-    guard !numbers.isEmpty,
-      let groups = try? await self.directory.read({ directory in
-        // A move that is under way must end first.
-        directory.groups.filter {
-          numbers.contains($0.value.number) && directory.unsettled[$0.key] == nil
-        }
-      })
-    else { return }
-    for (name, group) in groups {
-      guard let seat = group.seats.first(where: { $0.server == id }), group.seats.count > 2,
-        let replica = self.replicas.withLock({ $0.all[group.number] }), replica.isCorrupt,
-        self.replicas.withLock({ $0.incarnation(of: replica, at: seat) }) == seat.incarnation,
-        (try? await self.directory.write(.renew(name, seat))) == .done
-      else { continue }
-      self.logger.log(.warning, "rebuilding after corruption", ["group": name])
     }
   }
 

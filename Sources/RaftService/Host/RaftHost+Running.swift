@@ -164,6 +164,7 @@ extension RaftHost {
 extension RaftHost: GroupResponder, OperatedHost {
   package func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
     guard group != GroupNetwork.hostGroup else { return try self.pulses.respond(to: request) }
+    if request.name == ReplicaReport.call { return try await self.report(on: group, request) }
     guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
       throw ClusterError(.unavailable, "there is no group \(group) here")
     }

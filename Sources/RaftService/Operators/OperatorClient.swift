@@ -3,7 +3,7 @@ package import RaftCluster
 
 /// The service calls of operators, after `ServiceRequest.operatorPrefix`.
 enum OperatorCall: String {
-  case status, transfer, remove, backup, groups
+  case status, transfer, remove, backup, groups, recover
   case canStop = "can-stop"
 
   /// The body of `transfer`, `remove` and `can-stop`.
@@ -75,6 +75,19 @@ package struct OperatorClient: Sendable {
     return result
   }
 
+  /// Examines a group of a host, and recovers it if the request has a confirmation.
+  package func recover(_ request: GroupRecovery.Request) async throws(ClusterError) -> GroupRecovery
+  {
+    var request = request
+    request.milliseconds = UInt32(clamping: Int(self.timeout / .milliseconds(1)))
+    let body = try await self.call(
+      .recover, [UInt8](encoding: request), within: self.timeout + Self.margin)
+    switch try self.decode(body) as GroupRecovery.Response {
+    case .done(let recovery): return recovery
+    case .failed(let error): throw error
+    }
+  }
+
   /// Downloads a backup; the timeout applies to each piece.
   package func backUp(
     to path: String, consistency: ReadConsistency = .linearizable,
@@ -99,7 +112,7 @@ package struct OperatorClient: Sendable {
   private func call(_ call: OperatorCall, _ body: [UInt8], within limit: Duration)
     async throws(ClusterError) -> [UInt8]
   {
-    let changes = call == .transfer || call == .remove
+    let changes = call == .transfer || call == .remove || call == .recover
     var retries = call == .backup ? 2 : 0
     while true {
       do {

@@ -36,6 +36,8 @@ extension RaftServer {
       } catch {
         return [UInt8](encoding: OperatorCall.Outcome.failed(error))
       }
+    case .recover:
+      return try await self.respondToRecovery(request.body)
     case .transfer, .remove:
       let change: OperatorCall.Change = try request.body.decoded()
       self.logger.log(
@@ -104,6 +106,8 @@ protocol OperatedHost: Sendable {
   func describeGroups(of survey: Survey, in response: inout Survey.Response)
 
   func removeServer(_ id: NodeID, within limit: Duration) async throws(ClusterError)
+
+  func perform(_ request: GroupRecovery.Request) async throws(ClusterError) -> GroupRecovery
 }
 
 private struct OperatorsNotAllowed: Error, CustomStringConvertible {

@@ -1,7 +1,7 @@
 import RaftCommandLine
 
 extension Guide {
-  private static let connecting = [
+  static let connecting = [
     Option("timeout", "SECONDS", "How long a server may take, including its retries. Default: 10."),
     Option(
       "tls", "DIR",
@@ -11,7 +11,7 @@ extension Guide {
       "token-file", "FILE", "The file with a token that may operate, in place of a certificate."),
     tableFormat,
   ]
-  private static let access = """
+  static let access = """
     An address is the HOST:PORT of a raft port. The server must allow operators:
     ServerOptions.allowsOperators, or raft-kv serve --allow-operators. Under TLS the operator is the
     client 'admin', unless the server names others.

@@ -10,7 +10,7 @@ extension Guide {
         1    the request failed, or data is corrupt or cannot be read; the output has the cause
         2    an address, directory or file cannot be used, or was written by a newer version
         3    log dump: there is no such entry; remove, can-stop: there is no such member
-        4    transfer, remove: the request may or may not have taken effect
+        4    transfer, remove, recover: the request may or may not have taken effect
         64   the command line is not valid
       """,
     examples: ["raftctl status 10.0.0.1:7000", "raftctl log verify n1"])

@@ -14,6 +14,7 @@ enum Invocation: Command, Equatable {
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case canStop(NodeID, OperatorOptions)
+  case recover(RecoverVerb)
   case backUp(BackupVerb, OperatorOptions)
   case verifyBackup(BackupVerb)
   case extractBackup(BackupVerb, to: String)
@@ -30,6 +31,7 @@ enum Invocation: Command, Equatable {
       try .remove(Self.id($0), OperatorOptions($0))
     },
     .init("can-stop", .canStop) { try .canStop(Self.id($0), OperatorOptions($0)) },
+    .init("recover", .recover) { try .recover(RecoverVerb($0)) },
     .init("backup verify", .verifyBackup) { try .verifyBackup(BackupVerb($0)) },
     .init("backup extract", .extractBackup) {
       try .extractBackup(BackupVerb($0), to: $0.operands[1])
@@ -65,6 +67,7 @@ enum Invocation: Command, Equatable {
     case .transfer(let id, let options): try await MemberVerbs(options: options).transfer(to: id)
     case .remove(let id, let options): try await MemberVerbs(options: options).remove(id)
     case .canStop(let id, let options): try await MemberVerbs(options: options).canStop(id)
+    case .recover(let verb): try await verb.perform()
     case .backUp(let verb, let options): try await verb.take(options, until: stop)
     case .verifyBackup(let verb): try await verb.verify()
     case .extractBackup(let verb, let output): try await verb.verify(extractingTo: output)
