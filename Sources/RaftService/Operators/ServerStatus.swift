@@ -42,7 +42,7 @@ public struct ServerStatus: Hashable, Sendable, Codable {
   public let machineVersion: Int
   /// Whether clients should be sent to it, and why not.
   public let readiness: ProbeResult
-  /// How many more voters may fail; `nil` unless it leads. See ``RaftServer/failuresTolerated``.
+  /// How many more voters may fail, as in ``RaftServer/failuresTolerated``; `nil` unless it leads.
   public let failuresTolerated: Int?
   /// The members, sorted by ID.
   public let members: [MemberState]
