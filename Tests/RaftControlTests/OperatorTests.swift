@@ -165,6 +165,23 @@ struct OperatorTests {
     }
   }
 
+  @Test("The exit status says whether a server can be stopped")
+  func canStop() async throws {
+    try await Self.with(servers: 3) { servers, addresses, _ in
+      let spare = try await Self.repeating("can-stop", "3", addresses[0]) { $0.code == .done }
+      #expect(spare.output == "server 3 can be stopped\n")
+      await servers[2].shutdown()
+      try await servers[0].write(1, within: Self.limit)
+      let needed = try await Self.repeating("can-stop", "2", addresses[0]) {
+        #expect($0.code != .done)
+        return $0.note?.contains("the servers [3] are not ready") == true
+      }
+      #expect(needed.code == .failed && needed.output.isEmpty)
+      _ = try await Self.repeating("can-stop", "3", addresses[1]) { $0.code == .done }
+      _ = try await Self.repeating("can-stop", "9", addresses[1]) { $0.code == .noMatch }
+    }
+  }
+
   @Test("A backup is downloaded and verified")
   func backup() async throws {
     try await Self.with(servers: 1) { servers, addresses, directory in

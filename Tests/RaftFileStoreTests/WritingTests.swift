@@ -107,6 +107,29 @@ struct WritingTests {
     await open.store.close()
   }
 
+  @Test("The seal brings the last commit mark to the file of a process that is then killed")
+  func marksWhenIdle() async throws {
+    let base = SimulatedFileSystem(journal: .nothing)
+    let disk = GatedFileSystem(base: base)
+    let open = try await OpenStore.open(disk, sealDelay: .milliseconds(1))
+    let slice = try #require(Step.append(term: 1, sizes: [30]).slice(from: 0))
+    let ignored = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
+    let (writes, syncs) = (disk.writes.count, disk.syncs.count)
+    disk.syncs.shut()
+    _ = open.store.log.append(slice, completion: ignored)
+    await disk.syncs.arrival(syncs + 1)
+    open.store.log.note(committed: LogID(term: 1, node: 1, index: 0))
+    disk.syncs.open()
+    await disk.writes.arrival(writes + 2)
+    let left = base.copy()
+    left.crash(.keepAll)
+    let again = try await OpenStore.open(left)
+    #expect(again.loaded.committed == LogID(term: 1, node: 1, index: 0))
+    #expect(disk.syncs.count == syncs + 1)
+    await again.store.close()
+    await open.store.close()
+  }
+
   @Test("A segment that ends with a seal is synced before the next one vouches for it")
   func syncsSealBeforeRolling() async throws {
     let base = SimulatedFileSystem(journal: .nothing)

@@ -85,7 +85,7 @@ package struct LogQueue: Sendable {
 
   /// Queues a write; returns whether the thread must be woken.
   ///
-  /// Truncations and commit marks do not wake it: they are written with the next batch.
+  /// Truncations and commit marks do not wake it: they are written with the next batch or seal.
   package mutating func add(
     _ operation: LogOperation, completion: IOCompletion?
   ) throws(StorageError) -> Bool {
