@@ -112,7 +112,7 @@ struct GroupRecoveryTests {
       try await hosts.write(2, to: "a", at: 1)
       for id in [2, 3, 4] { try await hosts.stop(id) }
       try await hosts.start(2)
-      #expect(try await Self.examine(hosts[2], lost: [3, 4]).survivor.id == 1)
+      #expect(try await Self.examine(hosts[5], lost: [3, 4]).survivor.id == 1)
       try await Self.recover(hosts, at: 1, lost: [3, 4])
       try await hosts.write(3, to: "a", at: 1)
       for id in [3, 4] { try await hosts.start(id) }

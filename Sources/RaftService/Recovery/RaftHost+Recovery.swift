@@ -126,11 +126,12 @@ extension RaftHost {
             + "it, or declare it lost")
       }
     }
-    let candidates = reports.compactMap { id, report -> (UInt32, LogID, NodeID)? in
+    // Of equal logs this server's is taken, so that a replica which catches up changes no choice.
+    let candidates = reports.compactMap { id, report -> (UInt32, LogID, UInt64, NodeID)? in
       guard let last = report.last, report.counts(id, report.incarnation) else { return nil }
-      return (report.cluster?.generation ?? 0, last, id)
+      return (report.cluster?.generation ?? 0, last, id == self.member.id ? .max : ~id.rawValue, id)
     }
-    guard let (_, last, id) = candidates.max(by: <),
+    guard let (_, last, _, id) = candidates.max(by: <),
       let survivor = self.servers.first(where: { $0.id == id })
     else {
       throw ClusterError(.invalid, "no replica of '\(name)' is intact: remove and restore it")
