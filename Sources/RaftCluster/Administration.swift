@@ -79,16 +79,14 @@ package struct Administration<Machine: StateMachine>: Sendable {
     guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
     switch request {
     case .remove(let id), .demote(let id):
+      let judged = self.node.metrics.effectiveMembership
       guard await self.hasQuorum(without: id) else {
         return ClusterError(
           .unavailable, "without node \(id), too few voters would respond for a majority")
       }
       do throws(MembershipChangeError) {
-        if request == .remove(id) {
-          try await self.node.removeMember(id, within: limit)
-        } else {
-          try await self.node.changeMembership(.removeVoters([id]), removedVoters: .becomeLearners)
-        }
+        try await self.release(
+          id, keepingAsLearner: request == .demote(id), from: judged, within: limit)
       } catch {
         return ClusterError(error)
       }
@@ -100,6 +98,21 @@ package struct Administration<Machine: StateMachine>: Sendable {
       }
     }
     return nil
+  }
+
+  /// Removes a member or takes its vote, unless the membership has changed since it was judged.
+  ///
+  /// Otherwise two removals that each leave a majority could both pass.
+  @discardableResult
+  package func release(
+    _ id: NodeID, keepingAsLearner: Bool, from judged: LoggedMembership, within limit: Duration
+  ) async throws(MembershipChangeError) -> MembershipReceipt {
+    guard keepingAsLearner || judged.membership?.isMember(id) == true else {
+      return try await self.node.removeMember(id, within: limit)
+    }
+    return try await self.node.changeMembership(
+      keepingAsLearner ? .removeVoters([id]) : .batch([.removeVoters([id]), .removeMembers([id])]),
+      removedVoters: keepingAsLearner ? .becomeLearners : .leave, if: judged.logID)
   }
 
   /// Whether the other voters could commit a removal, which would otherwise stop the cluster.

@@ -14,12 +14,8 @@ extension RaftServer {
       let isMember = judged.membership?.isMember(id) == true
       if isMember { try await self.requireMajority(without: id) }
       do throws(MembershipChangeError) {
-        guard isMember else { return try await self.node.removeMember(id, within: limit) }
-        // Of two removals that were judged at the same time, the second is judged again.
-        return try await self.node.changeMembership(
-          keepingAsLearner
-            ? .removeVoters([id]) : .batch([.removeVoters([id]), .removeMembers([id])]),
-          removedVoters: keepingAsLearner ? .becomeLearners : .leave, if: judged.logID)
+        return try await self.administration.release(
+          id, keepingAsLearner: keepingAsLearner && isMember, from: judged, within: limit)
       } catch {
         switch error {
         case .inProgress, .preconditionFailed:

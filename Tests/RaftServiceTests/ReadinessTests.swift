@@ -105,6 +105,43 @@ struct ReadinessTests {
     }
   }
 
+  @Test("A server on a copy from before the others' disks were replaced reports no lost majority")
+  func outdatedMembership() async throws {
+    try await PeerGroup.with { group in
+      let (files, data) = (SystemFileSystem(), "\(group.directory)/2")
+      try await group.stop(2)
+      try files.copyDirectory(data, to: "\(data)-copy")
+      try await group.start(2).waitUntilReady(within: Self.limit)
+      for place in [0, 1] {
+        try await group.stop(place, losingDisk: true)
+        try await group.start(place).write(place, within: Self.limit)
+        for place in 0..<3 { try await group[place].waitUntilReady(within: Self.limit) }
+      }
+      try await group.stop(2, losingDisk: true)
+      try files.copyDirectory("\(data)-copy", to: data)
+      try await group.start(2).waitUntilReady(within: Self.limit)
+      #expect(try await group[2].read(.local) { $0.numbers } == [0, 1])
+      #expect(group.count(ofMessage: "majority lost") == 0)
+    }
+  }
+
+  @Test("Of two removals at once that together would cost the majority, one is rejected")
+  func concurrentRemovals() async throws {
+    try await PeerGroup.with { group in
+      try await group.start(3).waitUntilReady(within: Self.limit)
+      try await group.stop(3)
+      try await group[0].write(1, within: Self.limit)
+      let id = try #require(try group[0].node.leader?.id)
+      let leader = try group[Int(id.rawValue) - 1]
+      let others = ([1, 2, 3] as [NodeID]).filter { $0 != id }
+      async let first: Void? = try? leader.removeMember(others[0], within: .seconds(3).patient)
+      async let second: Void? = try? leader.removeMember(others[1], within: .seconds(3).patient)
+      _ = await (first, second)
+      try await leader.write(2, within: Self.limit)
+      #expect(leader.node.voterIDs.count == 3)
+    }
+  }
+
   @Test("A ready cluster takes its first write before an election timeout", arguments: [1, 3])
   func firstWrite(count: Int) async throws {
     try await PeerGroup.with(starting: 0) { group in

@@ -12,8 +12,9 @@ extension Formation {
       let voters = membership.members.filter { membership.isVoter($0.id) && $0.id != metrics.id }
       let greetings = await self.greet(voters.map(\.address), own)
         .compactMap { try? $0.result.get() }
-      let replaced = greetings.map(\.member)
-        .filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
+      // A successor that votes already shows only that this server's membership is out of date.
+      let replaced = greetings.filter { $0.cluster != own.cluster || $0.isJoining || !$0.hasLog }
+        .map(\.member).filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
       if !membership.isQuorum(where: { !replaced.contains($0) }) { lost = replaced }
       let leader = greetings.first { $0.cluster == own.cluster && $0.leader?.id == $0.member.id }
       if let named = leader?.recipient,
