@@ -41,6 +41,25 @@ struct IdentityTests {
     }
   }
 
+  @Test("The copy of a single server grows without its newcomers joining the original")
+  func grownCopy() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      let alone = { (options: inout ServerOptions) in options.peers = [group.addresses[0]] }
+      try await group.start(0, alone).write(1, within: Self.limit)
+      try await group.stop(0)
+      try Self.copy(0, to: 3, in: group)
+      try await group.start(0, alone).waitUntilReady(within: Self.limit)
+      for index in 3...4 {
+        try await group.start(index) { $0.peers = Array(group.addresses[3...4]) }
+      }
+      #expect(try await group[4].write(2, within: Self.limit) == 2)
+      #expect(
+        try await group[3].status.members.map(\.member.address) == Array(group.addresses[3...4]))
+      #expect(try await group[0].status.members.count == 1)
+      #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [1])
+    }
+  }
+
   @Test("A server that has moved takes part again once the leader has its new address")
   func moved() async throws {
     try await PeerGroup.with { group in

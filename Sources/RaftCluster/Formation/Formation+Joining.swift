@@ -32,6 +32,18 @@ extension Formation {
     return [UInt8](encoding: await self.add(member))
   }
 
+  /// This server at its present address, if it has peers and is the only member, with another address.
+  ///
+  /// It may be a copy, whose newcomers must not turn to the original.
+  func movedSoleMember(of membership: Membership) -> Member? {
+    let address = self.member.address
+    guard self.identity.peers.contains(address.lowercased()), membership.members.count == 1,
+      var member = membership.member(self.node.id), member.address != address
+    else { return nil }
+    member.address = address
+    return member
+  }
+
   /// Adds a server as a learner that will be promoted, in place of a former incarnation.
   private func add(_ member: Member) async -> ClusterError? {
     guard self.node.isLeader, let own = await self.greeting(),
@@ -47,6 +59,9 @@ extension Formation {
     // A late request of a lost incarnation must not remove the present one.
     guard servers[0] == member else {
       return ClusterError(.invalid, "another server responds at \(member.address)")
+    }
+    if let other = try? responses[0].result.get(), own.isStranger(other) {
+      return ClusterError(.invalid, "the leader's cluster has \(own.nameText)")
     }
     if let rival = servers.first(where: {
       $0.id == member.id && $0.incarnation != member.incarnation
@@ -79,7 +94,12 @@ extension Formation {
       return ClusterError(.unavailable, "node \(member.id) has been a member since it asked")
     }
     do throws(MembershipChangeError) {
-      if let former { try await self.node.removeMember(former.id, within: .seconds(1)) }
+      if let moved = self.movedSoleMember(of: membership) {
+        try await self.node.changeMembership(.updateMembers([moved]))
+      }
+      if let former {
+        try await self.node.removeMember(former.id, within: .seconds(1))
+      }
       try await self.node.addVoter(member, within: .seconds(1))
       return nil
     } catch {

@@ -165,7 +165,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
         await self.watch(metrics)
       } else if let own = await self.greeting() {
         // Until it is committed, a new leader may drop the entry that added this server.
-        let step = await FormationStep(own, self.greet(self.peers, own), others: self.claims)
+        let step = await self.nextStep(own)
         if case .join = step, exchange(&hasSeed, with: false) {
           self.logger.log(.notice, "backup is not restored here", ["reason": "a cluster exists"])
         }
@@ -174,6 +174,17 @@ package final class Formation<Machine: StateMachine>: Sendable {
       }
       await self.node.clock.sleep(for: Self.pause)
     }
+  }
+
+  private func nextStep(_ own: Greeting) async -> FormationStep {
+    let (responses, claims) = (await self.greet(self.peers, own), self.claims)
+    let step = FormationStep(own, responses, others: claims)
+    guard case .join(let leader) = step, !self.peers.contains(leader.address.lowercased()),
+      let found = try? await self.greet([leader.address], own)[0].result.get(), found.cluster != nil
+    else { return step }
+    // A cluster that began with a copy may still know its leader at the address of the original.
+    let known = responses.compactMap { try? $0.result.get() } + claims
+    return known.contains { $0.cluster == found.cluster } ? step : .wait(.misplaced(leader))
   }
 
   private func take(_ step: FormationStep, as member: Member, _ seed: ClusterSeed?) async {
@@ -244,7 +255,9 @@ package final class Formation<Machine: StateMachine>: Sendable {
     greeting.canBootstrap = isEmpty && isNew && metrics.role == .replica
     greeting.isJoining = self.standing(in: metrics) == .joining
     (greeting.backup, greeting.lostMajority) = (state.backup, state.lostMajority)
-    if await self.node.hasLeaderContact { greeting.leader = self.node.leader?.member }
+    if await self.node.hasLeaderContact {
+      greeting.leader = membership.flatMap(self.movedSoleMember) ?? self.node.leader?.member
+    }
     return greeting
   }
 

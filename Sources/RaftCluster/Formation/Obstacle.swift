@@ -48,6 +48,13 @@ struct Obstacle: Hashable, Sendable {
     ).marked(\.isAboutOthers)
   }
 
+  static func misplaced(_ leader: Member) -> Obstacle {
+    Obstacle(
+      .error, "not joined yet",
+      "the cluster knows its leader as \(leader), where another cluster responds: join node "
+        + "\(leader.id) with its present address")
+  }
+
   static func sharedName(_ peer: String) -> Obstacle {
     Obstacle(
       .error, "peers disagree",
