@@ -7,9 +7,9 @@ struct Survey: Hashable, Sendable, Codable {
   static let call = "survey"
 
   struct Response: Hashable, Sendable, Codable {
-    /// Only if the request names no group.
+    /// Only if the request names neither groups nor servers.
     var isReady: Bool?
-    /// The servers that a host has contact with.
+    /// The servers that a host has contact with; without groups, the `available` ones that respond.
     var present: [NodeID] = []
     /// The named groups that the server leads with quorum contact.
     var led: [UInt64] = []
@@ -46,8 +46,8 @@ extension RaftServer {
 
   /// Passes if the cluster keeps a majority of ready voters without this member; call it on any server.
   ///
-  /// The members are asked now. The result holds only until another server fails or is stopped, so
-  /// let one process at a time stop servers.
+  /// The members are asked now, also whether they reach each other. The result holds only until
+  /// another server fails or is stopped, so let one process at a time stop servers.
   ///
   /// - Throws: `ClusterError`, of the kind `notFound` if there is no such member, and `unavailable` if
   ///   no leader confirms the membership in time.
@@ -62,18 +62,22 @@ extension RaftServer {
     guard members.contains(where: { $0.id == id }) else {
       throw ClusterError(.notFound, "server \(id) is not a member")
     }
-    let time = max(.seconds(1), self.node.configuration.electionTimeoutMin)
+    let time = self.surveyLimit
     let states = await self.survey(members, of: [], within: time)
     // For an older release, the leader's view has to suffice.
     let ready = states.filter { $0.key != id && $0.value?.isReady != false }.keys.sorted()
+    let linked = await self.linked(members.filter { ready.contains($0.id) }, within: time)
     let groups = [(0, "the cluster")] + (await self.host?.groups(on: id) ?? [])
     let responses = await self.survey(
-      members.filter { states[$0.id] != nil }, of: groups.map(\.0), available: ready, within: time)
+      members.filter { states[$0.id] != nil }, of: groups.map(\.0), available: linked, within: time)
     let led = Set(responses.values.flatMap { $0?.led ?? [] })
     let atRisk = Set(responses.values.flatMap { $0?.atRisk ?? [] })
     if let (_, name) = groups.first(where: { atRisk.contains($0.0) }) {
       let unready = members.map(\.id).filter { $0 != id && !ready.contains($0) }
-      let cause = unready.isEmpty ? "" : "; the servers \(unready) are not ready"
+      let apart = ready.filter { !linked.contains($0) }
+      let cause =
+        (unready.isEmpty ? "" : "; the servers \(unready) are not ready")
+        + (apart.isEmpty ? "" : "; the servers \(apart) do not reach all others")
       return ProbeResult(
         failure: "without server \(id), \(name) has no majority of current voters\(cause)")
     }
@@ -84,6 +88,26 @@ extension RaftServer {
       throw ClusterError(.unsupported, "\(name) may be led by an older release, which cannot tell")
     }
     return ProbeResult(failure: "\(name) has no leader")
+  }
+
+  /// Chooses members that all reach each other, so that any of them could lead the rest.
+  private func linked(_ members: [Member], within limit: Duration) async -> [NodeID] {
+    let ids = members.map(\.id)
+    guard ids.count > 1 else { return ids }
+    let responses = await self.survey(members, of: [], available: ids, within: limit * 2)
+    // An older release cannot tell, but the others have tried to reach it.
+    let reached = responses.mapValues { $0?.present ?? ids }
+    let ranked = reached.sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }
+    return ranked.reduce(into: []) { chosen, next in
+      let isLinked = chosen.allSatisfy {
+        next.value.contains($0) && reached[$0]?.contains(next.key) == true
+      }
+      if isLinked { chosen.append(next.key) }
+    }
+  }
+
+  private var surveyLimit: Duration {
+    max(.seconds(1), self.node.configuration.electionTimeoutMin)
   }
 
   /// Makes sure that the membership is not out of date; only a server that applies its log can.
@@ -123,7 +147,17 @@ extension RaftServer {
     guard survey.cluster == self.node.metrics.cluster, survey.receiver == self.node.id else {
       return nil
     }
-    guard !survey.groups.isEmpty else { return await .init(isReady: self.readiness.passes) }
+    if survey.groups.isEmpty {
+      guard let available = survey.available else {
+        return await .init(isReady: self.readiness.passes)
+      }
+      let members = self.node.metrics.effectiveMembership.membership?.members ?? []
+      let responses = await self.survey(
+        members.filter { available.contains($0.id) }, of: [0], within: self.surveyLimit)
+      var response = Survey.Response(present: available)
+      self.host?.describeGroups(of: survey, in: &response)
+      return .init(present: response.present.filter { responses[$0] != nil })
+    }
     var response = Survey.Response()
     if survey.groups.contains(0) { survey.describe(self.node, as: 0, in: &response) }
     self.host?.describeGroups(of: survey, in: &response)

@@ -30,6 +30,11 @@ struct HostLinkTests {
         for id in 1...3 { try await hosts.write(id, to: name, at: id) }
       }
       try await hosts.until { $0[2].awakeCount == 0 && $0[2].leaderCount == 6 }
+      try await PeerGroup.until {
+        let result = try await hosts[3].canStop(3, within: Self.limit)
+        #expect(!result.passes)
+        return result.description.hasSuffix("do not reach all others")
+      }
       for id in 1...2 { try hosts[id].network.connect(to: hosts[id].servers) }
       try await hosts.until { $0.allSatisfy { $0.present.count == 3 } }
       #expect(try hosts[3].nodes.leaderCount == 6)

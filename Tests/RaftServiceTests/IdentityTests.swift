@@ -1,3 +1,4 @@
+import RaftFileStore
 import RaftFiles
 import RaftHTTP
 import TestPace
@@ -67,7 +68,7 @@ struct IdentityTests {
       try await group.stop(2)
       try Self.copy(2, to: 3, in: group)
       let moved = try await group.start(3)
-      try await group.expect(3, isNotReady: "join or relocate it")
+      try await group.expect(3, isNotReady: "join it at a leader")
       try await group[0].node.addVoter(moved.member, within: Self.limit)
       #expect(try await moved.write(1, within: Self.limit) == 1)
     }
@@ -163,7 +164,7 @@ struct IdentityTests {
   func naming() async throws {
     try await PeerGroup.with { group in
       for (index, name) in [(0, "ordres"), (1, "orders"), (2, "orders"), (0, "orders")] {
-        try await group.stop(index)
+        try await group.stop(index, losingDisk: name == "ordres")
         try await group.start(index) { $0.clusterName = name }.waitUntilReady(within: Self.limit)
       }
       try await PeerGroup.until {
@@ -194,6 +195,27 @@ struct IdentityTests {
       try await group.expect(0, isNotReady: "empty the directories of this cluster")
       try await group.stop(0, losingDisk: true)
       #expect(try await group.start(0, alone).read(within: Self.limit) { $0.numbers } == [1])
+    }
+  }
+
+  @Test("A recovered server stays ready when the majority that it left behind returns")
+  func leftBehind() async throws {
+    try await PeerGroup.with { group in
+      for index in 0...2 { try await group.stop(index) }
+      let store = try await FileStore.open(directory: "\(group.directory)/0", node: 1)
+      let recovery = try await UnsafeRecovery.examine(
+        1, logStore: store.log, snapshotStore: store.snapshots)
+      try await recovery.perform(
+        acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "no power")
+      await store.close()
+      try await group.start(0).write(1, within: Self.limit)
+      for index in 1...2 { try await group.start(index) }
+      try await group[1].write(2, within: Self.limit)
+      let formation = try #require(try group[0].formation)
+      try await PeerGroup.until { formation.claims.contains { $0.leader != nil } }
+      await formation.watch(formation.node.metrics)
+      #expect(try await group[0].readiness.passes)
+      #expect(group.count(ofMessage: "another cluster claims this server") > 0)
     }
   }
 

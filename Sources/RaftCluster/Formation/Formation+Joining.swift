@@ -100,6 +100,9 @@ extension Formation {
       if let former {
         try await self.node.removeMember(former.id, within: .seconds(1))
       }
+      // A cluster takes a name only from all its members.
+      var member = member
+      if membership.name == nil { member.metadata[ServerIdentity.nameKey] = nil }
       try await self.node.addVoter(member, within: .seconds(1))
       return nil
     } catch {

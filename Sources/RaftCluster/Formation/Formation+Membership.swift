@@ -32,15 +32,20 @@ extension Formation {
   /// The other cluster that counts on this server, and that it would have joined while it was empty.
   ///
   /// Only one with a leader makes the server unready. Otherwise a single server with an old disk could
-  /// take a healthy cluster out of service.
+  /// take a healthy cluster out of service. Nor does the cluster that an unsafe recovery left behind.
   private func rivalry(_ own: Greeting) -> Obstacle? {
     let rivals = self.claims.filter {
       $0.cluster != own.cluster && $0.recipient?.incarnation != nil
         && $0.voters.contains(own.member.id) && $0.recipient?.id == own.member.id
         && own.objection(to: $0) == nil
     }
-    return rivals.first { $0.leader != nil }.map { .formerCluster(of: $0.member) }
-      ?? rivals.first.map { .stranger($0.member) }
+    let former = rivals.first { rival in
+      guard let theirs = rival.cluster, let ours = own.cluster else { return false }
+      let isLeftBehind =
+        (theirs.high, theirs.low) == (ours.high, ours.low) && theirs.generation < ours.generation
+      return rival.leader != nil && !isLeftBehind
+    }
+    return former.map { .formerCluster(of: $0.member) } ?? rivals.first.map { .stranger($0.member) }
   }
 
   /// Greets the members that may have lost their disks, and all while there is no leader.

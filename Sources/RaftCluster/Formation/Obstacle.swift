@@ -30,7 +30,8 @@ struct Obstacle: Hashable, Sendable {
     Obstacle(
       .error, "data may be a copy",
       "\(doubt), and no member has reached this server: correct its address, peers or directory; "
-        + "join or relocate it if it has moved; start a separate cluster from a backup")
+        + "if it has moved, join it at a leader, or relocate all servers if they elect none; "
+        + "start a separate cluster from a backup")
   }
 
   static func formerCluster(of member: Member) -> Obstacle {

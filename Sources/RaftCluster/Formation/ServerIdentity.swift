@@ -67,11 +67,13 @@ extension Greeting {
   ///
   /// - Parameter confirmed: The peers that have responded as members of that cluster.
   func objection(to other: Greeting, confirmed: [String] = []) -> String? {
-    guard self.name == other.name else {
+    // The first member that is given a name may also have lost its disk.
+    let isNaming = other.name == nil && other.peers == self.peers && self.peers.count > 1
+    guard self.name == other.name || isNaming else {
       return "the cluster of \(other.member) has \(other.nameText), and this server "
         + "\(self.nameText): correct the cluster name or the peers"
     }
-    guard self.name == nil else { return nil }
+    guard other.name == nil else { return nil }
     let members = (other.addresses ?? [other.member.address]).map { $0.lowercased() }
     let known = Set(members + other.peers + confirmed)
     let peers = self.peers.filter { $0 != self.member.address.lowercased() }

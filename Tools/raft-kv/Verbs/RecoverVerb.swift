@@ -99,7 +99,7 @@ struct RecoverVerb {
     return """
       \(record)
       Start the server with --data \(self.options.data), and the others with empty directories. Unless
-      they have --peers, add them by 'raft-kv join'.
+      they have --peers, add them by 'raft-kv join'. If its own addresses have changed, join it first.
 
       """
   }
