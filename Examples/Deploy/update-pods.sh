@@ -14,12 +14,20 @@ outdated() {
     -o 'jsonpath={.items[*].metadata.name}'
 }
 
-# Unlike a deletion, an eviction obeys the disruption budget. The budget counts only pods, so the cluster is
-# asked too: it also knows voters that have none.
+# The disruption budget counts only pods, so the cluster is asked too: it also knows voters that have none.
+# The budget alone decides about a pod that is not ready, and while a release without `can-stop` answers.
+can_stop() {
+  local id answer
+  [ "$(k get pod "$1" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')" != False ] || return 0
+  id=$(k exec "$1" -- curl -fsS --noproxy '*' http://127.0.0.1:21001/metrics | jq -e '(.Ok // .).id') || return
+  answer=$(k exec "$1" -- raftctl can-stop "$id" 127.0.0.1:22001 2>&1) && return
+  echo "$1: $answer"
+  [[ $answer == *"unknown subcommand"* || $answer == *"older release"* ]]
+}
+
+# Unlike a deletion, an eviction obeys the disruption budget.
 evict() {
-  local id
-  id=$(k exec "$1" -- curl -fsS --noproxy '*' http://127.0.0.1:21001/metrics | jq -e '(.Ok // .).id') &&
-    k exec "$1" -- raftctl can-stop "$id" 127.0.0.1:22001 &&
+  can_stop "$1" &&
     echo '{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"'"$1"'"}}' |
     k create --raw "/api/v1/namespaces/$namespace/pods/$1/eviction" -f - > /dev/null
 }

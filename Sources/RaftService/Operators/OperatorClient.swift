@@ -122,8 +122,8 @@ package struct OperatorClient: Sendable {
       } catch .unsupported {
         throw ClusterError(
           .unsupported,
-          "\(self.address) does not know operator requests: it runs an older release, or this is "
-            + "not the raft port of a RaftServer")
+          "\(self.address) does not know this operator request: it runs an older release, or this "
+            + "is not the raft port of a RaftServer")
       } catch .remote(let reason) {
         let line = reason.prefix { !$0.isNewline }
         throw ClusterError(.invalid, "\(self.address) rejects the request: \(line)")
