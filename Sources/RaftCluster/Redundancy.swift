@@ -8,7 +8,10 @@ extension Metrics {
     guard let membership = self.effectiveMembership.membership, self.removedAt == nil,
       let member = membership.member(self.id), membership.names(incarnation, as: self.id)
     else { return "is not a member of a cluster" }
-    if self.isRolledBack { return "runs on an old copy of its data, and waits for its leader" }
+    if self.isRolledBack {
+      return "runs on an old copy of its data, and waits to be refilled; without peers, empty its "
+        + "directory and join it again"
+    }
     // Until its promotion is committed, the former voters alone must form a majority.
     let committed = self.committedMembership.membership
     let votes =

@@ -199,6 +199,18 @@ struct RemedyTests {
     }
   }
 
+  @Test("What an earlier rebuild has left is not taken for the data of an emptied directory")
+  func formerEvidence() async throws {
+    try await Trio.with(store: "file") { trio in
+      let data = trio.servers[0].data
+      try await trio.stop()
+      try trio.files.rename(data, to: data + ".damaged-1")
+      try trio.files.createDirectory(data)
+      let look = try await trio.run("recover", "--id", "1", "--data", data, ending: 1)
+      #expect(!look.contains("--last"), "\(look)")
+    }
+  }
+
   @Test("An interrupted installation is completed by the next call")
   func interrupted() async throws {
     try await Trio.with { trio in

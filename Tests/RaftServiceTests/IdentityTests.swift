@@ -39,6 +39,11 @@ struct IdentityTests {
       }
       #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [1])
       #expect(try group[0].node.voterIDs == [1, 2, 3])
+
+      // Nor do they keep new servers at the first addresses from forming a cluster.
+      for index in 0...2 { try await group.stop(index, losingDisk: true) }
+      for index in 0...2 { try await group.start(index) }
+      #expect(try await group[0].write(3, within: Self.limit) == 1)
     }
   }
 

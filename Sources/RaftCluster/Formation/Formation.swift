@@ -249,7 +249,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     let membership = metrics.effectiveMembership.membership
     greeting.name = self.identity.name ?? membership?.name
     greeting.addresses = membership?.members.map(\.address)
-    greeting.hadData = self.hadData
+    (greeting.hadData, greeting.isHeld) = (self.hadData, metrics.isHeld)
     greeting.hasLog = metrics.lastLogID != nil
     greeting.hasHistory = metrics.lastLogID.nextIndex > 1
     greeting.canBootstrap = isEmpty && isNew && metrics.role == .replica
@@ -275,6 +275,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     {
       self.node.release()
     }
+    guard greeting.isHeld != true else { return }
     self.state.withLock { state in
       let former = state.claims.first { $0.greeting.cluster == greeting.cluster }
       // A member without a leader, such as a copy, does not speak for a cluster that has one.

@@ -75,7 +75,8 @@ enum FormationStep: Hashable, Sendable {
       if let other = members.first(where: { $0.leader != nil }) {
         return .conflict("this server and \(other.member) belong to different clusters")
       }
-      return .wait(.init(.notice, "waiting for a leader", "the cluster exists, but has no leader"))
+      let found = members.min { $0.member.id < $1.member.id }.map { " of \($0.member)" } ?? ""
+      return .wait(.init(.notice, "waiting for a leader", "the cluster\(found) has no leader"))
     }
     guard let other = led.first(where: { $0.cluster != first.cluster }) else {
       return .join(leader)

@@ -36,6 +36,8 @@ struct Greeting: Hashable, Sendable, Codable {
   var addresses: [String]?
   /// The receiver, as the sender's membership describes it.
   var recipient: Member?
+  /// Whether its data may be a copy, so that it does not speak for its cluster.
+  var isHeld: Bool?
 }
 
 extension ServiceCaller {

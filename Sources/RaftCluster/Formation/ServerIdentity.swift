@@ -40,11 +40,10 @@ package struct ServerIdentity: Sendable {
   ///
   /// A copy would send requests to the addresses in its membership, and so reach the first cluster.
   func doubt(about membership: Membership, _ id: NodeID) -> String? {
-    guard let address, membership.members.count > 1, let own = membership.member(id) else {
-      return nil
-    }
+    // A removed or joining server is not in its membership, but forwards writes to its members.
+    guard let address, membership.members.contains(where: { $0.id != id }) else { return nil }
     let addresses = membership.members.map { self.located($0).address.lowercased() }
-    guard self.located(own).address.lowercased() == address else {
+    if let own = membership.member(id), self.located(own).address.lowercased() != address {
       return "its cluster knows node \(id) at \(self.located(own).address), not at \(address)"
     }
     let others = self.peers.filter { $0 != address }

@@ -107,7 +107,8 @@ public struct Salvage: Sendable, CustomStringConvertible {
       }
     }
     var best = try open(target.path)
-    guard best?.membership == nil || target.isBeingRebuilt else { return best }
+    // What a completed rebuild has left may be of a cluster that ended long ago.
+    guard target.isBeingRebuilt else { return best }
     for path in target.setAsidePaths.reversed() {
       guard let view = try open(path), view.membership != nil else { continue }
       // Older data may be of a former cluster, whose positions say nothing here.
