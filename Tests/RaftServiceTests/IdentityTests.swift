@@ -16,6 +16,15 @@ struct IdentityTests {
       "\(group.directory)/\(source)", to: "\(group.directory)/\(destination)")
   }
 
+  private static func recoverFirst(in group: PeerGroup) async throws {
+    let store = try await FileStore.open(directory: "\(group.directory)/0", node: 1)
+    let recovery = try await UnsafeRecovery.examine(
+      1, logStore: store.log, snapshotStore: store.snapshots)
+    try await recovery.perform(
+      acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "no power")
+    await store.close()
+  }
+
   @Test("Copies of the directories at other addresses leave the first cluster alone")
   func copies() async throws {
     try await PeerGroup.with { group in
@@ -207,12 +216,7 @@ struct IdentityTests {
   func leftBehind() async throws {
     try await PeerGroup.with { group in
       for index in 0...2 { try await group.stop(index) }
-      let store = try await FileStore.open(directory: "\(group.directory)/0", node: 1)
-      let recovery = try await UnsafeRecovery.examine(
-        1, logStore: store.log, snapshotStore: store.snapshots)
-      try await recovery.perform(
-        acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "no power")
-      await store.close()
+      try await Self.recoverFirst(in: group)
       try await group.start(0).write(1, within: Self.limit)
       for index in 1...2 { try await group.start(index) }
       try await group[1].write(2, within: Self.limit)
@@ -221,6 +225,22 @@ struct IdentityTests {
       await formation.watch(formation.node.metrics)
       #expect(try await group[0].readiness.passes)
       #expect(group.count(ofMessage: "another cluster claims this server") > 0)
+    }
+  }
+
+  @Test("A recovered server begins a cluster with another name")
+  func renamedByRecovery() async throws {
+    try await PeerGroup.with {
+      $0.clusterName = "production"
+    } body: { group in
+      try await group[0].write(1, within: Self.limit)
+      for index in 0...2 { try await group.stop(index, losingDisk: index > 0) }
+      try await Self.recoverFirst(in: group)
+      for index in 0...2 { try await group.start(index) { $0.clusterName = "test" } }
+      #expect(try await group[2].write(2, within: Self.limit) == 2)
+      try await PeerGroup.until {
+        try group[0].node.metrics.committedMembership.membership?.name == "test"
+      }
     }
   }
 

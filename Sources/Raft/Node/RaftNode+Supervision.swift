@@ -37,3 +37,8 @@ private struct ReleaseRequest: Request {
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {}
 }
+
+extension Member {
+  /// The key of the cluster's name in the metadata of its members.
+  package static let clusterNameKey = "raft.cluster-name"
+}

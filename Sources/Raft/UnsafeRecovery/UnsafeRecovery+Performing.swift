@@ -70,6 +70,8 @@ extension UnsafeRecovery {
     member.incarnation = self.incarnation
     member.isPromotedWhenCaughtUp = false
     member.metadata[Record.key] = record.text
+    // The new cluster takes the name that its servers are started with.
+    member.metadata[Member.clusterNameKey] = nil
     var terms = self.membership.terms
     terms.cluster = self.successor
     do throws(MembershipError) {

@@ -102,7 +102,7 @@ extension Formation {
       }
       // A cluster takes a name only from all its members.
       var member = member
-      if membership.name == nil { member.metadata[ServerIdentity.nameKey] = nil }
+      if membership.name == nil { member.metadata[Member.clusterNameKey] = nil }
       try await self.node.addVoter(member, within: .seconds(1))
       return nil
     } catch {

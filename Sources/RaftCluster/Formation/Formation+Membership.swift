@@ -113,7 +113,7 @@ extension Formation {
   /// So a wrong name on one server of a running cluster never locks the others out.
   func recordName(_ name: String) async {
     while !Task.isCancelled, case let metrics = self.node.metrics, metrics.failure == nil {
-      let (logged, key) = (metrics.effectiveMembership, ServerIdentity.nameKey)
+      let (logged, key) = (metrics.effectiveMembership, Member.clusterNameKey)
       if metrics.state == .leader, var members = logged.membership?.members,
         members.contains(where: { $0.metadata[key] != name }), let own = await self.greeting()
       {

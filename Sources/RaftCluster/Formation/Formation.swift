@@ -69,7 +69,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     (self.hadData, self.resolve) = (hadData, resolve)
     (self.node, self.identity, self.caller, self.logger) = (node, identity, caller, logger)
     var member = member
-    if let name = identity.name { member.metadata[ServerIdentity.nameKey] = name }
+    if let name = identity.name { member.metadata[Member.clusterNameKey] = name }
     self.state = Guarded(State(member: member))
     node.supervise(
       Supervision(refillsRolledBackPeers: !identity.peers.isEmpty) {

@@ -2,9 +2,6 @@ package import Raft
 
 /// What a server was told about itself and its cluster, which it compares with its stored membership.
 package struct ServerIdentity: Sendable {
-  /// The key of the cluster's name in the metadata of its members.
-  static let nameKey = "raft.cluster-name"
-
   /// The name of the cluster that the server is meant for.
   let name: String?
   /// Sorted, and in lower case.
@@ -53,12 +50,8 @@ package struct ServerIdentity: Sendable {
 }
 
 extension Membership {
-  /// The name of the cluster; the survivor of an unsafe recovery may begin one with another name.
-  var name: String? {
-    guard self.members.count > 1 || self.members[0].metadata[UnsafeRecovery.Record.key] == nil
-    else { return nil }
-    return self.members.lazy.compactMap { $0.metadata[ServerIdentity.nameKey] }.first
-  }
+  /// The name of the cluster.
+  var name: String? { self.members.lazy.compactMap { $0.metadata[Member.clusterNameKey] }.first }
 }
 
 extension Greeting {
