@@ -96,6 +96,9 @@ extension Coverage {
     Row("watches too far behind", \.watchGaps, ofCoordination: 20),
     Row("bootstraps", \.bootstraps, ofCoordination: nil, ofCluster: 50),
     Row("majorities lost", \.majoritiesLost, ofCoordination: nil, ofCluster: 2),
+    Row("disks replaced when ready", \.replacementsWhenReady, ofCoordination: nil, ofCluster: 10),
+    Row("outsiders started", \.outsiders, ofCoordination: nil, ofCluster: 20),
+    Row("rolled-back servers refilled", \.refills, ofCoordination: nil, ofCluster: 10),
     Row("histories undecided", \.undecidedHistories),
   ]
 

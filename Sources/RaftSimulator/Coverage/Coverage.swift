@@ -94,6 +94,12 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var bootstraps = 0
   /// Runs that ended with a stopped cluster, because a majority had lost its disks.
   public internal(set) var majoritiesLost = 0
+  /// Disks that an operator replaced because all servers were ready.
+  public internal(set) var replacementsWhenReady = 0
+  /// Servers of another cluster that were started, on a copy of a member's disk or empty.
+  public internal(set) var outsiders = 0
+  /// Servers that were refilled by the leader that noticed their rollback.
+  public internal(set) var refills = 0
   /// Runs whose calls were too many for the linearizability checker to decide.
   public internal(set) var undecidedHistories = 0
   /// How often each kind of fault came.

@@ -30,6 +30,16 @@ struct ClusterRunTests {
     }
   }
 
+  @Test("Probes, outsiders and rollbacks break no rule", .exitsProcess)
+  func orchestration() async {
+    await #expect(processExitsWith: .success) {
+      SimulatedExecutor.install()
+      var met = Self.run(2, .chaos, steps: 60_000).coverage
+      met.add(Self.run(3, .chaos, steps: 20_000).coverage)
+      #expect(met.replacementsWhenReady > 0 && met.outsiders > 0 && met.refills > 0)
+    }
+  }
+
   @Test("A silent group on hosts escapes each trap", .exitsProcess)
   func hosted() async {
     await #expect(processExitsWith: .success) {

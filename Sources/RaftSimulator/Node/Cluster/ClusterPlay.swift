@@ -9,11 +9,19 @@ final class ClusterPlay: @unchecked Sendable {
   private let play: NodePlay
   private let record: ClusterRecord
   private let clients: ForwardingClients
+  private let rollbacks: Rollbacks
+  private let probes: ReadinessProbes
   /// Whether disks are lost even if no majority is left.
   private let isReckless: Bool
+  /// Whether most faults give way to rollbacks and replacements, which need a healthy cluster.
+  private let hasOperator: Bool
   /// For each server, the requests to remove it that were not told "no effect".
   private var removals: [NodeID: Int] = [:]
+  /// For each server, those that were down when its removal was first asked for, and their starts.
+  private var downAtRemoval: [NodeID: [NodeID: Int]] = [:]
   private var requestsUnderWay = 0
+  /// The servers whose disks an operator replaces, one each time that all are ready.
+  private var toReplace: [NodeStation] = []
   /// The disks that were bound to a cluster before any had committed.
   private var bound: Set<Incarnation> = []
 
@@ -25,13 +33,17 @@ final class ClusterPlay: @unchecked Sendable {
     self.play = play
     self.record = ClusterRecord(play.cluster)
     self.clients = ForwardingClients(play)
+    self.rollbacks = Rollbacks(play.cluster, self.record)
+    self.probes = ReadinessProbes(play.cluster, self.record)
     self.isReckless = play.world.happens(300)
+    self.hasOperator = !self.isReckless && play.world.happens(500)
   }
 
   func run() async {
     let faults = NodeFaults(self.play) { self.cause($0, at: $1) }
     self.cluster.onChange = { station, new in
       self.record.note(new, of: station)
+      if new.state == .leader { self.checkRemovals(by: new) }
       if new.cluster != nil, self.record.committed.membership == nil,
         self.bound.insert(station.disk.incarnation).inserted
       {
@@ -44,6 +56,8 @@ final class ClusterPlay: @unchecked Sendable {
       self.isolateSometimes(station)
     }
     self.clients.start()
+    let probing = Task { await self.probes.run(whenAllReady: self.replaceDisk) }
+    defer { probing.cancel() }
     self.play.enter("chaos")
     await faults.run()
     self.play.enter("healing")
@@ -65,6 +79,14 @@ final class ClusterPlay: @unchecked Sendable {
   private func cause(_ fault: NodeFault, at station: NodeStation) -> Bool {
     // A bootstrap needs all peers at once, which the full rate of faults would rarely allow.
     if self.record.committed.membership == nil, self.world.happens(750) { return true }
+    if self.record.committed.membership != nil {
+      if self.world.happens(60) { Outsider(beside: station, in: self.cluster).start() }
+      if self.hasOperator, self.world.happens(750) {
+        if self.world.happens(40) { self.toReplace = self.cluster.stations }
+        self.rollbacks.begin(at: station)
+        return true
+      }
+    }
     switch fault {
     case .wipe:
       self.wipe(station)
@@ -76,6 +98,10 @@ final class ClusterPlay: @unchecked Sendable {
     case .membership:
       // A cluster of one would make most other faults pointless.
       guard self.record.committed.membership?.voters.count ?? 0 > 2 else { break }
+      if let other = self.world.pick(self.cluster.running), self.world.happens(400) {
+        self.cluster.crash(other)
+        self.start(other, within: 2_000_000_000)
+      }
       self.request(.remove(station.id))
     case .transfer:
       self.request(
@@ -124,9 +150,29 @@ final class ClusterPlay: @unchecked Sendable {
 
   private func wipe(_ station: NodeStation) {
     let memberships = self.record.logs.map(\.effectiveMembership) + [self.record.committed]
-    guard self.record.isRemembered(without: station.id),
-      self.isReckless || memberships.allSatisfy({ self.record.hasQuorum($0, without: station.id) })
+    if self.isReckless || memberships.allSatisfy({ self.record.hasQuorum($0, without: station.id) })
+    {
+      self.loseDisk(station)
+    }
+  }
+
+  /// An operator who has three voters or more relies on the probes alone.
+  private func replaceDisk() {
+    let memberships = [self.record.committed, self.record.newest?.effectiveMembership]
+    let sizes = memberships.flatMap { $0?.membership?.configurations ?? [] }.map(\.count)
+    guard self.world.isChaotic, self.requestsUnderWay == 0, !self.rollbacks.isUnderWay,
+      sizes.min() ?? 0 >= 3, let station = self.toReplace.popLast()
     else { return }
+    if !self.record.hasQuorum(self.record.committed, without: station.id) {
+      self.world.fail(.invariant, "all are ready, but a majority needs the disk of \(station.id)")
+    }
+    self.world.coverage.replacementsWhenReady += 1
+    self.loseDisk(station)
+  }
+
+  private func loseDisk(_ station: NodeStation) {
+    // A rolled-back server is not refilled unless the others have their disks.
+    guard self.record.isRemembered(without: station.id), !self.rollbacks.isUnderWay else { return }
     self.cluster.crash(station)
     station.replaceDisk()
     self.world.coverage.wipes += 1
@@ -141,7 +187,13 @@ final class ClusterPlay: @unchecked Sendable {
       return
     }
     self.world.note(.fault, life.station.id, "is asked to \(request)")
-    if case .remove(let id) = request { self.removals[id, default: 0] += 1 }
+    if case .remove(let id) = request {
+      self.removals[id, default: 0] += 1
+      let down = self.cluster.stations.filter { $0.life == nil }.map { ($0.id, $0.lives) }
+      if self.downAtRemoval[id] == nil {
+        self.downAtRemoval[id] = .init(uniqueKeysWithValues: down)
+      }
+    }
     self.requestsUnderWay += 1
     Task {
       defer { self.requestsUnderWay -= 1 }
@@ -153,6 +205,20 @@ final class ClusterPlay: @unchecked Sendable {
         guard case .remove(let id) = request, !error.mayHaveTakenEffect else { return }
         self.removals[id, default: 0] -= 1
       }
+    }
+  }
+
+  /// No removal begins if the other voters have had no running majority since it was asked for.
+  private func checkRemovals(by leader: Metrics) {
+    guard let old = leader.committedMembership.membership, !old.isJoint,
+      let rest = leader.effectiveMembership.membership?.configurations.last
+    else { return }
+    for member in old.members where old.isVoter(member.id) && !rest.contains(member.id) {
+      guard self.record.isIntact(member), let down = self.downAtRemoval[member.id] else { continue }
+      let running = rest.filter { down[$0] != self.cluster.network.station(of: $0).lives }
+      guard running.count * 2 <= rest.count else { continue }
+      self.world.fail(
+        .invariant, "node \(member.id) is removed, but only \(running) of \(rest) run")
     }
   }
 
@@ -215,20 +281,19 @@ final class ClusterPlay: @unchecked Sendable {
     self.cluster.stations.filter { !self.record.isRemoved($0) }
   }
 
-  /// Whether each server that was not removed is a voter, takes writes and reports no obstacle.
+  /// Whether each server that was not removed is a voter, takes writes and is ready.
   private var works: Bool {
     guard let membership = self.record.committed.membership else { return false }
     return self.remaining.allSatisfy { station in
       membership.isVoter(station.id) && membership.names(station.disk.incarnation, as: station.id)
-        && self.clients.served.contains(station.id)
+        && self.clients.served.contains(station.id) && self.probes.ready.contains(station.id)
         && station.life?.server?.formation.obstacle == nil
     }
   }
 
   /// Whether the newest log's majority is lost, and each server that was not removed says so.
   private var hasStopped: Bool {
-    guard let newest = self.record.logs.max(by: { !$0.lastLogID.isAtLeast($1.lastLogID) }),
-      !self.record.hasQuorum(newest.effectiveMembership)
+    guard let newest = self.record.newest, !self.record.hasQuorum(newest.effectiveMembership)
     else { return false }
     return self.remaining.allSatisfy {
       $0.life?.server?.formation.obstacle?.hasPrefix("majority lost") == true

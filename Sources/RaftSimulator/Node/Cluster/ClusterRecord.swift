@@ -17,6 +17,10 @@ final class ClusterRecord {
   private var removed: [Incarnation: Bool] = [:]
   /// The servers that were removed with their disk intact.
   private(set) var removedIDs: [NodeID] = []
+  /// The disks that have had a vote in a committed membership.
+  private(set) var voters: Set<Incarnation> = []
+  /// Each rise of the commit index, and its time.
+  private var commits: [(end: LogIndex, at: Int64)] = []
 
   private var world: NodeWorld { self.cluster.world }
 
@@ -35,6 +39,9 @@ final class ClusterRecord {
       return self.world.fail(.invariant, "a second cluster commits, on node \(metrics.id)")
     }
     self.id = metrics.cluster
+    if metrics.committed.nextIndex > self.commits.last?.end ?? 0 {
+      self.commits.append((metrics.committed.nextIndex, self.world.now))
+    }
     if logged.membership?.member(metrics.id)?.incarnation == disk,
       logged.membership?.isVoter(metrics.id) == true,
       metrics.applied.nextIndex >= logged.logID.nextIndex
@@ -45,6 +52,8 @@ final class ClusterRecord {
     let (old, new) = (self.committed.membership?.members ?? [], logged.membership?.members ?? [])
     self.committed = logged
     self.world.coverage.membershipChanges += 1
+    let voters = logged.membership?.configurations[0] ?? []
+    self.voters.formUnion(new.filter { voters.contains($0.id) }.compactMap(\.incarnation))
     for member in old where !new.contains(where: { $0.incarnation == member.incarnation }) {
       guard let disk = member.incarnation else { continue }
       self.removed[disk] = self.admitted.contains(disk)
@@ -56,9 +65,12 @@ final class ClusterRecord {
     }
   }
 
+  /// The index after the last entry that was committed at this time.
+  func commitEnd(at time: Int64) -> LogIndex { self.commits.last { $0.at <= time }?.end ?? 0 }
+
   // MARK: Lost disks
 
-  private func isIntact(_ member: Member) -> Bool {
+  func isIntact(_ member: Member) -> Bool {
     member.incarnation == self.cluster.network.station(of: member.id).disk.incarnation
   }
 
@@ -70,6 +82,9 @@ final class ClusterRecord {
 
   /// The last states of the present disks that have entries.
   var logs: [Metrics] { self.cluster.stations.compactMap { self.disks[$0.disk.incarnation] } }
+
+  /// The last state of the present disk with the newest log.
+  var newest: Metrics? { self.logs.max { !$0.lastLogID.isAtLeast($1.lastLogID) } }
 
   /// Whether a peer besides this one has entries; if none has, a second cluster is allowed.
   func isRemembered(without lost: NodeID) -> Bool {

@@ -9,18 +9,20 @@ final class SimulatedServer: Sendable {
   private let task: Task<Void, Never>
 
   /// Starts it; the node must not run yet.
-  init(_ node: RaftNode<SimulatedMachine>, transport: SimulatedTransport) {
+  convenience init(_ node: RaftNode<SimulatedMachine>, transport: SimulatedTransport) {
     let world = transport.network.world
-    let peers = (1...world.profile.founderCount).map { world.profile.member(NodeID(UInt64($0))) }
     let logger = NodeLogger { [id = node.id] record in
       guard !transport.life.isDead else { return }
       world.note(.command, id, "log (\(record.message): \(record.fields["reason"] ?? "-"))")
     }
     let member = world.profile.member(node.id)
-    let formation = Formation(
-      node, as: member, ServerIdentity(address: member.address, peers: peers.map(\.address)),
-      caller: transport, logger: logger)
-    let forwarding = Forwarding(node, caller: formation.memberCaller, seed: world.next())
+    let identity = ServerIdentity(address: member.address, peers: world.profile.peers)
+    let formation = Formation(node, as: member, identity, caller: transport, logger: logger)
+    self.init(node, formation, seed: world.next())
+  }
+
+  init(_ node: RaftNode<SimulatedMachine>, _ formation: Formation<SimulatedMachine>, seed: UInt64) {
+    let forwarding = Forwarding(node, caller: formation.memberCaller, seed: seed)
     (self.formation, self.forwarding) = (formation, forwarding)
     self.administration = Administration(node, caller: formation.memberCaller)
     self.task = Task {
@@ -36,11 +38,16 @@ final class SimulatedServer: Sendable {
     self.forwarding.close()
   }
 
-  fileprivate func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     if let response = try await self.forwarding.respond(to: request) { return response }
     if let response = try await self.formation.respond(to: request) { return response }
     return try await self.administration.respond(to: request)
   }
+}
+
+extension NodeProfile {
+  /// The addresses that all servers are given.
+  var peers: [String] { (1...self.founderCount).map { self.member(NodeID(UInt64($0))).address } }
 }
 
 /// Service calls have the faults of all messages. They use connections of their own, so some are

@@ -20,6 +20,8 @@ final class NodeDisk: @unchecked Sendable {
   /// The durable part.
   private(set) var durable: MemoryLogStore
   private(set) var incarnation: Incarnation
+  /// The greatest position that has become durable; a truncation does not lower it.
+  private(set) var newest: LogID?
   /// How long a flush takes, in nanoseconds.
   var latency: ClosedRange<Int64>
   /// Whether the next flush fails, and whether the next snapshot does.
@@ -58,12 +60,22 @@ final class NodeDisk: @unchecked Sendable {
   func replace() {
     self.resume()
     self.incarnation = Incarnation(self.world.next())
-    self.durable = MemoryLogStore(incarnation: self.incarnation)
+    (self.durable, self.newest) = (MemoryLogStore(incarnation: self.incarnation), nil)
+  }
+
+  /// The device has the content of an earlier copy again.
+  func restore(_ copy: DiskCopy) {
+    (self.durable, self.newest) = (copy.log, copy.last)
   }
 
   /// Makes a write durable.
   func keep(_ operation: Operation) {
     Self.carry(out: operation, on: self.durable)
+    switch operation {
+    case .append(let slice): self.newest = max(self.newest ?? slice.lastLogID, slice.lastLogID)
+    case .purge(let logID): self.newest = max(self.newest ?? logID, logID)
+    default: break
+    }
   }
 
   /// Makes a write durable, or, of an append, some of its first entries.
@@ -104,5 +116,21 @@ final class NodeDisk: @unchecked Sendable {
       next = slices.last?.last.next ?? last.next
     }
     return copy
+  }
+}
+
+/// The durable log and the snapshot of a station at one moment.
+struct DiskCopy {
+  let log: MemoryLogStore
+  let snapshots = MemorySnapshotStore()
+  let last: LogID?
+
+  init(of station: NodeStation) async throws(StorageError) {
+    self.log = try await station.disk.copy()
+    self.last = try await self.log.load().last
+    guard let snapshot = try await station.snapshots.latest() else { return }
+    let (reader, writer) = try await (snapshot.read(), self.snapshots.begin(snapshot.meta))
+    while let bytes = try await reader.next() { try await writer.write(bytes) }
+    _ = try await writer.commit()
   }
 }

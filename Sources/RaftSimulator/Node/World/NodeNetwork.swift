@@ -16,6 +16,8 @@ final class NodeNetwork: @unchecked Sendable {
   let world: NodeWorld
   /// What a transcript does to messages.
   var rules = MessageRules<() -> Void>()
+  /// Checks the appends and votes of a run with rollbacks.
+  weak var rollbacks: Rollbacks?
   private var ways: [[Way]]
   private var stations: [NodeStation] = []
 

@@ -39,6 +39,12 @@ final class NodeStation: @unchecked Sendable {
     self.snapshots = MemorySnapshotStore()
   }
 
+  /// The disk is rolled back to an earlier copy.
+  func restore(_ copy: DiskCopy) {
+    self.disk.restore(copy)
+    self.snapshots = copy.snapshots
+  }
+
   var isPaused: Bool { self.pausedUntil > self.world.now }
 
   /// Waits for the end of a pause.
@@ -68,9 +74,12 @@ struct MachineTrouble {
 final class NodeLife: @unchecked Sendable {
   let station: NodeStation
   let number: Int
+  let startedAt: Int64
   let node: RaftNode<SimulatedMachine>
   /// `nil` unless servers form the cluster themselves.
   var server: SimulatedServer?
+  /// The position that a heartbeat has shown it to have lost.
+  var toldLoss: LogID?
   /// Cut from disk and network: nothing that it does is seen any more.
   var isDead = false
   /// Whether its `run()` has returned.
@@ -84,6 +93,7 @@ final class NodeLife: @unchecked Sendable {
   init(station: NodeStation, number: Int, node: RaftNode<SimulatedMachine>) {
     self.station = station
     self.number = number
+    self.startedAt = station.world.now
     self.node = node
   }
 

@@ -31,8 +31,14 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   func append(
     _ request: AppendRequest, within limit: Duration
   ) async throws(TransportError) -> AppendResponse {
-    try await self.exchange(request.message, within: limit) { node, answer in
-      node.receive(request, reply: answer)
+    try await self.exchange(request.message, within: limit, self.delivery(of: request))
+  }
+
+  /// Call it when the request is sent.
+  func delivery(of request: AppendRequest) -> Delivery<AppendResponse> {
+    if let life = self.life.life { self.network.rollbacks?.check(request, sentBy: life) }
+    return { node, answer in
+      node.receive(request, reply: self.network.rollbacks?.watching(request, answer) ?? answer)
     }
   }
 
@@ -42,6 +48,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     try await self.exchange(
       Message(.vote, "vote request", PlainWords.of(request)), within: limit
     ) { node, answer in
+      let answer = self.network.rollbacks?.watchingVote(of: node.id, answer) ?? answer
       Self.answer(answer) { () async throws(RequestError) in
         try await node.respond(to: request, contact: contact)
       }
@@ -54,6 +61,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     try await self.exchange(
       Message(.preVote, "pre-vote request", PlainWords.of(request)), within: limit
     ) { node, answer in
+      let answer = self.network.rollbacks?.watchingVote(of: node.id, answer) ?? answer
       Self.answer(answer) { () async throws(RequestError) in
         try await node.respond(toPreVote: request, contact: contact)
       }

@@ -13,7 +13,7 @@ final class SimulatedStream: AppendStreaming, PassingConnection {
 
   func stream(_ request: AppendRequest, reply: AppendReply) {
     self.connection.send(
-      request.message, limit: Self.limit, .asSent,
-      { node, answer in node.receive(request, reply: answer) }, reply: { reply($0) })
+      request.message, limit: Self.limit, .asSent, self.connection.delivery(of: request),
+      reply: { reply($0) })
   }
 }

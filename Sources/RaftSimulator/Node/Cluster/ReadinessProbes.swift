@@ -1,0 +1,59 @@
+import Raft
+import RaftCluster
+
+/// Probes all servers as an orchestrator does, and checks each one that says it is ready.
+final class ReadinessProbes: @unchecked Sendable {
+  private let cluster: NodeCluster
+  private let record: ClusterRecord
+  /// The servers that passed their last probe.
+  private(set) var ready: Set<NodeID> = []
+
+  /// The documented five seconds, on a slow clock.
+  private static let lagMax = 5100 * milliseconds
+  /// How old a leader's message can be: it may be late, or its leader deposed without knowing it.
+  private static let messageAgeMax = 1000 * milliseconds
+
+  private var world: NodeWorld { self.cluster.world }
+
+  init(_ cluster: NodeCluster, _ record: ClusterRecord) {
+    (self.cluster, self.record) = (cluster, record)
+  }
+
+  /// Probes until the task is cancelled; `action` follows each round that all members have passed.
+  func run(whenAllReady action: () -> Void) async {
+    while !Task.isCancelled {
+      await self.world.sleep(for: 50 * milliseconds)
+      var passed: [NodeLife] = []
+      for station in self.cluster.stations where !station.isPaused {
+        guard let life = station.life, let formation = life.server?.formation,
+          await life.node.reasonAgainstReadiness(formation) == nil, !life.isDead
+        else { continue }
+        self.check(life)
+        passed.append(life)
+      }
+      self.ready = Set(passed.filter { !$0.isDead }.map(\.station.id))
+      let members = self.cluster.stations.filter { !self.record.isRemoved($0) }
+      if members.allSatisfy({ self.ready.contains($0.id) }) { action() }
+    }
+  }
+
+  private func check(_ life: NodeLife) {
+    let station = life.station
+    // The record has not yet seen what was committed in this step.
+    self.cluster.look()
+    if !self.record.voters.contains(station.disk.incarnation) {
+      self.world.fail(.invariant, "node \(station.id) is ready, but its disk has never had a vote")
+    }
+    // Messages wait for the end of a pause, also those to a former process.
+    guard station.pausedUntil == 0 || station.pausedUntil + Self.lagMax < self.world.now else {
+      return
+    }
+    let time = max(life.startedAt, self.world.now - Self.lagMax) - Self.messageAgeMax
+    let (due, applied) = (self.record.commitEnd(at: time), life.node.metrics.applied)
+    guard applied.nextIndex < due else { return }
+    self.world.fail(
+      .invariant,
+      "node \(station.id) is ready at \(applied.brief), but the entries before \(due) were "
+        + "committed \((self.world.now - time) / milliseconds) ms ago")
+  }
+}

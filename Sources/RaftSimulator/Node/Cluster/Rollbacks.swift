@@ -1,0 +1,139 @@
+import Raft
+
+/// Rolls the disks of followers back, one at a time, and checks by the messages how they heal.
+///
+/// A rollback that no leader notices may lose data. So a disk forgets no vote and no membership here,
+/// and only entries that all other members have. Every other property then still holds.
+final class Rollbacks: @unchecked Sendable {
+  typealias Reply<Response> = @Sendable (Result<Response, RequestError>) -> Void
+
+  private struct Rollback {
+    let station: NodeStation
+    /// The leader's vote.
+    let vote: Vote
+    /// The server is healed when its disk has an entry after this one.
+    var end: LogID?
+    /// The session in which it first rejected an append; `end` is the leader's last entry then.
+    var session: UInt64?
+    var isRefilled = false
+  }
+
+  private let cluster: NodeCluster
+  private let record: ClusterRecord
+  private var last: Rollback?
+
+  private var world: NodeWorld { self.cluster.world }
+
+  init(_ cluster: NodeCluster, _ record: ClusterRecord) {
+    (self.cluster, self.record) = (cluster, record)
+    cluster.network.rollbacks = self
+  }
+
+  /// Whether a member has not been refilled since its rollback.
+  var isUnderWay: Bool {
+    guard let last, !self.record.isRemoved(last.station) else { return false }
+    return last.station.disk.newest.map { last.end.isAtLeast($0) } ?? false
+  }
+
+  /// Copies the disk now, and restores the copy a little later if that is harmless.
+  func begin(at station: NodeStation) {
+    guard let life = station.life, case let old = life.node.metrics, old.state == .follower,
+      old.flushed.vote == old.vote, !self.isUnderWay,
+      old.flushed.logID.nextIndex >= old.effectiveMembership.logID.nextIndex
+    else { return }
+    let (delay, seed) = (self.world.draw(20...400), self.world.next())
+    Task {
+      guard let copy = try? await DiskCopy(of: station) else { return }
+      await self.world.sleep(for: Int64(delay) * milliseconds)
+      for _ in 1...50 where self.world.isChaotic && !life.isDead && !self.isUnderWay {
+        if !copy.last.isAtLeast(station.disk.newest), self.isHarmless(at: life, since: old) {
+          return await self.restore(copy, at: station, under: old.vote, seed: seed)
+        }
+        await self.world.sleep(for: 5 * milliseconds)
+      }
+    }
+  }
+
+  private func isHarmless(at life: NodeLife, since old: Metrics) -> Bool {
+    guard let membership = old.effectiveMembership.membership, !membership.isJoint,
+      let leader = self.cluster.leader?.life?.node.metrics, let lost = life.station.disk.newest,
+      [leader, life.node.metrics].allSatisfy({
+        $0.vote == old.vote && $0.effectiveMembership == old.effectiveMembership
+      }), self.record.committed == old.effectiveMembership
+    else { return false }
+    return membership.members.allSatisfy { member in
+      let newest = self.cluster.network.station(of: member.id).disk.newest
+      return self.record.isIntact(member) && newest?.leader == lost.leader && newest.isAtLeast(lost)
+    }
+  }
+
+  private func restore(_ copy: DiskCopy, at station: NodeStation, under vote: Vote, seed: UInt64)
+    async
+  {
+    self.last = Rollback(station: station, vote: vote, end: station.disk.newest)
+    self.cluster.crash(station, .noWrite)
+    station.restore(copy)
+    self.world.note(.fault, station.id, "its disk is rolled back to \(copy.last.brief)")
+    self.cluster.start(station)
+    // Without the others, the leader must not refill it, and they ask for its vote.
+    var dice = Dice(seed: seed)
+    for other in self.cluster.stations where other !== station && dice.isHeads() {
+      self.cluster.network.change(between: vote.leader.node, and: other.id) { $0.isCut = true }
+    }
+    await self.world.sleep(for: dice.draw(0...1_500_000_000))
+    self.cluster.network.heal()
+  }
+
+  // MARK: Messages
+
+  /// Notes when the rolled-back server rejects a position, and so learns of its loss or shows it.
+  func watching(_ request: AppendRequest, _ reply: @escaping Reply<AppendResponse>)
+    -> Reply<AppendResponse>
+  {
+    guard let last, last.station.id == request.contact.receiver, last.vote == request.header.vote,
+      let life = last.station.life, self.isUnderWay
+    else { return reply }
+    return { result in
+      defer { reply(result) }
+      guard case .conflict? = try? result.get().outcome, !life.isDead else { return }
+      if request.entries.isEmpty { life.toldLoss = request.header.previous }
+      guard self.last?.session == nil else { return }
+      self.last?.session = request.header.session
+      self.last?.end = self.cluster.network.station(of: request.contact.sender).disk.newest
+    }
+  }
+
+  /// Checks that a server which knows of its loss grants no vote before it has the entries again.
+  func watchingVote(of id: NodeID, _ reply: @escaping Reply<VoteResponse>) -> Reply<VoteResponse> {
+    guard let life = self.cluster.network.station(of: id).life, let lost = life.toldLoss else {
+      return reply
+    }
+    return { result in
+      reply(result)
+      guard (try? result.get())?.isGranted == true, !life.isDead else { return }
+      // The metrics show the log at the end of the turn.
+      self.world.executor.after(1) {
+        guard !life.node.metrics.lastLogID.isAtLeast(lost) else { return }
+        self.world.fail(.invariant, "node \(id) grants a vote, but knows that it has lost \(lost)")
+      }
+    }
+  }
+
+  /// Checks that a refill, which begins a new session, waits until the others block every quorum.
+  func check(_ request: AppendRequest, sentBy leader: NodeLife) {
+    guard let last, !last.isRefilled, last.station.id == request.contact.receiver, !leader.isDead,
+      last.vote == request.header.vote, request.header.session > last.session ?? .max
+    else { return }
+    self.last?.isRefilled = true
+    self.world.coverage.refills += 1
+    let metrics = leader.node.metrics
+    let unaware = self.cluster.stations.filter { last.end.isAtLeast($0.disk.newest) }.map(\.id)
+    let couldElect = [metrics.committedMembership, metrics.effectiveMembership].allSatisfy {
+      $0.membership?.isQuorum(where: unaware.contains) == true
+    }
+    guard couldElect, self.isUnderWay else { return }
+    self.world.fail(
+      .invariant,
+      "node \(last.station.id) is refilled, but \(unaware) have no entry after \(last.end.brief)")
+  }
+}
