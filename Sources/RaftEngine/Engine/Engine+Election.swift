@@ -217,7 +217,7 @@ extension Engine {
   /// its vote (§3.6.1); a node that was rolled back can tell neither.
   func isEligible(_ request: VoteRequest) -> Bool {
     request.lastLogID.isAtLeast(self.log.last) && self.allows(request.vote, after: self.vote)
-      && !self.isRolledBack
+      && (!self.isRolledBack || self.needsNoMemory(toGrant: request))
   }
 
   /// Whether this node must refuse its vote to the candidate: it leads with quorum contact, is

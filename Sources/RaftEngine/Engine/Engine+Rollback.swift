@@ -10,6 +10,16 @@ extension Engine {
     return !self.log.last.isAtLeast(lost)
   }
 
+  /// Whether the candidate is this node's last leader, has the lost entries, and is in every quorum.
+  ///
+  /// No other leader was elected without it, so a forgotten vote does not matter. Otherwise a cluster of
+  /// two would stay without a leader, and nobody would refill this node.
+  func needsNoMemory(toGrant request: VoteRequest) -> Bool {
+    let candidate = request.vote.leader.node
+    return candidate == self.vote.leader.node && request.lastLogID.isAtLeast(self.lostThrough)
+      && self.membership.effective.membership?.isQuorum { $0 != candidate } == false
+  }
+
   /// Handles a heartbeat that names a position which this log lacks.
   mutating func heartbeatMissed(_ confirmed: LogID, _ header: AppendHeader) {
     // Other implementations have no sessions, and also search for a common position with empty appends.

@@ -45,6 +45,20 @@ struct RollbackTests {
     #expect(Self.isGranted(node.askVote(.led(3, by: 3), last: Self.leader.at(9)) + node.flush()))
   }
 
+  @Test("It re-elects only a leader that has the lost entries and is in every quorum")
+  func reelects() {
+    for (voters, last, isGranted) in [
+      (Membership.voters(1, 2), Self.leader.at(2), true),
+      (.voters(1, 2), Self.leader.at(1), false), (.voters(1, 2, 3), Self.leader.at(2), false),
+    ] {
+      var node = Fixture.follower(of: voters)
+      _ = node.append([], after: Self.leader.at(2), under: Self.leader)
+      _ = node.flush()
+      #expect(node.engine.isRolledBack)
+      #expect(Self.isGranted(node.askVote(.led(2, by: 2), last: last) + node.flush()) == isGranted)
+    }
+  }
+
   @Test("A node that only lags still votes")
   func lags() {
     var node = Fixture.follower()
