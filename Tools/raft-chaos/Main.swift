@@ -11,6 +11,7 @@ enum Main {
       switch invocation {
       case .run(let options): try await RunVerb(options: options).play(until: stop)
       case .flips(let options): try await FlipsVerb(options: options).play(until: stop)
+      case .orchestrate(let options): try await OrchestrateVerb(options: options).play(until: stop)
       case .serve: Report()
       }
     }

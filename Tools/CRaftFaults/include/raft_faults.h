@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 /// A library that is loaded before a server (LD_PRELOAD), and stands between it and the system's
-/// disk, wall clock and connections. The server itself is the one that is shipped.
+/// disk, wall clock, resolver and connections. The server itself is the one that is shipped.
 ///
 /// Three names in the environment say what it works on; without the first it does nothing:
 ///
@@ -36,13 +36,18 @@ enum raft_faults_word {
   RAFT_FAULTS_LYING_SYNCS = 5,
   /// How many of the pairs at the end count.
   RAFT_FAULTS_REDIRECTIONS = 6,
+  /// Lookups of server-N.localhost do not return while this is N, and then fail.
+  RAFT_FAULTS_HANGING_NAME = 7,
   /// What happened, counted here: refused for lack of space, failed, held back; syncs; readings of
-  /// a clock that is off.
+  /// a clock that is off; lookups that hung.
   RAFT_FAULTS_SEEN_FULL = 8,
   RAFT_FAULTS_SEEN_FAILED = 9,
   RAFT_FAULTS_SEEN_STALLED = 10,
   RAFT_FAULTS_SEEN_SYNCS = 11,
   RAFT_FAULTS_SEEN_SHIFTED = 12,
+  RAFT_FAULTS_SEEN_HANGING = 13,
+  /// How long each lookup of a name server-N.localhost takes, in milliseconds.
+  RAFT_FAULTS_LOOKUP_DELAY = 14,
   /// Pairs of ports of this machine: connections to the first go to the second.
   RAFT_FAULTS_FIRST_REDIRECTION = 16,
   RAFT_FAULTS_WORDS = 512

@@ -7,21 +7,32 @@ import RaftHTTPTransport
 import RaftJSON
 import RaftService
 
+#if SQLite
+import RaftSQLite
+#endif
+
 /// A `RaftHost` in a process of its own, for benchmarks and fault tests.
 ///
 /// It takes the writes and reads of raft-kv, and spreads their keys over the groups `g0`, `g1` and so on.
 package struct GroupServer: Sendable {
-  private typealias Host = RaftHost<Registers>
+  private enum Store: String, CaseIterable {
+    case file
+    case sqlite
+  }
 
   /// The help of the subcommand `serve`.
   package static func guide(of program: String) -> Guide {
     Guide(
       summary: "Runs one server of many groups; the other subcommands start these.",
       options: [
-        .init("id", "N", "The node ID."), .init("data", "DIR", "The data directory."),
+        .init("id", "N", "The node ID. Default: by the position among the peers."),
+        .init("data", "DIR", "The data directory."),
         .init("api-addr", "HOST:PORT", "The address of the HTTP API."),
         .init("raft-addr", "HOST:PORT", "The address for peers."),
+        .init("advertise-raft-addr", "HOST:PORT", "The address at which peers reach that one."),
         .init("peers", "ADDRS", "The addresses of all servers for peers."),
+        .init("cluster-name", "NAME", "Take part only in a cluster of this name."),
+        .init("store", "file|sqlite", "sqlite keeps each group in a database. Default: file."),
         .init("groups", "N", "Over how many groups the keys are spread."),
         .init("small", nil, "Use short timeouts and small files, and check invariants."), .parent,
       ],
@@ -35,21 +46,33 @@ package struct GroupServer: Sendable {
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
   private static let limit = Duration.seconds(4)
 
-  private let id: NodeID
+  private let id: NodeID?
   private let place: ServerPlace
+  private let advertised: String?
   private let peers: [String]
+  private let clusterName: String?
+  private let store: Store
   private let groups: Int
   private let isSmall: Bool
   private let parent: Int32?
 
+  /// The key with this number, which is in the group `number % groups`.
+  package static func key(_ number: Int) -> String {
+    let rests = sequence(first: number) { $0 >= 64 ? $0 / 64 : nil }
+    return String(decoding: rests.map { self.digits[$0 % 64] }, as: UTF8.self)
+  }
+
   /// Reads the options of ``guide(of:)``.
   package init(_ arguments: Arguments) throws(UsageError) {
-    self.id = NodeID(try arguments.number("id", in: 0...UInt64.max) ?? 1)
+    self.id = try arguments.number("id", in: 0...UInt64.max).map { NodeID($0) }
     self.place = ServerPlace(
       api: try arguments.address(arguments.required("api-addr"), of: "--api-addr"),
       raft: try arguments.address(arguments.required("raft-addr"), of: "--raft-addr"),
       data: try arguments.required("data"))
+    self.advertised = arguments.value("advertise-raft-addr")
     self.peers = [try arguments.required("peers")]
+    self.clusterName = arguments.value("cluster-name")
+    self.store = try arguments.choice("store") ?? .file
     self.groups = try arguments.number("groups", in: 1...1_000_000) ?? 1
     self.isSmall = arguments.has("small")
     self.parent = try arguments.number("parent", in: 1...Int32.max)
@@ -58,31 +81,48 @@ package struct GroupServer: Sendable {
   /// Runs the server until a signal arrives, and exits.
   package func run(as program: String) -> Never {
     ProgramRun(program).perform(parent: self.parent, .stopsInOrder) { stop in
-      await LogOptions().report(of: self.id, in: self.place.data) { logger in
-        let host = try await Host(
-          id: self.id, at: "\(self.place.raft)", in: self.place.data, peers: self.peers
-        ) { _ in
-          Registers()
-        } configure: {
-          self.configure(&$0, logger)
-        }
-        guard let loop = host.executor as? EventLoop else { return }
-        var settings = HTTPServer.Configuration()
-        settings.handlerExecutor = loop
-        let port = try await HTTPServer.bind(to: self.place.api, on: loop, settings) {
-          await self.respond(to: $0, host)
-        }
-        try await host.run {
-          Announcement(member: host.member, apiAddress: self.place.api).print()
-          _ = await stop.value()
-          await port.shutdown(within: Self.limit)
+      await LogOptions().report(of: self.id ?? 0, in: self.place.data) { logger in
+        let (address, data) = ("\(self.place.raft)", self.place.data)
+        switch self.store {
+        case .file:
+          let host = try await RaftHost(
+            id: self.id, at: address, in: data, peers: self.peers, machine: { _ in Registers() },
+            configure: { self.configure(&$0, logger) })
+          try await self.serve(host, until: stop)
+        case .sqlite:
+          #if SQLite
+          let host = try await RaftHost(
+            id: self.id, at: address, in: data, peers: self.peers,
+            machine: { SQLiteMachine<Registers.Command>(in: $0.directory, logger: logger) },
+            configure: { self.configure(&$0, logger) })
+          try await self.serve(host, until: stop)
+          #else
+          throw Failure(.unusable, "--store sqlite needs a build with the trait SQLite")
+          #endif
         }
       }
     }
   }
 
+  private func serve(_ host: RaftHost<some RegisterMachine>, until stop: Promise<ExitCode>)
+    async throws
+  {
+    guard let loop = host.executor as? EventLoop else { return }
+    var settings = HTTPServer.Configuration()
+    settings.handlerExecutor = loop
+    let port = try await HTTPServer.bind(to: self.place.api, on: loop, settings) {
+      await self.respond(to: $0, host)
+    }
+    try await host.run {
+      Announcement(member: host.member, apiAddress: self.place.api).print()
+      _ = await stop.value()
+      await port.shutdown(within: Self.limit)
+    }
+  }
+
   private func configure(_ options: inout RaftHostOptions, _ logger: NodeLogger) {
     (options.server.logger, options.server.allowsOperators) = (logger, true)
+    options.server.advertisedAddress = self.advertised
     guard self.isSmall else { return }
     for path in [\RaftHostOptions.configuration, \.server.configuration] {
       options[keyPath: path].electionTimeoutMin = .milliseconds(500)
@@ -95,7 +135,13 @@ package struct GroupServer: Sendable {
 
   // MARK: Requests
 
-  private func respond(to request: HTTPRequest, _ host: Host) async -> HTTPResponse {
+  private func respond<Machine: RegisterMachine>(to request: HTTPRequest, _ host: RaftHost<Machine>)
+    async -> HTTPResponse
+  {
+    if request.path == "/livez" || request.path == "/readyz" {
+      let result = await request.path == "/livez" ? host.liveness : host.readiness
+      return .text("\(result)\n", result.passes ? .ok : .serviceUnavailable)
+    }
     do throws {
       let body = request.body.isEmpty ? .null : try JSONDocument(request.body).root.json()
       return .json(
@@ -109,7 +155,9 @@ package struct GroupServer: Sendable {
     }
   }
 
-  private func perform(_ path: String, _ body: JSON, _ host: Host) async throws -> JSON {
+  private func perform<Machine: RegisterMachine>(
+    _ path: String, _ body: JSON, _ host: RaftHost<Machine>
+  ) async throws -> JSON {
     switch (path, body) {
     case ("/write", .object(let variant)):
       return try await self.write(variant["Set"] ?? variant["CompareAndSet"] ?? .null, host)
@@ -117,11 +165,8 @@ package struct GroupServer: Sendable {
       let consistency: ReadConsistency =
         path == "/read" ? .local : path == "/lease_read" ? .linearizable(.lease) : .linearizable
       let group = try await self.group(of: key, host)
-      return [
-        "value": try await group.read(consistency, within: Self.limit) { $0.values[key].json }
-      ]
-    case ("/readyz", _):
-      try await host.waitUntilReady(within: .zero)
+      let register = try await Machine.register(key, at: group, consistency, within: Self.limit)
+      return ["value": register.json]
     case ("/status", _):
       let status = await host.status
       let counts = [
@@ -137,10 +182,13 @@ package struct GroupServer: Sendable {
       ]
     case ("/create", _):
       try await self.forEachGroup { try await host.createGroup($0, within: .seconds(120)) }
+    case ("/write-directory", _):
+      // The group exists, so the command changes nothing.
+      try await host.createGroup("g0", within: Self.limit)
     case ("/write-all", _):
       try await self.forEachGroup {
-        try await host.group($0, within: .seconds(120))
-          .write(.init(key: "all", value: ""), within: .seconds(120))
+        let group = try await host.group($0, within: .seconds(120))
+        _ = try await Machine.write(.init(key: "all", value: ""), at: group, within: .seconds(120))
       }
     case ("/keys", _):
       return try await self.keys(host)
@@ -159,13 +207,16 @@ package struct GroupServer: Sendable {
     return .null
   }
 
-  private func write(_ command: JSON, _ host: Host) async throws -> JSON {
+  private func write<Machine: RegisterMachine>(_ command: JSON, _ host: RaftHost<Machine>)
+    async throws -> JSON
+  {
     guard case .object(let members) = command, case .string(let key)? = members["key"],
       case .string(let value)? = members["value"]
     else { throw Failure(.usage, "no such command") }
     let expected = members["expected_version"].flatMap { UInt64($0.text()) }
-    let version = try await self.group(of: key, host)
-      .write(.init(key: key, value: value, expected: expected), within: Self.limit)
+    let version = try await Machine.write(
+      .init(key: key, value: value, expected: expected), at: self.group(of: key, host),
+      within: Self.limit)
     let position: JSON = [
       "leader_id": ["term": 0, "node_id": 0], "index": .number(JSONNumber(version ?? 0)),
     ]
@@ -174,11 +225,11 @@ package struct GroupServer: Sendable {
   }
 
   /// The keys of all replicas here, by group.
-  private func keys(_ host: Host) async throws -> JSON {
+  private func keys<Machine: RegisterMachine>(_ host: RaftHost<Machine>) async throws -> JSON {
     var groups: JSONObject = [:]
-    for group in await host.status.groups where group.servers.contains(self.id) {
+    for group in await host.status.groups where group.servers.contains(host.member.id) {
       var keys: JSONObject = [:]
-      for (key, register) in try await host.group(group.name).read({ $0.values }) {
+      for (key, register) in try await Machine.registers(at: host.group(group.name)) {
         keys[key] = Optional(register).json
       }
       groups[group.name] = .object(keys)
@@ -186,7 +237,9 @@ package struct GroupServer: Sendable {
     return .object(groups)
   }
 
-  private func group(of key: String, _ host: Host) async throws -> RaftServer<Registers> {
+  private func group<Machine: RegisterMachine>(of key: String, _ host: RaftHost<Machine>)
+    async throws -> RaftServer<Machine>
+  {
     let number = key.utf8.reversed().reduce(0) {
       ($0 * 64 + (Self.digits.firstIndex(of: $1) ?? 0)) % self.groups
     }

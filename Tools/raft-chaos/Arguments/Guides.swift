@@ -93,4 +93,49 @@ extension Guide {
       must be on every member.
       """,
     examples: ["raft-chaos flips --count 60"])
+
+  static let orchestrate = Guide(
+    summary: "Operates a cluster under load as an orchestrator does, by its probes and raftctl.",
+    options: [
+      Option("rounds", "N", "How many operations; each ten have one of every kind. Default: 20."),
+      Option("groups", "N", "Run hosts of so many groups, in place of raft-kv."),
+      Option(
+        "store", "file|sqlite",
+        "file keeps the state in memory, sqlite in SQLite, which needs the trait. Default: file."),
+      Option("only", "WORDS", "Kinds of operations, separated by commas. Default: all."),
+      Option(
+        "gate", "readiness|can-stop|both",
+        "What allows a server to be stopped: that all are ready, or 'raftctl can-stop'. Default: "
+          + "both, one of them in each round."),
+      Option(
+        "cluster-names", "with|without|both",
+        "Whether clusters have names. Default: both, one cluster after the other."),
+      Option(
+        "timeout", "SECONDS", "After how long a step of the cluster counts as stuck. Default: 120."),
+      Option("seed", "N", "The seed for the operations and their targets. Default: 1."),
+      Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
+      Option("folder", "DIR", "Where to put each cluster's directory. Default: a temporary one."),
+      Option("keep", nil, "Keep the directories of clusters without violations, too."),
+      .format,
+      Option("all-at-once", nil, "Planted bug: newDisks empties all servers at the same time."),
+    ],
+    text: """
+      The orchestrator sees /readyz, /livez and the results of raftctl; on hosts it also moves groups
+      and drains servers. It restarts a server that exits or fails /livez, and repairs nothing else.
+      Clients write at all servers, ready or not. The kinds of operations are:
+
+      \(OperationKind.table)
+
+      It is a violation if an acknowledged write is missing on a replica, a cluster has a write of
+      another, a clone becomes ready, a server crashes, the others take no writes while a server is
+      stopped that the gate allowed, or a round does not end with a healthy cluster. A new cluster is
+      deployed after ten rounds, and after a violation.
+
+      Servers listen on 127.0.0.1. The preloaded library resolves their names, server-PORT.localhost.
+      """,
+    examples: [
+      "raft-chaos orchestrate",
+      "raft-chaos orchestrate --groups 12 --store sqlite --seed 7",
+      "raft-chaos orchestrate --only newDisks,rollback --gate can-stop --rounds 4",
+    ])
 }

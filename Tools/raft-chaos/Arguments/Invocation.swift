@@ -5,6 +5,7 @@ import RaftServing
 enum Invocation: Command {
   case run(RunOptions)
   case flips(FlipsOptions)
+  case orchestrate(OrchestrateOptions)
   case serve(GroupServer)
 
   static let program = "raft-chaos"
@@ -12,6 +13,7 @@ enum Invocation: Command {
   static let subcommands: [Subcommand<Self>] = [
     .init("run", .run) { try .run(RunOptions($0)) },
     .init("flips", .flips) { try .flips(FlipsOptions($0)) },
+    .init("orchestrate", .orchestrate) { try .orchestrate(OrchestrateOptions($0)) },
     .init("serve", GroupServer.guide(of: "raft-chaos")) { try .serve(GroupServer($0)) },
   ]
 }

@@ -21,9 +21,13 @@ extension ServerClient {
     return outcome.map(\.answer)
   }
 
-  /// The keys after the given one, from the leader.
-  func list(after last: String?, at address: SocketAddress) async -> Outcome<KeyPage> {
-    let body = JSON.object(["after": last.map { .string($0) } ?? .null]).text()
+  /// The keys after the given one, from the leader or from the server's own state.
+  func list(after last: String?, at address: SocketAddress, isLocal: Bool = false) async
+    -> Outcome<KeyPage>
+  {
+    var request: JSONObject = ["after": last.map { .string($0) } ?? .null]
+    if isLocal { request["local"] = true }
+    let body = JSON.object(request).text()
     return await self.ask("/list", body, at: address, within: .seconds(5)) { (error: ReadError) in
       if case .notLeader(let hint) = error {
         (error.description, false, hint)
@@ -33,13 +37,15 @@ extension ServerClient {
     }
   }
 
-  /// All keys, with the revision from which changes follow.
-  func listAll() async -> (revision: UInt64, keys: [String: Found])? {
+  /// All keys, with the revision from which changes follow; from the leader, or as a server has them.
+  func listAll(at server: SocketAddress? = nil) async -> (revision: UInt64, keys: [String: Found])?
+  {
     var keys: [String: Found] = [:]
     var revision: UInt64?
     var last: String?
     while !Task.isCancelled {
-      guard case .done(let page) = await self.list(after: last, at: self.likelyLeader)
+      let address = server ?? self.likelyLeader
+      guard case .done(let page) = await self.list(after: last, at: address, isLocal: server != nil)
       else { return nil }
       for entry in page.entries { keys[entry.key] = entry.found }
       revision = revision ?? page.revision

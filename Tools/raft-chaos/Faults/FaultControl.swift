@@ -2,7 +2,7 @@ import RaftCommandLine
 import RaftPlatform
 
 /// The control file of one server: what the library that is loaded before the server makes of its
-/// disk, its clock and its connections, and what that met.
+/// disk, its clock, its lookups and its connections, and what that met.
 ///
 /// The words are those of `Tools/CRaftFaults/include/raft_faults.h`.
 final class FaultControl: Sendable {
@@ -15,11 +15,14 @@ final class FaultControl: Sendable {
     case clockOffset = 4
     case lyingSyncs = 5
     case redirections = 6
+    case hangingName = 7
     case seenFull = 8
     case seenFailed = 9
     case seenStalled = 10
     case seenSyncs = 11
     case seenShifted = 12
+    case seenHanging = 13
+    case lookupDelay = 14
   }
 
   private static let wordCount = 512

@@ -82,6 +82,11 @@ final class Ledger: Sendable {
     return Array(found.prefix(5))
   }
 
+  /// Those of the keys that no write in this ledger has, sorted.
+  func foreign(among keys: some Sequence<String>) -> [String] {
+    Set(keys).subtracting(self.state.withLock { $0.begun }.map(\.key)).sorted()
+  }
+
   /// What of the acknowledged writes a server does not hold as it was written, in words.
   func losses(at server: String, holding found: [String: String?]) -> [String] {
     self.acknowledged.compactMap { line in

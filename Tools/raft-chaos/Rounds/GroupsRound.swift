@@ -145,7 +145,7 @@ extension ServerClient {
   }
 
   /// The keys of a server's replicas, by group.
-  fileprivate func keys(at address: SocketAddress) async -> [String: [String: Found]]? {
+  func keys(at address: SocketAddress) async -> [String: [String: Found]]? {
     guard let body = await self.order("/keys", .null, at: address)?.jsonBytes() else { return nil }
     return try? Dictionary(
       uniqueKeysWithValues: JSONDocument(body).root.members().map { group, keys in

@@ -22,31 +22,39 @@ struct Stage: Sendable {
   /// Finds the programs, and makes the folder.
   init(_ options: ChaosOptions) throws(Failure) {
     self.options = options
-    // For programs, standard output has the report alone.
-    self.timeline = Timeline(
-      output: { text in
-        if options.format == .text { Output.write(text) } else { Output.complain(text) }
-      })
+    self.timeline = Self.timeline(options)
     var launch = try Self.launch(options)
-    if let folder = options.folder {
-      guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
-        throw Failure(.unusable, "\(folder) cannot be made: \(systemMessage(errno))")
-      }
-      guard let path = realpath(folder, nil) else {
-        throw Failure(.unusable, "\(folder) cannot be found: \(systemMessage(errno))")
-      }
-      self.folder = TemporaryFolder(existing: String(cString: path))
-      free(path)
-    } else {
-      self.folder = try TemporaryFolder(prefix: "raft-chaos-")
-    }
+    self.folder = try Self.folder(options)
     if options.isEncrypted {
       launch.certificates = IssuedCertificates(in: "\(self.folder.path)/tls", cluster: "chaos")
     }
     self.launch = launch
   }
 
-  private static func launch(_ options: ChaosOptions) throws(Failure) -> ChaosServer.Launch {
+  /// For programs, standard output has the report alone.
+  static func timeline(_ options: ChaosOptions) -> Timeline {
+    Timeline(
+      output: { text in
+        if options.format == .text { Output.write(text) } else { Output.complain(text) }
+      })
+  }
+
+  /// Creates the folder of the options, or a temporary one.
+  static func folder(_ options: ChaosOptions) throws(Failure) -> TemporaryFolder {
+    guard let folder = options.folder else { return try TemporaryFolder(prefix: "raft-chaos-") }
+    guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
+      throw Failure(.unusable, "\(folder) cannot be made: \(systemMessage(errno))")
+    }
+    guard let path = realpath(folder, nil) else {
+      throw Failure(.unusable, "\(folder) cannot be found: \(systemMessage(errno))")
+    }
+    defer { free(path) }
+    return TemporaryFolder(existing: String(cString: path))
+  }
+
+  /// Finds the server program, and the library that is loaded before it.
+  static func programs(_ options: ChaosOptions) throws(Failure) -> (server: String, library: String)
+  {
     let sibling = try OwnProgram.sibling("raft-kv")
     let server = try options.groups == nil ? options.server ?? sibling : OwnProgram.path()
     guard access(server, X_OK) == 0 else {
@@ -60,6 +68,11 @@ struct Stage: Sendable {
       throw Failure(
         .unusable, "\(library) is missing: build it with 'swift build --product raft-faults'")
     }
+    return (server, library)
+  }
+
+  private static func launch(_ options: ChaosOptions) throws(Failure) -> ChaosServer.Launch {
+    let (server, library) = try Self.programs(options)
     var arguments = Self.serverArguments + ["--store", options.store.rawValue]
     if options.store == .sqlite {
       arguments += ["--snapshot-rate", "1m"]

@@ -1,0 +1,38 @@
+import Raft
+
+/// One round of the orchestrator, as the seed determines it.
+struct PlannedRound: Equatable, Sendable {
+  /// How many rounds a cluster lives; enough for one operation of each kind.
+  static let roundsPerCluster = OperationKind.allCases.count
+
+  /// Its number, from 1.
+  let number: Int
+  let kind: OperationKind
+  /// Whether `raftctl can-stop` allows a stop, and not the readiness of all servers.
+  let asksCanStop: Bool
+  let hasClusterName: Bool
+  /// The seed of its targets.
+  let seed: UInt64
+
+  /// Whether it begins with a new cluster.
+  var isFirstOfCluster: Bool { (self.number - 1) % Self.roundsPerCluster == 0 }
+
+  /// All rounds: the kinds come in shuffled passes, and each kind alternates between the gates.
+  static func all(_ options: OrchestrateOptions) -> [PlannedRound] {
+    var chance = SeededGenerator(seed: options.shared.seed)
+    let namesFirst = Bool.random(using: &chance)
+    var asks = Set(options.kinds.filter { _ in Bool.random(using: &chance) })
+    var pass: [OperationKind] = []
+    return (0..<options.rounds).map { place in
+      if pass.isEmpty { pass = options.kinds.shuffled(using: &chance) }
+      let kind = pass.removeLast()
+      asks.formSymmetricDifference([kind])
+      let isNamed = (place / self.roundsPerCluster).isMultiple(of: 2) == namesFirst
+      return PlannedRound(
+        number: place + 1, kind: kind,
+        asksCanStop: options.gate == .both ? asks.contains(kind) : options.gate == .canStop,
+        hasClusterName: options.naming == .both ? isNamed : options.naming == .with,
+        seed: chance.next())
+    }
+  }
+}
