@@ -123,6 +123,7 @@ package struct GroupServer: Sendable {
   private func configure(_ options: inout RaftHostOptions, _ logger: NodeLogger) {
     (options.server.logger, options.server.allowsOperators) = (logger, true)
     options.server.advertisedAddress = self.advertised
+    options.server.clusterName = self.clusterName
     guard self.isSmall else { return }
     for path in [\RaftHostOptions.configuration, \.server.configuration] {
       options[keyPath: path].electionTimeoutMin = .milliseconds(500)
