@@ -225,15 +225,12 @@ package struct GroupServer: Sendable {
     return ["log_id": position, "data": ["value": written.json], "membership": .null]
   }
 
-  /// The keys of all replicas here, by group.
+  /// The keys of all replicas here, by group, as pairs: a `JSONObject` is too slow for many members.
   private func keys<Machine: RegisterMachine>(_ host: RaftHost<Machine>) async throws -> JSON {
     var groups: JSONObject = [:]
     for group in await host.status.groups where group.servers.contains(host.member.id) {
-      var keys: JSONObject = [:]
-      for (key, register) in try await Machine.registers(at: host.group(group.name)) {
-        keys[key] = Optional(register).json
-      }
-      groups[group.name] = .object(keys)
+      let registers = try await Machine.registers(at: host.group(group.name))
+      groups[group.name] = .array(registers.map { [.string($0), Optional($1).json] })
     }
     return .object(groups)
   }

@@ -81,7 +81,9 @@ extension Orchestrator {
     try await self.run(strangers) {
       try await self.requireService(beside: strangers)
       // That is no violation: on a slow machine, production's claim may come after the bootstrap.
-      if await strangers.unreadiness(of: strangers.servers[1]) == nil {
+      // Servers with another cluster name ignore the claim.
+      let hasSameName = strangers.clusterName == self.production.clusterName
+      if hasSameName, await strangers.unreadiness(of: strangers.servers[1]) == nil {
         self.site.count("clusters bootstrapped at a claimed address")
       }
     }

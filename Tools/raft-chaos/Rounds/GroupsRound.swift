@@ -131,9 +131,12 @@ extension Storm {
 
 extension ServerClient {
   /// Sends a request to any ``GroupServer``, or to this one; `nil` if it did not succeed.
-  func order(_ path: String, _ body: JSON, at address: SocketAddress? = nil) async -> JSON? {
+  func order(
+    _ path: String, _ body: JSON, at address: SocketAddress? = nil,
+    within limit: Duration = .seconds(10)
+  ) async -> JSON? {
     let outcome: Outcome<JSON> = await self.ask(
-      path, body.text(), at: address ?? self.anybody, within: .seconds(10)
+      path, body.text(), at: address ?? self.anybody, within: limit
     ) { (_: JSON) in ("", false, nil) }
     return if case .done(let result) = outcome { result } else { nil }
   }
@@ -146,12 +149,18 @@ extension ServerClient {
 
   /// The keys of a server's replicas, by group.
   func keys(at address: SocketAddress) async -> [String: [String: Found]]? {
-    guard let body = await self.order("/keys", .null, at: address)?.jsonBytes() else { return nil }
+    guard
+      let body = await self.order("/keys", .null, at: address, within: ChaosCluster.stepTimeout)?
+        .jsonBytes()
+    else { return nil }
     return try? Dictionary(
       uniqueKeysWithValues: JSONDocument(body).root.members().map { group, keys in
         (
           group,
-          try Dictionary(uniqueKeysWithValues: keys.members().map { ($0, try Found(json: $1)) })
+          try Dictionary(
+            uniqueKeysWithValues: keys.elements().map { try Array($0.elements()) }.map {
+              (try $0[0].string(), try Found(json: $0[1]))
+            })
         )
       })
   }
