@@ -19,10 +19,10 @@ struct OrchestratorTests {
     #expect(try self.options("") == OrchestrateOptions())
     let options = try self.options(
       "--rounds 3 --groups 12 --store sqlite --only clone,kill,clone --gate can-stop --seed 7 "
-        + "--cluster-names without --timeout 9 --all-at-once")
+        + "--cluster-names without --timeout 9 --election-timeout 2000 --all-at-once")
     #expect(options.shared.groups == 12 && options.shared.store == .sqlite)
     #expect(options.shared.seed == 7 && options.timeout == .seconds(9) && options.isAllAtOnce)
-    #expect(options.kinds == [.kill, .clone])
+    #expect(options.kinds == [.kill, .clone] && options.electionTimeout == 2000)
     let rounds = PlannedRound.all(options)
     #expect(rounds.map(\.number) == [1, 2, 3])
     #expect(rounds.allSatisfy { $0.asksCanStop && !$0.hasClusterName })

@@ -34,6 +34,7 @@ package struct GroupServer: Sendable {
         .init("cluster-name", "NAME", "Take part only in a cluster of this name."),
         .init("store", "file|sqlite", "sqlite keeps each group in a database. Default: file."),
         .init("groups", "N", "Over how many groups the keys are spread."),
+        .init("election-timeout-min", "MS", "The election timeout with --small. Default: 500."),
         .init("small", nil, "Use short timeouts and small files, and check invariants."), .parent,
       ],
       examples: [
@@ -54,6 +55,7 @@ package struct GroupServer: Sendable {
   private let store: Store
   private let groups: Int
   private let isSmall: Bool
+  private let electionTimeout: Duration
   private let parent: Int32?
 
   /// The key with this number, which is in the group `number % groups`.
@@ -75,6 +77,8 @@ package struct GroupServer: Sendable {
     self.store = try arguments.choice("store") ?? .file
     self.groups = try arguments.number("groups", in: 1...1_000_000) ?? 1
     self.isSmall = arguments.has("small")
+    self.electionTimeout = .milliseconds(
+      try arguments.number("election-timeout-min", in: 100...60_000) ?? 500)
     self.parent = try arguments.number("parent", in: 1...Int32.max)
   }
 
@@ -126,8 +130,8 @@ package struct GroupServer: Sendable {
     options.server.clusterName = self.clusterName
     guard self.isSmall else { return }
     for path in [\RaftHostOptions.configuration, \.server.configuration] {
-      options[keyPath: path].electionTimeoutMin = .milliseconds(500)
-      options[keyPath: path].electionTimeoutMax = .milliseconds(900)
+      options[keyPath: path].electionTimeoutMin = self.electionTimeout
+      options[keyPath: path].electionTimeoutMax = self.electionTimeout * 9 / 5
       options[keyPath: path].snapshotAfter = 40
       options[keyPath: path].invariantChecks = .always
     }

@@ -112,6 +112,10 @@ extension Guide {
         "Whether clusters have names. Default: both, one cluster after the other."),
       Option(
         "timeout", "SECONDS", "After how long a step of the cluster counts as stuck. Default: 120."),
+      Option(
+        "election-timeout", "MS",
+        "The servers' shortest election timeout. Raise it on a machine that is too busy to elect a "
+          + "leader within it. Default: 500."),
       Option("seed", "N", "The seed for the operations and their targets. Default: 1."),
       Option("server", "PATH", "The server program. Default: the raft-kv beside this program."),
       Option("folder", "DIR", "Where to put each cluster's directory. Default: a temporary one."),

@@ -20,8 +20,10 @@ struct OrchestrateOptions: Equatable, Sendable {
   var kinds = OperationKind.allCases
   var gate = Gate.both
   var naming = Naming.both
-  /// After how long a step counts as stuck; no other time decides a verdict.
+  /// After how long a step counts as stuck.
   var timeout = Duration.seconds(120)
+  /// The servers' shortest election timeout, in milliseconds.
+  var electionTimeout = 500
   /// A planted bug: all disks are replaced at the same time.
   var isAllAtOnce = false
   var shared = ChaosOptions()
@@ -39,6 +41,8 @@ struct OrchestrateOptions: Equatable, Sendable {
     self.naming = try arguments.choice("cluster-names") ?? self.naming
     self.timeout =
       try arguments.number("timeout", in: 1...3600).map { .seconds($0) } ?? self.timeout
+    self.electionTimeout =
+      try arguments.number("election-timeout", in: 200...60_000) ?? self.electionTimeout
     self.isAllAtOnce = arguments.has("all-at-once")
     guard let words = arguments.value("only")?.split(separator: ",") else { return }
     let kinds = try words.map { word throws(UsageError) -> OperationKind in

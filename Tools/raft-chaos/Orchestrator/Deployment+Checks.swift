@@ -3,7 +3,7 @@ import RaftHTTP
 import RaftJSON
 import RaftServing
 
-// Each check waits for a state that a correct cluster reaches and keeps, however slow the machine is.
+// Each check waits for a state that a correct cluster reaches and keeps, so none can be missed.
 extension Deployment {
   var isOfHosts: Bool { self.site.options.shared.groups != nil }
 

@@ -25,12 +25,11 @@ final class Site: Sendable {
     }
   }
 
-  /// Short timeouts, and a log so short that servers catch up by snapshots.
+  /// The options of raft-kv, with a log so short that servers catch up by snapshots.
   private static let serverArguments = [
-    "--forward-writes", "--allow-operators", "--heartbeat-interval", "100",
-    "--election-timeout-min", "500", "--election-timeout-max", "900", "--snapshot-after", "200",
-    "--entries-kept", "50", "--purge-batch", "20", "--segment-size", "64k", "--reserve-size", "0",
-    "--flight-records", "8192",
+    "--forward-writes", "--allow-operators", "--snapshot-after", "200", "--entries-kept", "50",
+    "--purge-batch", "20", "--segment-size", "64k", "--reserve-size", "0", "--flight-records",
+    "8192",
   ]
 
   let options: OrchestrateOptions
@@ -97,8 +96,13 @@ final class Site: Sendable {
     words += ["--peers", peers.map(Self.name).joined(separator: ",")]
     words += ["--store", self.options.shared.store.rawValue]
     words += clusterName.map { ["--cluster-name", $0] } ?? []
-    words +=
-      self.options.shared.groups.map { ["--groups", "\($0)", "--small"] } ?? Self.serverArguments
+    words += ["--election-timeout-min", "\(self.options.electionTimeout)"]
+    if let groups = self.options.shared.groups {
+      words += ["--groups", "\(groups)", "--small"]
+    } else {
+      words += ["--election-timeout-max", "\(self.options.electionTimeout * 9 / 5)"]
+      words += Self.serverArguments
+    }
     let server = ServerProcess(label, at: place) { [words] _ in words }
     self.processes.add(server)
     return server
