@@ -225,7 +225,7 @@ let package = Package(
       on: [
         "RaftPlatform", "Raft", "RaftFiles", "RaftHTTP", "RaftHTTPTransport", "RaftJSON",
         "RaftSockets", "RaftTLS", "RaftCommandLine", "RaftConcurrency", "RaftService",
-        "RaftTCPTransport", "RaftCollections", "RaftFileStore",
+        "RaftTCPTransport", "RaftCollections", "RaftFileStore", .sqlite("RaftSQLite"),
       ],
       in: "Tools"),
     program(
