@@ -46,7 +46,7 @@ UPGRADES := $(foreach name,upgrade fleet-upgrade machine-upgrade, \
   "BIN=.build/debug .ci/timed $(name) .ci/check-$(name)")
 INTERFACES := ".ci/timed examples .ci/check-examples && .ci/timed interface .ci/check-interface"
 
-.PHONY: $(PARTS) released plain-build plain-test install-packages
+.PHONY: $(PARTS) released plain-test install-packages
 .PHONY: help verify verify-all older-releases demos chaos-smoke fuzz-smoke memory lint manifest scripts links build test release crash-suite examples outside dependency dist dist-check docs interface kqueue cross traits simulate soak fuzz mutants mutants-check bench-smoke bench-check bench-costs bench bench-curves fix demo rehearse chaos upgrade clean
 .NOTPARALLEL:
 
@@ -59,7 +59,6 @@ help:
 	@echo "  make scripts   the syntax of the shell scripts"
 	@echo "  make links     files, headings and paths that the documents name"
 	@echo "  make build     everything, warnings being errors"
-	@echo "  make plain-build  swift build, without traits"
 	@echo "  make test      all tests: swift test"
 	@echo "  make examples  the programs in the documents compile, and the first one runs"
 	@echo "  make interface  programs written for the newest release, or RELEASED, still compile"
@@ -98,7 +97,7 @@ help:
 # Nothing runs beside the tests, many of which need real time. Nothing builds again: SwiftPM passes the traits
 # in a new order each time, which would repeat a whole-module build.
 verify: lint manifest scripts links
-	@.ci/timed builds .ci/together "$(MAKE) build" "nice $(MAKE) released" "nice $(MAKE) plain-build mutants-check"
+	@.ci/timed builds .ci/together "$(MAKE) build" "nice $(MAKE) released mutants-check"
 	@.ci/timed test $(SWIFT) test --skip-build
 	@.ci/timed compatibility .ci/together $(UPGRADES) $(INTERFACES)
 	@echo "verified"
@@ -146,9 +145,6 @@ build:
 
 released:
 	@.ci/timed released .ci/build-released
-
-plain-build:
-	@SWIFT_RAFT_TRAITS= .ci/timed plain-build $(SWIFT) build --scratch-path .build/plain
 
 test:
 	@.ci/timed test $(SWIFT) test
