@@ -69,7 +69,7 @@ struct InvocationTests {
     let operand =
       [
         "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
-        "backup": "FILE",
+        "backup": "FILE", "can-stop": "ID ADDR", "recover": "GROUP ADDR",
       ][words[0]]
     #expect(Invocation.help(on: verb).contains("Usage: raftctl \(verb) \(operand ?? "DIR")"))
     #expect(Invocation.help().contains(verb))

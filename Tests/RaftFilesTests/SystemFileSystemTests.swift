@@ -77,10 +77,9 @@ struct SystemFileSystemTests {
   @Test("Descriptors are closed on exec", .linuxOnly("/proc/self/fd"))
   func closesOnExec() throws {
     try inTemporaryDirectory { root in
-      let before = try openDescriptors()
       let file = try SystemFileSystem().make("\(root)/a")
       let lock = try SystemFileSystem().lock("\(root)/lock")
-      let new = try openDescriptors().filter { $0.value.hasPrefix(root) && before[$0.key] == nil }
+      let new = try openDescriptors().filter { $0.value.hasPrefix("\(root)/") }
       #expect(Set(new.values) == ["\(root)/a", "\(root)/lock"])
       for number in new.keys { #expect(fcntl(number, F_GETFD) & FD_CLOEXEC == FD_CLOEXEC) }
       file.close()

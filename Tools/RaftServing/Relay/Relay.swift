@@ -30,9 +30,9 @@ package final class Relay: Sendable {
   package init(delay: LinkDelay = .zero) throws(Failure) {
     var queue = raft_queue()
     let result = raft_open_queue(&queue)
-    let reason = result == 0 ? EMFILE : errno
+    let reason = errno
     (self.delay, self.queue) = (delay, queue)
-    guard result == 0, queue.descriptor < FD_SETSIZE else {
+    guard result == 0 else {
       throw Failure(.failed, "no relay: \(systemMessage(reason))")
     }
     try startThread { self.run() }
@@ -100,6 +100,12 @@ package final class Relay: Sendable {
     guard deadline > now else { return }
     // A long wait ends less punctually than a short one, so it leaves a rest for the next turn.
     let span = Int(deadline - now) - (deadline - now > 1_000_000 ? 400_000 : 0)
+    guard self.queue.descriptor < FD_SETSIZE else {
+      // A set cannot hold this descriptor, so the caller spins for the last part of a millisecond.
+      var watched = pollfd(fd: self.queue.descriptor, events: Int16(POLLIN), revents: 0)
+      poll(&watched, 1, Int32(clamping: span / 1_000_000))
+      return
+    }
     let (seconds, nanoseconds) = span.quotientAndRemainder(dividingBy: 1_000_000_000)
     var timeout = timespec(tv_sec: seconds, tv_nsec: nanoseconds)
     var set = fd_set()
