@@ -13,6 +13,10 @@ struct LogTailReading: Sendable {
   private(set) var syncedEnd = SegmentHeader.size
   /// The kind of the last record.
   private(set) var lastKind: LogRecord.Kind?
+  /// Whether the entries after the last ``skip(_:)`` may not continue those before it.
+  private(set) var isDetached = false
+  /// How many records were skipped since the last record of entries.
+  private var skippedCount: UInt64 = 0
 
   /// Begins after this header.
   init(_ header: SegmentHeader) {
@@ -28,6 +32,11 @@ struct LogTailReading: Sendable {
     self.syncedEnd = scanned.header.syncedEnd
     self.lastKind = scanned.kind
     if isShared, scanned.header.group != 0 { return }
+    if self.skippedCount > 0, scanned.kind == .entries {
+      self.index.next = try scanned.entryRun().first
+      self.index.lowestNext = min(self.index.lowestNext, self.index.next)
+      self.skippedCount = 0
+    }
     try self.index.take(scanned)
     if scanned.kind == .entries {
       self.state.append(try scanned.entryRun())
@@ -35,6 +44,17 @@ struct LogTailReading: Sendable {
       self.state.apply(try scanned.record())
     }
     if scanned.kind == .seal { self.preludeEnd = self.preludeEnd ?? scanned.header.end }
+  }
+
+  /// Begins a new index after corrupt records; the next record of entries says where the log ended.
+  ///
+  /// That shows the effect of one record. Several may have truncated entries and written others.
+  mutating func skip(_ count: UInt64) {
+    let next = self.index.next
+    self.index = SegmentIndex(continuing: nil)
+    (self.index.lowestNext, self.index.next) = (next, next)
+    self.skippedCount += count
+    self.isDetached = self.skippedCount > 1
   }
 
   /// The damage of a segment whose prelude cannot be read.

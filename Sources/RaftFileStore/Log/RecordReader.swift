@@ -37,6 +37,30 @@ struct RecordReader {
       at: index, of: self.bytes, offset: place, salt: self.segment.header.salt)
   }
 
+  /// The record at this offset; `nil` if it is damaged.
+  mutating func intactRecord(at place: Int) throws(StorageError) -> ScannedRecord? {
+    do { return try self.record(at: place) } catch {
+      guard error.kind == .corrupted else { throw error }
+      return nil
+    }
+  }
+
+  /// Searches for an intact record; a header is valid only at its own offset in its own segment.
+  mutating func first(
+    from start: Int, before limit: Int, where isWanted: (RecordHeader) -> Bool
+  ) throws(StorageError) -> ScannedRecord? {
+    for place in stride(from: start, through: limit - RecordHeader.size, by: 8) {
+      let index = try self.load(place, count: RecordHeader.size)
+      // The first byte of the magic number.
+      guard index < self.bytes.count, self.bytes[index] == 0xF5,
+        let header = self.header(at: place), header.end.offset <= limit, isWanted(header),
+        let record = try self.intactRecord(at: place)
+      else { continue }
+      return record
+    }
+    return nil
+  }
+
   /// A record that is longer than what was read along.
   private mutating func longRecord(
     at place: Int, length: Int

@@ -17,6 +17,8 @@ public import RaftFiles
 public final class FileStoreView: Sendable {
   /// A summary of the log.
   public let log: LogInspection
+  /// The indexes from which entries may not continue those before them; see ``skippingCorruption()``.
+  package let breaks: [LogIndex]
   private let layout: FolderLayout
   private let fileSystem: any FileSystem
   private let identity: Result<FolderIdentity?, StorageError>
@@ -24,14 +26,18 @@ public final class FileStoreView: Sendable {
   private let lock: (any FileLock)?
 
   private init(
-    _ layout: FolderLayout, _ fileSystem: any FileSystem, _ lock: (any FileLock)?
+    _ layout: FolderLayout, _ fileSystem: any FileSystem, _ lock: (any FileLock)?,
+    skipsCorruption: Bool = false
   ) throws(StorageError) {
     self.layout = layout
     self.fileSystem = fileSystem
     self.lock = lock
     self.identity = try Self.identity(in: layout, fileSystem)
-    var survey = LogSurvey(layout, fileSystem, self.identity, .summary)
+    var survey = LogSurvey(
+      layout, fileSystem, self.identity, skipsCorruption ? .everything : .summary)
+    survey.skipsCorruption = skipsCorruption
     try survey.run()
+    self.breaks = survey.breaks
     self.log = survey.inspection
     self.disk = survey.disk
   }
@@ -57,6 +63,13 @@ public final class FileStoreView: Sendable {
     var survey = LogSurvey(self.layout, self.fileSystem, self.identity, .everything)
     try survey.run()
     return survey.inspection
+  }
+
+  /// Reads all segments again, for a view that also has the records after corrupt ones.
+  ///
+  /// It does not lock the directory, and its log may have gaps.
+  package func skippingCorruption() throws(StorageError) -> FileStoreView {
+    try FileStoreView(self.layout, self.fileSystem, nil, skipsCorruption: true)
   }
 
   /// Reads entries from `first` on.

@@ -11,6 +11,7 @@ struct LogSurvey {
     let source: DiskIndex.Source
     /// The position of its item in `inspection.segments`.
     let row: Int
+    var isDetached = false
   }
 
   private static let stretch = 1 << 18
@@ -21,6 +22,10 @@ struct LogSurvey {
   private(set) var inspection: LogInspection
   /// Where the entries are.
   private(set) var disk = DiskIndex()
+  /// Whether the records after a corrupt one are read too.
+  var skipsCorruption = false
+  /// The indexes from which entries may not continue those before them.
+  private(set) var breaks: [LogIndex] = []
   private var surveyed: [Surveyed] = []
   /// Whether the prelude of the last segment could be read.
   private var knowsState = false
@@ -145,6 +150,13 @@ struct LogSurvey {
     let (tail, verdict) = try self.scan(segment, through: end, row)
     try self.judge(verdict, tail, segment, row, before: next)
     self.take(tail, of: segment, row)
+    guard self.skipsCorruption, case .damaged(let place, _, _)? = verdict else { return }
+    // A later purge would hide entries that are needed if its snapshot is corrupt too.
+    let purged = self.inspection.purged
+    for rest in try SegmentRemainder.all(of: segment, from: place, through: end, after: tail) {
+      self.take(rest, of: segment, row)
+    }
+    self.inspection.purged = purged
   }
 
   /// Reads all records of a segment; the verdict is `nil` if a record contradicts those before it.
@@ -209,7 +221,9 @@ struct LogSurvey {
   /// Takes over the state of the log; the last segment that is read decides.
   private mutating func take(_ tail: LogTailReading, of segment: SegmentFile, _ row: Int) {
     self.surveyed.append(
-      Surveyed(segment: segment, index: tail.index, source: .atHand(tail.index.marks), row: row))
+      Surveyed(
+        segment: segment, index: tail.index, source: .atHand(tail.index.marks), row: row,
+        isDetached: tail.isDetached))
     self.knowsState = tail.preludeEnd != nil
     let state = tail.state
     self.inspection.vote = state.vote ?? self.inspection.vote
@@ -244,6 +258,7 @@ struct LogSurvey {
           found.index.lowestNext...(end.previous ?? 0)
       }
       limit = min(limit ?? found.index.lowestNext, found.index.lowestNext)
+      if found.isDetached, let limit { self.breaks.append(limit) }
     }
     self.disk = DiskIndex(parts.reversed())
     self.disk.purge(upTo: self.inspection.purged.nextIndex)

@@ -13,7 +13,8 @@ import RaftFiles
 /// ```
 ///
 /// The copy has the newest intact snapshot, and the entries after it up to the first that cannot be
-/// read. It lacks entries that the server has acknowledged: never install it without a recovery.
+/// read; corruption in entries that the snapshot covers loses nothing. The copy may lack entries that
+/// the server has acknowledged: never install it without a recovery.
 public struct Salvage: Sendable, CustomStringConvertible {
   /// The directory of the copy, within the server's.
   public var directory: String { self.target.path + "/salvage.new" }
@@ -66,7 +67,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
       source: source, losses: damage.map { "corrupt: \($0)" }, target: target, lock: lock)
     do {
       let kept = try await salvage.copyDatabase(machine)
-      try await salvage.copyStore(of: node, view, snapshots, kept)
+      try await salvage.copyStore(of: node, view.skippingCorruption(), snapshots, kept)
     } catch {
       salvage.discard()
       throw error
@@ -112,8 +113,8 @@ public struct Salvage: Sendable, CustomStringConvertible {
     for path in target.setAsidePaths.reversed() {
       guard let view = try open(path), view.membership != nil else { continue }
       // Older data may be of a former cluster, whose positions say nothing here.
-      let isLater =
-        view.log.cluster == best?.log.cluster && !(best?.log.last).isAtLeast(view.log.last)
+      let (own, other) = (try best?.end(), try view.end())
+      let isLater = view.log.cluster == best?.log.cluster && !own.isAtLeast(other)
       if best?.membership == nil || isLater { best = view }
     }
     return best
@@ -191,7 +192,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
     _ = try await log.load()
     if let snapshot { log.purge(through: snapshot) }
     var time = Timestamp.epoch
-    while case let slices = view.intactEntries(after: last), let end = slices.last {
+    while case let slices = view.intactEntries(after: last, snapshot), let end = slices.last {
       (last, time) = (end.lastLogID, end.run.timestamp)
       for slice in slices.dropLast() {
         sequence += 1
@@ -256,9 +257,21 @@ extension SnapshotInspection {
 }
 
 extension FileStoreView {
-  /// Some entries that continue a log; none if the next one is missing or corrupt.
-  fileprivate func intactEntries(after last: LogID?) -> [EntrySlice] {
-    guard let end = self.log.last?.index else { return [] }
+  /// Where the log ends, with the entries that can be salvaged after a corrupt record.
+  fileprivate func end() throws(StorageError) -> LogID? {
+    guard !self.log.damage.isEmpty else { return self.log.last }
+    let view = try self.skippingCorruption()
+    let snapshot = try self.snapshots(.everything).last { $0.damage == nil && $0.meta != nil }?
+      .meta?.lastLogID
+    var last = snapshot
+    while let slice = view.intactEntries(after: last, snapshot).last { last = slice.lastLogID }
+    return last.isAtLeast(self.log.last) ? last : self.log.last
+  }
+
+  /// Some entries that continue a snapshot's log; none if the next one is missing or corrupt.
+  fileprivate func intactEntries(after last: LogID?, _ snapshot: LogID?) -> [EntrySlice] {
+    let next = self.breaks.filter { $0 > snapshot.nextIndex }.reduce(self.log.last.nextIndex, min)
+    guard last.nextIndex < next, let end = next.previous else { return [] }
     // The entries of a log that was about to be replaced by a snapshot do not continue that.
     if let last, let own = try? self.entries(from: last.index, through: last.index, byteLimit: 0),
       own.contains(where: { $0.last == last.index && $0.lastLogID != last })

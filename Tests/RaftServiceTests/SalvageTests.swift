@@ -1,0 +1,123 @@
+import RaftCommandLine
+import RaftConcurrency
+import RaftFileStore
+import RaftFiles
+import TestPace
+import Testing
+
+@testable import RaftService
+
+@Suite("Salvaging the entries after a corrupt record", .realTime, .timeLimit(.minutes(5)))
+struct SalvageTests {
+  /// Which records of ``write(to:snapshot:through:)`` are corrupt, and where the copy must end.
+  struct Case: Sendable {
+    let snapshot: String
+    /// Positions among the records of entries, truncations and votes.
+    let records: [Int]
+    /// `nil` if nothing may be lost.
+    var last: String?
+  }
+
+  private static let cases = [
+    Case(snapshot: "T2-N1.4", records: [1]),
+    Case(snapshot: "T2-N1.4", records: [8]),
+    Case(snapshot: "T2-N1.4", records: [1, 2, 6, 7, 11]),
+    Case(snapshot: "T2-N1.4", records: [1, 10], last: "T2-N1.5"),
+    Case(snapshot: "T1-N1.1", records: [6]),
+    // Entry 6 has the next index after the truncated entries, but does not continue them.
+    Case(snapshot: "T1-N1.1", records: [6, 7, 8, 9], last: "T1-N1.5"),
+  ]
+
+  private let files = SystemFileSystem()
+
+  /// Writes entries 0 to 5, a truncation after 2, entries 3 to 6, a vote, and further entries.
+  private func write(to path: String, snapshot: String, through end: UInt64) async throws {
+    let store = try await FileStore.open(
+      directory: path, node: 1,
+      configuration: FileStoreConfiguration(segmentSize: 8192, reserveSize: 0, scrubRate: nil))
+    var sequence: UInt64 = 0
+    func write(_ operation: (IOCompletion) -> Durability) async {
+      sequence += 1
+      let (done, io) = (
+        Promise<StorageError?>(), IOID(sequence: sequence, vote: .initial, logID: nil)
+      )
+      guard operation(IOCompletion(io: io) { done.keep($1) }) == .pending else { return }
+      #expect(await done.wait() == nil)
+    }
+    func append(_ indexes: Range<UInt64>, term: Term) async {
+      for index in indexes {
+        let run = EntryRun(
+          leader: LeaderID(term: term, node: 1), first: LogIndex(index), count: 1, byteCount: 0,
+          kind: .blank, timestamp: .epoch)
+        await write { store.log.append(EntrySlice(EntryChunk(emptyPayloads: run)), completion: $0) }
+      }
+    }
+    func vote(in term: Term) async {
+      let vote = Vote(leader: LeaderID(term: term, node: 1), isCommitted: false)
+      await write { store.log.save(vote, completion: $0) }
+    }
+    _ = try await store.log.load()
+    await write { store.log.adopt(ClusterID(high: 1, low: 2), completion: $0) }
+    await append(0..<6, term: 1)
+    store.log.truncate(after: LogID(term: 1, node: 1, index: 2))
+    await append(3..<7, term: 2)
+    await vote(in: 2)
+    await append(7..<end + 1, term: 2)
+    await vote(in: 3)
+    let membership = LoggedMembership(
+      logID: LogID(term: 1, node: 1, index: 0),
+      membership: try Membership(voters: [Member(id: 1, address: "a:1")]))
+    let meta = SnapshotMeta(lastLogID: try #require(LogID(snapshot)), membership: membership)
+    _ = try await store.snapshots.begin(meta).commit()
+    await store.close()
+  }
+
+  /// Changes the byte at this offset in records of the first segment.
+  private func corrupt(_ records: [Int], at offset: Int, in path: String) throws {
+    let name = try #require(try self.files.names(in: "\(path)/log").min())
+    var bytes = try self.files.readFile(at: "\(path)/log/\(name)")
+    let places = bytes.ranges(of: [0xF5, 0x52, 0x45, 0x43]).map(\.lowerBound)
+      .filter { (1...3).contains(bytes[$0 + 5]) }
+    for record in records { bytes[places[record] + offset] ^= 1 }
+    try self.files.replaceFile(at: "\(path)/log/\(name)", with: bytes)
+  }
+
+  private func salvagedEnd(of path: String) async throws -> String? {
+    let salvage = try #require(try await Salvage.prepare(directory: path, node: 1))
+    defer { salvage.discard() }
+    let log = try FileStoreView.open(directory: salvage.directory).verifyLog()
+    #expect(log.damage.isEmpty)
+    return log.last?.description
+  }
+
+  @Test(
+    "Intact entries are kept as long as they are known to continue the snapshot",
+    arguments: Self.cases, [8, 100] as [UInt64])
+  func keepsEntries(_ test: Case, end: UInt64) async throws {
+    // In the header, and in the body. The longer log has several segments.
+    for offset in [8, 64] {
+      let folder = try TemporaryFolder(prefix: "raft-salvage-tests-")
+      defer { folder.remove() }
+      let path = "\(folder.path)/data"
+      try await self.write(to: path, snapshot: test.snapshot, through: end)
+      try self.corrupt(test.records, at: offset, in: path)
+      #expect(try await self.salvagedEnd(of: path) == test.last ?? "T2-N1.\(end)")
+    }
+  }
+
+  @Test("Data that was set aside is compared by what can be salvaged", arguments: [1, 10])
+  func setAside(record: Int) async throws {
+    let folder = try TemporaryFolder(prefix: "raft-salvage-tests-")
+    defer { folder.remove() }
+    let path = "\(folder.path)/data"
+    try await self.write(to: path, snapshot: "T2-N1.4", through: 9)
+    try self.corrupt([record], at: 64, in: path)
+    _ = try CorruptDirectory(path: path).setAside()
+    try await self.write(to: path, snapshot: "T2-N1.4", through: 7)
+    // Intact data of the server's own directory needs no copy.
+    guard record == 1 else {
+      return #expect(try await Salvage.prepare(directory: path, node: 1) == nil)
+    }
+    #expect(try await self.salvagedEnd(of: path) == "T2-N1.9")
+  }
+}
