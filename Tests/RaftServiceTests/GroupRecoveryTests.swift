@@ -1,4 +1,5 @@
 import RaftCluster
+import RaftFileStore
 import RaftFiles
 import TestPace
 import Testing
@@ -118,6 +119,35 @@ struct GroupRecoveryTests {
       for id in [3, 4] { try await hosts.start(id) }
       try await hosts.untilWellAndSilent()
       for id in 1...4 { #expect(try await hosts.read("a", at: id) == [1, 2, 3]) }
+    }
+  }
+
+  @Test("After a recovery of the directory, the other hosts keep the writes that only they have")
+  func directory() async throws {
+    try await HostGroup.with(4) { hosts in
+      let groups: [String: [NodeID]] = ["a": [2, 3, 4], "b": [1, 2, 3]]
+      for (name, servers) in groups {
+        try await hosts[1].createGroup(name, on: servers, within: Self.limit)
+        try await hosts.write(1, to: name, at: 2)
+      }
+      try await hosts.untilWellAndSilent()
+      try await hosts.stop(1)
+      try await hosts[4].group("a").shutdown()
+      for name in groups.keys { try await hosts.write(2, to: name, at: 2) }
+      for id in 2...4 { try await hosts.stop(id, losingDisk: id > 2) }
+
+      let store = try await FileStore.open(directory: "\(hosts.directory)/1/directory", node: 1)
+      let recovery = try await UnsafeRecovery.examine(
+        1, logStore: store.log, snapshotStore: store.snapshots)
+      try await recovery.perform(
+        acknowledging: .everythingAfterMayBeLost(recovery.lastLogID), reason: "Ann")
+      let former = "\(hosts.directory)/2/directory"
+      try SystemFileSystem().renameDirectory(former, to: former + ".old")
+      for id in 1...4 { try await hosts.start(id) }
+      for id in 1...4 { try await hosts[id].waitUntilReady(within: Self.limit) }
+      try await Self.recover(hosts, at: 2)
+      try await hosts.untilWellAndSilent()
+      for name in groups.keys { #expect(try await hosts.read(name, at: 3) == [1, 2]) }
     }
   }
 

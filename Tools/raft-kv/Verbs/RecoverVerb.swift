@@ -68,6 +68,13 @@ struct RecoverVerb {
       .unusable, "the data directory \(self.options.data) cannot be used: \(error)\(advice)")
   }
 
+  /// Whether the folder is the `directory` of a `RaftHost`, which has its replicas beside it.
+  private var isDirectoryOfHost: Bool {
+    ["directory", "groups"].allSatisfy {
+      access("\(self.options.data)/../\($0)/IDENTITY", F_OK) == 0
+    }
+  }
+
   private static func text(_ logID: LogID?) -> String {
     logID.map(String.init(describing:)) ?? "nothing"
   }
@@ -93,6 +100,15 @@ struct RecoverVerb {
           raft-kv recover --id \(self.options.id) --data \(self.options.data) \
         \(self.options.isBackup ? "--backup " : "")--unsafe \
         --last \(Self.text(recovery.lastLogID)) --reason 'who decided, and why'
+
+        """
+    }
+    guard !self.isDirectoryOfHost else {
+      return """
+        \(record)
+        This is the directory of a host: start the host as before. Do not empty the other remaining
+        hosts, which may have the only copy of a write. Move only their 'directory' aside, keep their
+        'groups', and start them. Then run 'raftctl recover' for each group without a majority.
 
         """
     }
