@@ -5,7 +5,7 @@ import RaftStoreTesting
 import TestPace
 import Testing
 
-@Suite("A restored cluster uses no index again", .longRun, .timeLimit(.minutes(5)))
+@Suite("A restored cluster uses no index again", .realTime, .timeLimit(.minutes(5)))
 struct RestoreTests {
   /// Keeps the indexes of its commands.
   private struct Indexes: SynchronousStateMachine, Codable {
