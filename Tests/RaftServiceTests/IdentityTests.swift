@@ -164,6 +164,12 @@ struct IdentityTests {
         try await group.expect(2, isNotReady: "has the name 'production'")
         try await group.stop(2)
       }
+      try await group.start(2) { options in
+        options.clusterName = "production"
+        options.peers = [3, 4, 2].map { group.addresses[$0] }
+      }
+      try await group.expect(2, isNotReady: "give the two clusters different names")
+      try await group.stop(2)
       for index in [3, 4, 2] {
         try await group.start(index) { options in
           (options.clusterName, options.peers) = ("test", [3, 4, 2].map { group.addresses[$0] })

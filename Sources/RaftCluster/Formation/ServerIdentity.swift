@@ -65,7 +65,7 @@ extension Greeting {
       return "the cluster of \(other.member) has \(other.nameText), and this server "
         + "\(self.nameText): correct the cluster name or the peers"
     }
-    guard other.name == nil else { return nil }
+    // An equal name proves nothing, since settings get copied.
     let members = (other.addresses ?? [other.member.address]).map { $0.lowercased() }
     let known = Set(members + other.peers + confirmed)
     let peers = self.peers.filter { $0 != self.member.address.lowercased() }
@@ -79,8 +79,8 @@ extension Greeting {
       : peers.count(where: known.contains) * 2 > peers.count
     guard !hasGrown, !isPart else { return nil }
     return "\(other.member) belongs to a cluster of \(members), and this server has the peers "
-      + "\(self.peers): correct the peers, give the two clusters names, or remove this address "
-      + "from that cluster"
+      + "\(self.peers): correct the peers, give the two clusters different names, or remove this "
+      + "address from that cluster"
   }
 
   /// Whether both servers name their clusters, and the names differ.
