@@ -60,7 +60,9 @@ extension Greeting {
   /// - Parameter confirmed: The peers that have responded as members of that cluster.
   func objection(to other: Greeting, confirmed: [String] = []) -> String? {
     // The first member that is given a name may also have lost its disk.
-    let isNaming = other.name == nil && other.peers == self.peers && self.peers.count > 1
+    let isNaming =
+      other.name == nil && other.peers == self.peers && self.peers.count > 1
+      && self.peers.contains(self.member.address.lowercased())
     guard self.name == other.name || isNaming else {
       return "the cluster of \(other.member) has \(other.nameText), and this server "
         + "\(self.nameText): correct the cluster name or the peers"
