@@ -162,9 +162,9 @@ struct RemedyTests {
       if place != "in place" {
         // As earlier releases leave it, with a new empty store.
         try trio.files.rename(data, to: data + ".damaged-1")
-        #expect(Output.write("", toFile: data + ".rebuilding"))
         try await first.start()
         try await first.stop(within: .seconds(30).patient)
+        #expect(Output.write("", toFile: data + ".rebuilding"))
       }
       if place == "named" { first.data += ".damaged-1" }
       let look = try await trio.recover(first.data)
@@ -205,7 +205,8 @@ struct RemedyTests {
       let data = trio.servers[0].data
       try await trio.stop()
       try trio.files.rename(data, to: data + ".damaged-1")
-      try trio.files.createDirectory(data)
+      try await trio.servers[0].start()
+      try await trio.servers[0].stop(within: .seconds(30).patient)
       let look = try await trio.run("recover", "--id", "1", "--data", data, ending: 1)
       #expect(!look.contains("--last"), "\(look)")
     }

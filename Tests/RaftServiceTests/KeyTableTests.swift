@@ -1,10 +1,11 @@
 import Raft
 import RaftMemoryStore
+import TestPace
 import Testing
 
 @testable import RaftCluster
 
-@Suite("The table of idempotency keys")
+@Suite("The table of idempotency keys", .longRun)
 struct KeyTableTests {
   private static func record(until time: UInt64, index: UInt64? = nil, _ response: [UInt8] = [1])
     -> KeyTable.Record
