@@ -1,0 +1,148 @@
+import Raft
+import RaftCoordination
+import Synchronization
+
+/// Applies envelopes to the ``ServiceState``, and tells this server's writers the results.
+///
+/// Only whoever has the node's machine may use it.
+final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
+  private(set) var state = ServiceState()
+  let gauge = KeyService.Gauge()
+  /// Called when the first key is stored, also after a time without any; set before the node runs.
+  var onKeys: @Sendable () -> Void = {}
+  private let outbox: Outbox
+  /// Returns the bytes of a response, or else the response itself if it stays in memory.
+  private let encode: (any Sendable) -> (bytes: [UInt8], value: (any Sendable)?)
+  /// The envelope whose command the machine is applying.
+  private var current: (envelope: WriteEnvelope, context: ApplyContext)?
+  /// Its serial instead, if it is this server's and has no other parts.
+  private var plain: UInt64?
+  private var journal: ResponseJournal?
+
+  init(_ outbox: Outbox, encode: @escaping (any Sendable) -> ([UInt8], (any Sendable)?)) {
+    (self.outbox, self.encode) = (outbox, encode)
+  }
+
+  /// Publishes the size of the table of keys.
+  func measureKeys() {
+    let keys = self.state.keys
+    self.gauge.keysMax.store(keys.keysMax ?? 0, ordering: .relaxed)
+    let wasEmpty = self.gauge.count.load(ordering: .relaxed) == 0
+    self.gauge.count.store(keys.count, ordering: .relaxed)
+    if wasEmpty, keys.count > 0 { self.onKeys() }
+  }
+
+  func machineRecovered(isInMemory: Bool) {
+    if isInMemory { self.outbox.allowState() }
+  }
+
+  func keepResponses(in journal: ResponseJournal) {
+    self.journal = journal
+    self.outbox.allowState()
+  }
+
+  func open(_ payload: inout PayloadReader, in context: ApplyContext) throws -> EnvelopeAction {
+    if self.state.keys.count > 0 {
+      self.state.keys.expire(at: context.timestamp)
+      self.measureKeys()
+    }
+    if let (origin, serial) = WriteEnvelope.readPlain(from: &payload) {
+      guard origin == self.outbox.origin else { return .apply }
+      self.plain = serial
+      return .applyAndFinish
+    }
+    let envelope = try WriteEnvelope(from: &payload)
+    let isOwn = envelope.origin == self.outbox.origin
+    if let outcome = self.outcomeWithoutMachine(of: envelope, in: context) {
+      if isOwn { self.outbox.complete(envelope.serial, with: outcome) }
+      return .skip
+    }
+    guard isOwn || envelope.key != nil else { return .apply }
+    self.current = (envelope, context)
+    return .applyAndFinish
+  }
+
+  private func outcomeWithoutMachine(of envelope: WriteEnvelope, in context: ApplyContext)
+    -> Outbox.Outcome?
+  {
+    if let command = envelope.coordination {
+      return .applied(self.state.coordination.apply(command, in: context))
+    }
+    if let key = envelope.key {
+      if let keysMax = key.keysMax { self.state.keys.keysMax = keysMax }
+      if let earlier = self.state.keys.record(of: key.text, at: context.timestamp) {
+        guard earlier.fingerprint != key.fingerprint else {
+          return earlier.value.map { .applied($0) } ?? .repeated(earlier.response)
+        }
+        return .failed(ClusterError(.keyReused, "the idempotency key belongs to another command"))
+      }
+      guard !self.state.keys.isFull() else { return .failed(.tooManyKeys(self.state.keys.keysMax)) }
+    }
+    guard let fence = envelope.fence,
+      !self.state.coordination.holders(of: fence.name, at: context.timestamp)
+        .contains(where: { $0.token == fence.token })
+    else { return nil }
+    return .failed(ClusterError(.lockLost, "the lock '\(fence.name)' is no longer held"))
+  }
+
+  func finish(with response: any Sendable) {
+    if let serial = self.plain.take() {
+      return self.outbox.complete(serial, with: .applied(response))
+    }
+    guard let (envelope, context) = self.current.take() else { return }
+    if let key = envelope.key {
+      let (bytes, value) = self.encode(response)
+      self.journal?.add(bytes, of: .key, at: context.logID.index)
+      self.keep(bytes, value, for: key, in: context)
+    }
+    guard envelope.origin == self.outbox.origin else { return }
+    self.outbox.complete(envelope.serial, with: .applied(response))
+  }
+
+  func finishReplay() {
+    self.plain = nil
+    guard let (envelope, context) = self.current.take(), let key = envelope.key else { return }
+    let bytes = self.journal?.take(of: .key, at: context.logID.index)
+    self.keep(bytes ?? [], nil, for: key, in: context)
+  }
+
+  private func keep(
+    _ response: [UInt8], _ value: (any Sendable)?, for key: WriteEnvelope.Key,
+    in context: ApplyContext
+  ) {
+    let now = context.timestamp.nanoseconds
+    let expiry = KeyTable.Expiry(
+      time: now + min(key.lifetime, .max - now), index: context.logID.index.rawValue)
+    self.state.keys.add(
+      .init(expiry: expiry, fingerprint: key.fingerprint, response: response, value: value),
+      for: key.text)
+    self.measureKeys()
+  }
+
+  func reach(_ leadership: LeaderID) { self.outbox.reach(leadership) }
+
+  func freeze(before machine: any FrozenState) -> any FrozenState {
+    ServiceState.Frozen(state: self.state, machine: machine)
+  }
+
+  func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) async throws
+    -> any SnapshotReader
+  {
+    self.outbox.skipEntries(through: snapshot.lastLogID.leader)
+    self.state = ServiceState()
+    let (state, rest) = try await ServiceState.read(from: snapshot, content)
+    self.state = state
+    self.measureKeys()
+    return rest
+  }
+}
+
+extension ClusterError {
+  fileprivate static func tooManyKeys(_ keysMax: Int?) -> ClusterError {
+    ClusterError(
+      .overloaded,
+      keysMax.map { "\($0) idempotency keys have not expired yet: raise ServerOptions.keyCountMax" }
+        ?? "a million idempotency keys have not expired yet, and more need this release of the "
+        + "library on all members: upgrade, start or remove the others")
+  }
+}
