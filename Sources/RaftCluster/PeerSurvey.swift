@@ -15,21 +15,8 @@ package struct PeerSurvey: Sendable {
 
   /// Greets the servers as an empty one would, which changes nothing there.
   package init(of addresses: [String], as member: Member, by caller: any ServiceCaller) async {
-    let own = Greeting(member: member, peers: [])
-    self.responses = await withTaskGroup(of: FormationStep.Response.self) { group in
-      for address in Set(addresses) {
-        group.addTask {
-          do throws(TransportError) {
-            let greeting: Greeting? = try await caller.call(
-              Greeting.call, with: own, at: address, member: nil, within: .seconds(2))
-            return (address, greeting.map { .success($0) } ?? .failure(.remote("it is starting")))
-          } catch {
-            return (address, .failure(error))
-          }
-        }
-      }
-      return await group.reduce(into: []) { $0.append($1) }.sorted { $0.address < $1.address }
-    }
+    self.responses = await Greeting(member: member, peers: [])
+      .send(to: Set(addresses).sorted(), by: caller, within: Greeting.timeout)
   }
 
   private var greetings: [Greeting] { self.responses.compactMap { try? $0.result.get() } }

@@ -17,7 +17,7 @@ extension Formation {
     do throws(TransportError) {
       return try await self.caller.call(
         Self.joinCall, with: member, at: leader.address, member: leader.id,
-        within: Self.timeout * 3)
+        within: Greeting.timeout * 3)
     } catch {
       return ClusterError(.unavailable, "the leader \(leader): \(error)")
     }

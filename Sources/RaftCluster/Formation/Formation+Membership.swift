@@ -91,7 +91,7 @@ extension Formation {
 
   /// Logs why the node is held, unless its cluster reaches it soon.
   func reportHold() async {
-    await self.node.clock.sleep(for: Self.timeout)
+    await self.node.clock.sleep(for: Greeting.timeout)
     guard !Task.isCancelled, let hold = self.hold else { return }
     self.logger.log(hold.level, hold.message, ["reason": hold.reason])
   }

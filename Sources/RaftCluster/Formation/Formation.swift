@@ -38,8 +38,6 @@ package final class Formation<Machine: StateMachine>: Sendable {
 
   /// The pause between two rounds of greetings.
   static var pause: Duration { .milliseconds(200) }
-  /// How long a greeting may take.
-  static var timeout: Duration { .seconds(2) }
 
   let node: RaftNode<Machine>
   let caller: any ServiceCaller
@@ -280,7 +278,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       let former = state.claims.first { $0.greeting.cluster == greeting.cluster }
       // A member without a leader, such as a copy, does not speak for a cluster that has one.
       if let former, former.greeting.leader != nil, greeting.leader == nil,
-        now - former.at < Self.timeout
+        now - former.at < Greeting.timeout
       {
         return
       }
@@ -290,24 +288,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
   }
 
   /// Greets the servers at these addresses at once; the responses are in the same order.
-  func greet(_ addresses: [String], _ own: Greeting, within limit: Duration = Formation.timeout)
+  func greet(_ addresses: [String], _ own: Greeting, within limit: Duration = Greeting.timeout)
     async -> [FormationStep.Response]
   {
-    await withTaskGroup(of: (Int, Result<Greeting, TransportError>).self) { group in
-      for (place, address) in addresses.enumerated() {
-        group.addTask {
-          do throws(TransportError) {
-            let greeting: Greeting? = try await self.caller.call(
-              Greeting.call, with: own, at: address, member: nil, within: limit)
-            return (place, greeting.map { .success($0) } ?? .failure(.remote("it is starting")))
-          } catch {
-            return (place, .failure(error))
-          }
-        }
-      }
-      let results = await group.reduce(into: []) { $0.append($1) }
-      return results.sorted { $0.0 < $1.0 }.map { (addresses[$0], $1) }
-    }
+    await own.send(to: addresses, by: self.caller, within: limit)
   }
 
   /// Handles the greeting of another server, or its request to join.

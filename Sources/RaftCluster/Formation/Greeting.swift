@@ -3,6 +3,8 @@ package import Raft
 /// What servers tell each other in order to form a cluster, or to find one.
 struct Greeting: Hashable, Sendable, Codable {
   static let call = "hello"
+  /// How long a greeting may take.
+  static let timeout = Duration.seconds(2)
 
   /// The server, with the incarnation of its data.
   var member: Member
@@ -38,6 +40,27 @@ struct Greeting: Hashable, Sendable, Codable {
   var recipient: Member?
   /// Whether its data may be a copy, so that it does not speak for its cluster.
   var isHeld: Bool?
+
+  /// Sends the greeting to these addresses at once; the responses are in the same order.
+  func send(to addresses: [String], by caller: any ServiceCaller, within limit: Duration) async
+    -> [FormationStep.Response]
+  {
+    await withTaskGroup(of: (Int, Result<Greeting, TransportError>).self) { group in
+      for (index, address) in addresses.enumerated() {
+        group.addTask {
+          do throws(TransportError) {
+            let greeting: Greeting? = try await caller.call(
+              Self.call, with: self, at: address, member: nil, within: limit)
+            return (index, greeting.map { .success($0) } ?? .failure(.remote("it is starting")))
+          } catch {
+            return (index, .failure(error))
+          }
+        }
+      }
+      let results = await group.reduce(into: []) { $0.append($1) }
+      return results.sorted { $0.0 < $1.0 }.map { (addresses[$0], $1) }
+    }
+  }
 }
 
 extension ServiceCaller {
