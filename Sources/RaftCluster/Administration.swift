@@ -16,13 +16,13 @@ package struct Administration<Machine: StateMachine>: Sendable {
     let request: Request
   }
 
-  private static var call: String { "manage" }
+  static var call: String { "manage" }
   private static var attempt: Duration { .seconds(2) }
 
   private let node: RaftNode<Machine>
   private let caller: any ServiceCaller
 
-  package init(_ node: RaftNode<Machine>, caller: any ServiceCaller) {
+  init(_ node: RaftNode<Machine>, caller: any ServiceCaller) {
     (self.node, self.caller) = (node, caller)
   }
 
@@ -66,8 +66,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
   }
 
   /// Handles the request of another member.
-  package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    guard request.name == Self.call else { return nil }
+  func respond(to request: ServiceRequest) async throws -> [UInt8] {
     let call: Call = try request.body.decoded()
     guard call.cluster == self.node.metrics.cluster else {
       return [UInt8](encoding: ClusterError(.unavailable, "another cluster has that address"))

@@ -6,7 +6,7 @@ protocol ServiceResponder: AnyObject, Sendable {
   func respond(to request: ServiceRequest) async throws -> [UInt8]?
 }
 
-/// Where a server is between its creation and its end.
+/// The state of a standalone server between its creation and its end.
 final class Lifecycle: Sendable {
   enum Phase {
     case created, running, closed
@@ -15,22 +15,24 @@ final class Lifecycle: Sendable {
   /// Whether this task belongs to the work that a shutdown waits for.
   static let isInWork = TaskLocal(wrappedValue: false)
 
-  let phase = Guarded(Phase.created)
-  /// Kept when the shutdown begins.
-  let stopping = Promise<Void>()
-  /// Kept when the application's work is over, and locks must be released.
-  let releasing = Promise<Void>()
-  /// The calls that hold a lock, or wait for one.
-  let holders = Guarded(0)
-  /// Kept when the node takes no more requests.
-  let stopped = Promise<Void>()
+  private let phase = Guarded(Phase.created)
   /// The server, while it runs.
   ///
   /// It is no closure, since each access to one under a generic lock would wrap it once more.
   let responder = Guarded<(any ServiceResponder)?>(nil)
-
   /// The host that this server belongs to, while it runs.
   let host = Guarded<(any OperatedHost)?>(nil)
+  /// Set when corruption is found for which the server must stop.
+  let corruption = Promise<StorageError>()
+  let measures = MeasureBoard()
+
+  /// Enters this phase if the server has neither run nor been closed; returns the previous phase.
+  func begin(_ next: Phase) -> Phase {
+    self.phase.withLock { phase in
+      defer { if phase == .created { phase = next } }
+      return phase
+    }
+  }
 
   func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     guard let responder = self.responder.withLock({ $0 }) else {

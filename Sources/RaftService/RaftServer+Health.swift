@@ -33,7 +33,7 @@ extension RaftServer {
   public var readiness: ProbeResult {
     get async {
       if let host { return await host.readiness }
-      return ProbeResult(failure: await self.reasonAgainstReadiness())
+      return ProbeResult(failure: await self.replica.reasonAgainstReadiness())
     }
   }
 
@@ -42,19 +42,12 @@ extension RaftServer {
   /// - Throws: `ClusterError` with the reason why the server is not ready.
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
     let deadline = self.node.clock.now() + limit
-    while let reason = await self.reasonAgainstReadiness() {
+    while let reason = await self.replica.reasonAgainstReadiness() {
       guard self.node.clock.now() < deadline, !Task.isCancelled,
-        self.lifecycle.stopping.current == nil
+        self.replica.stopping.current == nil
       else { throw ClusterError(.unavailable, reason) }
       await self.node.clock.sleep(for: .milliseconds(10))
     }
-  }
-
-  func reasonAgainstReadiness(needsLeader: Bool = true) async -> String? {
-    if self.lifecycle.stopping.current != nil, self.node.metrics.failure == nil {
-      return "the server is shutting down"
-    }
-    return await self.node.reasonAgainstReadiness(self.formation, needsLeader: needsLeader)
   }
 
   /// Returns when the node has started, and is known not to be a copy of a member.

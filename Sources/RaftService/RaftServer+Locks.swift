@@ -1,6 +1,5 @@
 public import Raft
 public import RaftCluster
-import RaftConcurrency
 public import RaftCoordination
 
 /// A lock that this server holds; see ``RaftServer/withLock(_:lease:within:_:)``.
@@ -47,7 +46,7 @@ extension RaftServer {
     _ name: String, lease: Duration = .seconds(15), within limit: Duration = .seconds(60),
     _ body: @escaping @Sendable (HeldLock<Machine>) async throws -> Value
   ) async throws -> Value {
-    try await self.holding { owner in
+    try await self.replica.holdingLock { owner in
       try await self.coordination.withLock(name, by: owner, lease: lease, within: limit) {
         try await body(HeldLock(name: name, token: $0, forwarding: self.forwarding))
       }
@@ -65,7 +64,7 @@ extension RaftServer {
     _ name: String, lease: Duration = .seconds(15),
     _ job: @escaping @Sendable (HeldLock<Machine>) async throws -> Void
   ) async throws {
-    try await self.holding { owner in
+    try await self.replica.holdingLock { owner in
       try await self.coordination.lead(name, by: owner, lease: lease) { token in
         do {
           try await job(HeldLock(name: name, token: token, forwarding: self.forwarding))
@@ -73,27 +72,6 @@ extension RaftServer {
           self.logger.log(.info, "job interrupted", ["job": name, "reason": error])
         }
       }
-    }
-  }
-
-  /// Runs the body in such a way that a shutdown cancels it, and waits for it.
-  private func holding<Value: Sendable>(
-    _ body: @escaping @Sendable (_ owner: String) async throws -> Value
-  ) async throws -> Value {
-    try await self.forwarding.requireLocks()
-    self.lifecycle.holders.withLock { $0 += 1 }
-    defer { self.lifecycle.holders.withLock { $0 -= 1 } }
-    return try await withThrowingTaskGroup(of: Value?.self) { group in
-      group.addTask { try await body("node \(self.node.id)") }
-      group.addTask {
-        _ = await self.lifecycle.releasing.value()
-        return nil
-      }
-      for try await value in group {
-        group.cancelAll()
-        if let value { return value }
-      }
-      throw CancellationError()
     }
   }
 }

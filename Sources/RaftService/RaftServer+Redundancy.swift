@@ -54,7 +54,7 @@ extension RaftServer {
   public func canStop(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> ProbeResult
   {
-    guard self.formation != nil else {
+    guard case .standalone = self.role else {
       throw ClusterError(.invalid, "a server stops with all its groups: call RaftHost.canStop")
     }
     try await self.confirmMembership(within: limit)

@@ -14,7 +14,7 @@ extension RaftServer {
       let isMember = judged.membership?.isMember(id) == true
       if isMember { try await self.requireMajority(without: id) }
       do throws(MembershipChangeError) {
-        return try await self.administration.release(
+        return try await self.replica.administration.release(
           id, keepingAsLearner: keepingAsLearner && isMember, from: judged, within: limit)
       } catch {
         switch error {
@@ -30,7 +30,7 @@ extension RaftServer {
   /// Throws on a leader if the other voters do not respond as a majority within three seconds.
   package func requireMajority(without id: NodeID) async throws(AdmissionError) {
     let deadline = self.node.clock.now() + .seconds(3)
-    while self.node.isLeader, await !self.administration.hasQuorum(without: id) {
+    while self.node.isLeader, await !self.replica.administration.hasQuorum(without: id) {
       guard self.node.clock.now() < deadline, !Task.isCancelled else {
         throw AdmissionError(.noQuorum, reason: ClusterError.tooFewVoters(without: id).message)
       }

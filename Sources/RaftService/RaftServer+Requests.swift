@@ -19,7 +19,7 @@ extension RaftServer {
     _ command: Machine.Command, key: String? = nil, within limit: Duration = .seconds(10)
   ) async throws(ClusterError) -> Machine.Response {
     do { return try await self.forwarding.write(command, key: key, within: limit) } catch {
-      throw self.explained(error)
+      throw self.replica.explained(error)
     }
   }
 
@@ -41,16 +41,8 @@ extension RaftServer {
     _ body: @escaping @Sendable (Machine) -> Value
   ) async throws(ClusterError) -> Value {
     do { return try await self.node.read(consistency, retryingFor: limit, body) } catch {
-      throw self.explained(error)
+      throw self.replica.explained(error)
     }
-  }
-
-  /// Names the lasting cause of a timeout, if the server knows one.
-  private func explained(_ error: ClusterError) -> ClusterError {
-    guard error.kind == .unavailable || error.kind == .outcomeUnknown,
-      let cause = self.node.metrics.pause?.description ?? self.formation?.obstacle
-    else { return error }
-    return ClusterError(error.kind, cause)
   }
 
   /// Removes a member, from any server; nothing happens if it is none.
@@ -60,10 +52,10 @@ extension RaftServer {
   public func removeMember(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
-    guard self.formation != nil else {
+    guard case .standalone = self.role else {
       throw ClusterError(.invalid, "the host decides on the members of a group: call moveGroup")
     }
-    try await self.administration.perform(.remove(id), within: limit)
+    try await self.replica.administration.perform(.remove(id), within: limit)
   }
 
   /// Makes this voter the leader, or any other than the present one; call it on any server.
@@ -71,7 +63,7 @@ extension RaftServer {
     async throws(ClusterError)
   {
     let request = Administration<Machine>.Request.transfer(to: id, from: self.node.metrics.leader)
-    try await self.administration.perform(request, within: limit)
+    try await self.replica.administration.perform(request, within: limit)
   }
 
   /// Bootstraps a cluster of these voters, for servers without peers; several of them may call it.

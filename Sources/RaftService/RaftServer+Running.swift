@@ -10,6 +10,9 @@ extension RaftServer: ServiceResponder {
   /// closed. May be called once; after ``shutdown()`` it returns at once. With the package trait
   /// `ServiceLifecycle`, a graceful shutdown of the service group ends it as well.
   ///
+  /// The replica of a group is run by its ``RaftHost``. There, this method and its variants wait until
+  /// the replica stops. A cancellation, a signal or an error of the work ends only the wait.
+  ///
   /// - Throws: `NodeFailure` if the node stopped by itself.
   public func run() async throws(NodeFailure) {
     try await self.run(heedingSignals: false) { _ = await Promise<Void>().value() }
@@ -53,40 +56,53 @@ extension RaftServer: ServiceResponder {
   /// Called by the server's own work, it does not wait. It closes the stores and the port of a server
   /// that never ran. The replica of a group stays stopped until its host starts again.
   public func shutdown() async {
-    let neverRan = self.lifecycle.phase.withLock { phase in
-      defer { if phase == .created { phase = .closed } }
-      return phase == .created
+    guard case .standalone = self.role else { return await self.replica.stop() }
+    guard await !self.closeIfNeverRan() else { return }
+    self.replica.stopping.keep(())
+    if !Lifecycle.isInWork.get() { await self.replica.stopped.wait() }
+  }
+
+  /// Closes the stores and the port of a server that has not run, and returns whether it did.
+  func closeIfNeverRan() async -> Bool {
+    guard case .standalone(let lifecycle) = self.role, lifecycle.begin(.closed) == .created else {
+      return false
     }
-    self.lifecycle.stopping.keep(())
-    guard self.node.hosting == nil else { return await self.stopNode() }
-    if neverRan {
-      await self.stopNode()
-      await self.close()
-    } else if !Lifecycle.isInWork.get() {
-      await self.lifecycle.stopped.wait()
-    }
+    await self.replica.stop()
+    await self.close(lifecycle)
+    return true
   }
 
   private func run(heedingSignals: Bool, throwing work: @escaping @Sendable () async throws -> Void)
     async throws
   {
     let failure = Promise<any Error>()
-    try await self.run(heedingSignals: heedingSignals) {
+    try await self.run(heedingSignals: heedingSignals, workFailure: failure) {
       do { try await work() } catch { if !Task.isCancelled { failure.keep(error) } }
     }
     if let failure = failure.current { throw failure }
   }
 
-  private func run(heedingSignals: Bool, _ work: @escaping @Sendable () async -> Void)
-    async throws(NodeFailure)
-  {
-    let lifecycle = self.lifecycle
-    let isNew = lifecycle.phase.withLock { phase in
-      precondition(phase != .running, "a server can run only once: create a new one")
-      defer { if phase == .created { phase = .running } }
-      return phase == .created
+  private func run(
+    heedingSignals: Bool, workFailure: Promise<any Error> = Promise(),
+    _ work: @escaping @Sendable () async -> Void
+  ) async throws(NodeFailure) {
+    if case .standalone(let lifecycle) = self.role {
+      return try await self.run(lifecycle, heedingSignals: heedingSignals, work)
     }
-    guard isNew else { return }
+    let application = Task { await work() }
+    _ = await workFailure.race { await self.waitForShutdown(heedingSignals: heedingSignals) }
+    application.cancel()
+    await application.value
+    if self.replica.stopping.current != nil { _ = await self.replica.stopped.value() }
+    if let failure = self.node.metrics.failure, failure != .shutdown { throw failure }
+  }
+
+  private func run(
+    _ lifecycle: Lifecycle, heedingSignals: Bool, _ work: @escaping @Sendable () async -> Void
+  ) async throws(NodeFailure) {
+    let phase = lifecycle.begin(.running)
+    precondition(phase != .running, "a server can run only once: create a new one")
+    guard phase == .created else { return }
     self.node.logEvents(to: self.options.logger)
     lifecycle.responder.withLock { $0 = self }
     // In tasks of their own, which the caller's cancellation does not reach before their turn.
@@ -95,29 +111,35 @@ extension RaftServer: ServiceResponder {
       do throws(NodeFailure) { try await self.transport.run(self.node) } catch {
         failure.keep(error)
       }
-      lifecycle.stopping.keep(())
+      self.replica.stopping.keep(())
     }
-    let maintenance = Task { await self.maintain(reportingTo: failure) }
+    let maintenance = Task { await self.maintain(lifecycle, reportingTo: failure) }
     let application = Task {
       await Lifecycle.isInWork.withValue(true) { await work() }
       drained.keep(())
-      lifecycle.stopping.keep(())
+      self.replica.stopping.keep(())
     }
-    try await heedingGracefulShutdown {
-      _ = await lifecycle.stopping.race {
-        _ = await heedingSignals ? TerminationSignal.next() : Promise<Int32>().value()
-      }
-    }
-    await Task { await self.drain(application, until: drained) }.value
+    await self.waitForShutdown(heedingSignals: heedingSignals)
+    await Task { await self.stop(application, until: drained) }.value
     await node.value
     maintenance.cancel()
     _ = await (maintenance.value, application.value)
-    await self.close()
+    await self.close(lifecycle)
     if let failure = failure.current { throw failure }
   }
 
-  private func drain(_ application: Task<Void, Never>, until drained: Promise<Void>) async {
-    self.lifecycle.stopping.keep(())
+  /// Returns when the replica begins to stop, the task is cancelled, or the process is asked to end.
+  private func waitForShutdown(heedingSignals: Bool) async {
+    try? await heedingGracefulShutdown {
+      _ = await self.replica.stopping.race {
+        _ = await heedingSignals ? TerminationSignal.next() : Promise<Int32>().value()
+      }
+    }
+  }
+
+  /// Ends the application's work, then drains and stops the replica.
+  private func stop(_ application: Task<Void, Never>, until drained: Promise<Void>) async {
+    self.replica.stopping.keep(())
     let (clock, limit) = (self.node.clock, self.options.drainTimeout)
     if drained.current == nil, self.node.metrics.failure == nil {
       await clock.sleep(for: self.options.shutdownDelay)
@@ -126,41 +148,30 @@ extension RaftServer: ServiceResponder {
     if await drained.value(within: limit) == nil {
       self.logger.log(.warning, "application did not drain in time", ["timeout": limit])
     }
-    self.lifecycle.releasing.keep(())
     let deadline = clock.now() + limit
-    func wait(while isBusy: () -> Bool) async {
-      while isBusy(), clock.now() < deadline, self.node.metrics.failure == nil {
-        await clock.sleep(for: .milliseconds(5))
-      }
+    await ReplicaService.drain([self.replica]) {
+      clock.now() < deadline && self.node.metrics.failure == nil
     }
-    await wait { self.lifecycle.holders.withLock { $0 > 0 } }
-    self.forwarding.beginShutdown()
-    await wait { !self.forwarding.isIdle }
-    await self.stopNode()
-  }
-
-  private func stopNode() async {
-    await self.node.shutdown()
-    self.lifecycle.stopped.keep(())
+    await self.replica.stop()
   }
 
   /// Runs the library's own tasks beside the node.
-  private func maintain(reportingTo failure: Promise<NodeFailure>) async {
+  private func maintain(_ lifecycle: Lifecycle, reportingTo failure: Promise<NodeFailure>) async {
     @Sendable func fail(_ error: StorageError) {
       failure.keep(.storage(error))
-      self.lifecycle.stopping.keep(())
+      self.replica.stopping.keep(())
     }
     await withDiscardingTaskGroup { group in
       group.addTask(executorPreference: self.executor) { await self.forwarding.run() }
       group.addTask {
         do throws(StorageError) {
-          await self.formation?.run(seed: try await self.seed(from: self.options.restore))
+          await self.formation?.run(seed: try await self.seedAtStart())
         } catch {
           if !Task.isCancelled { fail(error) }
         }
       }
       group.addTask {
-        if let error = await self.corruption.value(), await self.becomesDispensable() {
+        if let error = await lifecycle.corruption.value(), await self.becomesDispensable() {
           fail(error)
         }
       }
@@ -169,16 +180,13 @@ extension RaftServer: ServiceResponder {
     }
   }
 
+  /// Handles the calls that concern the whole server, and passes the others to its replica.
   func respond(to request: ServiceRequest) async throws -> [UInt8]? {
     if request.name.hasPrefix(ServiceRequest.operatorPrefix) {
       return try await self.respond(toOperator: request)
     }
-    if let response = try await self.forwarding.respond(to: request) { return response }
-    if request.name == Survey.call {
-      return [UInt8](encoding: await self.respond(to: try request.body.decoded(as: Survey.self)))
-    }
-    if let response = try await self.formation?.respond(to: request) { return response }
-    return try await self.administration.respond(to: request)
+    guard request.name == Survey.call else { return try await self.replica.respond(to: request) }
+    return [UInt8](encoding: await self.respond(to: try request.body.decoded(as: Survey.self)))
   }
 
   /// Waits until the other voters are a quorum, and has the leader take this server's vote.
@@ -192,7 +200,7 @@ extension RaftServer: ServiceResponder {
         && server.effectiveMembership.membership.map { $0.isMember(id) && $0.isQuorum { $0 != id } }
           == true
     }) {
-      if (try? await self.administration.perform(.demote(id), within: .seconds(1))) != nil {
+      if (try? await self.replica.administration.perform(.demote(id), within: .seconds(1))) != nil {
         return true
       }
       await self.node.clock.sleep(for: .milliseconds(200))
@@ -210,10 +218,10 @@ extension RaftServer: ServiceResponder {
       .notice, "membership has the new addresses", ["servers": relocation.moves.count])
   }
 
-  private func close() async {
-    self.forwarding.close()
-    await self.port.close()
-    self.lifecycle.responder.withLock { $0 = nil }
+  private func close(_ lifecycle: Lifecycle) async {
+    self.replica.close()
+    await self.shared.port.close()
+    lifecycle.responder.withLock { $0 = nil }
     await self.transport.close()
     await self.node.finishLogs()
   }

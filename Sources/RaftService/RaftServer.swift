@@ -25,19 +25,11 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   /// This server as a member of a cluster, with the address at which other servers reach it.
   public let member: Member
 
-  let port: RaftPort
-  let transport: TCPTransport
-  /// The options; the replicas of a host share them.
-  let settings: Settings
+  let replica: ReplicaService<Machine>
+  let role: ServerRole
+  let shared: SharedResources
   let logger: NodeLogger
-  let forwarding: Forwarding<Machine>
-  /// `nil` for the replica of a group, whose members the host decides on.
-  let formation: Formation<Machine>?
-  let administration: Administration<Machine>
-  let measures: MeasureBoard?
-  let lifecycle = Lifecycle()
   let transfers = BackupTransfers()
-  let corruption = Promise<StorageError>()
 
   /// Opens the directory and the port of a server that forms a cluster with its peers, or joins theirs.
   ///
@@ -176,6 +168,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       settings.log = { logger.log(.info, "connection failed", ["reason": $0]) }
     }
     if options.raisesDescriptorLimit { raft_raise_descriptor_limit() }
+    let lifecycle = Lifecycle()
+    let formation: Formation<Machine>
     var opened: TCPTransport?
     do {
       try options.checkClusterName()
@@ -189,11 +183,10 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
         WrappingTransport(wrapped, commandBytesMax: transport.commandBytesMax) { peer, _ in peer })
       let port = try await transport.open(options.address, for: node) {
         $0.complete(at: address, peers: peers, options.relocation, logger)
-      } services: { [lifecycle] request in
+      } services: { request in
         try await lifecycle.respond(to: request)
       }
-      (self.node, self.port, self.transport) = (node, port, transport)
-      self.settings = Settings(options)
+      (self.node, self.shared) = (node, SharedResources(options, transport, port))
       self.member = Member(
         id: id, address: "\(address.port == 0 ? address.withPort(port.port) : address)",
         metadata: options.metadata, role: options.configuration.role)
@@ -203,7 +196,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
         address: address.port == 0 ? nil : self.member.address,
         peers: isAlone ? [self.member.address.lowercased()] : peers, name: options.clusterName,
         relocation: options.relocation)
-      self.formation = Formation(
+      formation = Formation(
         node, as: self.member, identity, caller: transport, logger: logger,
         hadData: options.isRebuilding, resolve: { await TCPTransport.addresses(of: $0) })
     } catch {
@@ -211,17 +204,16 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       await opened?.close()
       throw error
     }
-    self.logger = logger
-    let caller = self.formation?.memberCaller ?? self.transport
-    self.forwarding = Forwarding(
-      self.node, caller: caller, keyLifetime: options.keyLifetime,
+    (self.logger, self.role) = (logger, .standalone(lifecycle))
+    let caller = formation.memberCaller
+    let forwarding = Forwarding(
+      self.node, caller: caller, on: self.shared.transport.executor,
+      keyLifetime: options.keyLifetime,
       keys: KeyService(self.node, caller: caller, keysMax: options.keyCountMax, logger: logger),
       isStateInMemory: options.isStateInMemory)
-    self.administration = Administration(self.node, caller: caller)
-    let measures = MeasureBoard()
-    self.measures = measures
-    self.node.setServerRecorder(measures)
-    (logStore as? FileLogStore)?.reportDamage { [corruption] error in
+    self.replica = ReplicaService(forwarding, formation: formation)
+    self.node.setServerRecorder(lifecycle.measures)
+    (logStore as? FileLogStore)?.reportDamage { [corruption = lifecycle.corruption] error in
       logger.log(.error, "corruption found", ["reason": error])
       if options.stopsOnCorruption { corruption.keep(error) }
     }
@@ -232,24 +224,33 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     _ node: RaftNode<Machine>, beside host: RaftServer<GroupDirectory>, caller: any ServiceCaller,
     logger: NodeLogger
   ) {
-    (self.node, self.member, self.logger) = (node, host.member, logger)
-    (self.port, self.transport, self.settings) = (host.port, host.transport, host.settings)
-    (self.formation, self.measures) = (nil, nil)
-    self.forwarding = Forwarding(
-      node, caller: caller, keyLifetime: host.options.keyLifetime, keys: host.forwarding.keys,
-      isStateInMemory: host.options.isStateInMemory)
-    self.administration = Administration(node, caller: caller)
-    self.lifecycle.phase.withLock { $0 = .running }
+    (self.node, self.member, self.shared) = (node, host.member, host.shared)
+    (self.logger, self.role) = (logger, .group)
+    self.replica = ReplicaService(
+      Forwarding(
+        node, caller: caller, on: host.executor, keyLifetime: host.options.keyLifetime,
+        keys: host.forwarding.keys, isStateInMemory: host.options.isStateInMemory))
     node.reportWarnings(to: logger)
   }
 
-  var options: ServerOptions { self.settings.options }
+  var options: ServerOptions { self.shared.options }
+  var transport: TCPTransport { self.shared.transport }
+  var forwarding: Forwarding<Machine> { self.replica.forwarding }
+  var formation: Formation<Machine>? { self.replica.formation }
 
   /// The host whose directory this server runs, while it does.
-  var host: (any OperatedHost)? { self.lifecycle.host.withLock { $0 } }
+  var host: (any OperatedHost)? {
+    get {
+      guard case .standalone(let lifecycle) = self.role else { return nil }
+      return lifecycle.host.withLock { $0 }
+    }
+    set {
+      if case .standalone(let lifecycle) = self.role { lifecycle.host.withLock { $0 = newValue } }
+    }
+  }
 
   /// The `host:port` at which the server listens, with the host resolved.
-  public var listeningAddress: String { self.port.address }
+  public var listeningAddress: String { self.shared.port.address }
 
   /// The thread that serves the sockets and runs the node, until ``run()`` returns.
   ///
@@ -257,13 +258,4 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   /// block or compute for long, since heartbeats wait meanwhile. Start such tasks in
   /// ``run(alongside:)``. The executor is an `EventLoop`, on which `RaftHTTP` can open a port.
   public var executor: any TaskExecutor { self.transport.executor }
-}
-
-/// Options behind a reference.
-final class Settings: Sendable {
-  let options: ServerOptions
-
-  init(_ options: ServerOptions) {
-    self.options = options
-  }
 }

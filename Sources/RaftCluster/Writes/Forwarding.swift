@@ -12,7 +12,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   /// `nil` in the simulator, whose keys have the limit of a million and expire only by writes.
   package let keys: KeyService?
   let node: RaftNode<Machine>
-  private let caller: any ServiceCaller
+  let caller: any ServiceCaller
   let keyLifetime: UInt64
   let coder = ResponseCoder<Machine.Response>.make()
   let hasWarned = Atomic(false)
@@ -21,10 +21,8 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private let outbox: Outbox
   let applier: EnvelopeApplier
   private let ledger = Guarded(BatchLedger())
-  /// Has an element whenever there may be something to send; `nil` on a host.
-  private let wakeups: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation)?
 
-  /// Leads the outbox of a group back to its sender.
+  /// Leads the outbox back to its owner without a reference cycle.
   private final class Sender: @unchecked Sendable {
     /// Set once, before the first write.
     weak var forwarding: Forwarding?
@@ -32,87 +30,69 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   /// Creates it before the node runs; the seed must differ between all servers and starts.
   ///
-  /// On a host it needs no ``run()``, and so no tasks while it is idle.
+  /// Each batch is sent by a task of its own on the executor, so an idle replica needs no task.
   package init(
-    _ node: RaftNode<Machine>, caller: any ServiceCaller,
+    _ node: RaftNode<Machine>, caller: any ServiceCaller, on executor: (any TaskExecutor)? = nil,
     seed: UInt64 = .random(in: .min ... .max), keyLifetime: Duration = .seconds(600),
     keys: KeyService? = nil, isStateInMemory: Bool = false
   ) {
     (self.node, self.caller, self.keys) = (node, caller, keys)
     self.keyLifetime = UInt64(clamping: keyLifetime.nanoseconds)
-    let (host, sender) = (node.hosting?.host, Sender())
-    self.wakeups = host == nil ? AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1)) : nil
+    let sender = Sender()
     self.outbox = Outbox(
-      origin: seed, clock: node.clock, bytesMax: node.configuration.pendingBytesMax, host: host
-    ) { [continuation = self.wakeups?.continuation] in
-      continuation?.yield()
-      guard let forwarding = sender.forwarding else { return }
-      forwarding.takeJobs { job in Task.detached(executorPreference: host?.executor) { await job() }
-      }
+      origin: seed, clock: node.clock, bytesMax: node.configuration.pendingBytesMax,
+      host: node.hosting?.host
+    ) {
+      Task.detached(executorPreference: executor) { await sender.forwarding?.sendNextBatch() }
     }
     // Weak, since the service holds the node, and that the applier.
     self.applier = EnvelopeApplier(self.outbox) { [coder, weak keys] in Self.encode($0, coder, keys)
     }
+    sender.forwarding = self
     if keys != nil { self.applier.onKeys = { [weak self] in self?.startSweeping() } }
     node.handleEnvelopes(with: self.applier)
     if isStateInMemory { self.outbox.allowState() }
     if node.configuration.role == .witness { self.close("a witness takes no writes") }
-    guard let hosting = node.hosting else { return }
-    sender.forwarding = self
-    hosting.observe { [outbox] vote, pause in
-      if let pause {
-        outbox.close("\(pause)")
-      } else {
-        outbox.follow(vote.isCommitted ? vote.leader : nil)
-      }
+    node.hosting?.observe { [weak self] vote, pause in
+      if let pause { self?.outbox.close("\(pause)") } else { self?.follow(vote) }
     }
   }
 
   /// Whether no write waits.
-  package var isIdle: Bool { self.outbox.isEmpty }
+  var isIdle: Bool { self.outbox.isEmpty }
 
   /// Rejects further writes.
-  package func beginShutdown() { self.outbox.reject("this server is shutting down") }
+  func beginShutdown() { self.outbox.reject("this server is shutting down") }
 
   /// Fails all present and future writes.
-  package func close() {
+  func close() {
     let hosted = "this replica has stopped, for example because its group was moved or removed"
     self.close(self.node.hosting == nil ? "this server has stopped" : hosted)
   }
 
   private func close(_ reason: String) {
     self.outbox.close(reason)
-    self.wakeups?.continuation.finish()
     self.stopSweeping(isClosed: true)
   }
 
-  /// Sends writes until the node stops or the task is cancelled.
+  /// Follows the node's leader until the node stops or the task is cancelled.
+  ///
+  /// A hosted node needs no such task, since it reports its changes to an observer.
   package func run() async {
-    guard let wakeups = self.wakeups?.stream else { return }
+    guard self.node.configuration.role != .witness else { return }
     await withDiscardingTaskGroup { group in
-      group.addTask {
-        for await vote in self.node.watch(\.vote) {
-          self.outbox.follow(vote.isCommitted ? vote.leader : nil)
-        }
-        self.close()
-      }
       group.addTask {
         for await case let pause? in self.node.watch(\.pause) { self.close("\(pause)") }
       }
       if let keys { group.addTask { await keys.run(beside: self.node) } }
-      for await _ in wakeups { self.takeJobs { job in group.addTask { await job() } } }
+      for await vote in self.node.watch(\.vote) { self.follow(vote) }
+      self.close()
       group.cancelAll()
     }
   }
 
-  /// Passes on the sending of all batches that are due, and the wait for the next one.
-  private func takeJobs(_ start: (@escaping @Sendable () async -> Void) -> Void) {
-    while let (batch, serials) = self.outbox.nextBatch() {
-      start {
-        self.outbox.settle(batch.number, serials, rejection: await self.send(batch, serials))
-      }
-    }
-    if let due = self.outbox.takeAlarm() { start { await self.outbox.ring(at: due) } }
+  private func follow(_ vote: Vote) {
+    self.outbox.follow(vote.isCommitted ? vote.leader : nil)
   }
 
   // MARK: Writers
@@ -169,7 +149,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   }
 
   /// Waits until the node has started, and throws if it can never hold a lock.
-  package func requireLocks() async throws(ClusterError) {
+  func requireLocks() async throws(ClusterError) {
     do { _ = try await self.node.isInitialized } catch {
       throw ClusterError(.unavailable, "\(error)")
     }
@@ -228,6 +208,19 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
 
   // MARK: Sending
 
+  /// Sends the batch that is due, or waits until one is.
+  ///
+  /// The batch is formed here and not by the writer, so that it includes the writes that arrived while
+  /// this task was being scheduled.
+  private func sendNextBatch() async {
+    if let (batch, serials) = self.outbox.nextBatch() {
+      self.outbox.wakeIfNeeded()
+      self.outbox.settle(batch.number, serials, rejection: await self.send(batch, serials))
+    } else if let due = self.outbox.takeAlarm() {
+      await self.outbox.ring(at: due)
+    }
+  }
+
   /// Sends a batch until the leader replies; returns the reason if it never enters the log.
   private func send(_ batch: ForwardedBatch, _ serials: [UInt64]) async -> ClusterError? {
     let (metrics, leader) = (self.node.metrics, batch.leadership.node)
@@ -276,9 +269,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   // MARK: Leading
 
   /// Handles the batch of another server.
-  package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    guard request.name != KeyService.call else { return [ServiceState.version] }
-    guard request.name == ForwardedBatch.call else { return nil }
+  func respond(to request: ServiceRequest) async throws -> [UInt8] {
     let (batch, metrics) = (try ForwardedBatch(request.body), self.node.metrics)
     guard metrics.state == .leader, metrics.vote.leader == batch.leadership,
       metrics.cluster ?? batch.cluster == batch.cluster,

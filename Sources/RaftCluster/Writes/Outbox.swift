@@ -235,7 +235,7 @@ final class Outbox: Sendable {
   /// Sends further batches to this leadership.
   func follow(_ leadership: LeaderID?) {
     self.update { state in
-      guard self.host == nil || state.leadership != leadership else { return }
+      guard state.leadership != leadership else { return }
       (state.leadership, state.inFlight, state.path) = (leadership, [], PeerPath())
       (state.obstacle, state.isBackingOff) = (nil, false)
     }
@@ -277,6 +277,9 @@ final class Outbox: Sendable {
       return (batch, serials)
     }
   }
+
+  /// Wakes another sender if writes are left that can be sent, or that need an alarm.
+  func wakeIfNeeded() { self.update { _ in } }
 
   /// When queued writes that wait for company are due; the caller must ``ring(at:)`` then.
   func takeAlarm() -> Instant? {

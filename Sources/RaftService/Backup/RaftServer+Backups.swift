@@ -56,10 +56,10 @@ extension RaftServer {
   private func respond(to request: Backup.Request) async throws(ClusterError) -> Backup.Response {
     switch request {
     case .begin(let isLocal):
-      guard self.lifecycle.host.withLock({ $0 == nil }) else {
+      guard self.host == nil else {
         throw ClusterError(.invalid, "this is a host: back up each group with RaftServer.backUp")
       }
-      let id = try self.transfers.begin(until: self.lifecycle.stopped) { () throws(ClusterError) in
+      let id = try self.transfers.begin(until: self.replica.stopped) { () throws(ClusterError) in
         try await self.backupSource(isLocal ? .local : .linearizable)
       }
       return .begun(transfer: id)

@@ -3,13 +3,14 @@ import RaftCluster
 import RaftTCPTransport
 
 extension RaftServer {
-  /// The state of a backup, if this server is empty.
+  /// The state of the backup in ``ServerOptions/restore``, if this server is empty.
   ///
   /// A backup that cannot be used is no error while the peers have a cluster, which the server joins.
-  func seed(from path: String?) async throws(StorageError) -> ClusterSeed? {
+  func seedAtStart() async throws(StorageError) -> ClusterSeed? {
+    guard let path = self.options.restore else { return nil }
     do { return try await self.readSeed(from: path) } catch {
-      guard self.formation != nil, await self.peersHaveCluster() else { throw error }
-      self.logger.log(.warning, "backup is ignored", ["path": path ?? "", "reason": error])
+      guard await self.peersHaveCluster() else { throw error }
+      self.logger.log(.warning, "backup is ignored", ["path": path, "reason": error])
       // Should that cluster vanish, the server must not bootstrap an empty one.
       return ClusterSeed(checksum: 0) { _ in throw error }
     }
@@ -26,9 +27,9 @@ extension RaftServer {
     return false
   }
 
-  private func readSeed(from path: String?) async throws(StorageError) -> ClusterSeed? {
-    guard let path, let metrics = try? await self.node.withState({ $0 })
-    else { return nil }
+  /// The state of a backup, if this replica is empty.
+  func readSeed(from path: String) async throws(StorageError) -> ClusterSeed? {
+    guard let metrics = try? await self.node.withState({ $0 }) else { return nil }
     guard metrics.lastLogID == nil, metrics.cluster == nil || metrics.vote.term == 0 else {
       self.logger.log(
         .warning, "backup is ignored", ["path": path, "reason": "the server has data"])

@@ -51,7 +51,7 @@ extension RaftHost {
       guard group.number == number, server.node.hosting?.group == number else {
         throw ClusterError(.unavailable, "the group '\(name)' was removed while it was restored")
       }
-      try await server.seed(from: path)?.bootstrap(self.members(of: group.seats))
+      try await server.readSeed(from: path)?.bootstrap(self.members(of: group.seats))
     } catch {
       // The name may belong to another group by now.
       let removal = Task { try await self.remove(name, number: number, within: .seconds(30)) }

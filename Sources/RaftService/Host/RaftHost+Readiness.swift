@@ -65,7 +65,7 @@ extension RaftHost {
     let state = self.health.state.withLock { $0 }
     // Stored groups work without the directory, once it is clear that no election is to be awaited.
     let isLate = state.openedAt.map { $0 + self.electionLimit <= self.clock.now() } ?? false
-    if let reason = await self.directory.reasonAgainstReadiness(
+    if let reason = await self.directory.replica.reasonAgainstReadiness(
       needsLeader: !state.isCurrent && !isLate)
     {
       return reason
@@ -77,7 +77,7 @@ extension RaftHost {
     else { return "the server is starting its groups" }
     guard self.health.beat.isWorking else { return "the disk has stalled" }
     if !hasDirectory, await !self.hasWorkingGroup() {
-      return await self.directory.reasonAgainstReadiness()
+      return await self.directory.replica.reasonAgainstReadiness()
     }
     let suspects = self.suspects(in: directory, since: state.firstRevision)
     guard let suspect = await self.lacking(among: suspects) else { return nil }

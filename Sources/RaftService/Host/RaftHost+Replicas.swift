@@ -110,11 +110,7 @@ extension RaftHost {
 
   private func end(_ replica: Replica, _ failure: NodeFailure) {
     let name = replica.log.identity?.name ?? ""
-    if let server = replica.server {
-      server.forwarding.close()
-      let lifecycle = server.lifecycle
-      for step in [lifecycle.stopping, lifecycle.releasing, lifecycle.stopped] { step.keep(()) }
-    }
+    replica.server?.replica.close()
     let (group, now) = (replica.log.group, self.clock.now())
     let isFailure = failure != .shutdown && !self.store.hasFailed
     // Before the replica counts as ended, since its deletion or restart withdraws this.
@@ -253,7 +249,7 @@ extension RaftHost {
         // A leader's lease may rest on this replica's promise, and must end before the name is free.
         await self.clock.sleep(for: self.options.configuration.effectivePromise)
         while (try? await self.directory.write(.leave(name, seat))) == nil,
-          self.directory.lifecycle.stopping.current == nil
+          self.directory.replica.stopping.current == nil
         {
           await self.clock.sleep(for: .milliseconds(100))
         }

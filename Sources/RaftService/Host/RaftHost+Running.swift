@@ -23,9 +23,8 @@ extension RaftHost {
 
   /// Shuts the server down in order; see ``RaftServer/shutdown()``.
   public func shutdown() async {
-    let neverRan = self.directory.lifecycle.phase.withLock { $0 == .created }
+    if await self.directory.closeIfNeverRan() { return await self.close() }
     await self.directory.shutdown()
-    if neverRan { await self.close() }
   }
 
   private func run(
@@ -38,7 +37,7 @@ extension RaftHost {
 
   private func serve(_ work: (@Sendable () async throws -> Void)?) async throws {
     self.network.serve(self)
-    self.directory.lifecycle.host.withLock { $0 = self }
+    self.directory.host = self
     self.store.observe { [nodes] in
       nodes.node(of: $0)?.buildSnapshot()
     } damage: { [logger] in
@@ -67,7 +66,7 @@ extension RaftHost {
     let ended = Promise<Void>()
     let stop = Task {
       // Work that outlasts `drainTimeout` does not hold up the groups.
-      _ = await ended.race { await self.directory.lifecycle.releasing.value() }
+      _ = await ended.race { await self.directory.replica.releasing.value() }
       steward.cancel()
       await steward.value
       await self.stopReplicas()
@@ -134,21 +133,13 @@ extension RaftHost {
       await self.clock.sleep(for: .milliseconds(5))
     }
     let replicas = self.replicas.withLock { Array($0.all.values) }
-    let servers = replicas.compactMap(\.server)
+    let services = replicas.compactMap { $0.server?.replica }
     let deadline = self.clock.now() + self.options.server.drainTimeout
-    func wait(while isBusy: (RaftServer<Machine>) -> Bool) async {
-      while self.failure.current == nil, self.clock.now() < deadline,
-        servers.contains(where: isBusy)
-      {
-        await self.clock.sleep(for: .milliseconds(5))
-      }
+    await ReplicaService.drain(services) {
+      self.clock.now() < deadline && self.failure.current == nil
     }
-    for server in servers { server.lifecycle.releasing.keep(()) }
-    await wait { $0.lifecycle.holders.withLock { $0 > 0 } }
-    for server in servers { server.forwarding.beginShutdown() }
-    await wait { !$0.forwarding.isIdle }
-    let leaders = servers.filter { $0.node.hosting?.isLeader == true }
-    await leaders.forEach(atOnce: 256) { if self.clock.now() < deadline { await $0.shutdown() } }
+    let leaders = services.filter { $0.node.hosting?.isLeader == true }
+    await leaders.forEach(atOnce: 256) { if self.clock.now() < deadline { await $0.stop() } }
     self.health.state.withLock { $0.isOpen = false }
     await replicas.forEach(atOnce: 1024) { await $0.stop() }
     self.replicas.withLock { $0 = ReplicaTable() }
@@ -156,7 +147,7 @@ extension RaftHost {
 
   private func close() async {
     self.network.close()
-    self.directory.lifecycle.host.withLock { $0 = nil }
+    self.directory.host = nil
     await self.store.close()
   }
 }
@@ -168,8 +159,7 @@ extension RaftHost: GroupResponder, OperatedHost {
     guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
       throw ClusterError(.unavailable, "there is no group \(group) here")
     }
-    if let response = try await server.forwarding.respond(to: request) { return response }
-    return try await server.administration.respond(to: request)
+    return try await server.replica.respond(to: request)
   }
 
   package func connectionEnded(with server: NodeID) { self.pulses.connectionEnded(with: server) }

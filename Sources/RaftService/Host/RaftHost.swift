@@ -223,7 +223,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     until deadline: Instant, _ reason: @autoclosure () -> String,
     _ kind: ClusterError.Kind = .unavailable, for time: Duration = .milliseconds(5)
   ) async throws(ClusterError) {
-    guard self.directory.lifecycle.stopped.current == nil, !Task.isCancelled else {
+    guard self.directory.replica.stopped.current == nil, !Task.isCancelled else {
       throw ClusterError(
         kind, Task.isCancelled ? "the task was cancelled" : "this server has stopped")
     }

@@ -22,7 +22,7 @@ extension RaftServer {
     case .status:
       return [UInt8](encoding: await self.status)
     case .groups:
-      var status = await self.lifecycle.host.withLock { $0 }?.status
+      var status = await self.host?.status
       let groups = status?.groups.prefix(max(0, try request.body.decoded()))
       status?.groups = Array(groups ?? [])
       return [UInt8](encoding: status)
@@ -85,7 +85,7 @@ extension RaftServer {
       return .notMember
     }
     let rest = max(.zero, deadline - self.node.clock.now())
-    if let host = self.lifecycle.host.withLock({ $0 }) {
+    if let host {
       try await host.removeServer(id, within: rest)
     } else {
       try await self.removeMember(id, within: rest)

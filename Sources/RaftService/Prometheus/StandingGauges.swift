@@ -102,10 +102,13 @@ extension RaftServer {
   /// The server's counters and gauges in the text format of Prometheus, version 0.0.4.
   public var prometheusText: String {
     get async {
+      // The groups of a host are not measured one by one.
+      let measures: MeasureBoard? =
+        if case .standalone(let lifecycle) = self.role { lifecycle.measures } else { nil }
       let gauges = await StandingGauges(
-        standing: self.node.standing, stateAge: self.measures?.stateAge ?? .zero,
+        standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
         isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated)
-      return (self.measures?.text ?? "") + gauges.text
+      return (measures?.text ?? "") + gauges.text
         + (self.forwarding.keys?.prometheusText ?? "")
         + (self.options.transport.security?.prometheusText ?? "")
     }

@@ -85,7 +85,7 @@ extension RaftServer {
   func respondToRecovery(_ body: [UInt8]) async throws -> [UInt8] {
     let request: GroupRecovery.Request = try body.decoded()
     do throws(ClusterError) {
-      guard let host = self.lifecycle.host.withLock({ $0 }) else {
+      guard let host else {
         throw ClusterError(.invalid, "this is no host: stop the server, and recover its directory")
       }
       return [UInt8](encoding: GroupRecovery.Response.done(try await host.perform(request)))

@@ -198,7 +198,7 @@ final class ClusterPlay: @unchecked Sendable {
     Task {
       defer { self.requestsUnderWay -= 1 }
       do throws(ClusterError) {
-        try await server.administration.perform(request, within: .seconds(1))
+        try await server.replica.administration.perform(request, within: .seconds(1))
         if case .transfer = request { self.world.coverage.transfersFinished += 1 }
       } catch {
         self.world.note(.fault, life.station.id, "fails to \(request): \(error)")

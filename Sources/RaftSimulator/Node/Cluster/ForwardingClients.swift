@@ -69,7 +69,7 @@ final class ForwardingClients: @unchecked Sendable {
   }
 
   private func writeUnderLock(by client: Int, at life: NodeLife, seed: UInt64) async {
-    try? await life.server?.forwarding.coordination.withLock(
+    try? await life.server?.replica.forwarding.coordination.withLock(
       Self.lock, lease: .milliseconds(400), within: .milliseconds(500)
     ) { token in
       self.world.coverage.permitsHeld += 1
@@ -95,7 +95,7 @@ final class ForwardingClients: @unchecked Sendable {
       }
       if attempt > 0 { self.world.coverage.requestsDoubled += 1 }
       do throws(ClusterError) {
-        let new = try await server.forwarding.write(
+        let new = try await server.replica.forwarding.write(
           command, key: isKeyed ? "key \(command.value)" : nil,
           fence: token.map { .init(name: Self.lock, token: $0) },
           within: .milliseconds(dice.pick([10, 100, 500, 2000])))

@@ -54,8 +54,9 @@ final class Outsider: Transport, ServiceCaller, PeerConnection, @unchecked Senda
     let server = SimulatedServer(node, formation, seed: self.world.next())
     Task { try? await node.run() }
     let command = SimulatedCommand(value: .max, key: 0, expected: nil)
-    _ = try? await server.forwarding.write(command, key: nil, fence: nil, within: .seconds(1))
-    try? await server.administration.perform(.remove(id), within: .seconds(1))
+    _ = try? await server.replica.forwarding.write(
+      command, key: nil, fence: nil, within: .seconds(1))
+    try? await server.replica.administration.perform(.remove(id), within: .seconds(1))
     await node.shutdown()
     server.stop()
   }

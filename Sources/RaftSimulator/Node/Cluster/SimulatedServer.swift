@@ -3,9 +3,8 @@ import RaftCluster
 
 /// What a `RaftServer` runs beside its node, for one life of that node.
 final class SimulatedServer: Sendable {
+  let replica: ReplicaService<SimulatedMachine>
   let formation: Formation<SimulatedMachine>
-  let forwarding: Forwarding<SimulatedMachine>
-  let administration: Administration<SimulatedMachine>
   private let task: Task<Void, Never>
 
   /// Starts it; the node must not run yet.
@@ -23,8 +22,7 @@ final class SimulatedServer: Sendable {
 
   init(_ node: RaftNode<SimulatedMachine>, _ formation: Formation<SimulatedMachine>, seed: UInt64) {
     let forwarding = Forwarding(node, caller: formation.memberCaller, seed: seed)
-    (self.formation, self.forwarding) = (formation, forwarding)
-    self.administration = Administration(node, caller: formation.memberCaller)
+    (self.replica, self.formation) = (ReplicaService(forwarding, formation: formation), formation)
     self.task = Task {
       await withDiscardingTaskGroup { group in
         group.addTask { await forwarding.run() }
@@ -35,13 +33,7 @@ final class SimulatedServer: Sendable {
 
   func stop() {
     self.task.cancel()
-    self.forwarding.close()
-  }
-
-  func respond(to request: ServiceRequest) async throws -> [UInt8]? {
-    if let response = try await self.forwarding.respond(to: request) { return response }
-    if let response = try await self.formation.respond(to: request) { return response }
-    return try await self.administration.respond(to: request)
+    self.replica.close()
   }
 }
 
@@ -94,13 +86,13 @@ extension SimulatedTransport: ServiceCaller {
       world.coverage.messagesDuplicated += 1
       Task {
         await world.sleep(for: world.draw(0...1_500_000_000))
-        _ = try? await server.respond(to: request)
+        _ = try? await server.replica.respond(to: request)
       }
     }
     if happens() { await world.sleep(for: world.draw(0...500_000_000)) }
     if happens() { return Response() }
     do {
-      let bytes = try await server.respond(to: request)
+      let bytes = try await server.replica.respond(to: request)
       if happens() { await world.sleep(for: world.draw(0...500_000_000)) }
       return Response(bytes: happens() ? nil : bytes)
     } catch {

@@ -1,0 +1,109 @@
+package import Raft
+package import RaftConcurrency
+
+/// One replica: a node, and the services that let it take any request although it may not lead.
+///
+/// A `RaftServer` has one replica, and a `RaftHost` one for each of its groups. A replica has no sockets
+/// or files, so it runs in the simulator too.
+package final class ReplicaService<Machine: StateMachine>: Sendable {
+  package let node: RaftNode<Machine>
+  package let forwarding: Forwarding<Machine>
+  package let administration: Administration<Machine>
+  /// `nil` for the replica of a group, whose members the host decides on.
+  package let formation: Formation<Machine>?
+
+  /// Set when the shutdown begins.
+  package let stopping = Promise<Void>()
+  /// Set when the application's work is over, and locks must be released.
+  package let releasing = Promise<Void>()
+  /// Set when the node takes no more requests.
+  package let stopped = Promise<Void>()
+  /// The number of calls that hold a lock, or wait for one.
+  private let lockHolders = Guarded(0)
+
+  /// Creates the replica of the node whose writes are forwarded, before that node runs.
+  package init(_ forwarding: Forwarding<Machine>, formation: Formation<Machine>? = nil) {
+    (self.node, self.forwarding, self.formation) = (forwarding.node, forwarding, formation)
+    self.administration = Administration(forwarding.node, caller: forwarding.caller)
+  }
+
+  /// Handles a service call of another server; returns `nil` if the call is unknown.
+  package func respond(to request: ServiceRequest) async throws -> [UInt8]? {
+    switch request.name {
+    case ForwardedBatch.call: try await self.forwarding.respond(to: request)
+    case KeyService.call: [ServiceState.version]
+    case Administration<Machine>.call: try await self.administration.respond(to: request)
+    default: try await self.formation?.respond(to: request)
+    }
+  }
+
+  /// Names the lasting cause of a timeout, if the replica knows one.
+  package func explained(_ error: ClusterError) -> ClusterError {
+    guard error.kind == .unavailable || error.kind == .outcomeUnknown,
+      let cause = self.node.metrics.pause?.description ?? self.formation?.obstacle
+    else { return error }
+    return ClusterError(error.kind, cause)
+  }
+
+  /// Why the replica cannot serve; `nil` if it is ready.
+  package func reasonAgainstReadiness(needsLeader: Bool = true) async -> String? {
+    if self.stopping.current != nil, self.node.metrics.failure == nil {
+      return "the server is shutting down"
+    }
+    return await self.node.reasonAgainstReadiness(self.formation, needsLeader: needsLeader)
+  }
+
+  /// Runs a body that takes a lock, in such a way that a shutdown cancels it and waits for it.
+  package func holdingLock<Value: Sendable>(
+    _ body: @escaping @Sendable (_ owner: String) async throws -> Value
+  ) async throws -> Value {
+    try await self.forwarding.requireLocks()
+    self.lockHolders.withLock { $0 += 1 }
+    defer { self.lockHolders.withLock { $0 -= 1 } }
+    return try await withThrowingTaskGroup(of: Value?.self) { group in
+      group.addTask { try await body("node \(self.node.id)") }
+      group.addTask {
+        _ = await self.releasing.value()
+        return nil
+      }
+      for try await value in group {
+        group.cancelAll()
+        if let value { return value }
+      }
+      throw CancellationError()
+    }
+  }
+
+  // MARK: Stopping
+
+  /// Releases the locks of these replicas, then rejects new writes and waits for those in flight.
+  ///
+  /// Locks come first, since releasing one is a write. The waits end early when `shouldWait` is false.
+  package static func drain(_ replicas: [ReplicaService], while shouldWait: () -> Bool) async {
+    func wait(while isBusy: (ReplicaService) -> Bool) async {
+      while shouldWait(), let busy = replicas.first(where: isBusy) {
+        await busy.node.clock.sleep(for: .milliseconds(5))
+      }
+    }
+    for replica in replicas {
+      replica.stopping.keep(())
+      replica.releasing.keep(())
+    }
+    await wait { $0.lockHolders.withLock { $0 > 0 } }
+    for replica in replicas { replica.forwarding.beginShutdown() }
+    await wait { !$0.forwarding.isIdle }
+  }
+
+  /// Stops the node; a leader transfers its leadership first.
+  package func stop() async {
+    self.stopping.keep(())
+    await self.node.shutdown()
+    self.stopped.keep(())
+  }
+
+  /// Fails all writes and cancels all holders of locks; call it when the node has stopped.
+  package func close() {
+    self.forwarding.close()
+    for step in [self.stopping, self.releasing, self.stopped] { step.keep(()) }
+  }
+}

@@ -1,0 +1,88 @@
+import RaftCluster
+import RaftCommandLine
+import RaftConcurrency
+import RaftServing
+import TestPace
+import Testing
+
+@testable import RaftService
+
+@Suite("The replica of a group can be run like a server", .realTime, .timeLimit(.minutes(5)))
+struct GroupReplicaTests {
+  private struct Sum: StateMachine, Codable {
+    var total = 0
+
+    mutating func apply(_ number: Int, in context: ApplyContext) -> Int {
+      self.total += number
+      return self.total
+    }
+  }
+
+  private struct WorkError: Error {}
+
+  private static let limit = Duration.seconds(30).patient
+
+  /// Runs a single host with the group "g".
+  private static func withGroup(
+    _ body: @escaping @Sendable (RaftHost<Sum>, RaftServer<Sum>) async throws -> Void
+  ) async throws {
+    let directory = try TemporaryFolder(prefix: "raft-replica-tests-")
+    defer { directory.remove() }
+    let address = "\(try ServerPlace(data: "").raft)"
+    let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in
+      Sum()
+    } configure: {
+      $0.server.logger = NodeLogger { _ in }
+    }
+    try await host.run {
+      try await host.createGroup("g", within: Self.limit)
+      try await body(host, host.group("g", within: Self.limit))
+    }
+  }
+
+  @Test("Run waits until the replica stops, also if its work has ended")
+  func waitsUntilStopped() async throws {
+    try await Self.withGroup { host, group in
+      let hasWorked = Promise<Void>()
+      async let plain: Void = group.run()
+      let running = Task {
+        try await group.run { hasWorked.keep(()) }
+        return group.node.metrics.failure
+      }
+      await hasWorked.wait()
+      #expect(try await group.write(1, within: Self.limit) == 1)
+      try await host.removeGroup("g", within: Self.limit)
+      #expect(try await running.value == .shutdown)
+      try await plain
+      try await group.run()
+    }
+  }
+
+  @Test("A cancellation or an error of the work ends the wait, but not the replica")
+  func leavesReplicaRunning() async throws {
+    try await Self.withGroup { _, group in
+      let running = Task { try await group.run() }
+      running.cancel()
+      try await running.value
+      await #expect(throws: WorkError.self) { try await group.run { throw WorkError() } }
+      #expect(try await group.write(2, within: Self.limit) == 2)
+    }
+  }
+
+  @Test("The shutdown of the host cancels the work of a replica")
+  func endsWithHost() async throws {
+    let running = Promise<Task<Void, any Error>>()
+    try await Self.withGroup { _, group in
+      let hasStarted = Promise<Void>()
+      running.keep(
+        Task {
+          try await group.run {
+            hasStarted.keep(())
+            _ = await Promise<Void>().value()
+          }
+        })
+      await hasStarted.wait()
+    }
+    try await running.wait().value
+  }
+}
