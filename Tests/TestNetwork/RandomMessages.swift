@@ -89,16 +89,6 @@ extension RandomVocabulary {
     }
   }
 
-  package mutating func forwardReply() -> ForwardReply {
-    switch self.count(4) {
-    case 0: .applied(self.logID(), response: self.bytes(30))
-    case 1: .notLeader(self.vote())
-    case 2: .overloaded
-    case 3: .outcomeUnknown
-    default: .failed(self.text())
-    }
-  }
-
   package mutating func refusal() -> Refusal {
     switch self.count(9) {
     case 8: .contact(.wrongLeadershipRule(theirs: .onePerTerm, ours: .manyPerTerm))
@@ -148,12 +138,6 @@ extension RandomVocabulary {
     case .snapshotReply:
       .snapshotReply(
         SnapshotResponse(vote: self.vote(), incarnation: self.maybe { $0.incarnation() }))
-    case .forward:
-      .forward(
-        ForwardRequest(
-          clientSession: self.number(), serial: self.number(), patience: self.nanoseconds(),
-          command: self.bytes(40)))
-    case .forwardReply: .forwardReply(self.forwardReply())
     }
   }
 }

@@ -33,16 +33,12 @@ public enum WireMessage: Hashable, Sendable {
   case snapshotProgress(UInt64)
   /// The response to the last piece, or to any piece if the receiver does not need the snapshot.
   case snapshotReply(SnapshotResponse)
-  /// A client's command, forwarded to the leader.
-  case forward(ForwardRequest)
-  /// The response to a forwarded command.
-  case forwardReply(ForwardReply)
   /// A service call between hosts, with its name and body.
   case call(String, [UInt8])
   /// The body of the response to a service call.
   case callReply([UInt8])
 
-  /// The numbers of the kinds in the format; 80 and 81 are reserved.
+  /// The numbers of the kinds in the format; 80, 81, 96 and 97 are reserved.
   @nonexhaustive
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
     /// See ``WireMessage/refusal(_:)``.
@@ -75,10 +71,6 @@ public enum WireMessage: Hashable, Sendable {
     case snapshotProgress = 65
     /// See ``WireMessage/snapshotReply(_:)``.
     case snapshotReply = 66
-    /// See ``WireMessage/forward(_:)``.
-    case forward = 96
-    /// See ``WireMessage/forwardReply(_:)``.
-    case forwardReply = 97
     /// A ``WireMessage/appendReply(_:)`` with the member's status.
     case appendReplyWithStatus = 19
     /// See ``WireMessage/call(_:_:)``.

@@ -20,8 +20,6 @@ extension WireMessage {
     case .snapshotPiece: .snapshotPiece
     case .snapshotProgress: .snapshotProgress
     case .snapshotReply: .snapshotReply
-    case .forward: .forward
-    case .forwardReply: .forwardReply
     case .call: .call
     case .callReply: .callReply
     }
@@ -44,8 +42,6 @@ extension ByteWriter {
     case .snapshotPiece(let piece): self.write(piece)
     case .snapshotProgress(let byteCount): self.write(byteCount)
     case .snapshotReply(let response): self.write(response)
-    case .forward(let request): self.write(request)
-    case .forwardReply(let reply): self.write(reply)
     case .call(let name, let body):
       self.write(text: name)
       self.write(counted: body)
@@ -74,8 +70,6 @@ extension ByteReader {
     case .snapshotProgress:
       .snapshotProgress(try self.readUInt64("the received length of a snapshot"))
     case .snapshotReply: .snapshotReply(try self.readSnapshotResponse())
-    case .forward: .forward(try self.readForwardRequest())
-    case .forwardReply: .forwardReply(try self.readForwardReply())
     case .call: .call(try self.readText("a call's name"), try self.readCounted("a call"))
     case .callReply: .callReply(try self.readCounted("the response to a call"))
     }

@@ -48,8 +48,6 @@ struct GoldenFrameTests {
           offset: 2, bytes: [3, 4, 5])),
       .snapshotProgress(5),
       .snapshotReply(SnapshotResponse(vote: vote)),
-      .forward(ForwardRequest(clientSession: 8, serial: 9, patience: 1000, command: [1, 2])),
-      .forwardReply(.applied(logID, response: [7])),
       .appendReply(AppendReplyMessage(session: 6, response: response)),
       .call("pulse", [1, 2]),
       .callReply([7]),
@@ -66,8 +64,8 @@ struct GoldenFrameTests {
           senderIncarnation: Incarnation(0xCAFE), receiver: 2,
           receiverIncarnation: Incarnation(0xF00D))
         : Contact(cluster: nil, sender: 1, receiver: 2)
-      // The fixtures skip two exchange numbers, for the reserved kinds 80 and 81.
-      let exchange = UInt64(place < 15 ? 100 + place : 102 + place)
+      // The fixtures skip four exchange numbers, for the reserved kinds 80, 81, 96 and 97.
+      let exchange = UInt64(place < 15 ? 100 + place : 104 + place)
       return Frame(contact: contact, exchange: exchange, message: message)
     }
   }
@@ -92,6 +90,27 @@ struct GoldenFrameTests {
       expectEveryPrefixRefused(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
     }
   }
+
+  @Test(
+    "A frame of a reserved kind is rejected as unknown", arguments: zip([96, 97], Self.reserved))
+  func reservedKind(kind: UInt64, fixture: String) {
+    #expect(throws: CodecError(.unknownValue(kind), in: "a frame", at: 5)) {
+      try FrameTests.decode(bytes(fixture))
+    }
+  }
+
+  private static let reserved = [
+    """
+    f54d53470160000075000000000000003d00000097381bbf00000000efbd5520
+    0100000000000000000000000001000000000000000002000000000000000008
+    000000000000000900000000000000e803000000000000020000000102
+    """,
+    """
+    f54d53470161000076000000000000003d000000f3e5051d00000000729e4866
+    0100000000000000000000000001000000000000000002000000000000000000
+    030000000000000001000000000000002a000000000000000100000007
+    """,
+  ]
 
   private static let fixtures = [
     """
@@ -181,16 +200,6 @@ struct GoldenFrameTests {
     f54d5347014200007200000000000000310000003fb38a19000000007906cd23
     0100000000000000000000000001000000000000000002000000000000000003
     0000000000000001000000000000000100
-    """,
-    """
-    f54d53470160000075000000000000003d00000097381bbf00000000efbd5520
-    0100000000000000000000000001000000000000000002000000000000000008
-    000000000000000900000000000000e803000000000000020000000102
-    """,
-    """
-    f54d53470161000076000000000000003d000000f3e5051d00000000729e4866
-    0100000000000000000000000001000000000000000002000000000000000000
-    030000000000000001000000000000002a000000000000000100000007
     """,
     """
     f54d53470113000077000000000000003a000000415480bc0000000044a486e9
