@@ -80,14 +80,14 @@ struct HostLinkTests {
 
   /// To whom a leader of 100 groups, or of as many as each other server, gives one of the members 1 to 3.
   private static func successor(
-    of id: NodeID, _ links: Links, isEven: Bool, isLeaving: Bool = false
+    of id: NodeID, _ links: Links, isEven: Bool, isLeaving: Bool = false, dueIndex: LogIndex = 2
   )
     throws -> NodeID?
   {
     let last = LogID(leader: LeaderID(term: 1, node: id), index: 1)
     let ids: [NodeID] = [1, 2, 3]
     var metrics = Metrics(unstarted: id)
-    metrics.hasQuorumContact = true
+    (metrics.hasQuorumContact, metrics.dueIndex) = (true, dueIndex)
     metrics.effectiveMembership = LoggedMembership(
       logID: last, membership: try Membership(voters: ids.map { Member(id: $0, address: "") }))
     metrics.replication = ids.filter { $0 != id }.map {
@@ -114,6 +114,13 @@ struct HostLinkTests {
     }
     let healed = Self.links((Self.cut, 8), (Self.whole, 40))
     #expect(try Self.successor(of: 3, healed, isEven: false) == 1)
+  }
+
+  @Test("A replica that has lacked one entry for seconds is not current: the entry may be huge")
+  func lagging() throws {
+    let links = Self.links((Self.whole, 40))
+    #expect(try Self.successor(of: 3, links, isEven: false, dueIndex: 2) == 1)
+    #expect(try Self.successor(of: 3, links, isEven: false, dueIndex: 3) == nil)
   }
 
   @Test("A server that dies or returns is no broken link, although the others notice it one by one")

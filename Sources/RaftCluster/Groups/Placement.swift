@@ -13,10 +13,10 @@ package enum MoveStep: Hashable {
   case rebuilt
   case done
 
-  /// Whether a peer has nearly all entries, so that it can vote or lead.
+  /// Whether a peer can vote or lead: it is current by time, and lacks so few entries that the
+  /// writes which wait for it do not wait long.
   package static func isCurrent(_ peer: Metrics.Replication, in metrics: Metrics) -> Bool {
-    peer.trouble == nil && peer.replacedBy == nil && !peer.isPaused && peer.matched != nil
-      && peer.matched.nextIndex + 100 >= metrics.lastLogID.nextIndex
+    metrics.isCurrent(peer) && peer.matched.nextIndex + 100 >= metrics.lastLogID.nextIndex
   }
 
   /// Chooses the step by the leader's metrics; the members have the seats' incarnations.
