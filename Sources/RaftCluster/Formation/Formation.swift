@@ -177,12 +177,19 @@ package final class Formation<Machine: StateMachine>: Sendable {
   private func nextStep(_ own: Greeting) async -> FormationStep {
     let (responses, claims) = (await self.greet(self.peers, own), self.claims)
     let step = FormationStep(own, responses, others: claims)
-    guard case .join(let leader) = step, !self.peers.contains(leader.address.lowercased()),
-      let found = try? await self.greet([leader.address], own)[0].result.get(), found.cluster != nil
-    else { return step }
-    // A cluster that began with a copy may still know its leader at the address of the original.
+    guard case .join(let leader) = step, !self.peers.contains(leader.address.lowercased()) else {
+      return step
+    }
+    // A cluster that began with a copy may still know its leader at the address of the original,
+    // whose cluster ID is equal unless one of them was recovered.
+    let found = try? await self.greet([leader.address], own)[0].result.get()
     let known = responses.compactMap { try? $0.result.get() } + claims
-    return known.contains { $0.cluster == found.cluster } ? step : .wait(.misplaced(leader))
+    let hasMoved = known.contains {
+      $0.leader == leader && $0.member.id == leader.id && $0.member.address != leader.address
+        && $0.member.address != found?.member.address
+    }
+    let isForeign = found?.cluster != nil && !known.contains { $0.cluster == found?.cluster }
+    return hasMoved || isForeign ? .wait(.misplaced(leader)) : step
   }
 
   private func take(_ step: FormationStep, as member: Member, _ seed: ClusterSeed?) async {

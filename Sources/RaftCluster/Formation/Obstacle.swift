@@ -52,8 +52,8 @@ struct Obstacle: Hashable, Sendable {
   static func misplaced(_ leader: Member) -> Obstacle {
     Obstacle(
       .error, "not joined yet",
-      "the cluster knows its leader as \(leader), where another cluster responds: join node "
-        + "\(leader.id) with its present address")
+      "the cluster knows its leader as \(leader), where another server or none responds: join "
+        + "node \(leader.id) with its present address")
   }
 
   static func sharedName(_ peer: String) -> Obstacle {
