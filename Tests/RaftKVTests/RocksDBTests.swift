@@ -120,6 +120,21 @@ struct RocksDBTests {
     }
   }
 
+  @Test("A directory keeps its ID when the peers are reordered")
+  func reorderedPeers() async throws {
+    try await Program.withFolder { folder in
+      try await RocksDBStore.open(directory: "\(folder)/data", node: 3).close()
+      let line = "serve --api-addr a:1 --raft-addr a:2 --peers a:2,b:2,c:2 --store rocksdb --data"
+      let invocation = try Invocation(
+        line.split(separator: " ").map(String.init) + ["\(folder)/data"])
+      guard case .serve(let options) = invocation else {
+        Issue.record("it is \(invocation)")
+        return
+      }
+      #expect(options.id == 3)
+    }
+  }
+
   @Test("Maps in memory and in RocksDB write the same snapshots, and restore each other's")
   func snapshots() async throws {
     try await Program.withFolder { folder in

@@ -36,6 +36,16 @@ struct OpeningTests {
     }
   }
 
+  @Test("A closed store says whose it is, and asking creates nothing")
+  func owner() async throws {
+    #expect(RocksDBStore.node(in: self.directory) == nil)
+    #expect(try SystemFileSystem().names(in: self.directory) == [])
+    try await self.open(3).close()
+    #expect(RocksDBStore.node(in: self.directory) == 3)
+    #expect(await self.refusal(3) == nil)
+    try removeTemporaryDirectory(self.directory)
+  }
+
   /// A store in which a few entries are durable.
   private func fill(_ store: RocksDBStore) async throws {
     _ = try await store.log.load()

@@ -1,5 +1,5 @@
 #if RocksDB
-internal import Raft
+package import Raft
 internal import RaftCodec
 internal import RaftFiles
 
@@ -38,10 +38,7 @@ struct StoreOpening: Sendable {
 
   private func recognise(_ database: Database) throws(StorageError) -> StoreIdentity {
     let path = self.directory.path
-    let found = try database.state(.identity) { (reader) throws(CodecError) in
-      try StoreIdentity(from: &reader)
-    }
-    guard let found else {
+    guard let found = try database.state(.identity, StoreIdentity.init(from:)) else {
       throw .damaged(path, "it does not say which node it belongs to")
     }
     guard found.node == self.node else {
@@ -61,6 +58,19 @@ struct StoreOpening: Sendable {
           + "cluster, or give the node a new directory")
     }
     return found
+  }
+}
+
+extension RocksDBStore {
+  /// The node whose data is in a directory; `nil` if that cannot be read. It blocks.
+  package static func node(in directory: String) -> NodeID? {
+    guard let names = try? SystemFileSystem().names(in: directory), names.contains("CURRENT"),
+      !names.contains("unfinished"), let lock = try? StoreDirectory(directory).claim()
+    else { return nil }
+    defer { lock.release() }
+    let database = try? Database(openedAt: directory, .made, RocksDBStoreConfiguration())
+    defer { database?.close() }
+    return try? database?.state(.identity, StoreIdentity.init(from:))?.node
   }
 }
 #endif

@@ -5,6 +5,10 @@ import RaftHTTP
 import RaftService
 import RaftServing
 
+#if RocksDB
+import RaftRocksDBStore
+#endif
+
 /// The options of a server.
 struct ServeOptions: Equatable, HostOptions {
   /// Where log and snapshots are kept.
@@ -114,6 +118,9 @@ struct ServeOptions: Equatable, HostOptions {
       guard own.port != 0 else { throw arguments.error("--id is required if the raft port is 0") }
       var options = ServerOptions(address: "\(own)")
       options.peers = peers.map { "\($0)" }
+      #if RocksDB
+      if let id = arguments.value("data").flatMap(RocksDBStore.node(in:)) { return id }
+      #endif
       do { return try options.nodeID(in: arguments.value("data")) } catch {
         throw arguments.error("--peers: \(error)")
       }
