@@ -9,7 +9,7 @@ final class FrozenSnapshot: StoredSnapshot {
   }
 
   /// Passes content to a function.
-  private final class Relay: SnapshotWriter {
+  fileprivate final class Relay: SnapshotWriter {
     private let take: @Sendable ([UInt8]) async throws(StorageError) -> Void
 
     init(to take: @escaping @Sendable ([UInt8]) async throws(StorageError) -> Void) {
@@ -85,6 +85,13 @@ final class FrozenSnapshot: StoredSnapshot {
     do { try await frozen.write(to: Relay(to: take)) } catch {
       throw error as? StorageError ?? StorageError(.application, "\(error)")
     }
+  }
+}
+
+extension FrozenState {
+  /// Writes the state to nowhere, so that a database reads and checks all of its pages.
+  package func verify() async throws {
+    try await self.write(to: SnapshotSink(FrozenSnapshot.Relay { _ in }))
   }
 }
 

@@ -58,6 +58,7 @@ extension RaftHost {
     guard (1...1000).contains(reason.utf8.count) else {
       throw ClusterError(.invalid, "\(UnsafeRecoveryError.noReason)")
     }
+    try await self.verifyDatabase(of: group.number)
     // A former replica loses its seat, and is deleted when the group has settled without it.
     let kept = group.seats.filter { seat in
       seat.server == id
@@ -123,7 +124,7 @@ extension RaftHost {
         throw ClusterError(
           .unavailable,
           "server \(id) does not respond, and may have later entries or complete a majority: start "
-            + "it, or declare it lost")
+            + "it and follow its readiness probe, or declare it lost")
       }
     }
     // Of equal logs this server's is taken, so that a replica which catches up changes no choice.
@@ -142,6 +143,17 @@ extension RaftHost {
       unappliedCount: max(0, applied.nextIndex.distance(to: last.index.next)),
       leftBehind: seats.map(\.server).filter { $0 != id }.sorted())
     return (recovery, group, reports)
+  }
+
+  /// Reads the replica's whole database, if it has one, before the other replicas are given up.
+  private func verifyDatabase(of number: UInt64) async throws(ClusterError) {
+    guard Machine.self is any DurableStateMachine.Type,
+      let node = self.replicas.withLock({ $0.all[number] })?.server?.node
+    else { return }
+    do { _ = try await node.currentSnapshot() } catch {
+      guard error.kind == .corrupted else { return }
+      throw ClusterError(.invalid, "this replica is corrupt: examine the group again; \(error)")
+    }
   }
 
   /// Stops the replica, makes it the only voter, and starts it again; the directory's orders wait.

@@ -127,7 +127,10 @@ public struct Salvage: Sendable, CustomStringConvertible {
     var machine = machine
     defer { machine?.durableStore?.close() }
     do {
-      return .success(try await machine?.recover())
+      guard let position = try await machine?.recover() else { return .success(nil) }
+      // Opening reads only a few pages, and this may become the only copy.
+      try await machine?.freeze().verify()
+      return .success(position)
     } catch let error as StorageError where error.kind == .corrupted {
       return .failure(error)
     }
