@@ -129,8 +129,8 @@ public struct Rebuilder: Sendable {
   private func report(_ reason: String) {
     let obstacle = """
       the data in \(self.directory.path) is corrupt, and stays until the other voters are a working \
-      majority (\(reason)): start them. If the majority is lost for good, stop all servers, and either \
-      perform an unsafe recovery, or empty all directories and restore a backup
+      majority (\(reason)): start them with their data. If the majority is lost for good, stop all \
+      servers, and either perform an unsafe recovery, or empty all directories and restore a backup
       """
     guard self.state.withLock({ exchange(&$0.obstacle, with: obstacle) }) != obstacle,
       !Task.isCancelled

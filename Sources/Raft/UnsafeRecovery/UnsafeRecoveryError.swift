@@ -26,7 +26,7 @@ extension UnsafeRecoveryError: CustomStringConvertible {
   public var description: String {
     switch self {
     case .noMembership(let id):
-      "node \(id) never belonged to a cluster: there is nothing to recover; bootstrap a new one"
+      "node \(id) has no data of a cluster: there is nothing to recover; try the other servers"
     case .notMember(let id, let membership):
       """
       node \(id) is no member by its own log, which says \(membership): recover a server that is \

@@ -27,7 +27,10 @@ extension Formation {
     guard request.name == Self.joinCall else { return nil }
     let member: Member = try request.body.decoded()
     guard request.sender ?? member.id == member.id else {
-      throw ClusterError(.invalid, "the certificate does not name node \(member.id)")
+      throw ClusterError(
+        .invalid,
+        "the certificate does not name node \(member.id): issue one that does, or empty the "
+          + "directory and start with the certificate's node ID")
     }
     return [UInt8](encoding: await self.add(member))
   }
@@ -40,6 +43,9 @@ extension Formation {
     guard self.identity.peers.contains(address.lowercased()), membership.members.count == 1,
       var member = membership.member(self.node.id), member.address != address
     else { return nil }
+    // The metadata has the addresses for clients. A cluster takes a name only from all its members.
+    let metadata = self.member.metadata.filter { $0.key != Member.clusterNameKey }
+    member.metadata.merge(metadata) { $1 }
     member.address = address
     return member
   }

@@ -16,6 +16,9 @@ extension Formation {
       let replaced = greetings.filter { $0.cluster != own.cluster || $0.isJoining || !$0.hasLog }
         .map(\.member).filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
       if !membership.isQuorum(where: { !replaced.contains($0) }) { lost = replaced }
+      if let recovered = greetings.first(where: { $0.hasLeftBehind(own) }) {
+        obstacle = .leftBehind(by: recovered.member)
+      }
       let leader = greetings.first { $0.cluster == own.cluster && $0.leader?.id == $0.member.id }
       if let named = leader?.recipient,
         named.incarnation ?? own.member.incarnation != own.member.incarnation
@@ -39,12 +42,7 @@ extension Formation {
         && $0.voters.contains(own.member.id) && $0.recipient?.id == own.member.id
         && own.objection(to: $0) == nil
     }
-    let former = rivals.first { rival in
-      guard let theirs = rival.cluster, let ours = own.cluster else { return false }
-      let isLeftBehind =
-        (theirs.high, theirs.low) == (ours.high, ours.low) && theirs.generation < ours.generation
-      return rival.leader != nil && !isLeftBehind
-    }
+    let former = rivals.first { $0.leader != nil && !own.hasLeftBehind($0) }
     return former.map { .formerCluster(of: $0.member) } ?? rivals.first.map { .stranger($0.member) }
   }
 

@@ -42,6 +42,13 @@ struct Obstacle: Hashable, Sendable {
     ).marked(\.isConflict)
   }
 
+  static func leftBehind(by member: Member) -> Obstacle {
+    Obstacle(
+      .error, "left behind",
+      "\(member) continues this cluster after an unsafe recovery: to rejoin it, stop this server "
+        + "and move its directory aside, of a host only the subdirectory 'directory'")
+  }
+
   static func stranger(_ member: Member) -> Obstacle {
     Obstacle(
       .warning, "another cluster claims this server",

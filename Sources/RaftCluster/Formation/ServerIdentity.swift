@@ -85,6 +85,12 @@ extension Greeting {
       + "address from that cluster"
   }
 
+  /// Whether this server's cluster continues that of the other after an unsafe recovery.
+  func hasLeftBehind(_ other: Greeting) -> Bool {
+    guard let ours = self.cluster, let theirs = other.cluster else { return false }
+    return (ours.high, ours.low) == (theirs.high, theirs.low) && ours.generation > theirs.generation
+  }
+
   /// Whether both servers name their clusters, and the names differ.
   func isStranger(_ other: Greeting) -> Bool {
     self.name != nil && other.name != nil && self.name != other.name
