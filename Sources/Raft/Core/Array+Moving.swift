@@ -1,5 +1,6 @@
 extension Array {
-  /// Reverses the order; unlike `reverse()` it copies no element, so it counts no references.
+  /// Reverses the order; unlike `reverse()` it copies no element, which avoids retains and
+  /// releases.
   @inline(__always)
   mutating func reverseByMoving() {
     guard self.count > 1 else { return }

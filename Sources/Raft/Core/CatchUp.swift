@@ -1,7 +1,8 @@
-/// Measures by time whether members keep up with the cluster, since an entry can have any size.
+/// Tracks whether members keep up with the cluster. Lag is measured in time, since entries can have
+/// any size.
 ///
-/// A current member has every entry that was committed one to two periods ago. After a start, or a time
-/// without a leader, it must first get everything that is committed then.
+/// A member is current if it has every entry that was committed one to two periods ago. After a
+/// start, or a time without a leader, it must first reach the commit index at that time.
 struct CatchUp {
   /// The length of a period in nanoseconds.
   static let period: Int64 = 2_500_000_000

@@ -1,29 +1,29 @@
-/// The wall clocks of the members, from which a leader derives the cluster's time.
+/// The members' wall clocks, from which a leader derives the cluster's time.
 ///
-/// That time is neither later than a majority of the voters' clocks nor earlier than a majority. So
-/// it lies between correct clocks as long as wrong ones are a minority.
+/// That time is neither ahead of nor behind a majority of the voters' clocks. So it lies between
+/// correct clocks as long as the wrong ones are a minority.
 ///
-/// A clock is kept as its *offset*: its time less this node's monotonic clock, in nanoseconds. An
-/// offset stays the same until somebody sets the clock.
+/// Each clock is stored as an *offset*: its time minus this node's monotonic clock, in nanoseconds.
+/// Apart from drift, an offset changes only when the clock is set.
 struct ClockLedger: Sendable {
   private struct Reading {
     let node: NodeID
     let at: Instant
-    /// The offsets that fit the round trip; `nil` if the member reports no time.
+    /// The range of possible offsets, given the round trip; `nil` if the member reports no time.
     let offset: ClosedRange<Int64>?
   }
 
   /// A leader's own clock is used as it is while it is this close to the cluster's time.
   static let tolerance: Int64 = 100_000_000
   private static let second: Int64 = 1_000_000_000
-  /// How far a correct clock can seem to be behind the log.
+  /// How far a correct clock may appear to lag behind the log's newest timestamp.
   private static let lagMax: Int64 = 5_000_000_000
-  /// How long the reading of a member counts that does not respond any more.
+  /// How long a reading stays valid after its member stops responding.
   private static let lifetime: Int64 = 10_000_000_000
 
   private let id: NodeID
   private var readings: [Reading] = []
-  /// The offset that the log or the last review suggests; it decides where the clocks do not.
+  /// The offset suggested by the log or the last comparison; it decides if the clocks disagree.
   private var expected = Int64.min / 4
   /// The newest timestamp in the log.
   private var logged = Timestamp.epoch
@@ -31,10 +31,10 @@ struct ClockLedger: Sendable {
   private(set) var isConfirmed = false
   /// Whether the log's time was far ahead of the cluster's at the last review.
   private(set) var isLogAhead = false
-  /// The leadership of this node that the ledger serves, and when it began.
+  /// This node's current leadership, and when it began.
   private(set) var leadership: LeaderID?
   private(set) var since = Instant.distantFuture
-  /// The offset of the cluster's time; `nil` until this leader has heard enough voters.
+  /// The offset of the cluster's time; `nil` until enough voters have responded to this leader.
   private(set) var offset: Int64?
   /// The members whose clocks are wrong, sorted by ID.
   private(set) var skews: [ClockSkew] = []
@@ -57,7 +57,7 @@ struct ClockLedger: Sendable {
     return Timestamp(nanoseconds: UInt64(clamping: now.advanced(byNanoseconds: offset).nanoseconds))
   }
 
-  /// Starts over when this node begins to lead, or stops.
+  /// Resets the state when this node becomes the leader or steps down.
   mutating func begin(_ leadership: LeaderID?, at now: Instant) {
     if leadership == nil { self.readings = [] }
     self.leadership = leadership
@@ -117,8 +117,8 @@ struct ClockLedger: Sendable {
       let earliest = clocks.map(\.lowerBound).sorted(by: >)[majority - 1]
       let latest = clocks.map(\.upperBound).sorted()[majority - 1]
       if self.offset == nil, canWait, unheard > 0, latest - earliest > Self.second { return }
-      // After a start the log's time may be old. It still shows that the clocks behind it are wrong,
-      // and of the others the slowest is then the best guess.
+      // After a restart the log's time may be old, but clocks behind it are still known to be
+      // wrong. The slowest of the others is then the best guess.
       let slowest = clocks.filter { $0.upperBound >= floor }.map(\.lowerBound).min() ?? earliest
       let guess = self.offset == nil ? max(self.expected, slowest) : self.expected
       offset = min(max(guess, earliest), latest)
@@ -126,7 +126,7 @@ struct ClockLedger: Sendable {
     self.offset = offset
     self.isConfirmed = count(near: offset, within: Self.second) >= max(majority, 2)
     self.isLogAhead = offset < floor
-    // One clock alone is no evidence against those of members that join later.
+    // A single clock may be wrong, so it must not outweigh those of members that join later.
     if clocks.count > 1 { self.expected = offset }
     self.skews = self.readings.compactMap { self.skew(of: $0, from: offset) }.sorted {
       $0.node < $1.node
@@ -150,7 +150,8 @@ struct ClockLedger: Sendable {
     return skew
   }
 
-  /// How far a clock is ahead of an offset, at the least.
+  /// The smallest possible distance by which a clock is ahead of an offset; negative if it is
+  /// behind.
   private static func distance(from offset: Int64, to clock: ClosedRange<Int64>) -> Int64 {
     min(max(offset, clock.lowerBound), clock.upperBound) - offset
   }

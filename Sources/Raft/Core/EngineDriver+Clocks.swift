@@ -2,19 +2,20 @@ import RaftConcurrency
 
 // Compares the members' wall clocks. The engine gets the result as the timestamp of a proposal.
 extension EngineDriver {
-  /// The time for a new entry; `nil` unless this node leads and has heard enough clocks.
+  /// The timestamp for a new entry; `nil` unless this node leads and has read enough clocks.
   mutating func clusterTime(of core: RaftCore) -> Timestamp? {
     self.followClocks()
     guard let offset = self.clocks.offset else { return nil }
     let own = core.clock.timestamp()
     if ClockLedger.time(offset: offset, own: own, at: self.now) == own { return own }
-    // The own clock is wrong or was just set, or this turn has taken long.
+    // This node's clock is wrong or was just set, or this turn has taken long, so compare again.
     self.reviewClocks()
     return ClockLedger.time(offset: self.clocks.offset ?? offset, own: own, at: core.clock.now())
   }
 
-  /// The time for an entry without a command, which keeps that of the log unless a majority confirms a
-  /// later one; so a cluster does not inherit the clock of its first server.
+  /// The timestamp for an entry without a command. It is the epoch unless a majority confirms the
+  /// time. The entry then repeats the log's last timestamp, so a cluster does not inherit a wrong
+  /// clock from its first server.
   mutating func confirmedTime() -> Timestamp {
     guard let time = self.clusterTime(of: self.core), self.clocks.isConfirmed else { return .epoch }
     return time
@@ -25,7 +26,7 @@ extension EngineDriver {
     self.now < self.clocks.since + self.core.configuration.electionTimeoutMin
   }
 
-  /// Keeps the ledger up to date: by the log on a follower, by the members' clocks on a leader.
+  /// Updates the cluster's time: from the log on a follower, from the members' clocks on a leader.
   mutating func followClocks() {
     let leadership = self.engine.leadershipNow()
     if self.clocks.leadership != leadership {

@@ -1,5 +1,5 @@
 extension EntryKind {
-  /// Whether clients cause such entries, so that their number is not bounded.
+  /// Whether clients create such entries, so that their number is unbounded.
   fileprivate var isOfClients: Bool {
     switch self {
     case .command, .session, .withheld: true
@@ -9,14 +9,14 @@ extension EntryKind {
 }
 
 extension EngineDriver {
-  /// Gives an event to the engine; messages that are not for this node are refused before.
+  /// Passes an event to the engine; messages that are not for this node are rejected first.
   mutating func handle(_ event: consuming Event) {
     switch consume event {
     case .input(.flushed(let io)):
       self.flushed(io)
     case .input(.transferAnswered(nil, from: let peer, under: let vote)):
       self.step(.transferAnswered(nil, from: peer, under: vote))
-      // The target is unreachable too: the whole cluster may be stopping.
+      // The transfer target is unreachable, perhaps as the whole cluster stops, so do not wait.
       if self.isDeparting { self.failure = .shutdown }
     case .input(let input):
       self.step(input)
@@ -44,7 +44,7 @@ extension EngineDriver {
       self.stop(failure)
     case .refused(let peer, let refusal):
       self.refusals[peer] = refusal
-      // The peer has another incarnation, which concerns the engine.
+      // The engine must learn that the peer's data was replaced.
       if case .wrongIncarnation(_, let reached) = refusal {
         self.step(.contactRefused(by: peer, reached: reached))
       }
@@ -77,8 +77,8 @@ extension EngineDriver {
       reply(.failure(refusal))
       return
     }
-    // Entries that a leader writes by itself are small, and without them no node could begin to
-    // lead.
+    // A nearly full disk rejects only client entries. The leader's own are small, and a new leader
+    // cannot commit anything without its no-op.
     if self.shortage != nil, request.entries.contains(where: { $0.run.kind.isOfClients }) {
       reply(.failure(.busy))
       return
@@ -117,7 +117,7 @@ extension EngineDriver {
     Departure(limit: limit).begin(in: &self)
   }
 
-  /// Why a message is answered without the engine; `nil` if the engine decides.
+  /// Why a message is rejected before it reaches the engine; `nil` if the engine handles it.
   mutating func refusal(of contact: Contact) -> RequestError? {
     if let refusal = self.engine.refusalNow(of: contact) {
       return .refused(refusal)
@@ -125,10 +125,10 @@ extension EngineDriver {
     return self.questions.count < Self.questionsMax ? nil : .busy
   }
 
-  /// How many requests may wait for responses; heartbeats pile up while the disk hangs.
+  /// How many requests may wait for responses; heartbeats pile up while the disk is stalled.
   private static let questionsMax = 1 << 16
 
-  // MARK: Answers
+  // MARK: Responses
 
   /// Passes the engine's response on to the sender of the request.
   mutating func respond(_ ticket: Ticket, _ response: Response) {

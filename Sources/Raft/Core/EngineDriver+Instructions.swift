@@ -143,8 +143,8 @@ extension EngineDriver {
   /// Applies entries in this turn if the machine is synchronous.
   ///
   /// It returns `false` if there are too many entries, if the machine was slow lately, or if the
-  /// worker is busy. The engine then also learns what the worker has applied but not yet reported;
-  /// the worker's own report, which comes later, is ignored.
+  /// worker is busy. Otherwise its report to the engine includes what the worker has applied but
+  /// not yet reported, and the worker's own late report is ignored.
   private mutating func applyInline(through last: LogIndex) -> Bool {
     let core = self.core
     let worker = core.worker
@@ -170,14 +170,13 @@ extension EngineDriver {
     self.clockRead = core.clock.now()
     let took = self.clockRead.nanoseconds - self.now.nanoseconds
     let isLate = took > Self.inlineApplyTimeMax
-    // A delay of a few milliseconds may be the system's, which gave the processor to another
-    // thread.
+    // One delay of a few milliseconds may be due to preemption, so it counts only if it repeats.
     if took > Self.inlineApplyPauseMax || isLate && self.wasApplyLate {
       self.inlineApplyFrom = self.now.advanced(byNanoseconds: took * 100)
     }
     self.wasApplyLate = isLate
     for digest in applied.digests { self.note(digest) }
-    // A paused worker still has to answer the writers of the remaining entries.
+    // After a pause, the worker must still fail the writers of the remaining entries.
     guard !applied.hasFailed else { return self.failure != nil }
     if let reached = applied.last {
       let unheard = Int(applied.workerByteCount - self.workerBytesHeard)
@@ -188,14 +187,14 @@ extension EngineDriver {
     return true
   }
 
-  /// Keeps the memory of answered writers for a later batch, unless it is large.
+  /// Keeps the array of completed writers for reuse by a later batch, unless it is large.
   private mutating func keepRoom(of item: consuming LogTail.Item) {
     guard (1...8192).contains(item.writers.capacity) else { return }
     swap(&self.spareWriters, &item.writers)
     self.spareWriters.removeAll(keepingCapacity: true)
   }
 
-  /// Leaves the remaining entries to the worker.
+  /// Passes the remaining entries to the worker.
   ///
   /// The machine already has the writers of a batch that was applied in part.
   private mutating func leave(_ rest: EntrySlice, through last: LogIndex) {
@@ -211,7 +210,7 @@ extension EngineDriver {
   mutating func hear(_ report: Input) {
     switch report {
     case .applied(let logID, let byteCount):
-      // The core has already applied further entries.
+      // The report is stale: the core has since applied these or further entries inline.
       guard logID.index >= self.engine.applied.nextIndex else { return }
       self.workerBytesHeard += UInt64(byteCount)
     case .snapshotInstalled: self.installsHeard += 1
@@ -223,13 +222,13 @@ extension EngineDriver {
   /// The time in nanoseconds from the start of a turn to the end of its apply; if it is exceeded
   /// twice in a row, the worker applies all entries for a while.
   private static let inlineApplyTimeMax: Int64 = 1_000_000
-  /// The same limit for a single apply.
+  /// The same limit, in nanoseconds, at which a single slow apply is enough.
   private static let inlineApplyPauseMax: Int64 = 10_000_000
 
-  /// Tells the senders of submitted commands that these are committed.
+  /// Notifies the senders of submitted commands that these are committed.
   ///
-  /// The machine gets all writers of a batch together, even if the end of the batch is not yet
-  /// committed.
+  /// The machine receives all writers of a batch at once, so notices for entries beyond the commit
+  /// index are queued until those are committed.
   private mutating func tellCommitted(_ item: LogTail.Item, through last: LogIndex) {
     self.answeredCount += item.writers.count
     for place in item.writers.indices where item.writers[place].form == .submission {

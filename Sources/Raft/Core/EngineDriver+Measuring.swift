@@ -1,7 +1,7 @@
 // These functions are called only while something is measured. They are mutating because calling a
 // nonmutating function from outside copies the driver, which is large.
 extension EngineDriver {
-  /// Reads what to measure from this turn on.
+  /// Reloads which measurements are enabled.
   mutating func planMeasuring() {
     let (version, plan) = self.core.instruments.plan
     self.planVersion = version

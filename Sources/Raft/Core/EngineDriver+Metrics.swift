@@ -105,7 +105,7 @@ extension Metrics {
       self.replication.removeLast(self.replication.count - count)
       changed.insert(.peers)
     }
-    // Read in place, since copying a `Progress` costs more than converting it.
+    // Reads through a pointer, since copying a `Progress` costs more than converting it.
     guard count > 0 else { return }
     let log = engine.log
     engine.leaderships[0].progress.withUnsafeBufferPointer { peers in
@@ -121,7 +121,7 @@ extension Metrics {
     }
   }
 
-  /// Keeps the refusals of peers that still refuse messages; returns the changed part.
+  /// Publishes the rejections of peers that still reject messages; returns the changed part.
   fileprivate mutating func show(_ refusals: [NodeID: ContactRefusal]) -> MetricsParts {
     let present = refusals.filter { id, _ in
       self.replication.contains { $0.id == id && $0.trouble == .failing(.refused) }

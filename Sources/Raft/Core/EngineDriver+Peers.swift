@@ -47,8 +47,7 @@ extension EngineDriver {
       self.membersCounted = effective
       self.memberCount = self.engine.effective?.members.count ?? .max
     }
-    // There are fewer links than members, since this node has none to itself, unless some are
-    // outdated.
+    // This node has no link to itself, so with fewer links than members the search is skipped.
     guard self.links.count >= self.memberCount, let membership = self.engine.effective else {
       return
     }
@@ -126,7 +125,7 @@ extension EngineDriver {
     let contact = self.contact(to: id)
     let core = self.core
     self.spawn {
-      // Without an answer, the next election timeout asks again.
+      // A failed request is not retried; the next election timeout sends a new one.
       guard
         let response = try? await link.connection.vote(
           request, contact: contact, within: core.configuration.electionTimeoutMin)
@@ -146,7 +145,7 @@ extension EngineDriver {
           request, contact: contact, within: core.configuration.electionTimeoutMin)
       } catch {
         guard case .unsupported = error else { return }
-        // The peer does not know pre-votes: assume consent, and let the vote request check its
+        // The peer does not support pre-votes: count it as granted, and let the real vote check its
         // incarnation.
         response = VoteResponse(
           vote: request.vote, isGranted: true, lastLogID: nil,
@@ -186,7 +185,7 @@ extension EngineDriver {
           throw StorageError(.missing, "there is no snapshot to send")
         }
         if role == .replica, core.worker.isMark(stored.meta) {
-          // Each attempt would read the whole database.
+          // Freezing reads the whole database, which is wasted on a peer that does not respond.
           guard isResponsive else { return core.post(.input(.peerFailed(.unreachable, sent))) }
           frozen = try await core.sharedSnapshot()
         }
@@ -202,7 +201,7 @@ extension EngineDriver {
           }
         var limit = core.configuration.snapshotTimeout
         if frozen != nil {
-          // Each piece has its own timeout.
+          // A database can be of any size, so the timeouts of the single pieces bound the transfer.
           request.installTimeout = limit * (1 + snapshot.meta.byteCount >> 30)
           limit = max(limit, .seconds(30 * 86_400))
         }
@@ -212,11 +211,11 @@ extension EngineDriver {
             .snapshotAnswered(
               response.vote, through: snapshot.meta.lastLogID, sent, by: response.incarnation)))
       } catch {
-        // After a pause the engine offers the peer the newest snapshot again.
+        // After a backoff, the engine sends the peer the newest snapshot again.
         core.note(error, of: id)
         let failure = (error as? TransportError)?.peerFailure ?? .unreadable
         core.post(.input(.peerFailed(failure, sent)))
-        // The next attempt resumes the transfer if it finds the same content.
+        // Keeps the frozen state for a while, so that the next attempt can resume the transfer.
         guard let frozen else { return }
         await core.clock.sleep(for: core.configuration.snapshotPauseMax)
         withExtendedLifetime(frozen) {}

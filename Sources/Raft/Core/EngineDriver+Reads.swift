@@ -1,23 +1,22 @@
-// Linearizable reads on a node that does not lead.
+// Linearizable reads on a node that does not lead (ReadIndex on followers).
 //
-// Such a read must see everything that any node acknowledged before it began. That holds because:
+// Such a read must see every write that was acknowledged before it began. That holds because:
 //
-// 1. A question to the leader serves only reads that began before it was sent.
-// 2. The asked node gives a position only if it led at some moment after it got the question: a
-//    quorum answered a message that it sent later, or its lease held. So until that moment no later
-//    leader had committed anything. All that had been acknowledged is in its log, up to its commit
-//    position, or before its own first entry while it has not committed that one. It answers with
-//    the greater of the two.
-// 3. This says something about the past, so it stays true if the answer is late, and if the leader
-//    is deposed meanwhile. If another leader replaces the entry at the position, all that counts
-//    stands before it.
-// 4. The machine applies committed entries in order, and a snapshot counts as applied when it is
-//    restored. So when as much is applied, the state contains all of it, and never loses it again.
-// 5. The message header keeps leaders of other clusters from answering.
+// 1. A read index request serves only reads that began before it was sent.
+// 2. The receiver returns a position only if it still led at some time after the request arrived: a
+//    quorum acknowledged a later message, or its lease held. No later leader had committed anything
+//    by then, so every acknowledged write is at or before its commit position, or before its own
+//    first entry if that is not committed yet. It returns the greater of the two.
+// 3. This is a fact about the past, so it stays true if the response is late or the leader is
+//    deposed. If another leader replaces the entry at that position, all acknowledged writes
+//    precede it.
+// 4. The machine applies committed entries in order, and a snapshot counts as applied once it is
+//    restored. So when that index is applied, the state contains all those writes and keeps them.
+// 5. The message header keeps leaders of other clusters from responding.
 extension EngineDriver {
-  /// Answers the reads that are ready or out of time, and asks the leader for the others.
+  /// Completes the reads that are ready or timed out, and requests a read index for the others.
   ///
-  /// It runs at the end of a turn, so that the reads of a turn share a question.
+  /// It runs at the end of a turn, so that the reads of a turn share one request.
   mutating func serveReads() {
     if let pause = self.pause {
       let error: ReadError = self.leaderHint.map { .notLeader($0) } ?? .stopped(pause.failure)
@@ -37,7 +36,7 @@ extension EngineDriver {
     guard let leader = self.engine.leader else { return }
     let leadership = self.engine.vote.leader
     guard leader != self.core.id else {
-      // Elected meanwhile, this node confirms its own leadership for them.
+      // This node has become the leader, so it confirms these reads itself.
       for read in self.reads.takeUnserved() { self.core.send(read) }
       return
     }
@@ -47,7 +46,7 @@ extension EngineDriver {
     self.ask(question, over: link)
   }
 
-  /// Why a read found no state that is known to be current.
+  /// The error for a read that timed out.
   private var expiry: ReadError {
     if let leader = self.reads.unconfirmed, leader == self.engine.leader {
       return .noQuorum(heard: [leader])
@@ -61,7 +60,7 @@ extension EngineDriver {
     self.spawn {
       let result: Result<ReadBarrierResponse, TransportError>
       do throws(TransportError) {
-        // The leader itself gives up earlier: see `RaftNode.respond(to:contact:)`.
+        // The leader's own timeout is shorter: see `RaftNode.respond(to:contact:)`.
         result = .success(
           try await link.connection.readBarrier(
             question.request, contact: contact, within: core.configuration.electionTimeoutMin))
@@ -72,7 +71,7 @@ extension EngineDriver {
     }
   }
 
-  /// Handles the answer to a question; one that was given up does not matter.
+  /// Handles the response to a read index request; it is ignored if the request was abandoned.
   mutating func hear(_ answer: BarrierAnswer) {
     guard let question = self.reads.takeQuestion(answer.question) else { return }
     var unconfirmed: NodeID?
@@ -81,7 +80,7 @@ extension EngineDriver {
       self.reads.path.responded(to: question.sentAt, at: self.now)
       return self.reads.grant(ReadPermit(barrier: barrier, end: nil), to: question.reads)
     case .failure(.unsupported):
-      // The leader runs an older version: its clients must ask it themselves.
+      // The leader is too old to serve follower reads, so clients are redirected to it.
       let error = ReadError.notLeader(self.leaderHint)
       for read in question.reads { read.fail(error) }
       return

@@ -11,8 +11,8 @@ extension EngineDriver {
 
   /// Notes the digest in a peer's answer.
   ///
-  /// It counts only if it comes from the member's present incarnation and concerns an entry that
-  /// this leader knows to be committed. So a peer cannot displace other digests with entries that
+  /// It counts only if it comes from the member's current incarnation and is for an entry that this
+  /// leader knows to be committed. So a peer cannot evict other digests by reporting indexes that
   /// do not exist.
   mutating func compare(_ digest: StateDigest, _ sent: Sent, by incarnation: Incarnation?) {
     guard !self.states.knows(digest, of: sent.peer), self.engine.isLeader,
@@ -24,7 +24,8 @@ extension EngineDriver {
     self.tell(self.states.note(digest, of: sent.peer))
   }
 
-  /// Forgets, at the end of a turn, the states that no longer concern this node.
+  /// At the end of a turn, drops the digests of removed members, or of all peers unless this node
+  /// leads.
   mutating func settleStates() {
     guard case .leading = self.engine.role else {
       self.states.forgetPeers()

@@ -1,6 +1,5 @@
 extension EngineDriver {
-  /// Sets the deadline of the ticker, and a timer if the deadline is shorter than the tick
-  /// interval.
+  /// Sets the ticker's deadline, and starts a separate timer if it is due before the next tick.
   mutating func setDeadline() {
     let deadline = min(self.engine.deadlineNow(), self.reads.deadline)
     guard !self.isHosted else { return self.settleWithHost(until: deadline) }

@@ -1,6 +1,6 @@
 extension EngineDriver {
-  /// Makes sure that this leader's next entry is under the version, at least; `false` if that has to
-  /// be tried again later.
+  /// Raises the machine version to at least this one before the leader's next entry; `false` if
+  /// that must be retried later.
   mutating func raiseVersion(to version: Int) throws(WriteError) -> Bool {
     switch self.engine.prospect(ofVersion: version) {
     case .available:
@@ -25,14 +25,14 @@ extension EngineDriver {
     self.clocks.note(status?.time, of: sent.peer, readBetween: sent.at, and: self.now)
   }
 
-  /// Counts a peer as supporting the version while it announces none.
+  /// Assumes that a peer supports this version, as long as it reports none.
   mutating func assume(_ version: UInt16, of peer: NodeID) {
     self.assumedVersions[peer] = version
     guard self.engine.lead?.progress(of: peer)?.support?.isAnnounced != true else { return }
     self.step(.supportLearned(PeerSupport(machineVersion: version, isAnnounced: false), of: peer))
   }
 
-  /// Continues without the machine.
+  /// Records that applying is paused; the node keeps running without its machine.
   mutating func note(_ pause: ApplyPause) {
     self.pause = pause
     self.step(.applyingPaused)

@@ -3,7 +3,7 @@
 extension EngineDriver {
   /// Gives an input to the engine, and reports the changes to watchers.
   mutating func takeWatched(_ input: Input) {
-    // Nobody may have watched the previous steps.
+    // The baseline is stale if the previous steps had no watcher.
     if !self.evidence.describes(&self.engine) { self.evidence = EventEvidence(self.engine) }
     self.engine.take(input, at: self.now)
     var changes: [NodeEvent.Change] = []

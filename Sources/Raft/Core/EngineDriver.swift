@@ -18,12 +18,11 @@ struct EngineDriver {
   var membersCounted: LogID?
   /// The requests that wait for the engine's response, by ticket.
   var questions: [UInt64: Question] = [:]
-  /// The request that is being handled; it is added to `questions` only if it is not answered at
-  /// once.
+  /// The request being handled; it moves to `questions` only if its response has to wait.
   var asked: Question?
-  /// Its ticket, or 0; a test of `asked` for `nil` would copy the request.
+  /// Its request ID, or 0; comparing `asked` with `nil` would copy the request.
   var askedTicket: UInt64 = 0
-  /// What watchers of events know of the engine.
+  /// The engine's state as last reported to watchers of events.
   var evidence = EventEvidence()
   /// The reads that wait for the leader, or for the machine.
   var reads = WaitingReads()
@@ -33,7 +32,7 @@ struct EngineDriver {
   var unflushed = UnflushedWrites()
   /// The store's error while its disk is nearly full.
   var shortage: StorageError?
-  /// The known states of replicas after aligned entries.
+  /// The state digests of this node and, on a leader, of its peers.
   var states: StateLedger
   /// The vote of the newest write that is known to be durable.
   var durableVote: Vote
@@ -48,13 +47,13 @@ struct EngineDriver {
   var incoming: [EntrySlice] = []
   /// The same entries without payloads, as the engine gets them.
   var incomingRuns: [EntryRun] = []
-  /// The commit notices of submitted commands that the machine already has.
+  /// The commit notices of submitted commands whose batch is only partly committed.
   var commitNotices: [CommitNotice] = []
   /// The writer that waits for the blank entry that is being proposed.
   var barrier: [Writer] = []
   /// Why peers refused the last message.
   var refusals: [NodeID: ContactRefusal] = [:]
-  /// Answers that are sent at the end of the turn, when the metrics already show what they report.
+  /// Responses that are deferred to the end of the turn, so that the metrics agree with them.
   var answers: [@Sendable () -> Void] = []
   /// Whether the node stops as soon as its leadership is transferred.
   var isDeparting = false
@@ -62,7 +61,7 @@ struct EngineDriver {
   var installsHeard: UInt64 = 0
   /// How many bytes of entries the worker has applied, as far as the engine knows.
   var workerBytesHeard: UInt64 = 0
-  /// The machine was slow: until this moment the worker applies all entries.
+  /// After a slow apply, the worker applies all entries until this time.
   var inlineApplyFrom: Instant
   /// Whether the core's last apply took longer than its limit.
   var wasApplyLate = false
@@ -84,7 +83,7 @@ struct EngineDriver {
   private var tasks: [@Sendable () async -> Void] = []
   /// How many writers got a response from the machine in this turn, or will soon.
   var answeredCount = 0
-  /// The moment for which the last timer was set.
+  /// The deadline of the last timer that was started.
   var alarm: Instant
   let isHosted: Bool
   /// The version of the host's present servers that the engine knows.
@@ -147,7 +146,7 @@ struct EngineDriver {
 
   /// Takes all that waits in the mailbox for the next turn; `false` if it is empty.
   ///
-  /// The core is an argument because reading `self.core` would count a reference.
+  /// The core is an argument because reading `self.core` would cost a retain and a release.
   mutating func take(by runner: TurnRunner, of core: RaftCore) -> Bool {
     guard
       core.mailbox.take(
@@ -192,11 +191,11 @@ struct EngineDriver {
     self.clockRead > self.now.advanced(byNanoseconds: Self.guestTimeMax)
   }
 
-  /// The longest turn of a guest, in nanoseconds; after a longer one, the core's task runs the
-  /// turns for a while.
+  /// The longest turn on a calling thread, in nanoseconds; after a longer one, the core's task runs
+  /// the turns for a while.
   private static let guestTimeMax: Int64 = 1_000_000
 
-  /// Whether only the core's own task can do what is left to do.
+  /// Whether the core's own task is needed, to start tasks or to stop the node.
   mutating func needsTask() -> Bool { !self.tasks.isEmpty || self.failure != nil }
 
   /// How many writers the next turn's batch has.
@@ -241,7 +240,7 @@ struct EngineDriver {
     return true
   }
 
-  /// Why the storage is unfit for a leader; `nil` if it is fit.
+  /// The fault of the storage: a stalled or nearly full disk; `nil` if it is healthy.
   mutating func presentStorageTrouble() -> StorageTrouble? {
     if let since = self.engine.stalledSinceNow() {
       return .stalled(since: self.core.timestamp(of: since))
@@ -303,7 +302,7 @@ struct EngineDriver {
     self.step(.flushed(io))
   }
 
-  /// Gives a request the ticket under which the engine will answer it.
+  /// Registers a request, and returns the ID under which the engine will respond to it.
   mutating func ticket(for question: consuming Question) -> Ticket {
     self.keepAsked()
     self.tickets += 1
@@ -367,7 +366,7 @@ struct EngineDriver {
     return self.barrier
   }
 
-  /// The snapshot that was offered under this ticket.
+  /// The snapshot that this request offered.
   mutating func offer(_ ticket: Ticket) -> SnapshotRequest? {
     self.keepAsked()
     guard case .request(let offer as SnapshotOffer)? = self.questions[ticket.number] else {
@@ -385,7 +384,7 @@ struct EngineDriver {
   }
 }
 
-/// Tells the sender of a submitted command that it is committed.
+/// Notifies the sender of a submitted command that it is committed.
 struct CommitNotice: Sendable {
   let logID: LogID
   let tell: @Sendable (LogID) -> Void

@@ -6,8 +6,8 @@ enum Event: Sendable {
   case worked(Input)
   /// A leader sent an append or a heartbeat.
   case append(AppendRequest, AppendReplyTo)
-  /// A request for the engine; with a leadership, it is refused unless the node leads under that
-  /// one.
+  /// A request for the engine; if a leadership is given, it is rejected unless that is this node's
+  /// current one.
   case request(any Request, boundTo: LeaderID? = nil)
   /// An offered snapshot arrived and is durable.
   case snapshotReceived(any StoredSnapshot, Ticket)
@@ -27,9 +27,9 @@ enum Event: Sendable {
   case refused(by: NodeID, ContactRefusal)
   /// A peer answered an append or a heartbeat.
   case appendAnswered(AppendResponse, Sent)
-  /// The machine's state has this digest after an aligned entry.
+  /// The digest of the machine's state after an entry at which replicas are compared.
   case digested(StateDigest)
-  /// A new observer needs a turn in which the present state is published.
+  /// Forces a turn, for example to publish the current state to a new observer.
   case watched
 }
 

@@ -5,8 +5,8 @@ import Synchronization
 /// A queue from many threads to one worker task.
 ///
 /// The worker takes one job at a time, so the caller that closes the queue can take back all
-/// others. While the worker waits, one calling thread at a time can do its work in its place: a
-/// *guest*.
+/// others. While the worker is idle, one calling thread at a time, the *guest*, can do work in its
+/// place, which saves a task switch.
 final class JobQueue<Job: Sendable>: Sendable {
   private struct State {
     var jobs = Deque<Job>()
@@ -22,9 +22,9 @@ final class JobQueue<Job: Sendable>: Sendable {
     case working
     /// No thread: the worker waits.
     case waiting
-    /// A guest.
+    /// A guest is working.
     case visited
-    /// A guest, which must wake the worker when it leaves.
+    /// A guest is working, and must wake the worker when it leaves.
     case called
   }
 

@@ -5,22 +5,21 @@ import RaftCollections
 struct LogTail {
   struct Item {
     let slice: EntrySlice
-    /// The writers of the slice's batch; empty once the machine has them.
+    /// The writers of the slice's batch; empty once they were passed to the machine.
     var writers: [Writer]
   }
 
   private var items = Deque<Item>()
   private(set) var bytes = 0
   private let bytesMax: Int
-  /// The last search, and its result unless that is empty: a leader sends the same entries to each
-  /// of its followers.
+  /// Caches the last nonempty lookup, since a leader sends the same entries to each follower.
   private var cachedQuery: (first: LogIndex, last: LogIndex, bytesMax: Int) = (0, 0, 0)
   private var cachedSlices: [EntrySlice] = []
   /// The index that follows the last entry.
   private(set) var end: LogIndex
-  /// The first index that the machine has not got.
+  /// The first index not yet passed to the machine.
   private(set) var unapplied: LogIndex
-  /// The memory of entries that the machine has not got, in bytes.
+  /// The size in bytes of the entries not yet passed to the machine.
   private(set) var unappliedBytes = 0
 
   init(end: LogIndex, unapplied: LogIndex, bytesMax: Int) {
@@ -97,7 +96,7 @@ struct LogTail {
       return self.cachedSlices
     }
     let found = self.find(from: first, through: last, bytesMax: bytesMax)
-    // A range beyond the end is not kept, since more of its entries may be appended.
+    // A range beyond the end is not cached, since more of its entries may be appended.
     if last < self.end { (self.cachedQuery, self.cachedSlices) = ((first, last, bytesMax), found) }
     return found
   }
@@ -121,8 +120,8 @@ struct LogTail {
     return found
   }
 
-  /// The next entries for the machine through this index, if they are not in memory; they count as
-  /// handed over.
+  /// Skips the next entries to apply, through this index, that are not in memory, and returns their
+  /// range; the worker reads them from the store.
   mutating func passMissing(through last: LogIndex) -> ClosedRange<LogIndex>? {
     let start = self.unapplied
     precondition(last >= start, "\(last) was handed over before: the next one is \(start)")
@@ -132,8 +131,8 @@ struct LogTail {
     return start...lastMissing
   }
 
-  /// The next entries for the machine, all from one batch and none after this index, with the
-  /// batch's writers; `nil` if the machine has all through this index.
+  /// Takes the next entries to apply, all from one batch and none after this index, with the
+  /// batch's writers; `nil` if none are left.
   mutating func handNext(through last: LogIndex) -> Item? {
     guard self.unapplied <= last else { return nil }
     let place = self.place(of: self.unapplied)
@@ -148,7 +147,7 @@ struct LogTail {
     return Item(slice: slice, writers: writers)
   }
 
-  /// All entries through this index that the machine has not got.
+  /// Takes all entries through this index that were not yet passed to the machine.
   mutating func handOver(through last: LogIndex) -> [Item] {
     var handed: [Item] = []
     while let item = self.handNext(through: last) { handed.append(item) }
@@ -178,7 +177,7 @@ struct LogTail {
     return (max(0, high - step)..<high).partitioningIndex { self.items[$0].slice.last >= index }
   }
 
-  /// Removes the oldest entries beyond the memory limit, as far as the machine has them.
+  /// Evicts the oldest entries beyond the memory limit, if they were passed to the machine.
   @inline(__always)
   private mutating func trim() {
     // Without a limit on their number, entries without payloads would pile up.
@@ -189,7 +188,7 @@ struct LogTail {
     }
   }
 
-  /// Removes all entries that the machine has.
+  /// Evicts all entries that were passed to the machine.
   mutating func shrink() {
     while !self.items.isEmpty, self.items[0].slice.last < self.unapplied { self.releaseFirst() }
     if self.items.isEmpty { self.items = Deque() }

@@ -46,9 +46,9 @@ extension Mailbox.WriteBatch {
 }
 
 extension Array {
-  /// The elements without much spare capacity, which rejected writes leave in a batch.
+  /// The array, copied if it has much spare capacity, as rejected writes leave behind in a batch.
   ///
-  /// Caches count entries by their length, so nothing would limit that memory.
+  /// Caches count only the length of entries, so nothing else would limit that memory.
   @inline(__always)
   var compact: Self {
     self.capacity - self.count <= Swift.min(self.count + 64, 1 << 20)

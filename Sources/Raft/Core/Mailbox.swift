@@ -5,7 +5,7 @@ import RaftConcurrency
 /// Both are under one lock. Writers encode directly into the open batch. The core takes all events
 /// and the whole batch at once, so a busy node handles many writes in a turn.
 final class Mailbox: Sendable {
-  /// Writes that the engine has not got yet.
+  /// Writes that were not yet proposed to the engine.
   struct WriteBatch: Sendable {
     var payloads = PayloadWriter()
     var ends: [UInt32] = []
@@ -48,22 +48,22 @@ final class Mailbox: Sendable {
     var runner: TurnRunner?
     /// Whether a guest is running a turn.
     var hasGuest = false
-    /// How many more times the task is woken although a guest could run the turn.
+    /// For how many more wakeups guests are not admitted, after a slow turn.
     var guestless = 0
     /// After this many turns on the threads of single writers, the core's task runs one.
     ///
-    /// Only there it shows whether other writers wait for a thread, whose commands would make a
-    /// batch.
+    /// Only a turn on the task reveals whether there are concurrent writers, whose commands could
+    /// be batched.
     static let loneWritersMax = 64
-    /// How many more writers may run the turn themselves, since the last ones came alone.
+    /// How many more writers may run the turn themselves, because the last batch had only one.
     var loneWriters = 0
     /// Bytes of writes that the core took and still keeps.
     var pendingBytes = 0
-    /// Whether writes wait for the next event, because no peer could take them yet.
+    /// Whether writes wait for the next event, because flow control blocks all voters.
     var holdsWrites = false
     /// Whether the core still has a batch of writes that it cannot propose yet.
     var isBlocked = false
-    /// What the terms of the committed membership say.
+    /// Copied from the terms of the committed membership.
     var machineVersion = 1
     var needsReleasedForms = true
     /// Whether the core takes messages; it does not while it recovers.
@@ -78,8 +78,7 @@ final class Mailbox: Sendable {
       !self.batch.events.isEmpty || (!self.batch.writes.ends.isEmpty && !self.areWritesHeld)
     }
 
-    /// Whether the writes wait; a large batch is taken in any case, so that it reaches the disk
-    /// early.
+    /// Whether writes are held back; a large batch is not, so that it reaches the disk early.
     var areWritesHeld: Bool {
       self.isBlocked
         || self.holdsWrites && self.batch.writes.payloads.buffer.count < Self.heldBytesMax
@@ -105,7 +104,7 @@ final class Mailbox: Sendable {
       return self.wake()
     }
 
-    /// Notes whether writers come alone, when the core's task takes a batch of this many.
+    /// Lets writers run turns themselves if the core's task has just taken a batch of only one.
     mutating func noteCompany(of writers: Int) {
       guard writers > 0, !self.hasGuest else { return }
       self.loneWriters = writers == 1 ? Self.loneWritersMax : 0

@@ -35,7 +35,7 @@ extension Instant {
   }
 }
 
-/// Converts moments of a node's clock into wall-clock times.
+/// Converts instants of a node's monotonic clock into wall-clock times.
 ///
 /// The difference is measured once, so the node's times stay comparable when the wall clock is
 /// changed.

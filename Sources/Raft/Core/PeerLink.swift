@@ -1,7 +1,7 @@
 /// The core's connection to one peer, with separate queues for appends and heartbeats.
 ///
-/// For a connection that only knows requests and responses, one task serves each queue, so a slow
-/// append never delays a heartbeat. A streaming connection needs no tasks.
+/// If the connection does not stream, one task serves each queue, so a slow append never delays a
+/// heartbeat. A streaming connection needs no tasks.
 final class PeerLink: Sendable {
   /// An append that waits to be sent.
   struct Outgoing: Sendable {
@@ -95,7 +95,7 @@ final class PeerLink: Sendable {
     }
     let request = AppendRequest(
       contact: append.contact, header: append.header, entries: entries)
-    // The size lets the core send the next append, which must not overtake this one.
+    // Sends before reporting the size: the report releases the next append, which must come later.
     self.stream?(request, AppendReply(to: core, append.sent))
     if append.entries.isEmpty, let last = entries.last?.last {
       core.post(.input(.appendSent(through: last, byteCount: entries.memoryByteCount, append.sent)))
@@ -110,7 +110,7 @@ final class PeerLink: Sendable {
         request, within: core.configuration.appendTimeout)
       reply(.success(response))
     } catch {
-      // Appends after a lost one would be refused; do not wait for a timeout of each.
+      // The peer would reject the appends after a lost one, so fail them now and not by timeout.
       let lost = request.entries.isEmpty ? [] : self.appends.removeAll()
       reply(.failure(error))
       for append in lost { core.post(.input(.peerFailed(.lost, append.sent))) }

@@ -33,7 +33,8 @@ extension RaftCore {
     return (recovery, position)
   }
 
-  /// Names the entry that the previous process was applying when it ended, and marks those of this one.
+  /// Logs the entry that the previous process was applying when it ended, and starts to mark
+  /// entries for this process.
   private func openApplyMarker() {
     guard let marker = self.configuration.applyMarker.flatMap(ApplyMarker.init) else { return }
     self.machine.markEntries(in: marker)
@@ -45,10 +46,10 @@ extension RaftCore {
     self.log(.warning, "previous process ended while it applied", ["entry": index, "hint": hint])
   }
 
-  /// Recovers from the snapshot before a damaged one.
+  /// Recovers from the previous snapshot if the newest one is corrupt.
   ///
-  /// It returns `nil` if the newest snapshot is not damaged, if there is no older one, or if the
-  /// log does not continue from that.
+  /// It returns `nil` if the failure is not corruption, if there is no older snapshot, or if the
+  /// log does not continue from it.
   private func recovery(
     _ failed: Recovery, without snapshot: any StoredSnapshot, after failure: NodeFailure,
     _ kept: LogID?

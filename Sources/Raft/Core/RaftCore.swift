@@ -22,9 +22,9 @@ final class RaftCore: Sendable {
   let machineVersion: UInt16
   /// Whether writers encode their commands before they take the mailbox's lock.
   private let encodesAhead: Bool
-  /// On a leader: the cluster's time less the node's monotonic clock, in nanoseconds.
+  /// On a leader: the cluster's time minus the node's monotonic clock, in nanoseconds.
   let clusterOffset = Guarded<Int64?>(nil)
-  /// Receives what an operator must know; `nil` for standard error.
+  /// The logger for messages to the operator; `nil` for standard error.
   let warnings = Guarded<NodeLogger?>(nil)
   /// How many snapshots could not be built, and the last error.
   let snapshotFailures = Guarded((count: 0, reason: ""))
@@ -58,7 +58,7 @@ final class RaftCore: Sendable {
   /// Timers of the executor on which the core runs; `nil` if it offers none.
   private let timer = Guarded<(any TimingExecutor)?>(nil)
   private let life = Guarded(Life.made)
-  /// Opened with the reason when the node takes no more requests.
+  /// Fulfilled with the reason when the node stops accepting requests.
   private let ended = Promise<NodeFailure>()
 
   private enum Life {
@@ -107,7 +107,7 @@ final class RaftCore: Sendable {
 
   /// Adds writes to the open batch, or returns why they are refused.
   ///
-  /// The token is answered later, unless the writes are refused.
+  /// Unless they are rejected, the result is delivered to the token later.
   @usableFromInline
   func propose(
     count: Int, form: Writer.Form, token: ReplyToken, boundTo leadership: LeaderID? = nil,
@@ -129,7 +129,7 @@ final class RaftCore: Sendable {
     }
   }
 
-  /// Tells the operator at once, since the process may not live until an event is delivered.
+  /// Logs synchronously, since the process may exit before an event would be delivered.
   func log(_ level: NodeLogger.Level, _ message: String, _ fields: [String: Any]) {
     // Simulated nodes have no operator.
     let logger =
@@ -137,7 +137,8 @@ final class RaftCore: Sendable {
     logger?.of(self.id).log(level, message, fields)
   }
 
-  /// Logs the reason; a machine may decline snapshots, so only a logger hears of all errors.
+  /// Counts and logs a failed snapshot. A machine may throw to postpone one, so errors other than
+  /// encoding errors are logged only if a logger is set.
   func logSnapshotFailure(_ error: any Error) {
     let reason = "\(error)"
     self.snapshotFailures.withLock { $0 = ($0.count + 1, reason) }
@@ -201,7 +202,7 @@ final class RaftCore: Sendable {
         before == .stopped, "node \(self.id) is running or has run before: create a new one")
       return nil
     }
-    // Timers of the executor follow the system's clock; another clock has to do the waiting itself.
+    // The executor's timers follow the system clock, so any other clock uses its own `sleep`.
     if self.clock is SystemClock { self.timer.withLock { $0 = executor as? any TimingExecutor } }
     let start: (Recovery, MachineWorker.Position)
     do throws(NodeFailure) {
@@ -303,7 +304,7 @@ final class RaftCore: Sendable {
     self.worker.abandon()
   }
 
-  /// Answers all waiting requests, except writers whose entries the machine has: it answers them.
+  /// Fails all pending requests, except writers that were passed to the machine, which fails them.
   private func finish(_ failure: NodeFailure, _ driver: inout EngineDriver) {
     self.machine.refuse(driver.takeWriters(), .outcomeUnknown)
     self.machine.refuse(driver.takeBatch().writers, .stopped(failure))

@@ -10,7 +10,7 @@ package struct Recovery: Sendable {
   /// The last entry that the log store reported, before it was reconciled.
   private let stated: LogID?
 
-  /// Reads the stores, and completes what a crash between two steps may have left.
+  /// Reads the stores, and finishes any operation that a crash interrupted.
   ///
   /// - Parameters:
   ///   - logStore: The log store.
@@ -27,7 +27,7 @@ package struct Recovery: Sendable {
       try await logStore.load(), logStore, try await snapshotStore.latest(), role: role, kept: kept)
   }
 
-  /// Recovers with another snapshot, such as an earlier one in place of a damaged one.
+  /// Recovers with another snapshot, such as an earlier one in place of a corrupt one.
   ///
   /// It works if the log is not purged beyond the earlier snapshot. A log is purged only through
   /// entries that the newest snapshot of that time contained.
@@ -50,11 +50,11 @@ package struct Recovery: Sendable {
     }
     try Self.check(stored)
     self.stated = stored.last
-    // A restored backup is stored before its cluster.
+    // A restore stores the snapshot before the cluster ID, so a crash may have left the ID out.
     if stored.cluster == nil, let meta = snapshot?.meta, meta.isRestoredBackup,
       let cluster = meta.membership.membership?.terms.cluster
     {
-      // After a failure, the store rejects the next write too.
+      // The result can be ignored: after a failure, the store fails the next write too.
       let io = IOID(sequence: 0, vote: stored.vote ?? .initial, logID: nil)
       _ = logStore.adopt(cluster, completion: IOCompletion(io: io) { _, _ in })
       stored.cluster = cluster
@@ -91,7 +91,8 @@ package struct Recovery: Sendable {
 
   /// Completes the purge that follows a new snapshot, which a crash may have prevented.
   ///
-  /// Entries that contradict the snapshot were about to be removed, so it removes them.
+  /// If the log conflicts with the snapshot, it is truncated first, as the installation would have
+  /// done.
   private static func align(
     _ stored: inout StoredLog, with snapshot: LogID, _ logStore: any LogStore
   ) async throws(StorageError) {
@@ -176,8 +177,8 @@ package struct Recovery: Sendable {
   /// Checks that the node still has its vote and the membership.
   ///
   /// A vote is stored before every entry that was appended under it, and the first entry is a
-  /// membership. The entry that founds a cluster belongs to no election, so a node that holds only
-  /// this one need not have voted.
+  /// membership. The bootstrap entry belongs to no election, so a node that holds only that entry
+  /// need not have voted.
   ///
   /// - Throws: ``StorageError`` with kind ``StorageError/Kind/corrupted``.
   package func requireMemory() throws(StorageError) {
@@ -199,11 +200,12 @@ package struct Recovery: Sendable {
     }
   }
 
-  /// The last entry known to be committed, by the log's note, the snapshot or the machine.
+  /// The last entry known to be committed, from the stored commit index, the snapshot or the
+  /// machine.
   ///
-  /// All writes to the log are one ordered sequence, and an entry precedes the note that it is
-  /// committed. Only a snapshot from a leader replaces committed entries. It is durable before
-  /// that, and a crash may come between truncating the log and purging it.
+  /// Writes to the log are ordered, and an entry is written before a commit index that covers it,
+  /// so that index must be within the log. The exception is a leader's snapshot, where a crash may
+  /// come between truncating the log and purging it; but the snapshot is durable before both.
   private static func committed(
     _ stored: StoredLog, _ recovered: Engine.Recovered, _ kept: LogID?
   ) throws(StorageError) -> LogID? {

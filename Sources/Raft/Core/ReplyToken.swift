@@ -1,4 +1,4 @@
-/// Where the answer to a writer goes, as one word without the response type.
+/// The destination of a writer's response, erased to one machine word.
 ///
 /// It holds a continuation or, for a submitted command, the object that reports its progress. Only
 /// `MachineBox` and `RaftNode`, which are generic, know the type.
@@ -66,7 +66,7 @@ struct Writer: Sendable {
     case barrier
     /// One report when the command is committed, and one when it is applied.
     case submission
-    /// No answer.
+    /// No response: the writer does not wait.
     case unheard
 
     /// Whether the writer's task waits for the answer.

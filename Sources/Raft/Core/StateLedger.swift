@@ -137,8 +137,8 @@ struct StateLedger: Sendable {
     self.divergences.first { $0.node == node }
   }
 
-  /// Adds a divergence; an earlier one of the same node stays unless the new one has a clearer
-  /// verdict.
+  /// Records a divergence. An earlier one of the same node is kept, unless it was undecided and a
+  /// majority now decides it.
   private mutating func found(_ divergence: StateDivergence) -> [Change] {
     if let known = self.divergence(of: divergence.node) {
       guard case .undecided = known.verdict, case .outvoted = divergence.verdict else {

@@ -1,10 +1,10 @@
 import RaftPlatform
 
-/// The turns of other cores that a core's turn causes on its own thread.
+/// The turns of other nodes that a thread runs right after the turn that woke them.
 ///
-/// If a node sends something to another node of the same process, its thread runs that node's turn
-/// right after its own. A change of threads would cost more than most turns. Events from other
-/// threads wake the node's own task as usual.
+/// If a node sends a message to another node in the same process, its thread also runs the
+/// receiver's turn, because a thread switch costs more than most turns. Events from other threads
+/// wake the node's own task as usual.
 final class TurnChain {
   private static let slot: pthread_key_t = {
     var key = pthread_key_t()

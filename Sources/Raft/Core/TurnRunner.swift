@@ -45,11 +45,11 @@ final class TurnRunner: @unchecked Sendable {
 
   /// From this many writers on, the core's task also runs the turns of followers in this process.
   ///
-  /// So many writers keep all threads busy; with fewer, an idle thread can run these turns.
+  /// With that many writers all threads are busy; with fewer, an idle thread can run these turns.
   private static let chainedWriters = 32
 
-  /// If at least this many writers were answered together, the core lets them run first: most write
-  /// again at once, and the next batch then contains all their commands.
+  /// After responding to at least this many writers, the core yields to them: most write again at
+  /// once, and the next batch then contains all their commands.
   private static let crowd = 8
 
   // MARK: Turns on calling threads
@@ -63,8 +63,8 @@ final class TurnRunner: @unchecked Sendable {
     self.leave(isSlow: hasWork && self.driver.pointee.isSlow())
   }
 
-  /// Runs the turns that a single writer needs for its answer, if nodes of this process are enough
-  /// for that.
+  /// Runs several turns on a single writer's thread, which completes its write if the quorum is in
+  /// this process.
   ///
   /// The results are published once, at the end. The mailbox must have admitted the calling thread.
   func guestTurns() {

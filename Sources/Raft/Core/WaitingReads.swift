@@ -1,44 +1,44 @@
-/// The linearizable reads of a node that wait for an answer of the leader, or for the machine.
+/// The linearizable reads that wait for a read index from the leader, or for it to be applied.
 struct WaitingReads {
-  /// A question to the leader that is under way, with the reads that it serves.
+  /// A read index request in flight to the leader, with the reads that it serves.
   struct Question {
     let number: UInt64
     let leadership: LeaderID
     let sentAt: Instant
     var reads: [CurrentRead]
 
-    /// The leader's lease is enough if it is for all of them.
+    /// The request accepts a lease only if all of its reads do.
     var request: ReadBarrierRequest {
       ReadBarrierRequest(acceptsLease: self.reads.allSatisfy { $0.wish.ageMax == .max })
     }
   }
 
-  /// Reads whose position is known.
+  /// Reads whose read index is known.
   struct Granted {
     let permit: ReadPermit
     var reads: [CurrentRead]
   }
 
-  /// Reads that no question serves yet.
+  /// Reads for which no request has been sent yet.
   private var unasked: [CurrentRead] = []
-  /// The questions under way, oldest first; all go to the same leadership.
+  /// The requests in flight, oldest first; all go to the same leadership.
   private var questions: [Question] = []
   private var granted: [Granted] = []
-  /// The leadership that gave no position, and until when it is not asked again.
+  /// The backoff after a failed request: the leadership, and until when it is not asked again.
   private var pause: (leadership: LeaderID, end: Instant)?
   /// The leader that could not confirm in time that it leads, if that was the last answer.
   private(set) var unconfirmed: NodeID?
-  /// No read ends before this moment.
+  /// No read times out before this time.
   private var firstEnd = Instant.distantFuture
   private var questionCount: UInt64 = 0
-  /// How long granted questions take.
+  /// The round trip of successful requests.
   var path = PeerPath()
-  /// When the next question is due, if only those under way hold it back.
+  /// When the next request may be sent, if it waits only for those in flight.
   private var nextQuestion = Instant.distantFuture
 
   var isEmpty: Bool { self.unasked.isEmpty && self.questions.isEmpty && self.granted.isEmpty }
 
-  /// When there is something to do even if nothing happens; later than the last call of
+  /// The time of the next timeout or retry; it is after the last call of
   /// ``takeExpired(at:lookingAgain:)``.
   var deadline: Instant {
     guard !self.isEmpty else { return .distantFuture }
@@ -51,13 +51,12 @@ struct WaitingReads {
     self.firstEnd = min(self.firstEnd, read.deadline)
   }
 
-  // MARK: Questions
+  // MARK: Requests
 
-  /// Begins a question to this leadership for all reads that wait now; `nil` if there is none to
-  /// ask.
+  /// Creates one request to this leadership for all reads that need one; `nil` if none is due.
   ///
-  /// Questions overlap only if the leader is far. Those to another leadership are given up: the
-  /// next one serves their reads.
+  /// Requests are pipelined only if the latency is high. Those to another leadership are abandoned,
+  /// and the new one serves their reads.
   mutating func ask(_ leadership: LeaderID, at now: Instant) -> Question? {
     if let oldest = self.questions.first, oldest.leadership != leadership {
       self.unasked = self.takeUnserved()
@@ -79,7 +78,7 @@ struct WaitingReads {
     return question
   }
 
-  /// Removes the reads without a position, and gives up the questions under way.
+  /// Removes the reads without a read index, and abandons the requests in flight.
   mutating func takeUnserved() -> [CurrentRead] {
     defer {
       self.questions = []
@@ -88,12 +87,12 @@ struct WaitingReads {
     return self.questions.flatMap(\.reads) + self.unasked
   }
 
-  /// Ends the question with this number; `nil` if it was given up.
+  /// Removes the request with this number; `nil` if it was abandoned.
   mutating func takeQuestion(_ number: UInt64) -> Question? {
     self.questions.firstIndex { $0.number == number }.map { self.questions.remove(at: $0) }
   }
 
-  /// Lets the next question serve the reads of one that got no position.
+  /// Queues the reads of a failed request for the next one.
   ///
   /// - Parameters:
   ///   - end: Until when the same leadership is not asked again.
@@ -104,7 +103,7 @@ struct WaitingReads {
     self.unconfirmed = leader
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
   /// Notes the position for these reads.
   mutating func grant(_ permit: ReadPermit, to reads: [CurrentRead]) {
@@ -116,7 +115,7 @@ struct WaitingReads {
     self.granted.append(Granted(permit: permit, reads: reads))
   }
 
-  /// Removes the reads for which enough is applied.
+  /// Removes the reads whose read index is applied.
   mutating func takeReady(_ applied: LogID?) -> [Granted] {
     let next = applied.nextIndex
     let ready = self.granted.filter { $0.permit.barrier.index < next }
@@ -124,10 +123,10 @@ struct WaitingReads {
     return ready
   }
 
-  /// Removes the reads whose time is over.
+  /// Removes the reads that have timed out.
   ///
-  /// - Parameter next: If the node leads, its reads wait for the machine however long that takes;
-  ///   they are looked at again at this moment, when it may lead no more.
+  /// - Parameter next: On a leader, confirmed reads wait for the machine without a timeout. They
+  ///   are checked again at this time, in case the node has stepped down.
   mutating func takeExpired(at now: Instant, lookingAgain next: Instant?) -> [CurrentRead] {
     if let pause = self.pause, pause.end <= now { self.pause = nil }
     self.nextQuestion = .distantFuture

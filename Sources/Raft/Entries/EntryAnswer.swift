@@ -5,7 +5,7 @@ package struct EntryAnswer {
   package private(set) var slices: [EntrySlice] = []
   private var room: Int
 
-  /// Makes an empty answer with room for so many bytes of payload.
+  /// Creates an empty result with room for this many bytes of payload.
   package init(room: Int) {
     self.room = room
   }

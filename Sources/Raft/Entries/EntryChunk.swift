@@ -31,7 +31,7 @@ public final class EntryChunk: Sendable {
     self.init(run: run, bytes: [], ends: Array(repeating: 0, count: run.count))
   }
 
-  /// The bytes of memory that an entry needs in addition to its payload: its place in the chunk,
+  /// The bytes of memory that an entry needs in addition to its payload: its offset in the chunk,
   /// and its waiting writer.
   static let entryOverhead = 32
 

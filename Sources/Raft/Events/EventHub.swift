@@ -19,7 +19,7 @@ final class EventHub: Sendable {
     var buffer = Deque<NodeEvent>()
     /// How many events were lost since the last one in the buffer.
     var missed = 0
-    /// Whether it has got its first event, ``NodeEvent/Change/began(_:)``.
+    /// Whether it has received its first event, ``NodeEvent/Change/began(_:)``.
     var isWelcomed = false
     /// Whether it has got the event that the node has stopped.
     var knowsEnd = false

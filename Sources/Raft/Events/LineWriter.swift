@@ -40,7 +40,7 @@ final class LineWriter: Sendable {
     }
     guard !line.isEmpty else { return }
     if self.thread?.submit({ self.send(line) }) != true { self.send(line) }
-    // A crash may follow.
+    // Flushes warnings and errors at once, because the process may crash right after them.
     if record.level >= .warning, !isStalled { self.flush(within: .milliseconds(100)) }
   }
 

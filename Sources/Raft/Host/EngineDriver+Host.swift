@@ -1,7 +1,7 @@
 import RaftConcurrency
 import Synchronization
 
-// What the turns of a node on a host do in addition.
+// The additional work in each turn of a node on a host.
 extension EngineDriver {
   /// Tells the engine which servers are present, if that has changed.
   mutating func notePresence() {
@@ -18,7 +18,8 @@ extension EngineDriver {
     self.core.hosting?.note(isOutsider: self.engine.effective?.isMember(self.core.id) != true)
   }
 
-  /// Accounts for the node's memory, and sets a timer if something is due; there is no ticker.
+  /// Reports the node's memory use to the host, and sets a timer for the deadline, since a hosted
+  /// node has no ticker.
   mutating func settleWithHost(until deadline: Instant) {
     let core = self.core
     guard let hosting = core.hosting else { return }

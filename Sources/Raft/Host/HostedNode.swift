@@ -34,7 +34,7 @@ package final class HostedNode: Sendable {
 
   var core: RaftCore? { self.state.withLock { $0.core } }
 
-  /// The functions for messages; `nil` when the node has stopped.
+  /// The endpoint that receives messages; `nil` when the node has stopped.
   package var door: NodeDoor? { self.state.withLock { $0.door } }
 
   /// The node's metrics; `nil` when it has stopped.
@@ -58,7 +58,7 @@ package final class HostedNode: Sendable {
     self.state.withLock { $0.observer = observer }
   }
 
-  /// Ends a silence at once.
+  /// Wakes the node at once if it is quiescent.
   package func wake() { self.core?.post(.input(.woken)) }
 
   package func buildSnapshot() { self.core?.post(.input(.snapshotRequested)) }
@@ -118,7 +118,8 @@ package final class HostedNode: Sendable {
     }
   }
 
-  /// Most deadlines have been postponed meanwhile, and then the node needs no turn.
+  /// Runs a turn if the deadline has passed. Usually it has been postponed, and only the timer is
+  /// set again.
   private func timerEnded(at moment: Instant) {
     let deadline = self.state.withLock { state -> Instant in
       guard state.alarm == moment else { return .distantFuture }

@@ -8,14 +8,14 @@ package final class NodeHost: Sendable {
   /// The nodes that wait for a turn, each once.
   private struct Backlog {
     var groups = Deque<UInt64>()
-    /// Whether the node is woken, and not only told which servers are present.
+    /// Whether each node is to be woken, or only notified of which servers are present.
     var wakes: [UInt64: Bool] = [:]
     var isDraining = false
   }
 
   /// How many nodes of the backlog get a turn at once, and the pause after them.
   ///
-  /// The timer is served between the turns of the loop, so a busy loop slows the pace.
+  /// The timer fires only between iterations of the event loop, so a busy loop lowers the rate.
   private static let pace: (count: Int, nanoseconds: Int64) = (128, 4_000_000)
   /// How many threads have the same job, such as applying commands to databases.
   private static let threadsMax = 4
@@ -71,7 +71,7 @@ package final class NodeHost: Sendable {
   /// How many nodes lead.
   package var leaderCount: Int { self.leaders.load(ordering: .relaxed) }
 
-  /// How many nodes are not silent.
+  /// How many nodes are not quiescent.
   package var awakeCount: Int { self.awake.load(ordering: .relaxed) }
 
   /// How many nodes have stopped so far.
@@ -97,7 +97,7 @@ package final class NodeHost: Sendable {
     self.enqueue(self.table.withLock { Array($0.keys) }.sorted(), waking: false)
   }
 
-  /// Ends the silence of these groups, at a bounded pace.
+  /// Wakes these quiescent groups, at a limited rate.
   package func wake(_ groups: [UInt64]) { self.enqueue(groups, waking: true) }
 
   private func enqueue(_ groups: [UInt64], waking: Bool) {
@@ -139,7 +139,7 @@ package final class NodeHost: Sendable {
     }
   }
 
-  /// One of the few threads with this name, in turn.
+  /// A thread of the small pool with this name, chosen round-robin.
   func thread(named name: String, isUrgent: Bool) -> BackgroundThread? {
     self.threads.withLock { threads in
       var pool = threads[name] ?? ([], 0)
@@ -154,7 +154,8 @@ package final class NodeHost: Sendable {
     }
   }
 
-  /// Waits for the turn of a snapshot; one for an absent server would only hold up the others.
+  /// Waits for a permit to send a snapshot; throws for an absent server, whose transfer would only
+  /// delay the others.
   func permitToSendSnapshot(to server: NodeID) async throws -> Permits {
     let permit = try await self.snapshotSends.take()
     guard !self.present.contains(server) else { return permit }

@@ -1,6 +1,6 @@
 import RaftPlatform
 
-/// A mapped file that names the entry being applied, so that the name survives a crash.
+/// A memory-mapped file with the index of the entry being applied, so that it survives a crash.
 ///
 /// Its first word is the entry's index plus one, or 0 between entries.
 @usableFromInline
@@ -14,7 +14,8 @@ final class ApplyMarker: Sendable {
     let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NONBLOCK, 0o640)
     guard descriptor >= 0 else { return nil }
     let size = FlightMapping.byteCount(0)
-    // A file of another size is not ours. A write to a mapping without space would end the process.
+    // A file of another size is not a marker. Space is reserved, since a write to the mapping on a
+    // full disk would kill the process.
     guard [0, size].contains(Int(lseek(descriptor, 0, SEEK_END))),
       raft_reserve(descriptor, Int64(size)) == 0
     else {
@@ -31,7 +32,8 @@ final class ApplyMarker: Sendable {
     self.clear()
   }
 
-  /// Names the entry; not inlined, so that no trap of the machine is moved before it.
+  /// Stores the index; not inlined, so that the compiler cannot move a trap of the machine before
+  /// it.
   @usableFromInline @inline(never)
   func mark(_ index: LogIndex) { self.page.store(index.rawValue &+ 1, at: 0) }
 

@@ -25,7 +25,8 @@ extension StateMachine where Command: Codable {
 }
 
 extension StateMachine where Self: Codable {
-  /// Returns a copy of the machine, which is encoded while commands go on; a class is encoded at once.
+  /// Returns a copy of the machine, which is encoded while further commands are applied; a class is
+  /// encoded at once.
   ///
   /// The snapshot is abandoned unless it can be decoded. The arrays, sets, dictionaries and sorted
   /// maps of a copy are encoded, checked and written in pieces.
@@ -77,7 +78,8 @@ extension StateMachine where Self: Codable {
       reader = try await stored.reread(last: count)
       if checksFields { reader = reader.rejectingUnknownFields(of: Self.self) }
     }
-    // Each property takes another pass; a large dictionary must not take one for each element.
+    // Each missing property costs another pass, so passes are limited: a large dictionary could
+    // need one for each element.
     var passes = 0
     while true {
       passes += 1
@@ -131,10 +133,10 @@ extension StateMachine where Self: Codable {
   }
 }
 
-/// Follows the state in a snapshot, and describes the build that wrote it.
+/// A trailer after the state in a snapshot, which describes the build that wrote it.
 private struct SnapshotOrigin: Codable {
   let machineVersion: Int
-  /// The item of its initial state, if that is known.
+  /// The encoded initial state of that build, if it is known.
   let initial: [UInt8]?
 }
 
@@ -151,7 +153,7 @@ extension SnapshotOrigin {
   }
 }
 
-/// A machine at one moment.
+/// A frozen `Codable` machine.
 private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
   case copied(Machine, SnapshotOrigin, InitialStates?)
   case encoded(PayloadWriter, SnapshotOrigin)
@@ -178,7 +180,7 @@ private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
     }
   }
 
-  /// The whole snapshot, which is read back.
+  /// Encodes the whole snapshot in memory, and checks that it can be decoded.
   private func content(for sink: SnapshotSink) throws -> [UInt8] {
     var writer = sink.makeWriter()
     switch self {

@@ -2,8 +2,9 @@ import RaftConcurrency
 
 /// What the worker does for a ``DurableStateMachine`` beside applying commands.
 ///
-/// The database is never behind the newest mark. The state in memory is that of a mark, advanced by
-/// the log: by replay up to the database's position, and from there on together with the database.
+/// The database is never behind the newest mark. The state in memory, such as locks and keys, is
+/// restored from a mark, then replayed from the log up to the database's position, and from there
+/// on applied together with the database.
 @usableFromInline
 final class DurablePart: @unchecked Sendable {
   /// The machine's own state in memory.
@@ -32,7 +33,7 @@ final class DurablePart: @unchecked Sendable {
   private var isPartly = false
   /// The last entry that the state in memory has.
   private var reached: LogIndex?
-  /// The cluster whose entries the database has, and whether notes since the last sync name it.
+  /// The ID of the database's cluster, and whether it was stored in the notes since the last sync.
   private var cluster: (id: [UInt8], isNoted: Bool)?
 
   /// Creates it for a machine with a store; `nil` for any other.
@@ -97,7 +98,7 @@ final class DurablePart: @unchecked Sendable {
   /// Ends a batch.
   func commit(through position: LogID) throws {
     try self.finishBatch()
-    // A batch that was only replayed has its notes already, which new ones would replace.
+    // A batch that was only replayed already has stored notes, which new ones would overwrite.
     if let cluster, !cluster.isNoted, self.reached != position.index {
       self.journal.add(cluster.id, of: .cluster, at: 0)
       self.cluster?.isNoted = true

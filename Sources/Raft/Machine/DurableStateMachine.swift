@@ -54,7 +54,7 @@ extension DurableStore {
   public func close() {}
 }
 
-/// A durable machine with a part in memory, which marks hold and the log after them rebuilds.
+/// A durable machine with a part in memory, which is saved in marks and rebuilt from the log.
 package protocol PartlyDurableMachine: DurableStateMachine {
   /// Returns the part in memory, followed by the given state.
   func freezeMemory(before rest: any FrozenState) -> any FrozenState

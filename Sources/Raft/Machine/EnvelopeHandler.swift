@@ -4,7 +4,7 @@
 /// one call at a time, in the order of the log.
 @usableFromInline
 package protocol EnvelopeHandler: AnyObject, Sendable {
-  /// Notes whether the machine left `recover()` to the library; called before all other methods.
+  /// Records whether the machine uses the default `recover()`; called before all other methods.
   func machineRecovered(isInMemory: Bool)
   /// Notes that the machine is durable: the responses of keys are kept with its batches.
   func keepResponses(in journal: ResponseJournal)
@@ -23,7 +23,7 @@ package protocol EnvelopeHandler: AnyObject, Sendable {
     -> any SnapshotReader
 }
 
-/// What becomes of the command in an envelope.
+/// What to do with the command in an envelope.
 @usableFromInline
 package enum EnvelopeAction {
   case skip

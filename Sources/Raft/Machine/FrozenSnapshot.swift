@@ -1,7 +1,8 @@
 import RaftCodec
 import RaftConcurrency
 
-/// A snapshot of a durable machine that is in no store: each reader writes the frozen state anew.
+/// A snapshot of a durable machine that is not stored: each reader serializes the frozen state
+/// again.
 final class FrozenSnapshot: StoredSnapshot {
   /// The newest one that is still in use.
   struct Shared {
@@ -21,11 +22,12 @@ final class FrozenSnapshot: StoredSnapshot {
     func abandon() {}
   }
 
-  /// Takes the pieces from a task that is a few of them ahead, and ends that task with itself.
+  /// Reads the pieces from a task that runs a few pieces ahead; releasing the reader ends that
+  /// task.
   private final class Reader: SnapshotReader {
     private let pieces = AsyncStream.makeStream(of: Result<[UInt8]?, StorageError>.self)
     private let room = AsyncStream.makeStream(of: Void.self)
-    /// It stays frozen, and shared, while it is read.
+    /// Retains the frozen state, which other transfers can share, while it is read.
     private let snapshot: FrozenSnapshot
 
     init(_ snapshot: FrozenSnapshot) {
@@ -65,7 +67,7 @@ final class FrozenSnapshot: StoredSnapshot {
   private let frozen: MachineWorker.Frozen
   private let thread: BackgroundThread?
 
-  /// Writes the state once, since a transfer begins with its length and hash.
+  /// Serializes the state once to compute its length and hash, which a transfer sends first.
   init(_ frozen: MachineWorker.Frozen, on thread: BackgroundThread?) async throws(StorageError) {
     let hash = Monitor(ContentHash())
     try await withTaskExecutorPreference(thread) { () throws(StorageError) in
@@ -96,7 +98,7 @@ extension FrozenState {
 }
 
 extension RaftCore {
-  /// Freezes a durable machine where it is now; corruption that this finds stops the node.
+  /// Freezes a durable machine at its current position; any corruption found stops the node.
   func frozenSnapshot() async throws(StorageError) -> FrozenSnapshot {
     let worker = self.worker
     let result = try await self.withMachine { () -> Result<MachineWorker.Frozen, StorageError> in
@@ -116,7 +118,8 @@ extension RaftCore {
     }
   }
 
-  /// A frozen state for a peer: that of another transfer or attempt if the log continues after it.
+  /// A frozen state for a peer. That of another transfer or attempt is reused if the log still has
+  /// the entries after it.
   func sharedSnapshot() async throws(StorageError) -> FrozenSnapshot {
     if let shared = self.shared.withLock({ $0.snapshot }),
       !self.worker.isSuperseded(shared.meta.lastLogID)

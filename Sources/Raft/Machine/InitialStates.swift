@@ -2,10 +2,10 @@ import RaftConcurrency
 
 /// The encoded initial values of a node's `Codable` machines, also of wrapped ones.
 ///
-/// A snapshot carries that of its writer. So an older build knows which unknown properties were never
-/// changed, and a newer one which properties the writer did not have.
+/// A snapshot carries the initial state of the build that wrote it. So an older build knows which
+/// unknown properties were never changed, and a newer one which properties the writer did not have.
 final class InitialStates: Sendable {
-  /// Those of the node that is recovering, freezing or restoring its machine.
+  /// The initial states of the node that is recovering, freezing or restoring its machine.
   static let current = TaskLocal<InitialStates?>(wrappedValue: nil)
 
   private let items = Guarded<[ObjectIdentifier: [UInt8]]>([:])
@@ -21,7 +21,7 @@ final class InitialStates: Sendable {
     states.items.withLock { $0[ObjectIdentifier(Machine.self)] = item }
   }
 
-  /// The item of the machine with this type; `nil` outside a node, and if it implements `recover()`.
+  /// The encoded initial state of this type; `nil` outside a node, or if it implements `recover()`.
   static func item(of machine: Any.Type) -> [UInt8]? {
     Self.current.get()?.items.withLock { $0[ObjectIdentifier(machine)] }
   }
@@ -36,12 +36,13 @@ final class InitialStates: Sendable {
     Self.current.get()?.copied.withLock { _ = $0.insert(ObjectIdentifier(machine)) }
   }
 
-  /// Whether snapshots are known to rely on copies of such machines not changing.
+  /// Whether the default `freeze()` has copied such a machine, which shows that the application
+  /// relies on its copies not changing.
   func wasCopied(_ machine: Any.Type) -> Bool {
     self.copied.withLock { $0.contains(ObjectIdentifier(machine)) }
   }
 
-  /// Calls a machine.
+  /// Calls the body with these states as the task-local ``current``.
   func run<Value>(_ body: () async throws -> Value) async throws -> Value {
     try await Self.current.withValue(self) { try await body() }
   }

@@ -8,7 +8,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline let notices = Notices()
   /// The responses so far for a writer of several commands.
   @exclusivity(unchecked) @usableFromInline var responses: [Machine.Response] = []
-  /// The version in force at the next entry, and the library's own level.
+  /// The machine version and the library's feature level that are in force at the next entry.
   @exclusivity(unchecked) @usableFromInline var levels = (version: 1, feature: 1)
   @exclusivity(unchecked) @usableFromInline var checksFields = false
   @exclusivity(unchecked) @usableFromInline var marker: ApplyMarker?
@@ -166,7 +166,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     case .single:
       writer.token.continuation(for: Machine.Response.self).resume(returning: .success(response))
     case .several:
-      // The writer before may have been removed in the middle of its commands.
+      // Drops responses left by an earlier writer that was abandoned between its commands.
       if index == writer.first { self.responses = [] }
       self.responses.append(response)
       guard index == writer.last else { return }
@@ -181,8 +181,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     }
   }
 
-  /// Tells the writer of an entry without a command that it is applied: the next one in `writers`,
-  /// or else an expected one.
+  /// Notifies the writer of an entry without a command that it is applied: the next one in
+  /// `writers`, or else one registered with ``expect(_:from:)``.
   @usableFromInline
   func answerBarrier(_ slice: EntrySlice, _ writers: [Writer], _ next: inout Int) {
     guard next < writers.count else {

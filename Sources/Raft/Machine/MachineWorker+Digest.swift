@@ -27,17 +27,18 @@ extension MachineWorker {
     return rest
   }
 
-  /// Reports the machine's own digest if the last applied entry is an aligned one.
+  /// Reports the machine's own digest if the applied index is a multiple of the digest interval.
   func tellDigest(_ position: Position, _ report: (Event) -> Void) {
     guard self.comparison == nil, let digest = self.digest(position.applied, kept: position.kept)
     else { return }
     report(.digested(digest))
   }
 
-  /// The state's digest after an entry where one is due; `nil` if it has none, or comes later.
+  /// The state's digest after an entry where one is due; `nil` if there is none, or if it is
+  /// computed in the background.
   ///
-  /// While the machine is ahead of the applied entries, it does not have the state after any of
-  /// them.
+  /// None is taken while the machine's persisted state is ahead of the applied index, since it is
+  /// not the state after that entry.
   func digest(_ applied: LogID?, kept: LogID?) -> StateDigest? {
     guard self.digestInterval > 0, kept == nil, let index = applied?.index else { return nil }
     if let comparison = self.comparison { return comparison.begin(at: index, of: self.machine) }
@@ -45,7 +46,7 @@ extension MachineWorker {
     return self.machine.digest().map { StateDigest(index: index, value: $0) }
   }
 
-  /// Takes a digest after the last entry of an idle log, which all replicas reach.
+  /// Takes a digest after the last entry of an idle log, a position that all replicas reach.
   func tellDigestIfIdle(_ position: Position, _ report: (Event) -> Void) {
     guard let index = position.applied?.index, self.comparison?.isIdle(at: index) == true,
       let digest = self.digest(position.applied, kept: position.kept)
@@ -53,7 +54,8 @@ extension MachineWorker {
     report(.digested(digest))
   }
 
-  /// Hashes copies without lasting tasks; a silent group sends nothing that could carry an idle log's digest.
+  /// Hashes each copy in a short-lived task. Idle logs are not hashed, since a quiescent group
+  /// sends no response that could carry the digest.
   func startComparisonOnDemand(_ report: @escaping @Sendable (Event) -> Void) {
     self.comparison?.runOnDemand(on: self.backgroundThread(named: "raft-digest")) {
       report(.digested($0))

@@ -1,4 +1,4 @@
-// Lets the core apply entries itself, without a change of tasks, if the machine is synchronous.
+// Lets the core apply entries itself, without a task switch, if the machine is synchronous.
 extension MachineWorker {
   /// The results of entries that the core applies itself.
   struct Applied {
@@ -10,9 +10,9 @@ extension MachineWorker {
     var byteCount = 0
     /// How many bytes the worker has applied and reported to the core.
     var workerByteCount: UInt64 = 0
-    /// The digests after aligned entries.
+    /// The digests after entries at which replicas are compared.
     var digests: [StateDigest] = []
-    /// The rest of a batch for which there was no time.
+    /// The rest of a batch that was not applied before the deadline.
     var rest: EntrySlice?
     /// Whether the machine failed to apply an entry; ``MachineWorker/failure`` has the reason.
     var hasFailed = false
@@ -69,7 +69,7 @@ extension MachineWorker {
 
   /// Applies a batch, between ``enter(heard:)`` and ``leave(_:)``.
   ///
-  /// If time is up before the end, the machine notes the remaining writers.
+  /// If the deadline passes first, the remaining writers are registered with the machine.
   func applyInline(_ item: LogTail.Item, _ applied: inout Applied) {
     let start = self.instruments.isTiming ? self.clock.now() : nil
     var next = 0

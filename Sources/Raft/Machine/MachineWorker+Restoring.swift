@@ -94,9 +94,9 @@ extension MachineWorker.Position {
     if let kept = self.kept, slice.last >= kept.index { self.kept = nil }
   }
 
-  /// The entries whose effect the machine does not have yet; `nil` if there are none.
+  /// The entries that the machine has not already persisted; `nil` if there are none.
   ///
-  /// - Throws: ``NodeFailure`` if the machine has the effect of other entries than these.
+  /// - Throws: ``NodeFailure`` if the machine has persisted entries of a different leadership.
   func news(in slice: EntrySlice) throws(NodeFailure) -> EntrySlice? {
     guard let kept = self.kept, slice.first <= kept.index else { return slice }
     let leader = slice.chunk.run.leader
@@ -137,7 +137,7 @@ extension MachineWorker {
     return .stateMachine("\(call) threw: \(error)")
   }
 
-  /// Ends the use of the machine, but not the node.
+  /// Pauses applying: the machine is no longer used, but the node keeps running.
   private func pause(_ pause: ApplyPause) -> NodeFailure {
     self.standing.pause = pause
     self.standing.failure = pause.failure

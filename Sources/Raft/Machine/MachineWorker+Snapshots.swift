@@ -1,7 +1,7 @@
 import RaftConcurrency
 import Synchronization
 
-// Builds snapshots, and the marks that take their place for a durable machine.
+// Builds snapshots, and the marks that replace them for a durable machine.
 extension MachineWorker {
   /// A frozen state with its description.
   struct Frozen: Sendable {
@@ -43,14 +43,14 @@ extension MachineWorker {
     return Frozen(state, as: meta)
   }
 
-  /// Whether a stored snapshot has no state, which the machine's database has instead.
+  /// Whether a stored snapshot is only a mark, whose state is in the machine's database.
   func isMark(_ meta: SnapshotMeta) -> Bool { self.durability != nil && meta.form == .handle }
 
   /// Syncs a durable machine, and returns its mark; `nil` if a whole snapshot is needed.
   private func mark(as meta: SnapshotMeta) throws(NodeFailure) -> Frozen? {
     guard let durability else { return nil }
     do { try durability.sync() } catch { throw .storage(error) }
-    // After a rollback, a release would send a mark to its peers as if it were the state.
+    // After a downgrade, an older release would send a mark to its peers as if it were the state.
     return meta.needsReleasedForms ? nil : Frozen(durability.freezeMemory(), as: meta)
   }
 
@@ -72,7 +72,7 @@ extension MachineWorker {
     group.addTask(executorPreference: self.backgroundThread(named: "raft-freeze")) {
       defer {
         self.builds.wrappingSubtract(1, ordering: .releasing)
-        // An empty job lets the worker notice that.
+        // An empty job wakes the worker, so that it sees that the build has ended.
         if self.hosting != nil { self.add(.lend(Loan(lend: {}, refuse: {}))) }
       }
       do {
@@ -88,13 +88,13 @@ extension MachineWorker {
     }
   }
 
-  /// Replaces the snapshot that a durable machine has just taken by a mark, which frees its space.
+  /// Replaces the snapshot that a durable machine has just restored by a mark, to free its space.
   func settle(on snapshot: SnapshotMeta, _ report: (Event) -> Void) async throws(NodeFailure) {
     guard let durability else { return }
     var meta = snapshot
     (meta.byteCount, meta.contentHash) = (0, 0)
     let mark = self.isMark(meta) ? nil : try self.mark(as: meta)
-    // After a failure, the next mark replaces the snapshot.
+    // A failure is ignored: the next mark replaces the snapshot.
     let stored = try? await mark?.store(in: self.snapshotStore).meta
     self.noteStored(stored ?? snapshot, stateSize: durability.store.byteCount, report)
   }

@@ -32,15 +32,15 @@ final class MachineWorker: Sendable {
     var membership: LoggedMembership
     /// The timestamp of the last applied entry.
     var timestamp = Timestamp.epoch
-    /// The last entry whose effect the machine had persisted when it was opened, while that is
-    /// ahead of `applied`: commands through here are not applied again.
+    /// The last entry that the machine had persisted when it was opened, as long as that is ahead
+    /// of `applied`; commands through it are not applied again.
     var kept: LogID?
   }
 
   /// The state of the worker.
   struct Standing {
     var position: Position
-    /// Why no more entries are applied and the machine is not lent.
+    /// Why no more entries are applied and access to the machine is rejected.
     var failure: NodeFailure?
     /// Set together with `failure` if the node continues without its machine.
     var pause: ApplyPause?
@@ -89,7 +89,7 @@ final class MachineWorker: Sendable {
     self.clock = clock
     self.instruments = instruments
     self.machine = machine
-    // A database blocks, which the core must not.
+    // A database may block, so the core never applies entries to it inline.
     self.applying =
       durability == nil ? applying : EntryApplying(waiting: applying.waiting, inline: nil)
     self.durability = durability
@@ -109,7 +109,7 @@ final class MachineWorker: Sendable {
     return self.queue.add(job)
   }
 
-  /// Adds entries to a waiting batch, since each costs a durable machine a commit.
+  /// Merges entries into a waiting batch, since each batch costs a durable machine one commit.
   private static func merge(_ last: Job, _ items: [LogTail.Item]) -> Job? {
     guard case .apply(let waiting) = last, waiting.count < 64,
       waiting.reduce(0, { $0 + $1.slice.memoryByteCount }) < 1 << 20
@@ -163,7 +163,8 @@ final class MachineWorker: Sendable {
     if self.standing.failure == nil { self.tellDigest(start, report) }
     guard self.hosting != nil else { return await self.serve(report) }
     self.startComparisonOnDemand(report)
-    // A task keeps the largest stack that it ever needed, so an idle group has a new one for its jobs.
+    // A task retains its peak stack memory, so each burst of jobs gets a new task and an idle group
+    // stays small.
     while await self.queue.waitForJob() {
       await withDiscardingTaskGroup { $0.addTask { await self.serve(report) } }
     }
@@ -204,7 +205,7 @@ final class MachineWorker: Sendable {
     }
   }
 
-  /// Ends a job that a paused machine does not do, so that the protocol does not wait for it.
+  /// Completes a job that a paused machine skips, so that the engine does not wait for it.
   private func skip(_ job: Job, _ report: (Event) -> Void) {
     switch job {
     case .apply: self.backlog.store(0, ordering: .relaxed)
@@ -275,7 +276,7 @@ final class MachineWorker: Sendable {
     try self.tell(position, items.reduce(0) { $0 + $1.slice.byteCount }, report)
   }
 
-  /// Ends a batch, whose entries count as applied from now on.
+  /// Commits a batch to the database, if there is one, and reports it as applied.
   private func tell(_ position: Position, _ byteCount: Int, _ report: (Event) -> Void)
     throws(NodeFailure)
   {
@@ -298,7 +299,7 @@ final class MachineWorker: Sendable {
     applied.nextIndex.rawValue < self.purged.load(ordering: .acquiring)
   }
 
-  /// Applies entries, and takes a digest after each aligned one.
+  /// Applies entries, and takes a digest after each one at which replicas are compared.
   private func apply(
     _ slice: EntrySlice, _ position: inout Position, _ report: (Event) -> Void
   ) async throws(NodeFailure) {

@@ -1,7 +1,7 @@
 /// The stored snapshot that a node is restoring.
 ///
-/// A `Codable` machine frees the content while it decodes it, because it can be read again here in
-/// the rare case that a part is needed twice.
+/// A `Codable` machine frees the content while it decodes it, to save memory. In the rare case that
+/// a part is needed twice, it is read again from here.
 package struct RereadableSnapshot: Sendable {
   package static let current = TaskLocal<RereadableSnapshot?>(wrappedValue: nil)
 
@@ -18,7 +18,7 @@ package struct RereadableSnapshot: Sendable {
     self.discardStep = discardStep
   }
 
-  /// The current snapshot, if it is long, and this reader returns its last bytes unchanged.
+  /// The current snapshot, if it is large and this reader returns the rest of it unchanged.
   init?(behind reader: any SnapshotReader) {
     var reader = reader
     while let outer = reader as? PiecewiseReader { reader = outer.content }

@@ -1,11 +1,12 @@
-/// The responses that idempotency keys and sessions keep, for commands that a durable machine has.
+/// Stores the responses that idempotency keys and sessions need, for commands that a durable
+/// machine has persisted.
 ///
 /// After a restart, keys and sessions are rebuilt from the last mark and the log, but the machine
-/// does not apply those commands again. So their responses are stored with each batch, as its notes.
-/// Only whoever has the node's machine may use it.
+/// does not apply those commands again. So their responses are stored with each batch, as its
+/// notes. Only the thread that has access to the machine may use it.
 @usableFromInline
 package final class ResponseJournal: @unchecked Sendable {
-  /// Who keeps a response; an entry can have one of each.
+  /// What a response is stored for; an entry can have one of each kind.
   package enum Keeper: UInt8 {
     case key = 1
     case session = 2
@@ -56,7 +57,7 @@ package final class ResponseJournal: @unchecked Sendable {
     return self.stored.removeValue(forKey: Place(keeper: keeper.rawValue, index: index.rawValue))
   }
 
-  /// Ends the batch, before which all entries are replayed, and returns its notes.
+  /// Ends the batch and returns its notes; replay is complete by then, so its notes are dropped.
   func takeNotes() -> [UInt8] {
     if !self.stored.isEmpty || !self.unread.isEmpty { (self.stored, self.unread) = ([:], []) }
     return exchange(&self.batch, with: PayloadWriter()).bytes

@@ -1,9 +1,9 @@
 import RaftConcurrency
 
-/// A machine that has no digest of its own, at one moment.
+/// A copy of a machine that has no digest of its own, taken in order to hash it.
 ///
-/// The default of ``StateMachine/digest`` offers its machine here. So a wrapper that forwards
-/// `digest` has the wrapped machine compared, and one that returns `nil` by itself has not.
+/// The default of ``StateMachine/digest`` passes its machine here. So if a wrapper forwards
+/// `digest`, the wrapped machine is compared; if it returns `nil` itself, nothing is.
 struct StateCapture: Sendable {
   typealias Machine = any StateMachine & Codable
 
@@ -31,7 +31,7 @@ struct StateCapture: Sendable {
     try self.machines.reduce(0) { StateHasher.mix($0, try hasher.hash(state: $1)) }
   }
 
-  /// A hash of what tells builds apart: versions, and the fields of this state, the initial one.
+  /// A hash that identifies the build: the versions and fields of this state, the initial one.
   func build() throws -> UInt64 {
     let hasher = StateHasher(readsObjects: true)
     _ = try self.hash(with: hasher)

@@ -3,13 +3,14 @@ import Synchronization
 
 /// Takes the digests of a `Codable` machine that has none of its own.
 ///
-/// Each digest reads the whole state, so digests are spaced in time, not in entries: one is taken
+/// Each digest reads the whole state, so digests are spaced by time, not by entries: one is taken
 /// after the first entry of each *period* of the log's time, and one when the log has been idle for
-/// a period. The period follows the cost of the last digest. It is a power of two, so replicas with
-/// different periods still meet at the boundaries of the longer one.
+/// a period. The period grows with the cost of the last digest. It is a power of two, so replicas
+/// with different periods still take digests at the boundaries of the longer one.
 ///
 /// The upper bits of a digest are a *tag* of the build, and only digests with equal tags are
-/// compared. None is taken at an aligned index, where a leader expects hand-written digests.
+/// compared. None is taken at a multiple of the digest interval, where a leader expects digests
+/// that the machine computes itself.
 final class StateComparison: Sendable {
   private struct State {
     /// No digest begins before this time; `nil` while one is being computed.
@@ -29,17 +30,17 @@ final class StateComparison: Sendable {
     let report: @Sendable (StateDigest) -> Void
   }
 
-  /// How much longer than a digest the rest after it takes, which bounds its share of a core.
+  /// The pause after a digest is this many times its duration, which bounds the CPU share.
   static let restFactor: Int64 = 100
   /// The shortest period, about a second, as a power of two in nanoseconds.
   static let periodShiftMin = 30
   /// The same on a host, about a minute, since its groups share one thread for digests.
   private static let hostedPeriodShiftMin = 36
-  /// How many values are hashed at most while commands wait.
+  /// The most values that are hashed inline, which delays commands.
   static let inlineWorkMax = 1 << 15
-  /// The most that one value is taken to cost, in nanoseconds; more is a delay of the thread.
+  /// The highest cost counted for one value, in nanoseconds; any more is attributed to scheduling.
   private static let valueCostMax: Int64 = 10_000
-  /// Changes with the way in which states are hashed.
+  /// The version of the hashing algorithm.
   private static let method: UInt64 = 1
   private static let tagMask: UInt64 = .max << 40
 
@@ -73,7 +74,7 @@ final class StateComparison: Sendable {
 
   static func tag(of digest: UInt64) -> UInt64 { digest & Self.tagMask }
 
-  /// The period after a digest of this cost: the rest ends within its first half.
+  /// The period after a digest of this cost; it is at least twice the pause.
   static func periodShift(afterNanoseconds cost: Int64) -> Int {
     max(Self.periodShiftMin, 64 - (2 * Self.restFactor * cost).leadingZeroBitCount)
   }
@@ -83,7 +84,8 @@ final class StateComparison: Sendable {
     (time.nanoseconds ^ previous.nanoseconds) >> self.periodShift.load(ordering: .relaxed) != 0
   }
 
-  /// Notes the last applied entry at a tick; whether it is a period old and has no digest.
+  /// Records the applied index at a tick; returns whether it has been unchanged for a period and
+  /// has no digest yet.
   func isIdle(at index: LogIndex) -> Bool {
     let (now, period) = (self.clock.now(), Int64(1) << self.periodShift.load(ordering: .relaxed))
     return self.state.withLock { state in
@@ -140,7 +142,7 @@ final class StateComparison: Sendable {
     self.state.withLock { $0.demand = nil }
   }
 
-  /// Computes a digest, and begins the rest after it; `nil` if the state cannot be hashed.
+  /// Computes a digest, and starts the pause after it; `nil` if the state cannot be hashed.
   private func digest(of capture: StateCapture, at index: LogIndex, with hasher: StateHasher)
     -> StateDigest?
   {

@@ -11,7 +11,7 @@ protocol UntypedMachine: AnyObject, Sendable {
   func makeDurablePart() -> DurablePart?
   /// Applies the following entries under the versions of this membership.
   func adopt(_ terms: Membership.Terms)
-  /// Names each entry there while it is applied.
+  /// Records each entry's index in the marker while it is applied.
   func markEntries(in marker: ApplyMarker)
   /// Opens what the machine kept; returns the last entry that it contains.
   func recover() async throws -> LogID?

@@ -1,12 +1,13 @@
 import RaftConcurrency
 
-/// Lets a wrapper reject a machine with a database while that is still empty.
+/// Lets a wrapper that supports only machines in memory reject one with a database, even an empty
+/// one.
 ///
-/// Such a machine returns `nil` from `recover()`, as one in memory does. It differs in that it
-/// implements the method, and in that it returns a position once its node has applied commands.
+/// An empty database returns `nil` from `recover()`, like a machine in memory. It differs in that
+/// it implements the method, and returns a position once its node has applied commands.
 package enum VolatileRecovery {
   private static let isDefault = TaskLocal<Guarded<Bool>?>(wrappedValue: nil)
-  /// Set by a starting node: the error that it throws if its log is empty.
+  /// Set by a starting node, to collect an error that stops it only if its log is empty.
   static let objection = TaskLocal<Guarded<(any Error)?>?>(wrappedValue: nil)
 
   /// Notes that the default of `recover()` runs.

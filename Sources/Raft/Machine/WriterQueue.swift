@@ -2,7 +2,7 @@ import RaftCollections
 import RaftConcurrency
 import Synchronization
 
-/// A writer whose commands the machine has.
+/// A writer whose commands were passed to the machine.
 @usableFromInline
 struct PlacedWriter: Sendable {
   /// The range of its commands in the log.
@@ -21,10 +21,10 @@ struct PlacedWriter: Sendable {
   }
 }
 
-/// The writers whose commands the machine has, in the order of the log.
+/// The writers whose commands were passed to the machine, in log order.
 ///
-/// The machine's worker answers them one by one. The thread that removes a writer answers it, so
-/// none is answered twice, even when the core removes the writers of a hanging machine.
+/// The machine's worker responds to them one by one. Only the thread that removes a writer responds
+/// to it, so none is resumed twice, even when the core removes the writers of a hanging machine.
 @usableFromInline
 final class WriterQueue: Sendable {
   private struct State {

@@ -8,7 +8,7 @@ extension Metrics {
     public var logID: LogID?
   }
 
-  /// A node's place in its cluster, which seldom changes.
+  /// A node's role and membership in its cluster, which seldom change.
   ///
   /// `node.watch(\.server)` costs nothing while a quiet cluster is under load.
   public struct Server: Hashable, Sendable {
@@ -42,7 +42,7 @@ extension Metrics {
     public let lastLogID: LogID?
     /// What is durable on this node.
     public let flushed: Flushed
-    /// Why the node's storage is unfit for a leader; `nil` if it is not.
+    /// The fault that keeps the node from leading, such as a stalled disk; `nil` if there is none.
     public let storageTrouble: StorageTrouble?
     /// The last position that the node knows to be committed.
     public let committed: LogID?
@@ -64,7 +64,7 @@ extension Metrics {
     public let divergences: [StateDivergence]
   }
 
-  /// The node's place in its cluster.
+  /// The node's role and membership in its cluster.
   public var server: Server {
     Server(
       id: self.id, failure: self.failure, role: self.role, state: self.state, vote: self.vote,

@@ -53,11 +53,11 @@ public struct Metrics: Hashable, Sendable {
   public var lastLogID: LogID?
   /// What is durable of its vote and log.
   public var flushed: Flushed
-  /// Why its storage is unfit for a leader; `nil` if it is not.
+  /// The fault of its storage that keeps it from leading; `nil` if there is none.
   public var storageTrouble: StorageTrouble?
   /// The last position that it knows to be committed.
   public var committed: LogID?
-  /// The last commit position that a leader has named since this node started; `nil` before the
+  /// The highest commit position received from a leader since this node started; `nil` before the
   /// first.
   var committedHeard: LogID?
   /// The last index known to be committed in the cluster; this node may lack it.
@@ -99,8 +99,8 @@ public struct Metrics: Hashable, Sendable {
   /// Why this node applies no more entries; `nil` if it does.
   public var pause: ApplyPause?
 
-  /// A current member has all entries before this index, which were committed some seconds ago; `nil`
-  /// until this node has heard what a leader has committed.
+  /// A current member has all entries before this index, which were committed some seconds ago;
+  /// `nil` until this node has received a leader's commit index.
   package var dueIndex: LogIndex?
   /// Whether the machine has reached ``dueIndex`` at some time since the start.
   package var hasCaughtUp = false

@@ -1,11 +1,11 @@
-/// Why a node's storage is unfit for a leader, although the node runs.
+/// A fault of a node's storage that makes it avoid leading, although the node keeps running.
 ///
 /// A leader then hands over to another node; see ``Configuration/diskStallLimit`` and
 /// ``LogStore/shortage``.
 @nonexhaustive
 public enum StorageTrouble: Hashable, Sendable {
-  /// The disk hangs: since this time it has reported no write, for longer than
-  /// ``Configuration/diskStallLimit``, while some wait.
+  /// The disk is stalled: writes are pending and none has completed since this time, for longer
+  /// than ``Configuration/diskStallLimit``.
   case stalled(since: Timestamp)
   /// The disk is nearly full, and the log store takes no commands; the error is the store's.
   case short(StorageError)

@@ -2,8 +2,7 @@ import RaftConcurrency
 
 /// A snapshot that arrives in pieces while the node reads it.
 ///
-/// Holds at most one piece that the node has not read yet, so the sender goes as fast as the node
-/// writes.
+/// It buffers at most one unread piece, which slows the sender to the speed of the node's store.
 final class IncomingSnapshot: SnapshotReader {
   private struct State {
     /// How many bytes of the content have arrived.

@@ -52,7 +52,7 @@ package final class IncomingSnapshots: Sendable {
     _ key: Key, _ piece: PieceBody
   ) throws(RequestError) -> (IncomingSnapshot?, isNew: Bool) {
     try self.snapshots.withLock { snapshots throws(RequestError) in
-      // A finished snapshot is kept for repetitions of its last piece. A first piece starts a new
+      // A finished snapshot is kept in case its last piece is retried; a first piece starts a new
       // one.
       if let known = snapshots[key], piece.offset > 0 || !known.isOver { return (known, false) }
       guard piece.offset == 0 else { return (nil, false) }

@@ -18,14 +18,14 @@ package final class NodeDoor: Sendable {
   /// Delivers a leader's transfer request.
   package let transfer:
     @Sendable (TransferRequest, Contact) async throws(RequestError) -> TransferResponse
-  /// Asks how far a node must be for a linearizable read.
+  /// Requests the read index for a linearizable read.
   package let readBarrier:
     @Sendable (ReadBarrierRequest, Contact) async throws(RequestError) -> ReadBarrierResponse
   /// Tells the node that a connection ended over which this peer sent messages; see
   /// `RaftNode.connectionEnded(with:)`.
   package let connectionEnded: @Sendable (NodeID) -> Void
 
-  /// Makes the door of this node.
+  /// Creates the endpoint of this node.
   package init<Machine>(of node: RaftNode<Machine>) {
     self.id = node.id
     self.append = { node.receive($0, reply: $1) }

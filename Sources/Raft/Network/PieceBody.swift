@@ -1,6 +1,6 @@
 /// A piece of a snapshot's content.
 ///
-/// Each piece is described completely, so it may be sent twice, over another connection, and out of
+/// Each piece is self-describing, so it may be sent twice, over another connection, or out of
 /// order.
 package struct PieceBody: Hashable, Sendable {
   /// The leader's committed vote.

@@ -39,13 +39,13 @@ public struct SnapshotRequest: Sendable {
   }
 }
 
-/// A follower's question how far a node must be for a linearizable read.
+/// A follower's request for the position that it must apply before a linearizable read.
 public struct ReadBarrierRequest: Hashable, Sendable {
   /// Whether the leader's lease is enough while it holds; otherwise a quorum must confirm the
   /// leader.
   public var acceptsLease: Bool
 
-  /// Makes a question.
+  /// Creates a request.
   public init(acceptsLease: Bool = false) {
     self.acceptsLease = acceptsLease
   }
@@ -54,10 +54,10 @@ public struct ReadBarrierRequest: Hashable, Sendable {
 /// The response to a ``ReadBarrierRequest``.
 @nonexhaustive
 public enum ReadBarrierResponse: Hashable, Sendable {
-  /// The receiver led after it got the question.
+  /// The receiver still led after the request arrived.
   ///
-  /// Where the log is applied through this position, the state shows everything that was
-  /// acknowledged before the request was sent. However late the response arrives, this stays true.
+  /// Once the log is applied through this position, the state shows everything that was
+  /// acknowledged before the request was sent. This stays true however late the response arrives.
   case granted(LogID)
   /// The receiver does not lead; if its vote is committed, it names the leader.
   case notLeader(Vote)

@@ -1,12 +1,12 @@
-/// The time limits for the pieces of a snapshot.
+/// The timeouts for the pieces of a snapshot.
 package struct PiecePatience: Sendable {
   package static let standard = PiecePatience()
 
-  /// How long a piece without an answer is sent again.
+  /// How long a piece without a response is retried.
   ///
   /// By default, a receiver keeps the beginning of a snapshot for the same time.
   var resumption = Duration.seconds(10)
-  /// The time limit of each piece except the last one, which is answered when the snapshot is
+  /// The timeout of each piece except the last, whose response waits until the snapshot is
   /// installed.
   var piece = Duration.seconds(5)
   /// The pause before a piece is sent again.
@@ -15,10 +15,11 @@ package struct PiecePatience: Sendable {
 
 /// The size of the next piece of a snapshot.
 ///
-/// Each piece waits for its answer, so pieces grow while the round trip is most of their time, and
-/// shrink if the bandwidth is too low for their time limit.
+/// Each piece waits for its response, so pieces grow while the round trip dominates their time, and
+/// shrink if the bandwidth is too low for their timeout.
 package struct PieceSize {
-  /// Short enough for a near peer's memory and thread, long enough to make the overhead small.
+  /// Small enough not to burden a peer's memory and thread, large enough to make the overhead
+  /// small.
   private static let usual = 1 << 20
   private static let bounds = (64 << 10)...(8 << 20)
 
@@ -123,7 +124,7 @@ package struct SnapshotSender: Sendable {
 }
 
 extension TransportError {
-  /// Whether the same message may succeed a moment later.
+  /// Whether the failure is transient, so that a retry may succeed.
   fileprivate var isPassing: Bool {
     switch self {
     case .unreachable, .connectionLost, .timedOut: true

@@ -63,8 +63,8 @@ public protocol PeerConnection: Sendable {
     _ request: TransferRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> TransferResponse
 
-  /// Asks the peer, which leads as far as this node knows, how far a node must be for a linearizable
-  /// read.
+  /// Requests the read index for a linearizable read from the peer, which this node believes to be
+  /// the leader.
   ///
   /// - Throws: ``TransportError``. A transport without this message throws
   ///   ``TransportError/unsupported(_:)``, as the default implementation does. Then the node leaves
@@ -112,8 +112,7 @@ public protocol AppendStreaming: PeerConnection {
 
 /// Receives the response to a streamed append.
 public struct AppendReply: Sendable {
-  /// The core that sent the append; with it, a reply needs no closure, which would be allocated
-  /// each time.
+  /// The core that sent the append; storing it avoids allocating a closure for each reply.
   private let core: RaftCore?
   private var sent: Sent?
   /// The closure of any other reply.

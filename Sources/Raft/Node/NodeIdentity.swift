@@ -3,7 +3,7 @@ import RaftConcurrency
 /// What a node's stores said about it when it started.
 package struct NodeIdentity: Sendable {
   package let incarnation: Incarnation
-  /// Whether this data has been a member, in contrast to data that has only begun to join.
+  /// Whether this incarnation has been a member, as opposed to one that has only begun to join.
   package let wasMember: Bool
 
   init(of id: NodeID, _ recovery: Recovery) {

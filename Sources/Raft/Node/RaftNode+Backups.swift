@@ -52,7 +52,7 @@ extension RaftNode {
     // The form of the content depends on the versions.
     var terms = backup.meta.membership.membership?.terms ?? Membership.Terms()
     terms.largestPromise = self.configuration.engine.promise
-    // An interrupted bootstrap has bound the stores to a cluster that no other node knows.
+    // Reuses the cluster ID that an interrupted bootstrap stored; no other node knows it.
     terms.cluster =
       try await self.withState(\.cluster)
       ?? ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))

@@ -24,7 +24,7 @@ extension RaftNode {
     }.get()
   }
 
-  /// Lets a follower know of the next commits at once, since its writers wait for them.
+  /// Sends the next commit notices to a follower without delay, since its writers wait for them.
   package func expectWrites(forwardedBy peer: NodeID) {
     self.core.post(.input(.commitAwaited(at: peer, byWriters: true)))
   }

@@ -54,7 +54,8 @@ extension RaftNode {
       if let expected, metrics.state == .leader, inForce != expected {
         throw .preconditionFailed(expected: expected, actual: inForce)
       }
-      // The change below applies to this membership or fails, so a call cannot undo a later one.
+      // The change below is conditional on this membership, so a call cannot undo a later call's
+      // change.
       guard self.core.joining.withLock({ $0[member.id] }) == member else {
         throw .inProgress(committed: metrics.committedMembership.logID, effective: inForce)
       }
@@ -75,7 +76,7 @@ extension RaftNode {
           throw .notCaughtUp(member.id)
         }
         isFirst = false
-        // The precondition holds until the first change under it.
+        // The caller's precondition applies only until the first change succeeds.
         if try await self.attempt(change, on: inForce) != nil { expected = nil }
       }
     }
@@ -216,8 +217,8 @@ enum Joining: Equatable {
     }
   }
 
-  /// Adds the server as a learner if it could be promoted later; otherwise the caller would wait in
-  /// vain.
+  /// Adds the server as a learner, unless it could never be promoted and the caller would only time
+  /// out.
   private static func admission(of marked: Member, to membership: Membership) -> Joining {
     guard !membership.isJoint else { return .wait }
     do throws(MembershipError) {

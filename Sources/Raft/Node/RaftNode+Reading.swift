@@ -6,9 +6,9 @@ extension RaftNode {
   /// let count = try await node.read(.linearizable) { $0.count }
   /// ```
   /// With ``ReadConsistency/linearizable`` a leader confirms that it still leads. Any other node
-  /// asks the leader how far it must be, and waits until its own machine is there. If another node
-  /// takes over meanwhile, the read follows it until ``Configuration/readTimeout`` has passed. Reads
-  /// that wait at the same time share their questions.
+  /// requests a read index from the leader, and waits until its own machine has applied it. If
+  /// another node takes over meanwhile, the read is retried there until
+  /// ``Configuration/readTimeout`` has passed. Concurrent reads share their requests.
   ///
   /// - Parameters:
   ///   - consistency: How current the state must be.
@@ -34,7 +34,7 @@ extension RaftNode {
     _ = try await self.permit(strict, until: deadline)
   }
 
-  /// Waits until the machine is as far as the returned permit wants.
+  /// Gets a read permit, and waits until the machine has applied its barrier.
   private func permit(
     _ wish: ReadWish, until deadline: Instant
   ) async throws(ReadError) -> ReadPermit {

@@ -56,15 +56,15 @@ extension RaftNode {
     try await self.ask { TransferQuestion(request: request, contact: contact, reply: $0) }
   }
 
-  /// Tells another node how far it must be for a linearizable read, if this node leads.
+  /// Returns the read index for another node's linearizable read, if this node leads.
   ///
   /// - Throws: ``RequestError`` if the message is not meant for this node.
   public func respond(
     to request: ReadBarrierRequest, contact: Contact
   ) async throws(RequestError) -> ReadBarrierResponse {
-    // The sender waits twice as long, so it learns that no quorum answered.
+    // Half of the sender's timeout, so that it receives the response that no quorum confirmed.
     let limit = self.configuration.electionTimeoutMin / 2
-    // Commit notices take long on a host.
+    // A host delays commit notices for long, and the read would have to wait for one.
     if self.hosting != nil {
       self.core.post(.input(.commitAwaited(at: contact.sender, byWriters: false)))
     }
@@ -81,7 +81,7 @@ extension RaftNode {
     try await self.ask { SnapshotOffer(request: request, reply: $0) }
   }
 
-  /// Sends the core a question and waits for the answer.
+  /// Sends the core a peer's request and waits for the response.
   private func ask<Response>(
     _ question: (Reply<Response, RequestError>) -> some PeerRequest
   ) async throws(RequestError) -> Response {

@@ -29,7 +29,7 @@ extension RaftNode {
     get async { await self.standing.hasLeaderContact }
   }
 
-  /// The metrics, with what depends on the present time.
+  /// The metrics, together with the values that depend on the current time.
   package var standing: NodeStanding {
     get async {
       var hasContact = false
@@ -44,7 +44,7 @@ extension RaftNode {
     }
   }
 
-  /// The present on the clock of the metrics' timestamps.
+  /// The current time on the clock of the metrics' timestamps.
   package var now: Timestamp { self.core.timestamp(of: self.core.clock.now()) }
 
   /// The voters of the effective membership, sorted.
@@ -125,7 +125,8 @@ extension RaftNode {
 /// What a monitoring system needs to know about a node.
 package struct NodeStanding: Sendable {
   package var metrics: Metrics
-  /// The present on the clock of the metrics' timestamps, which does not jump with the date.
+  /// The current time on the clock of the metrics' timestamps, which never jumps when the system's
+  /// date is set.
   package var now: Timestamp
   package var hasLeaderContact: Bool
 }

@@ -1,8 +1,8 @@
 import RaftConcurrency
 
-/// What the server around a node decides for it.
+/// The policies that the surrounding server sets for a node.
 package struct Supervision: Sendable {
-  /// Whether the node, as a leader, refills peers that were rolled back.
+  /// Whether the node, as a leader, resends lost entries to peers that were rolled back.
   let refillsRolledBackPeers: Bool
   /// Checks the stored membership at the start, and returns whether the node is held.
   ///

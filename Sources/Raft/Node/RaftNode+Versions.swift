@@ -13,7 +13,7 @@ extension RaftNode {
       let leadership = try await withUnsafeContinuation {
         self.core.send(VersionRequest(version: max(version, 1), reply: $0))
       }.get()
-      // It commits the new version, or what the change had to wait for.
+      // The barrier commits the new version, or else waits for the change that blocked it.
       _ = try await self.writeBarrier(boundTo: leadership)
       if leadership != nil { return }
       await self.core.clock.sleep(for: self.configuration.heartbeatInterval)

@@ -8,7 +8,8 @@ public struct ReadConsistency: Hashable, Sendable {
 
   /// Everything that was acknowledged before the read began, on any replica.
   ///
-  /// A node that does not lead asks the leader how far it must be, and waits until it is there.
+  /// A node that does not lead requests a read index from the leader, and waits until it is
+  /// applied.
   public static let linearizable = ReadConsistency.linearizable(.readIndex)
 
   /// The same, where the leader makes sure in this way that it still leads.

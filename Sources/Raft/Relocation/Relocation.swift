@@ -99,14 +99,15 @@ public struct Relocation: Hashable, Sendable {
     while true {
       let standing = node.metrics.relocationStanding
       guard standing.committed.membership == nil || self.applies(to: standing.committed) else {
-        // A member may return to its old address.
+        // The transport stops translating addresses, since a member may later return to its old
+        // one.
         self.end.isReached.store(true, ordering: .releasing)
         return
       }
       if standing.hasQuorum, let change = self.change(of: standing.effective) {
         _ = try? await node.changeMembership(change, if: standing.effective.logID)
       }
-      // A change that was refused is tried again, even if nothing else changes.
+      // A rejected change is retried after the timeout, even if nothing else changes.
       do throws(WaitError) {
         try await node.watch(\.relocationStanding).wait(
           until: "another membership or leadership", within: Self.retryInterval

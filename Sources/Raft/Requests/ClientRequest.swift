@@ -58,7 +58,7 @@ struct BootstrapRequest: ClientRequest {
   static func stopped(_ failure: NodeFailure, isBegun: Bool) -> BootstrapError { .stopped(failure) }
 }
 
-/// Lets a peer that lost acknowledged entries start again.
+/// Resets the progress of a peer that lost acknowledged entries.
 struct ReversionRequest: ClientRequest {
   let peer: NodeID
   let reply: Reply<Void, LogReversionError>

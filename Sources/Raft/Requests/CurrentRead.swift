@@ -1,7 +1,7 @@
-/// Asks, on a node in any state, for the position that a linearizable read must wait for, and waits
-/// until the machine is there.
+/// A linearizable read on any node: gets a read index, and waits until the machine has applied it.
 ///
-/// A leader confirms that it leads; any other node asks the leader: see `EngineDriver+Reads.swift`.
+/// A leader confirms its own leadership; any other node requests the index from the leader: see
+/// `EngineDriver+Reads.swift`.
 struct CurrentRead: Request {
   /// How the leader may confirm that it leads.
   let wish: ReadWish
@@ -22,7 +22,7 @@ struct CurrentRead: Request {
     switch response {
     case .readable(let barrier, let end):
       driver.reads.grant(ReadPermit(barrier: barrier, end: end), to: [self])
-    // Another node leads, or will soon: the read follows it.
+    // This node has stepped down, so the read is retried at the next leader.
     case .readRefused(.notLeader): driver.reads.add(self)
     case .readRefused(.noQuorum(let heard)): self.fail(.noQuorum(heard: heard))
     default: preconditionFailure("\(response) is not a response to a read")
@@ -34,9 +34,9 @@ struct CurrentRead: Request {
   func stop(_ failure: NodeFailure, isBegun: Bool) { self.fail(.stopped(failure)) }
 }
 
-/// The leader's answer to this node's question for its reads, or why there is none.
+/// The leader's response to this node's read index request, or the transport's error.
 struct BarrierAnswer: Request {
-  /// The number of the question.
+  /// The number of the request.
   let question: UInt64
   let result: Result<ReadBarrierResponse, TransportError>
 
@@ -46,11 +46,11 @@ struct BarrierAnswer: Request {
     preconditionFailure("\(response) matches no request")
   }
 
-  /// The reads wait in the driver, which answers them itself.
+  /// Does nothing: the reads wait in the driver, which fails them itself.
   func stop(_ failure: NodeFailure, isBegun: Bool) {}
 }
 
-/// Another node's question for its reads.
+/// A read index request from another node.
 struct BarrierQuestion: PeerRequest {
   let request: ReadBarrierRequest
   /// How long a quorum has to confirm that this node leads.
@@ -65,7 +65,7 @@ struct BarrierQuestion: PeerRequest {
 
   func answer(in response: Response, of driver: inout EngineDriver) -> ReadBarrierResponse? {
     switch response {
-    // The lease held after the question came; that it may end before the answer arrives is no harm.
+    // The lease held after the request arrived, so it may safely expire before the response does.
     case .readable(let barrier, _): .granted(barrier)
     case .readRefused(.notLeader): .notLeader(driver.engine.vote)
     case .readRefused(.noQuorum): .unconfirmed

@@ -1,6 +1,6 @@
 /// A request that the engine decides on.
 ///
-/// Each kind of request is a type in this folder. It holds the question and the caller's
+/// Each kind of request is a type in this directory. It holds the arguments and the caller's
 /// continuation, gives the engine its input, and translates the response. `RaftNode` sends it with
 /// ``RaftCore/send(_:boundTo:)``.
 protocol Request: Sendable {
@@ -10,7 +10,7 @@ protocol Request: Sendable {
   /// Translates the engine's response, and passes it to the caller.
   func answer(_ response: Response, in driver: inout EngineDriver)
 
-  /// Tells the caller that the leadership is over to which the request was bound.
+  /// Notifies the caller that the leadership to which the request was bound has ended.
   func refuse(leader: LeaderHint?)
 
   /// Tells the caller that the node stopped before the engine responded.

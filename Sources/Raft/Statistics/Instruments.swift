@@ -99,7 +99,7 @@ final class Instruments: Sendable {
 
   /// What to measure now, and the version of this plan.
   var plan: (version: UInt64, plan: Plan) {
-    // Read the version first: a later change then counts as one.
+    // Reads the version first, so that a concurrent change is noticed in the next turn.
     let version = self.version.load(ordering: .acquiring)
     return self.state.withLock { state in
       (version, Plan(recorder: state.recorder, isTiming: state.statistics != nil))

@@ -28,7 +28,7 @@ extension LoggedMembership {
 }
 
 extension SnapshotMeta {
-  /// Whether a cluster begins with this snapshot; otherwise term 0 has only the entry at index 0.
+  /// Whether this snapshot is a restored backup; in any other cluster, term 0 has only entry 0.
   var isRestoredBackup: Bool {
     self.lastLogID.leader.term == 0 && self.lastLogID.index.rawValue >= UnsafeRecovery.indexMin
   }
@@ -50,8 +50,8 @@ extension RaftCore {
   /// At the first start after an unsafe recovery, applies the log and replaces it by a snapshot at
   /// a far higher index; any other start is returned as it is.
   ///
-  /// Committing the snapshot is the only step that counts: after a crash before it, the next start
-  /// begins again, and after a crash behind it, `Recovery` purges the log.
+  /// Committing the snapshot is the atomic step: after a crash before it, the next start begins
+  /// again, and after a crash following it, `Recovery` purges the log.
   func completeUnsafeRecovery(
     _ start: (Recovery, MachineWorker.Position)
   ) async throws(NodeFailure) -> (Recovery, MachineWorker.Position) {
@@ -61,7 +61,8 @@ extension RaftCore {
       entry.leader.node == self.id, self.worker.standing.pause == nil,
       membership.membership?.member(self.id)?.incarnation == recovery.incarnation
     else { return start }
-    // Without snapshots, neither the machine's nor their store need work, and the log is the only copy.
+    // With snapshots turned off, the machine and the snapshot store may not support them, and the
+    // log is the only copy of the data.
     let policy = self.configuration
     guard
       recovery.snapshot != nil || policy.snapshotAfter != nil || policy.snapshotAfterBytes != nil
@@ -74,7 +75,8 @@ extension RaftCore {
       try await self.worker.applyStored(0...entry.index, &position) { _ in }
       self.worker.standing.byteCount = 0
     } catch {
-      // The only voter does not lead while it is paused, so the log stays for a build that can apply it.
+      // A single voter does not lead while paused, so the log stays unchanged for a build that can
+      // apply it.
       guard self.worker.standing.pause == nil else { return start }
       throw error
     }
@@ -83,7 +85,7 @@ extension RaftCore {
       lastLogID: LogID(leader: entry.leader, index: index), membership: membership,
       timestamp: position.timestamp)
     guard let snapshot = try await self.writeSnapshot(meta) else {
-      // A machine without snapshots keeps its log, whose commands are not applied again.
+      // The machine built no snapshot, so the log is kept; its commands are not applied again.
       position = start.1
       position.kept = entry
       return (recovery, position)

@@ -39,7 +39,8 @@ extension UnsafeRecovery {
       node: self.node, generation: self.successor.generation, at: time,
       last: self.lastLogID?.index, leftBehind: self.leftBehind.map(\.id), reason: reason)
     let membership = try self.membership(recording: record)
-    // No node leads in this leadership; the node campaigns in a later term when it starts.
+    // This term is used only for the recovery entry; the node campaigns in a later one at its
+    // start.
     let term = max(self.vote.term, self.lastLogID?.leader.term ?? 0).next
     let leader = LeaderID(term: term, node: self.node)
     let run = EntryRun(
@@ -52,7 +53,7 @@ extension UnsafeRecovery {
         if error != nil || io.sequence == 3 { end.keep(error) }
       }
     }
-    // The generation is first: the nodes left behind must never accept what follows.
+    // The new generation is written first, so that the old members never accept the entry after it.
     _ = self.logStore.adopt(self.successor, completion: completion(1, self.lastLogID))
     _ = self.logStore.save(vote, completion: completion(2, self.lastLogID))
     let durability = self.logStore.append(

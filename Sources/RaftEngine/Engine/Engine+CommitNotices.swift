@@ -1,9 +1,9 @@
-/// Commit notices: heartbeats that tell a peer of a commit when no append does.
+/// Commit notices: heartbeats that carry a new commit index to a peer when no append does.
 extension Engine {
-  /// Announces a new commit to idle peers, at once or after a delay; the others learn it from their
-  /// next append.
+  /// Sends a new commit index to idle peers, at once or after a delay; the others receive it with
+  /// their next append.
   ///
-  /// During the delay an append may come that carries the commit index anyway.
+  /// The delay saves a message if a new append carries the commit index in the meantime.
   mutating func announceCommit(_ lead: inout Leadership) {
     guard self.configuration.commitNoticeDelay > 0 else {
       self.tellCommit(&lead)
@@ -22,7 +22,8 @@ extension Engine {
     }
   }
 
-  /// Ends the delay for a peer, until it knows that the whole log is committed.
+  /// Sends commit notices to this peer without the delay, because reads or forwarded writes wait
+  /// there, until it has been sent a commit index that covers the whole log.
   mutating func commitAwaited(at peer: NodeID, byWriters: Bool) {
     self.withLead { engine, lead in
       guard let place = lead.place(of: peer) else { return }

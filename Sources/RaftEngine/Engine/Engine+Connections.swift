@@ -1,22 +1,21 @@
-/// Early elections: when a process ends, the system ends its connections, so followers notice the
-/// end of their leader before the election timeout.
+/// Early elections: when a process exits, the operating system closes its connections, so followers
+/// notice the loss of their leader before the election timeout.
 ///
-/// A follower waits for its leader because it *promised* to, which leases rely on, and because it
-/// *expects* to hear from it until the shortest election timeout has passed. The end of a
-/// connection ends only the expectation:
-/// - A promise lasts to its end.
-/// - Followers that still expect the leader refuse votes and pre-votes. So if a connection between
-///   a living leader and one follower breaks, the leader stays, however short promises are; the
-///   cost is a few refused pre-votes.
-/// - When the follower hears the leader again, it expects it again. Until then further ended
-///   connections change nothing, and the pauses between pre-votes double up to the election
+/// Two things keep a follower from voting: its *promise*, on which the leader's lease relies, and
+/// *leader stickiness*: it expects its leader for the minimum election timeout after each message.
+/// A closed connection ends only the stickiness:
+/// - A promise always lasts until it expires.
+/// - Followers that still expect the leader reject votes and pre-votes. So if the connection
+///   between a live leader and one follower breaks, the leader stays, however short promises are;
+///   the cost is a few rejected pre-votes.
+/// - The next message from the leader restores the stickiness. Until then further closed
+///   connections change nothing, and the backoff between pre-votes doubles up to the election
 ///   timeout.
 extension Engine {
-  /// Handles the end of a connection over which this peer sent messages, if this node did not close
-  /// it.
+  /// Handles a connection from this peer that closed, unless this node closed it.
   ///
-  /// If the peer is the leader, this node campaigns when its promise ends, after a random part of a
-  /// heartbeat interval, so that two followers rarely campaign together.
+  /// If the peer is the leader, this node campaigns when its promise expires, plus a random part of
+  /// a heartbeat interval, so that two followers rarely campaign together.
   mutating func connectionEnded(with peer: NodeID) {
     guard !self.isLeader, peer == self.leader, self.leaderExpectedUntil != nil else { return }
     self.leaderExpectedUntil = nil
@@ -30,17 +29,18 @@ extension Engine {
 
   /// Whether this node campaigns before its election timeout when its leader's connection ends.
   ///
-  /// It does not if it would let others campaign first, or would skip the pre-vote.
+  /// It does not if it should let others campaign first, or if pre-votes are off, since it could
+  /// then depose a live leader.
   private var mayHurry: Bool {
     self.switches.areElectionsOn && self.switches.contains(.preVote) && !self.isShort
       && !self.isPaused
       && self.configuration.electionPriority == .usual
   }
 
-  /// Sets the time at which this node asks for votes again if it does not win.
+  /// Schedules the next election attempt, in case this one fails.
   ///
-  /// After an early campaign this comes soon: another voter's promise may end slightly later than
-  /// this node's.
+  /// An early election is retried with a short backoff, because another voter's promise may expire
+  /// slightly later than this node's.
   mutating func awaitVotes() {
     let pause = self.hurriedPause
     self.resetElectionTimer()
@@ -50,8 +50,8 @@ extension Engine {
     self.electionDue = min(self.electionDue, self.now.advanced(byNanoseconds: wait))
   }
 
-  /// Whether this node expects to hear from a leader other than the candidate; `nil` stands for
-  /// this node as the candidate.
+  /// Whether leader stickiness blocks this candidate: this node still expects messages from a
+  /// different leader. `nil` stands for this node as the candidate.
   @inline(__always)
   func expectsLeader(besides candidate: NodeID?) -> Bool {
     guard let until = self.leaderExpectedUntil, self.now < until, !self.isLeader,

@@ -1,8 +1,8 @@
 extension Engine {
   /// The header of a message from this node to that one.
   ///
-  /// It names the receiver's incarnation as soon as one is known, so that another incarnation
-  /// refuses the message.
+  /// It names the receiver's incarnation once that is known, so that a node whose data was replaced
+  /// rejects the message.
   @inline(__always)
   package func contact(to id: NodeID) -> Contact {
     var incarnation = self.effective?.incarnation(of: id)

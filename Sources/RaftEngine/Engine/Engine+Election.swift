@@ -1,13 +1,12 @@
 extension Engine {
   /// Whether this node may campaign.
   ///
-  /// It must have a vote in the effective membership or in the last one known to be committed
-  /// (openraft#2091), or be a learner whose log the voters need. It must not be a witness, be
-  /// held, rolled back or installing a snapshot, have a hanging disk, or have paused with nobody to
-  /// hand over to.
-  /// On a host, the servers of a quorum must be present.
+  /// It must be a voter in the effective membership or in the last one known to be committed
+  /// (openraft#2091), or a learner whose log the voters need. It must not be a witness, held,
+  /// rolled back or installing a snapshot, have a stalled disk, or be the only voter and have
+  /// paused applying. On a host, the servers of a quorum must be present.
   ///
-  /// It is mutating but changes nothing, as `EnginePicture.swift` explains.
+  /// The getter is mutating only to avoid a copy of the engine; see `EnginePicture.swift`.
   var canCampaign: Bool {
     mutating get {
       if self.isHeld || self.isRolledBack { return false }
@@ -43,26 +42,27 @@ extension Engine {
       && membership.incarnation(of: self.id) == self.incarnation
   }
 
-  /// Lets this learner campaign if a candidate with a shorter log asks for its vote; called when
-  /// this node refuses without being bound to a leader.
+  /// Lets this learner campaign if a candidate with a shorter log requests its vote. It is called
+  /// when this node rejects a vote for a reason other than a live leader.
   ///
-  /// Candidates ask voters only, so the candidate has a membership that this learner lacks. Then
-  /// perhaps no other node can win: leaders that are gone may have left an uncommitted joint
-  /// membership on a voter that the others need, and later entries on this learner alone (§4.2.2
-  /// lets every server campaign for such reasons).
+  /// Candidates ask only voters, so the candidate has a membership entry that this learner lacks.
+  /// Earlier leaders may have left that uncommitted joint membership on a voter that every quorum
+  /// needs, and later entries on this learner alone. Then only this learner can win (§4.2.2 lets
+  /// every server campaign for such reasons).
   mutating func noticeNeed(of request: VoteRequest) {
     guard self.isLearner, self.log.last.isAfter(request.lastLogID) else { return }
     self.isNeeded = true
   }
 
-  /// Campaigns now, or when the promise that binds this node ends, unless it hears a leader before.
+  /// Campaigns now, or when this node's promise expires, unless a leader's message arrives first.
   mutating func electionRequested() {
     guard self.canCampaign, !self.isLeader else { return }
     self.electionDue = self.now
     self.campaignIfDue()
   }
 
-  /// Campaigns if the election timeout has ended and this node is not bound to a leader.
+  /// Campaigns if the election timeout has expired, and neither a promise nor leader stickiness
+  /// prevents it.
   ///
   /// Unless it is the only voter, or pre-votes are off, it sends pre-votes first.
   mutating func campaignIfDue() {
@@ -78,8 +78,8 @@ extension Engine {
 
   /// The vote for which this node would campaign now.
   ///
-  /// Its term is above all that this node has adopted or refused. Otherwise a candidate with a
-  /// shorter log could stay ahead of the one that can win.
+  /// Its term is above every term that this node has adopted or rejected. Otherwise a candidate
+  /// with a shorter log could keep a higher term than the only one that can win.
   var nextCampaignVote: Vote {
     let term = max(self.vote.term, self.termRefused).next
     return Vote(leader: LeaderID(term: term, node: self.id), isCommitted: false)
@@ -87,9 +87,8 @@ extension Engine {
 
   /// Campaigns in a new term (§3.4).
   ///
-  /// The requests wait until this node's own vote is durable. After a restart it could otherwise
-  /// campaign for the same vote with a shorter log, and be elected by votes for the forgotten
-  /// campaign.
+  /// The vote requests wait until this node's own vote is durable. Otherwise it could restart,
+  /// campaign in the same term with a shorter log, and win with late grants for the first campaign.
   mutating func campaign(transferredFrom: Vote?) {
     self.vote = self.nextCampaignVote
     self.preVote = nil
@@ -105,7 +104,7 @@ extension Engine {
     }
   }
 
-  /// Counts this candidate's own vote when it is durable; the vote requests leave at the same time.
+  /// Counts this candidate's own vote once it is durable, which also releases the vote requests.
   mutating func ownVoteFlushed() {
     guard case .campaigning(var campaign) = self.role,
       self.io.flushed >= campaign.voteWrite, !campaign.granted.contains(self.id)
@@ -130,9 +129,9 @@ extension Engine {
     }
   }
 
-  /// Handles a voter's refusal.
+  /// Handles a rejected vote or pre-vote.
   ///
-  /// If the voter's log is longer, this node waits once for another
+  /// If the voter's log is longer, this node delays its next campaign once by
   /// ``EngineConfiguration/electionTimeoutMax``, so that nodes with longer logs campaign first.
   mutating func refused(by response: VoteResponse, of peer: NodeID) {
     self.heard(of: response.vote)
@@ -145,10 +144,10 @@ extension Engine {
       byNanoseconds: self.configuration.electionTimeoutMax)
   }
 
-  /// Adopts a later vote of a peer, as uncommitted.
+  /// Steps down and adopts a peer's vote if it is higher, always as an uncommitted vote.
   ///
-  /// This node does not know whether a quorum elected that leader. The vote can also name its own
-  /// former leadership, which it must never resume.
+  /// This node has not verified that a quorum elected that leader. The vote may also name this
+  /// node's own former leadership, which it must never resume.
   mutating func heard(of other: Vote) {
     let vote = other.uncommitted
     guard vote != self.vote, Self.isPossible(vote), self.allows(vote, after: self.vote) else {
@@ -166,11 +165,11 @@ extension Engine {
     self.resetElectionTimer()
   }
 
-  /// Handles a peer's refusal to follow this leader.
+  /// Handles a peer that rejects this leader because of the vote that it holds.
   ///
-  /// The peer may hold a vote for a candidate of the same term and have no membership yet, so that
-  /// it does not know that a committed vote replaces it (see ``allows(_:after:)``). Only a later
-  /// term frees it, so this leader campaigns again.
+  /// The peer may have voted for another candidate of the same term and have no membership yet, so
+  /// it does not know that a committed vote overrides its own (see ``allows(_:after:)``). It
+  /// accepts only a higher term, so this leader campaigns again.
   mutating func refused(behind vote: Vote) {
     self.heard(of: vote)
     guard self.isLeader, vote.term == self.vote.term, vote.leader != self.vote.leader,
@@ -213,15 +212,16 @@ extension Engine {
     }
   }
 
-  /// Whether the candidate's log is at least as complete as this node's, and this node may adopt
-  /// its vote (§3.6.1); a node that was rolled back can tell neither.
+  /// Whether the candidate's log is at least as up to date as this node's, and this node may adopt
+  /// its vote (§3.6.1). A rolled-back node has lost the data for both checks, so it normally
+  /// rejects.
   func isEligible(_ request: VoteRequest) -> Bool {
     request.lastLogID.isAtLeast(self.log.last) && self.allows(request.vote, after: self.vote)
       && (!self.isRolledBack || self.needsNoMemory(toGrant: request))
   }
 
-  /// Whether this node must refuse its vote to the candidate: it leads with quorum contact, is
-  /// bound by a promise to another node, or expects its leader.
+  /// Whether this node must reject the candidate because of a live leader: it leads with quorum
+  /// contact, has given a promise to another node, or still expects its leader.
   func isBound(against candidate: NodeID) -> Bool {
     self.isLeader
       ? self.hasQuorumContact

@@ -1,19 +1,20 @@
-/// Storage that is unfit for a leader: a disk that hangs, or one that is nearly full.
+/// Transfers the leadership away from an unhealthy leader, such as one whose disk is stalled or
+/// nearly full.
 ///
-/// A quorum commits without the leader's disk, so the followers would notice nothing, while the
-/// leader's own writes wait and it cannot read older entries for its peers.
+/// A quorum commits without the leader's disk, so the followers would start no election, although
+/// the leader's own writes wait and it cannot read older entries for its peers.
 extension Engine {
-  /// Since when the disk hangs; `nil` if it does not.
+  /// Since when the disk has been stalled; `nil` if it is not.
   ///
-  /// It hangs if it has reported no write for ``EngineConfiguration/diskStallLimit`` while some
-  /// wait.
+  /// It is stalled if writes are pending and none has completed for
+  /// ``EngineConfiguration/diskStallLimit``.
   @inline(__always)
   package var stalledSince: Instant? {
     guard let due = self.stallDue, due <= self.now else { return nil }
     return self.io.waitingSince
   }
 
-  /// When the disk counts as hanging if it reports no write until then.
+  /// When the disk will count as stalled, unless a write completes first.
   @inline(__always)
   var stallDeadline: Instant {
     guard let due = self.stallDue, self.now < due else { return .distantFuture }
@@ -28,7 +29,8 @@ extension Engine {
     return since.advanced(byNanoseconds: limit)
   }
 
-  /// Whether another node should lead if it can.
+  /// Whether this node should avoid leading: its disk is nearly full or stalled, or it has paused
+  /// applying.
   @inline(__always)
   var isUnfit: Bool {
     self.isShort || self.isPaused || self.stalledSince != nil || self.silence.isDiskHanging
@@ -41,11 +43,11 @@ extension Engine {
     if isShort, case .following = self.role { self.resetElectionTimer() }
   }
 
-  /// Asks one voter after another to take over while this leader's storage is unfit.
+  /// Tries to transfer the leadership to one voter after another while this leader is unhealthy.
   ///
-  /// If no voter is left, a leader with a hanging disk steps down, which needs no disk. One whose
-  /// disk is nearly full continues to lead, since reads need no space, and asks again later. If no
-  /// other member could lead, this leader continues in either case.
+  /// When all have been tried, a leader with a stalled disk steps down, which needs no disk write.
+  /// Any other keeps leading and retries later; a full disk still serves reads. If no other member
+  /// can lead, this leader stays in either case.
   mutating func handOverIfUnfit() {
     guard self.isUnfit, !(self.effective?.isAlone(self.id) ?? true), var lead = self.takeLead()
     else {

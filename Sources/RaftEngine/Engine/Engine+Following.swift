@@ -1,5 +1,5 @@
 extension Engine {
-  /// Adopts a leader's committed vote; `false` if this node holds a later vote.
+  /// Adopts a leader's committed vote; `false` if this node holds a higher vote.
   mutating func follow(_ leader: Vote, _ sender: Sender) -> Bool {
     guard self.allows(leader, after: self.vote) else { return false }
     self.isHeld = false
@@ -37,7 +37,7 @@ extension Engine {
       case .different:
         if runs.isEmpty { self.heartbeatMissed(previous, header) }
         let hint = self.log.lastLogID(notAfter: previous.index, ledAtMost: previous.leader)
-        // The answer also confirms the promise, and therefore relies on the vote.
+        // A rejection also grants the promise, so it must wait until the vote is durable.
         self.respondToLeader(
           ticket, .conflict(rejected: previous, hint: hint), relyingOn: nil)
         return
@@ -59,7 +59,7 @@ extension Engine {
     if header.promise == Silence.offer { self.acceptSilence(at: proven) }
   }
 
-  /// Notes a commit position that a leader has named.
+  /// Records the highest commit position seen from any leader, which may be beyond this log.
   @inline(__always)
   mutating func hear(committed: LogID) {
     // Compares without `next`: a message may name the highest possible index.
@@ -67,9 +67,9 @@ extension Engine {
     self.committedHeard = committed
   }
 
-  /// Gives the leader the promise that it asks for, and restarts the election timeout.
+  /// Grants the promise that the leader requests for its lease, and resets the election timeout.
   ///
-  /// A probe asks for no promise and restarts nothing. Its leader has lost quorum contact, so its
+  /// A probe requests no promise and resets nothing. Its leader has lost quorum contact, so its
   /// followers, one of which may have the longest log, must be free to campaign (openraft#2080).
   private mutating func give(promise duration: Int64, to leader: NodeID) {
     guard duration > 0 else { return }
@@ -82,7 +82,7 @@ extension Engine {
     self.promise = Promise(holder: leader, until: max(until, self.promise?.until ?? until))
   }
 
-  /// The first index that may be replaced: all entries before it are known to be committed.
+  /// The first index that may be truncated: all entries before it are known to be committed.
   ///
   /// These include the membership before the last one, since a leader appends a membership only
   /// when the one before it is committed.
@@ -99,8 +99,8 @@ extension Engine {
 
   /// Compares a position with this log.
   ///
-  /// A difference in the committed part is a contradiction, because every leader has all committed
-  /// entries.
+  /// A mismatch at a committed index is a contradiction and not an ordinary conflict, because every
+  /// leader has all committed entries.
   @inline(__always)
   func compare(_ logID: LogID) -> Comparison {
     if let purged = self.log.purged, logID.index < purged.index { return .same }
@@ -108,13 +108,13 @@ extension Engine {
     return logID.index < self.settled ? .contradiction : .different
   }
 
-  /// Stores the entries of a run that this log lacks; `false`, without a change, if the run
-  /// contradicts committed entries.
+  /// Appends the entries of a run that this log lacks, truncating any that conflict; `false`,
+  /// without a change, if the run contradicts committed entries.
   ///
-  /// Entries that agree stay, also those after the run's end, since the message may be an old one
-  /// (§3.5).
+  /// Matching entries are kept, also beyond the end of the run, since the message may be a delayed
+  /// one (§3.5).
   private mutating func take(_ run: EntryRun) -> Bool {
-    // Leaderships never decrease along a log, also in its purged part.
+    // Leader IDs never decrease along a log, so this finds contradictions with purged entries too.
     if let committed = self.committed, committed.index < run.last, run.leader < committed.leader {
       return false
     }
@@ -145,8 +145,8 @@ extension Engine {
     self.instructions.append(.truncate(after: self.log.last))
   }
 
-  /// Commits through the leader's commit index, as far as this message proved that the logs agree
-  /// (transcript `commit-only-what-is-proven`).
+  /// Advances the commit index to the leader's, but not beyond the last entry that this message
+  /// proved to match (transcript `commit-only-what-is-proven`).
   private mutating func believe(_ committed: LogID?, proven: LogID?) {
     guard let committed, let proven else { return }
     let index = min(committed.index, proven.index)
@@ -154,7 +154,8 @@ extension Engine {
     self.setCommitted(logID)
   }
 
-  /// Stops the node, because some node lost entries that it had acknowledged; overwrites nothing.
+  /// Stops the node without overwriting anything: a leader contradicts a committed entry, so some
+  /// node has lost entries that it had acknowledged.
   mutating func diverged(at logID: LogID, _ ticket: Ticket) {
     self.respond(ticket, .refused(.malformed))
     self.instructions.append(.stop(.diverged(at: logID)))

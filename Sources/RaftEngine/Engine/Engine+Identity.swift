@@ -1,10 +1,11 @@
-/// Incarnations: a node that lost its data must not be counted for what the same number
-/// acknowledged before (etcd#10951, NuRaft#185).
+/// Incarnations: a node that lost its data keeps its node ID, but must not count toward a quorum
+/// for what it acknowledged before the loss (etcd#10951, NuRaft#185).
 extension Engine {
-  /// Whether an answer from this incarnation counts for the peer at this place.
+  /// Whether a response from this incarnation counts for the peer; records the incarnation either
+  /// way.
   ///
-  /// The incarnation in the membership counts. If the membership names none, the first one that
-  /// answered this leader counts, and the leader adds it to the membership.
+  /// Only the incarnation in the membership counts. If the membership names none, the first one
+  /// that responded to this leader counts, and the leader adds it to the membership.
   mutating func admits(_ incarnation: Incarnation?, at place: Int, _ lead: inout Leadership) -> Bool
   {
     if let known = lead.progress[place].incarnation, known != incarnation {
@@ -17,7 +18,7 @@ extension Engine {
     return true
   }
 
-  /// Notes that the peer runs as another incarnation than the one that counts.
+  /// Records that the peer runs as a different incarnation than expected: its data was replaced.
   mutating func contactRefused(by peer: NodeID, reached incarnation: Incarnation) {
     guard self.isLeader, let place = self.leaderships[0].place(of: peer),
       let known = self.leaderships[0].progress[place].incarnation, known != incarnation
@@ -25,9 +26,9 @@ extension Engine {
     self.leaderships[0].progress[place].replacedBy = incarnation
   }
 
-  /// The membership with the incarnations of all members that have answered this leader.
+  /// The membership with the incarnations of all members that have responded to this leader.
   ///
-  /// Only missing ones are added, so every peer that counted still does.
+  /// Known incarnations are never replaced, so every peer that counted toward a quorum still does.
   func bound(_ membership: Membership, _ lead: Leadership) -> Membership {
     var bound = membership
     for member in membership.members where member.incarnation == nil {
@@ -38,13 +39,13 @@ extension Engine {
     return bound
   }
 
-  /// Whether the membership gives a vote to this node, with this incarnation.
+  /// Whether the membership makes this incarnation of this node a voter.
   ///
-  /// A node that lost its data may receive the founding membership again, as a learner, and that
-  /// membership may name no incarnation for it. Such nodes must not elect each other. They differ
-  /// from founders in that their log is behind a commit position that a leader has named to them.
-  /// Every later membership names the incarnations of a majority of the voters that decided on it,
-  /// so the votes of such nodes do not suffice.
+  /// A node that lost its data and rejoins as a learner may receive the bootstrap membership again,
+  /// which may list it as a voter without an incarnation. Such nodes must not elect each other.
+  /// Unlike an original voter, such a node has a log that ends before a commit index that it
+  /// received from a leader. Every later membership names the incarnations of a majority of the
+  /// voters that committed it, so such nodes cannot form a quorum there.
   @inline(__always)
   func means(_ logged: LoggedMembership) -> Bool {
     guard let membership = logged.membership, membership.isVoter(self.id) else { return false }
@@ -77,10 +78,10 @@ extension Engine {
     return self.membership.committed.logID
   }
 
-  /// Handles a voter's answer that this committed membership does not contain this node.
+  /// Handles a vote rejection which says that this committed membership excludes this node.
   ///
-  /// If this node lacks that entry, no quorum elects it, so it does not campaign until a leader
-  /// makes it a member again.
+  /// If this node lacks that entry, no quorum will elect it, so it stops campaigning until a leader
+  /// adds it again.
   mutating func excluded(by logID: LogID, _ peer: NodeID) {
     guard logID.isNewer(than: self.membership.effective.logID), logID.isNewer(than: self.removal),
       self.effective?.isVoter(peer) ?? false, !self.isLeader

@@ -1,4 +1,4 @@
-/// The values of an engine before a step that the invariants compare with those after it.
+/// The engine's values before a step, with which the invariants compare the values after it.
 package struct InvariantEvidence: Hashable, Sendable {
   let vote: Vote
   let committed: LogID?
@@ -23,7 +23,7 @@ package struct InvariantEvidence: Hashable, Sendable {
   }
 }
 
-/// A violated invariant: a defect of this library or of the machine it runs on.
+/// A violated invariant: a bug in this library, or a fault of the hardware.
 package struct InvariantBreach: Error, Hashable, Sendable {
   /// The invariant that is violated, and the engine's state.
   package let evidence: String
@@ -113,7 +113,7 @@ extension Engine {
     try require(self.committed.isAtLeast(before.committed), "commit went back: \(self)")
     try require(self.applied.isAtLeast(before.applied), "applied went back: \(self)")
     try require(self.applying.isAtLeast(before.applying), "applying went back: \(self)")
-    // Entries handed out while this node led may not be durable here yet.
+    // A leader may apply entries that a quorum has stored before they are durable locally.
     try require(
       self.isLeader || before.isLeader || self.applying == before.applying
         || self.applying.nextIndex <= self.io.durable.nextIndex,
@@ -141,7 +141,7 @@ private func require(
 }
 
 extension Engine: CustomStringConvertible {
-  /// One line for people: id, role, vote, log, commit and apply positions, membership.
+  /// A one-line summary: ID, role, vote, log, commit and apply positions, membership.
   package var description: String {
     """
     node \(self.id) \(self.serverState) \(self.vote) log \(self.log) durable \

@@ -1,7 +1,7 @@
 extension Engine {
-  /// Begins to lead after a quorum has granted its votes (§3.4).
+  /// Becomes the leader after a quorum has granted its votes (§3.4).
   ///
-  /// The first entry is blank: when it is committed, so is everything before it (§3.6.2).
+  /// The first entry is a no-op: committing it also commits all entries of earlier terms (§3.6.2).
   mutating func beginLeading(contact: Instant) {
     self.vote = self.vote.committed
     _ = self.saveVote()
@@ -19,8 +19,8 @@ extension Engine {
     self.giveBack(consume lead)
   }
 
-  /// Returns to the role of a follower and answers all waiting requests; `vote` is the later vote
-  /// that causes it, if any.
+  /// Becomes a follower and responds to all pending requests; `vote` is the higher vote that caused
+  /// it, if any.
   mutating func stepDown(for vote: Vote?) {
     switch self.role {
     case .leading:
@@ -49,8 +49,8 @@ extension Engine {
     self.propose(.command, count: count, byteCount: byteCount, timestamp: timestamp)
   }
 
-  /// Appends entries for waiting writers if this node leads with quorum contact; otherwise refuses
-  /// them.
+  /// Appends the proposed entries if this node leads with quorum contact and no transfer is in
+  /// progress; otherwise rejects them.
   mutating func propose(_ kind: EntryKind, count: Int, byteCount: Int, timestamp: Timestamp) {
     guard self.isLeader else {
       self.instructions.append(.refuseProposed(.notLeader))
@@ -71,7 +71,8 @@ extension Engine {
 
   /// Appends entries to this leader's log, stores them and sends them to the peers.
   ///
-  /// Disk and network work in parallel: only the leader's own copy waits until it is durable.
+  /// The local write and replication run in parallel. The leader counts its own copy toward the
+  /// quorum only once it is durable.
   mutating func append(
     kind: EntryKind, count: Int, byteCount: Int, timestamp: Timestamp, membership: Membership?,
     _ lead: inout Leadership
@@ -97,8 +98,8 @@ extension Engine {
           byteCount: byteCount + count * self.configuration.entryOverhead) : nil)
   }
 
-  /// Whether this quorum contact is less than one election timeout old, this node is the only
-  /// voter, or a silence stands in for it.
+  /// Whether the leader has quorum contact: the given time is less than one election timeout ago,
+  /// this node is the only voter, or the group is or recently was quiescent with a quorum present.
   @inline(__always)
   func hasContact(since contact: Instant) -> Bool {
     self.now < contact.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
@@ -118,8 +119,8 @@ extension Engine {
     !self.leaderships.isEmpty && self.hasContact(since: self.leaderships[0].contact)
   }
 
-  /// Commits what a quorum holds durably, if an entry of this leadership is among it (§3.6.2;
-  /// Figure 8).
+  /// Advances the commit index to the highest entry that is durable on a quorum, provided that this
+  /// leader appended it (§3.6.2; Figure 8).
   mutating func commit(_ lead: inout Leadership) {
     guard let membership = self.effective else { return }
     let durable = self.io.durable
@@ -132,7 +133,7 @@ extension Engine {
     self.hear(committed: committed)
     self.announceCommit(&lead)
     self.membershipCommitted(&lead)
-    // The membership may be smaller now, and no peer may be left that would answer.
+    // The quorum may have shrunk to this node alone, and then no response would confirm the reads.
     self.confirmReads(&lead)
   }
 
@@ -151,8 +152,8 @@ extension Engine {
 
   /// Hands committed entries to the state machine.
   ///
-  /// A follower applies only entries that are durable here. Otherwise it could restart behind what
-  /// it has shown to readers.
+  /// A follower applies only entries that are durable locally. Otherwise a restart could lose state
+  /// that it has already shown to readers.
   mutating func applyReady() {
     guard var target = self.committed else { return }
     if !self.isLeading {

@@ -1,13 +1,13 @@
 /// The lease: the time in which the voters' promises exclude any other leader.
 ///
-/// Each append and heartbeat asks its receiver for a promise of length D: from receipt on, the
-/// receiver neither votes for other nodes nor campaigns. With clocks whose rates err by up to ρ,
-/// the promise lasts by the leader's clock until D·(1−ρ)/(1+ρ) after the message was *sent*. While
-/// a quorum is bound by promises, no other node can get a quorum of votes.
+/// Each append and heartbeat requests a promise of length D: for that time after receipt, the
+/// receiver neither votes for other nodes nor campaigns. If clock rates drift by up to ρ, the
+/// promise lasts on the leader's clock until D·(1−ρ)/(1+ρ) after the message was *sent*. While the
+/// promises of a quorum hold, no other node can be elected.
 ///
-/// A restarted voter has forgotten its promises, so it waits for the longest promise that the
-/// memberships in its log allow (``Membership/Terms/largestPromise``). Therefore a promise counts
-/// only from a peer whose log holds that membership, and only up to that length.
+/// Promises are not stored, so a restarted voter waits for the longest promise that the memberships
+/// in its log allow (``Membership/Terms/largestPromise``). A promise therefore counts only if the
+/// peer's log has that membership, and only up to that length.
 extension Engine {
   /// The promise that this leader asks for: 0 without quorum contact, since the voters must then be
   /// free to elect another leader (openraft#2080).
@@ -18,8 +18,8 @@ extension Engine {
     return min(self.configuration.promise, agreed ?? self.configuration.promise)
   }
 
-  /// Until when, by this node's clock, the peer keeps the promise that the answered message asked
-  /// for.
+  /// When the promise requested by this acknowledged message expires, on this node's clock; `nil`
+  /// if it does not count toward the lease.
   @inline(__always)
   func promiseEnd(_ sent: Sent, matched: LogIndex?) -> Instant? {
     let agreed = self.membership.committed
@@ -35,8 +35,8 @@ extension Engine {
 
   /// The end of the lease; `nil` if it does not hold now.
   ///
-  /// The only voter needs no promises. The lease ends for the rest of this leadership when the
-  /// leader asks another node to take over.
+  /// A single voter needs no promises. Once the leader has sent a transfer request, it has no lease
+  /// for the rest of its leadership.
   func leaseEnd(_ lead: Leadership) -> Instant? {
     guard !lead.isLeaseEnded, let membership = self.effective else { return nil }
     let end = membership.quorumValue { id -> Instant? in
@@ -66,7 +66,7 @@ extension Engine {
     return membership.with(terms)
   }
 
-  /// Whether the lease allows this node to answer a read at this moment of its clock.
+  /// Whether the lease allows this node to serve a read at this time.
   package func holdsLease(at moment: Instant) -> Bool {
     guard let lead = self.lead, let end = self.leaseEnd(lead) else { return false }
     return moment < end

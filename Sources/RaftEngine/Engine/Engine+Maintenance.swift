@@ -1,8 +1,8 @@
-/// Membership changes that a leader makes by itself, with each round of heartbeats: it adds
-/// incarnations and a longer promise, and promotes a marked learner, all in one entry.
+/// Membership changes that a leader starts by itself at each heartbeat interval: in one entry, it
+/// records incarnations and versions, raises the promise, and promotes a marked learner.
 extension Engine {
-  /// Adds the incarnations as soon as the last member has answered; before that, only the next
-  /// round of heartbeats adds those that are known.
+  /// Records the incarnations at once if those of all members are known. An incomplete set waits
+  /// for the next heartbeat interval, which saves entries.
   mutating func bindIfComplete(_ lead: inout Leadership) {
     guard lead.isBindingDue, self.committed.isAtLeast(lead.first), let current = self.effective
     else { return }
@@ -12,9 +12,10 @@ extension Engine {
     }
   }
 
-  /// Appends a membership if there is something to add and no other change is under way or waits.
+  /// Appends a membership if there is something to update and no other change is in progress or
+  /// queued.
   ///
-  /// Each such entry leaves less to add, so this ends.
+  /// Each such entry leaves less to update, so the leader does not append them forever.
   mutating func maintainMembership(_ lead: inout Leadership) {
     guard self.canMaintain(lead), let current = self.effective else { return }
     let kept = self.kept(current, lead)
@@ -24,7 +25,7 @@ extension Engine {
     self.propose(next, timestamp: self.lastTimestamp, &lead)
   }
 
-  /// Whether this leader may append a membership of its own accord now.
+  /// Whether this leader may start a membership change by itself now.
   @inline(__always)
   func canMaintain(_ lead: Leadership) -> Bool {
     self.membership.isSettled && self.effective?.isJoint == false
@@ -32,17 +33,17 @@ extension Engine {
       && lead.transfer == nil && self.hasContact(since: lead.contact)
   }
 
-  /// The membership with the incarnations, versions and promise that this leader adds to each
-  /// membership that it appends.
+  /// The membership with the incarnations, versions and promise that this leader knows; it adds
+  /// them to every membership that it appends.
   mutating func kept(_ membership: Membership, _ lead: Leadership) -> Membership {
     let kept = self.agreeing(self.bound(membership, lead))
     return self.configuration.machineVersion == nil ? kept : self.versioned(kept, lead)
   }
 
-  /// The next membership on the way to promote a marked learner that has caught up.
+  /// The membership that starts the promotion of a marked learner that has caught up, if any.
   ///
-  /// A learner that cannot get a vote yet, such as one witness too many, does not hold up the
-  /// others.
+  /// A learner that cannot become a voter yet, such as a witness that would give witnesses a
+  /// majority, is skipped so that it does not block the others.
   private mutating func promotion(in membership: Membership, _ lead: Leadership) -> Membership? {
     for member in membership.members
     where member.isPromotedWhenCaughtUp && !membership.isVoter(member.id)
@@ -54,7 +55,7 @@ extension Engine {
     return nil
   }
 
-  /// Whether the member has caught up: it answered within one election timeout, and lacks at most
+  /// Whether the member has caught up: it responded within one election timeout, and lacks at most
   /// ``EngineConfiguration/promotionLag`` committed entries.
   ///
   /// The thesis counts rounds of replication until one takes less than an election timeout

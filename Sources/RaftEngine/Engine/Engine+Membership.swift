@@ -1,10 +1,10 @@
 extension Engine {
-  /// Founds a cluster: this node writes the membership as entry 0 in term 0, then campaigns.
+  /// Bootstraps a cluster: this node writes the membership as entry 0 in term 0, then campaigns.
   mutating func bootstrapRequested(
     _ wanted: Membership, timestamp: Timestamp, _ ticket: Ticket
   ) {
-    // A founder that lost power between its first two writes has a vote of term 0 and no entry. No
-    // other node has heard of either.
+    // A crash between the first two writes of a bootstrap leaves a vote of term 0 and no entry.
+    // Nothing was sent before that, so the bootstrap can be repeated.
     let founder = LeaderID(term: 0, node: self.id)
     let isNew = self.vote == .initial || self.vote.leader == founder
     guard self.log.last == nil, isNew || self.mayBootstrapAfterVoting,
@@ -32,7 +32,7 @@ extension Engine {
     if self.configuration.machineVersion != nil {
       terms.featureLevel = Membership.Terms.initialFeatureLevel
     }
-    // No release without envelopes has hosts.
+    // Every release that can host groups understands envelopes, so a group allows them at once.
     if self.configuration.allowsSilence { terms.allowEnvelopes() }
     terms.largestPromise = terms.largestPromise ?? self.configuration.promise
     if self.cluster == nil { self.adopt(cluster) }
@@ -52,7 +52,7 @@ extension Engine {
     if isNew { self.campaign(transferredFrom: nil) } else { self.resetElectionTimer() }
   }
 
-  /// Binds this node to the cluster, when it founds it or follows its first leader.
+  /// Stores the cluster ID, when this node bootstraps the cluster or follows its first leader.
   mutating func adopt(_ cluster: ClusterID) {
     self.cluster = cluster
     self.instructions.append(.adoptCluster(cluster, self.submit()))
@@ -120,7 +120,7 @@ extension Engine {
     }
   }
 
-  /// Appends a membership, which is in force at once (§4.1).
+  /// Appends a membership, which takes effect at once, before it is committed (§4.1).
   mutating func propose(
     _ next: Membership, timestamp: Timestamp, _ lead: inout Leadership
   ) {
@@ -128,18 +128,19 @@ extension Engine {
       kind: .membership, count: 1, byteCount: 0, timestamp: timestamp, membership: next, &lead)
   }
 
-  /// After a commit, finishes a joint membership, once, and begins the changes that waited.
+  /// After a commit, leaves a committed joint membership or completes the change, and starts
+  /// deferred changes.
   ///
-  /// During a transfer both wait: the next leader does it (transcript
-  /// `replaced-leader-hands-over`), or this one after it has given up the transfer.
+  /// Nothing is appended during a leadership transfer: the next leader does it (transcript
+  /// `replaced-leader-hands-over`), or this one after the transfer is aborted.
   mutating func membershipCommitted(_ lead: inout Leadership) {
     if self.membership.isSettled, let membership = self.effective,
       let logID = self.membership.effective.logID
     {
       if membership.isJoint {
         guard lead.transfer == nil else { return }
-        // All that helped to commit the joint membership have stated their incarnations, so the
-        // next one names those of a majority, which may then campaign.
+        // The voters that committed the joint membership have reported their incarnations, so the
+        // next membership names those of a majority, which may then campaign.
         self.propose(
           self.kept(membership.leavingJoint(), lead), timestamp: self.lastTimestamp, &lead)
       } else {

@@ -1,6 +1,6 @@
-/// A pre-vote that is under way.
+/// A pre-vote in progress.
 struct PreVote: Hashable {
-  /// The vote for which the node would campaign; it is stored nowhere.
+  /// The vote for which the node would campaign; it is not persisted.
   let vote: Vote
   /// The voters that would grant it.
   var granted: [NodeID]
@@ -22,9 +22,9 @@ extension Engine {
     self.campaignIfPromising()
   }
 
-  /// Answers as it would answer the vote request, without adopting the vote.
+  /// Responds as it would to the vote request, but does not adopt the vote.
   ///
-  /// Only ``isNeeded`` and ``isHeld`` may change, and a silence ends.
+  /// Only ``isNeeded`` and ``isHeld`` may change, and a quiescent node wakes up.
   mutating func preVoteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
     guard Self.isWellFormed(request, from: sender) else {
       self.respond(ticket, .refused(.malformed))
@@ -43,10 +43,9 @@ extension Engine {
           excludedBy: isGranted ? nil : self.exclusion(of: sender.node))))
   }
 
-  /// Counts a voter's consent, or adopts the later vote that a refusal names.
+  /// Counts a granted pre-vote, or adopts the higher vote that a rejection carries.
   ///
-  /// Without the latter, a node that lags in terms would ask for the same term for ever
-  /// (openraft#1796).
+  /// Otherwise a node with a stale term would request the same term forever (openraft#1796).
   mutating func preVoteAnswered(
     _ response: VoteResponse, from peer: NodeID, under asked: Vote
   ) {

@@ -1,17 +1,15 @@
-/// Linearizable reads (thesis §6.4): the position to be applied, and proof that this node still
-/// leads.
+/// Linearizable reads (thesis §6.4): finds the read index, and confirms that this node still leads.
 extension Engine {
-  /// Notes the position that must be applied before the read: the commit position, and at least
-  /// this leader's first entry.
+  /// Takes the read index: the commit position, but at least this leader's first entry.
   ///
-  /// A lease, if the reader accepts it, proves at once that no other node leads. Otherwise a quorum
-  /// must answer messages that are sent after the request arrived.
+  /// If the reader accepts a lease and it holds, the read is confirmed at once. Otherwise a quorum
+  /// must acknowledge messages that are sent after the request arrived.
   mutating func readRequested(_ wish: ReadWish, _ ticket: Ticket) {
     guard var lead = self.takeLead() else {
       self.respond(ticket, .readRefused(.notLeader))
       return
     }
-    // Refuses reads that expired while this process was paused.
+    // First rejects reads that timed out while this process was suspended.
     self.expireReads(&lead)
     let logID = self.committed.isAtLeast(lead.first) ? self.committed ?? lead.first : lead.first
     if let end = self.leaseEnd(lead, for: wish) {
@@ -29,8 +27,8 @@ extension Engine {
     self.giveBack(consume lead)
   }
 
-  /// Sends a round of heartbeats for the waiting reads, unless one is under way; later reads share
-  /// the next one, which does not wait for the answers of far voters.
+  /// Requests a round of heartbeats for the pending reads. While a round is in flight, later reads
+  /// share the next one, which starts early only if a voter has a high latency.
   mutating func askForConfirmation(_ lead: inout Leadership) {
     guard lead.readRound == nil || lead.nextReadRound <= self.now, lead.hasUnaskedReads else {
       return
@@ -39,8 +37,8 @@ extension Engine {
     self.isHeartbeatWanted = true
   }
 
-  /// Answers the reads that a quorum has confirmed since they arrived, and those for which the
-  /// lease is enough now (transcript `reads-share-a-round`).
+  /// Responds to the reads that a quorum has confirmed since they arrived, and to those that the
+  /// lease now covers (transcript `reads-share-a-round`).
   mutating func confirmReads(_ lead: inout Leadership) {
     guard !lead.reads.isEmpty || lead.readRound != nil, let membership = self.effective else {
       return

@@ -1,9 +1,9 @@
 extension Engine {
-  /// Begins a session with each member that is new, was added again, or has another address, role
-  /// or incarnation: answers of the former session say nothing about the new one.
+  /// Starts a replication session with each member that is new, was added again, or has a different
+  /// address, role or incarnation, since responses of the old session do not describe its log.
   ///
-  /// The log must have an entry at `next`, the first one that they get; the answer to it shows how
-  /// far their logs agree.
+  /// The log must have an entry at `next`. It is sent first, and the response shows how far the
+  /// logs match.
   mutating func trackNewPeers(_ lead: inout Leadership, next: LogIndex) {
     let members = self.effective?.members ?? []
     lead.progress.removeAll { progress in
@@ -29,8 +29,8 @@ extension Engine {
     }
   }
 
-  /// Marks removed peers, to which the leader still sends until they know of the removal, or for
-  /// one election timeout.
+  /// Marks removed peers. The leader keeps sending to them until they learn that the removal is
+  /// committed, for at most one election timeout.
   mutating func dismissRemovedPeers(_ lead: inout Leadership) {
     guard let membership = self.effective, let index = self.membership.effective.logID?.index
     else { return }
@@ -42,14 +42,14 @@ extension Engine {
     self.forgetDismissedPeers(&lead)
   }
 
-  /// Stops tracking removed peers that know of the removal, or whose time is over.
+  /// Stops tracking removed peers that know of their removal, or whose deadline has passed.
   mutating func forgetDismissedPeers(_ lead: inout Leadership) {
     for place in lead.progress.indices.reversed() where lead.progress[place].farewell != nil {
       if lead.progress[place].isForgotten(at: self.now) { lead.progress.remove(at: place) }
     }
   }
 
-  /// New entries, and their size as it counts in an append.
+  /// Newly appended entries, and their size for flow control.
   struct Parcel {
     let first: LogIndex
     let last: LogIndex
@@ -62,7 +62,7 @@ extension Engine {
     for place in lead.progress.indices {
       self.send(to: place, &lead, parcel: parcel)
     }
-    // The appends may have announced the commit.
+    // If the appends carried the commit index to all peers, no commit notice is needed.
     if self.noticeDue != nil, !lead.isMissed(self.committed?.index) { self.noticeDue = nil }
   }
 
@@ -116,10 +116,9 @@ extension Engine {
       at: self.now)
   }
 
-  /// Whether the windows of all voters that take appends are full, so that a new entry could be sent
-  /// to none.
+  /// Whether flow control blocks all voters, so that a new entry could not be sent to any of them.
   ///
-  /// Learners do not count: no commit needs them, so no write may wait for them.
+  /// Learners are ignored: no commit needs them, so they must not delay writes.
   @inline(__always)
   package mutating func isEveryWindowFull() -> Bool {
     guard !self.leaderships.isEmpty else { return false }
@@ -131,13 +130,13 @@ extension Engine {
           window: self.configuration.appendWindow, bytesMax: self.configuration.inflightBytesMax,
           at: self.now)
       else { return false }
-      // A peer that pauses or gets a snapshot has no appends under way, and is no reason to wait.
+      // A peer in backoff or receiving a snapshot has no appends in flight, so it delays no write.
       if !self.leaderships[0].progress[place].inflight.isEmpty { isFull = true }
     }
     return isFull
   }
 
-  /// How many bytes fill an append to this peer, if the engine does not know its size.
+  /// The byte limit for an append to this peer whose size the engine does not know.
   package mutating func appendBytesMax(to id: NodeID) -> Int {
     guard self.configuration.appendWindow == 0, !self.leaderships.isEmpty,
       let place = self.leaderships[0].place(of: id)
@@ -146,7 +145,7 @@ extension Engine {
       self.configuration.appendBytesMax, self.leaderships[0].progress[place].path.byteLimit)
   }
 
-  /// Notes how many bytes an append has; there may be room for the next one.
+  /// Records the size of a sent append, and sends the next one if the window has room.
   mutating func appendSent(through last: LogIndex, byteCount: Int, _ sent: Sent) {
     guard let place = self.place(of: sent) else { return }
     self.withLead { engine, lead in
@@ -165,7 +164,7 @@ extension Engine {
     let isWanted = self.isHeartbeatWanted
     self.isHeartbeatWanted = false
     self.isHeartbeatDue = false
-    // This does not postpone the next regular round, which does more than send heartbeats.
+    // The heartbeat timer is not reset, because it also drives retries and membership maintenance.
     guard var lead = self.takeLead() else { return }
     let isReading = lead.readRound != nil || !lead.reads.isEmpty
     if isReading { lead.beginReadRound(after: self.messages, at: self.now) }
@@ -176,15 +175,15 @@ extension Engine {
     self.giveBack(consume lead)
   }
 
-  /// Whether the peer answered a message that was sent so recently that it needs no heartbeat.
+  /// Whether the peer acknowledged a message so recently that it needs no heartbeat.
   @inline(__always)
   private func isFresh(_ acknowledgedAt: Instant?) -> Bool {
     guard let heard = acknowledgedAt else { return false }
     return self.now < heard.advanced(byNanoseconds: self.configuration.heartbeatMinInterval)
   }
 
-  /// Sends a heartbeat that ends at the last position known to agree, so that the receiver commits
-  /// nothing unproven (transcript `commit-only-what-is-proven`).
+  /// Sends a heartbeat whose previous position is the peer's match index, so that the peer commits
+  /// only entries known to match (transcript `commit-only-what-is-proven`).
   ///
   /// Without quorum contact it is a probe: it asks for no promise.
   mutating func sendHeartbeat(to place: Int, _ lead: inout Leadership, promise: Int64? = nil) {
@@ -223,7 +222,7 @@ extension Engine {
     }
   }
 
-  /// Handles an answer of this session, from the incarnation that counts.
+  /// Handles an append response of the current session and the expected incarnation.
   private mutating func appendAnswered(
     _ outcome: AppendOutcome, _ sent: Sent, _ place: Int, _ lead: inout Leadership
   ) {
@@ -234,7 +233,7 @@ extension Engine {
     }
     switch outcome {
     case .matched(let logID):
-      // The two logs cannot agree at a position that this log does not have.
+      // Ignores a match at a position that this log does not have; no correct peer reports one.
       guard self.holds(logID) else { break }
       lead.progress[place].matched(
         through: logID?.index, message: sent.message, messages: self.messages)
@@ -247,10 +246,10 @@ extension Engine {
     lead.progress[place].promised(
       until: self.promiseEnd(sent, matched: lead.progress[place].matched))
     self.renewContact(&lead)
-    // Another copy of committed entries changes no commit.
+    // Only a match beyond the commit index can advance it.
     if lead.progress[place].matched.nextIndex > self.committed.nextIndex { self.commit(&lead) }
     self.bindIfComplete(&lead)
-    // A commit can change the members, and so their places.
+    // A commit can change the members, so the peer's index is looked up again.
     if let place = lead.place(of: sent) {
       self.send(to: place, &lead)
       if lead.hasWitnesses, self.dependsOnOthersForWitnesses() { self.replicate(&lead) }
@@ -267,8 +266,8 @@ extension Engine {
     return self.log.contains(logID)
   }
 
-  /// Handles a peer's refusal of the position before the entries; `hint` is the last position where
-  /// the logs can agree.
+  /// Handles a rejected append: the peer lacks the position before the entries. `hint` is the last
+  /// position where the logs can match.
   private mutating func conflicted(
     _ rejected: LogID, hint: LogID?, _ place: Int, _ sent: Sent, _ lead: inout Leadership
   ) {
@@ -287,14 +286,14 @@ extension Engine {
     self.aim(place, &lead)
   }
 
-  /// Chooses the position of the next append to a peer while the search goes on.
+  /// Chooses the next index to probe while the search for the match index continues.
   @inline(__always)
   private mutating func aim(_ place: Int, _ lead: inout Leadership) {
     guard lead.progress[place].searchEnd != nil else { return }
     lead.progress[place].aim(in: self.log)
   }
 
-  /// Handles the loss of confirmed entries on a peer.
+  /// Handles a peer that has lost entries which it had acknowledged.
   private mutating func reverted(_ place: Int, _ lead: inout Leadership) {
     switch self.configuration.logReversion {
     case .refused: lead.progress[place].lostData()
@@ -302,7 +301,7 @@ extension Engine {
     }
   }
 
-  /// Begins a new session with a peer as if it were new; what was committed with its help stays so.
+  /// Resets a peer's progress in a new session, as if it were new; the commit index is unchanged.
   mutating func startOver(_ place: Int, _ lead: inout Leadership) {
     guard let last = self.log.last else { return }
     self.sessions += 1
@@ -346,7 +345,7 @@ extension Engine {
     self.giveBack(consume lead)
   }
 
-  /// Updates the quorum contact after an answer.
+  /// Updates the quorum contact after a response, and resumes replication if it was regained.
   mutating func renewContact(_ lead: inout Leadership) {
     guard let membership = self.effective else { return }
     let hadContact = self.hasContact(since: lead.contact)

@@ -1,11 +1,11 @@
 extension Engine {
-  /// Answers when all writes so far are durable.
+  /// Responds once all writes submitted so far are durable.
   mutating func respondWhenFlushed(_ ticket: Ticket, _ response: Response) {
     self.respond(ticket, response, afterWrite: self.io.submitted)
   }
 
-  /// Answers a leader when the vote under which this node follows it is durable, and the log
-  /// through `proven`; later writes need not be.
+  /// Responds to a leader once this node's vote is durable, and its log through `proven`. If the
+  /// log already is, the response does not wait for later writes.
   mutating func respondToLeader(
     _ ticket: Ticket, _ outcome: consuming AppendOutcome, relyingOn proven: LogID?
   ) {

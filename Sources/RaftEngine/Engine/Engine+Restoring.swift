@@ -1,7 +1,7 @@
 /// An empty node bootstraps a cluster from a backup by offering a snapshot to itself.
 ///
-/// The snapshot takes the place of the bootstrap entry: it has term 0 and the first membership.
-/// Nothing is stored before the snapshot is, so a crash leaves an empty node or a complete cluster.
+/// The snapshot replaces the bootstrap entry: it has term 0 and the first membership. Nothing is
+/// stored before the snapshot, so a crash leaves either an empty node or a complete cluster.
 extension Engine {
   func isOwnBackup(_ meta: SnapshotMeta) -> Bool {
     let founder = LeaderID(term: 0, node: self.id)
@@ -9,7 +9,8 @@ extension Engine {
       && (self.vote == .initial || self.vote.leader == founder)
   }
 
-  /// Waits for the snapshot, which the caller stores; `false` if this node cannot bootstrap.
+  /// Starts a restore from a snapshot that the caller then stores; `false` if this node cannot
+  /// bootstrap.
   ///
   /// The node rejects other clusters from now on, so it must be stopped if the snapshot fails.
   mutating func takeBackup(_ meta: SnapshotMeta, _ ticket: Ticket) -> Bool {
@@ -24,7 +25,7 @@ extension Engine {
     return true
   }
 
-  /// Whether the node waits for the snapshot that was offered with this ticket.
+  /// Whether the node is receiving the snapshot that this request offered.
   package func isReceiving(_ ticket: Ticket) -> Bool {
     guard case .following(let following) = self.role else { return false }
     return following.receiving == ticket

@@ -1,44 +1,50 @@
-/// Nodes that run on an old copy of their data, and so lack entries and votes that others rely on.
+/// Handles nodes that run on an old copy of their data, and so have lost entries and votes that
+/// others rely on.
 ///
-/// A heartbeat names only a position that its receiver has confirmed as durable. A receiver that lacks
-/// that position was rolled back: it neither votes nor campaigns until it has the entries again.
+/// A heartbeat carries only a position that its receiver has acknowledged as durable. A receiver
+/// that lacks that position was rolled back: it neither votes nor campaigns until it has the
+/// entries again.
 extension Engine {
-  /// Whether this node knows that it lacks entries which it had confirmed.
+  /// Whether this node knows that it lacks entries which it had acknowledged.
   @inline(__always)
   package var isRolledBack: Bool {
     guard let lost = self.lostThrough else { return false }
     return !self.log.last.isAtLeast(lost)
   }
 
-  /// Whether the candidate is this node's last leader, has the lost entries, and is in every quorum.
+  /// Whether a rolled-back node may vote for the candidate: that is its last leader, has the lost
+  /// entries, and is part of every quorum.
   ///
-  /// No other leader was elected without it, so a forgotten vote does not matter. Otherwise a cluster of
-  /// two would stay without a leader, and nobody would refill this node.
+  /// No other leader can have been elected without that candidate, so a forgotten vote does not
+  /// matter. Without this exception, a cluster of two would never elect a leader to resend the
+  /// entries.
   func needsNoMemory(toGrant request: VoteRequest) -> Bool {
     let candidate = request.vote.leader.node
     return candidate == self.vote.leader.node && request.lastLogID.isAtLeast(self.lostThrough)
       && self.membership.effective.membership?.isQuorum { $0 != candidate } == false
   }
 
-  /// Handles a heartbeat that names a position which this log lacks.
+  /// Detects a rollback from a heartbeat whose previous position is not in this log.
   mutating func heartbeatMissed(_ confirmed: LogID, _ header: AppendHeader) {
-    // Other implementations have no sessions, and also search for a common position with empty appends.
+    // Other implementations send session 0, and may probe for the match index with empty appends.
     guard header.session != 0, self.configuration.logReversion == .refused else { return }
     self.lostThrough = [confirmed, header.committed, self.lostThrough].compactMap { $0 }.max()
     self.preVote = nil
   }
 
-  /// The position by which heartbeats tell a peer that it was rolled back; `nil` for other peers.
+  /// The position that a rolled-back peer lost, which heartbeats carry so that it detects the
+  /// rollback; `nil` for other peers.
   func lostPosition(of progress: Progress) -> LogID? {
     guard case .lostData(let confirmed)? = progress.trouble else { return nil }
     return self.log.logID(at: confirmed) ?? self.log.purged
   }
 
-  /// Sends rolled-back peers their entries again, as soon as their forgotten votes can elect nobody.
+  /// Restarts replication to rolled-back peers once the votes that they forgot cannot elect a
+  /// leader.
   ///
-  /// That is so when every quorum has another member with an entry that was appended after the loss
-  /// became known. These members have followed no later leader, and they reject every candidate that
-  /// asked for votes before the rollback, because its log lacks that entry.
+  /// The leader appends a no-op as a fence, and waits until every quorum includes another member
+  /// that has it. Those members had followed no later leader, and they reject every candidate that
+  /// requested votes before the rollback, because its log lacks the fence.
   mutating func refillRolledBackPeers(_ lead: inout Leadership) {
     for place in lead.progress.indices where lead.progress[place].hasLostData {
       guard let fence = lead.progress[place].refillFence else {

@@ -1,33 +1,33 @@
-/// What a node on a host knows in order to stop its timers.
+/// The state of quiescence, in which an idle group on a host stops its timers.
 struct Silence: Hashable {
-  /// The promise that marks a heartbeat as an offer of silence; it is too short to bind anybody.
+  /// The promise that marks a heartbeat as an offer to quiesce; 1 ns is too short to block a vote.
   static let offer: Int64 = 1
 
-  /// The servers that the host has contact with, and whose disks work.
+  /// The servers that the host can reach, and whose disks work.
   var present: [NodeID] = []
   var isDiskHanging = false
   var isSilent = false
-  /// The vote under which the silence or the offer began.
+  /// The vote under which the node became quiescent, or offered to.
   var vote = Vote.initial
-  /// Of a leader: the last message before its offers, and the last offer.
+  /// On a leader: the message numbers from just before its first offer through its last offer.
   var offers: ClosedRange<UInt64>?
-  /// Of a leader: until when it counts as having quorum contact without responses.
+  /// On a leader: until when it is assumed to have quorum contact without responses.
   var trustedUntil = Instant(nanoseconds: .min)
 }
 
-/// Silence: an idle group on a host sends no heartbeats and has no timers.
+/// Quiescence: an idle group on a host sends no heartbeats and has no timers.
 ///
-/// The host watches the other servers instead, and reports which are *present*. A leader with nothing
-/// to do offers silence in its heartbeats, and is silent when all present peers have responded. Any
-/// other message ends the silence of its sender and its receiver.
+/// The host monitors the other servers instead, and reports which are *present*. An idle leader
+/// offers to quiesce in its heartbeats, and is quiescent once all present peers have responded. Any
+/// other message wakes its sender and its receiver.
 ///
-/// Silence only postpones heartbeats and campaigns. It extends no promise and confirms no read, so
-/// wrong reports of the host cost availability, never safety.
+/// Quiescence only postpones heartbeats and campaigns. It extends no lease and confirms no read, so
+/// wrong reports from the host can cost availability, but never safety.
 extension Engine {
-  /// Whether this node waits for nothing but requests, messages and reports of its host.
+  /// Whether this node is quiescent: only a request, a message or its host wakes it.
   package var isSilent: Bool { self.silence.isSilent }
 
-  /// Lets a restarted follower assume that its leader is still there; the host checks that.
+  /// Starts a follower as quiescent, assuming that its leader is alive; the host checks that.
   ///
   /// Otherwise a server that starts would wake all of its groups (cockroachdb/cockroach#51894).
   mutating func startSilent() {
@@ -44,17 +44,18 @@ extension Engine {
     if let leader, !self.silence.isSilent { self.connectionEnded(with: leader) }
   }
 
-  /// Ends a silence: a leader sends heartbeats, and a follower starts its election timeout.
+  /// Wakes a quiescent node: a leader sends heartbeats, and a follower starts its election timeout.
   mutating func woken() {
     guard self.silence.isSilent else { return }
     self.endSilence()
     if self.isLeader { self.isHeartbeatWanted = true }
   }
 
-  /// Ends the silence of a node that gets an append or a heartbeat from its leader.
+  /// Wakes a quiescent follower that receives an append or a heartbeat from its leader.
   ///
-  /// A message may have been overtaken by the offer. A voter then asks for pre-votes, which leads to a new
-  /// offer; a learner has no timeout, so it stays silent unless it gets new entries.
+  /// The message may be an old one that arrived after the offer, from a leader that is now
+  /// quiescent. A voter then times out and sends pre-votes, which leads to a new offer. A learner
+  /// has no timeout and would stay awake, so it wakes only for new entries.
   mutating func endSilence(for runs: [EntryRun]) {
     let isNews = runs.contains { $0.last >= self.log.last.nextIndex }
     if isNews || self.effective?.isVoter(self.id) != false { self.endSilence() }
@@ -75,7 +76,8 @@ extension Engine {
     }
   }
 
-  /// Begins or ends the silence after each step, so that no input can forget to wake the node.
+  /// Enters or leaves quiescence. It runs after every step, so that no handler has to wake the
+  /// node.
   mutating func settleSilence() {
     if !self.isLeader { self.silence.trustedUntil = Instant(nanoseconds: .min) }
     guard self.silence.isSilent || self.silence.offers != nil else { return }
@@ -86,10 +88,11 @@ extension Engine {
     else { return self.interruptSilence() }
     let isQuorumPresent = self.isQuorumPresent
     if isQuorumPresent {
-      // A dead server must not keep its groups awake (cockroachdb/cockroach#9446).
+      // Absent peers are skipped: a dead server must not keep its groups awake
+      // (cockroachdb/cockroach#9446).
       for peer in self.leaderships[0].progress where self.isPresent(peer.id) {
         guard peer.acknowledgedMessage <= offers.lowerBound else { continue }
-        // A peer that was absent during the offers has to get one now.
+        // This peer has acknowledged no offer. If it has just returned, wake up to send it one.
         if self.silence.isSilent { self.endSilence() }
         return
       }
@@ -107,7 +110,7 @@ extension Engine {
     self.leaderExpectedUntil = .distantFuture
     guard !self.isPresent(leader) else { return }
     guard self.isQuorumPresent else {
-      // A server that is cut off leaves its groups as they are, since their leaders may be well.
+      // This server may be the one that is partitioned, so the group stays quiescent.
       self.leaderExpectedUntil = nil
       return
     }
@@ -117,9 +120,10 @@ extension Engine {
 
   // MARK: Offers
 
-  /// Sends offers in place of a round of heartbeats, if nothing is left to do.
+  /// Sends offers to quiesce instead of the regular heartbeats, if the leader is idle.
   ///
-  /// A leader without a quorum offers nothing, since its followers must be free to elect another.
+  /// If no quorum is present it sends probes instead, since its followers must stay free to elect
+  /// another leader.
   mutating func offerSilence(_ lead: inout Leadership) {
     let isQuorumPresent = self.isQuorumPresent
     guard self.isHeartbeatDue, self.isIdle(lead),
@@ -136,7 +140,7 @@ extension Engine {
     (self.silence.offers, self.silence.vote) = (first...self.messages, self.vote)
   }
 
-  /// Handles an offer that has proved the logs to agree through this position.
+  /// Becomes quiescent if the offer proved that the whole log matches, and the leader is present.
   mutating func acceptSilence(at proven: LogID?) {
     guard self.configuration.allowsSilence, proven == self.log.last, let leader = self.leader,
       self.isPresent(leader)
@@ -144,13 +148,13 @@ extension Engine {
     (self.silence.isSilent, self.silence.vote) = (true, self.vote)
   }
 
-  /// Whether no request waits, and each present peer has the whole log.
+  /// Whether no request is pending, and each present peer has the whole log.
   private func isIdle(_ lead: borrowing Leadership) -> Bool {
     guard lead.reads.isEmpty, lead.transfer == nil, !lead.isChanging,
       !self.isUnfit || lead.asksAgainAt != nil || self.isAlone,
       self.committed == self.log.last || lead.hasAbandonedWrites && !self.isQuorumPresent
     else { return false }
-    // Without a quorum, a leader sends no entries.
+    // Without a quorum the leader sends no entries, so it does not wait for peers to catch up.
     guard self.isQuorumPresent else { return true }
     return lead.progress.allSatisfy {
       $0.farewell == nil && (!self.isPresent($0.id) || $0.matched == self.log.last?.index)
@@ -165,10 +169,11 @@ extension Engine {
     self.effective?.isQuorum { self.isPresent($0) } ?? false
   }
 
-  /// Whether this founder may write entry 0 although it has voted, since its candidate may be gone for good.
+  /// Whether an initial member of a group may write entry 0 although it has already voted; the
+  /// candidate that it voted for may never return.
   ///
-  /// The founders of a group name the same members, with their incarnations. An entry of term 0 is older
-  /// than any that was committed, so a leader replaces it as it does that of any other founder.
+  /// All initial members write the same members and incarnations. An entry of term 0 is older than
+  /// any committed one, so a leader overwrites it like the bootstrap entry of any other member.
   var mayBootstrapAfterVoting: Bool {
     guard self.configuration.allowsSilence, case .following(let following) = self.role else {
       return false
@@ -176,10 +181,12 @@ extension Engine {
     return following.installing == nil && !self.expectsLeader(besides: nil)
   }
 
-  /// Whether a campaign has a chance, as far as the host knows.
+  /// Whether this node could win an election: its disk works, and the host reports a quorum
+  /// present.
   var couldBeElected: Bool { !self.silence.isDiskHanging && self.isQuorumPresent }
 
-  /// Whether this leader takes a peer for alive although the silence has left it unheard.
+  /// Whether this leader assumes that a peer is alive although quiescence has left no recent
+  /// response.
   func isTrusted(_ id: NodeID) -> Bool {
     self.now < self.silence.trustedUntil && self.isPresent(id)
   }

@@ -28,8 +28,8 @@ extension Engine {
     if self.snapshotIsDue() { self.buildSnapshot() }
   }
 
-  /// Builds a snapshot, or another one after the one being built, because the request also asks for
-  /// what was applied since (openraft#1828).
+  /// Builds a snapshot. If one is being built, another follows it, because the request also covers
+  /// the entries applied since that one began (openraft#1828).
   mutating func snapshotRequested() {
     if self.isBuildingSnapshot {
       self.isSnapshotWanted = true
@@ -64,8 +64,8 @@ extension Engine {
   }
 
   mutating func snapshotBuilt(_ meta: SnapshotMeta) {
-    // A snapshot from a peer may be newer than this one; the next is due all the same
-    // (openraft#1829).
+    // A snapshot installed from the leader may be newer than this one. The attempt must still end,
+    // or no further snapshot would be built (openraft#1829).
     if meta.lastLogID.isNewer(than: self.snapshot) {
       self.growth.measure(
         entryCount: self.snapshot.nextIndex.distance(to: meta.lastLogID.index.next))
@@ -82,10 +82,11 @@ extension Engine {
     self.growth.mark(size: size, stateSize: stateSize)
   }
 
-  /// Purges entries that a snapshot contains, except those that are kept for slow peers.
+  /// Compacts the log: purges the entries that the snapshot covers, except those kept for slow
+  /// peers.
   ///
-  /// A leader keeps more, within a limit, for peers that answer and still need them. Otherwise each
-  /// of them would need one snapshot after another.
+  /// A leader keeps more, up to a limit, for responsive peers that still need them. Otherwise such
+  /// a peer could need one snapshot after another.
   mutating func purge() {
     self.isPurgeHeld = false
     guard let snapshot = self.snapshot else { return }
@@ -110,8 +111,8 @@ extension Engine {
     self.instructions.append(.purge(through: logID))
   }
 
-  /// Purges kept entries beyond a limit in bytes; a peer that needs more is better off with the
-  /// snapshot.
+  /// Purges retained entries beyond a byte limit; for a peer that lags further, sending the
+  /// snapshot is cheaper.
   private mutating func purgeLongEntries(before snapshot: SnapshotMeta) {
     guard let bytesMax = self.configuration.keptBytesMax else { return }
     let limit =
@@ -148,7 +149,7 @@ extension Engine {
       return
     }
     guard meta.lastLogID.index >= self.committed.nextIndex else {
-      // All of it is committed here; the leader continues after it.
+      // This node has already committed all that the snapshot covers, so it reports success.
       self.respondWhenFlushed(ticket, .snapshot(self.vote))
       return
     }
@@ -161,7 +162,7 @@ extension Engine {
     self.instructions.append(.receiveSnapshot(meta, ticket))
   }
 
-  /// Whether one log can contain both the snapshot's last entry and the entries committed here.
+  /// Whether the snapshot's last entry is consistent with the entries committed on this node.
   private func agrees(_ meta: SnapshotMeta) -> Bool {
     guard let committed = self.committed, committed.index < meta.lastLogID.index else {
       return self.compare(meta.lastLogID) != .contradiction
@@ -177,8 +178,8 @@ extension Engine {
 
   /// Installs the snapshot, which is durable now.
   ///
-  /// It holds only committed entries, so it may be installed under any vote, unless this node has
-  /// committed as much meanwhile.
+  /// It covers only committed entries, so it is valid even if the vote has changed. It is skipped
+  /// if this node has committed as far in the meantime.
   mutating func snapshotReceived(_ meta: SnapshotMeta, _ ticket: Ticket) {
     guard self.agrees(meta) else {
       self.snapshotReceptionFailed(ticket)
@@ -188,7 +189,7 @@ extension Engine {
     guard case .following(var following) = self.role, following.receiving == ticket,
       meta.lastLogID.index >= self.committed.nextIndex
     else {
-      // The leader counts the answer as a durable copy.
+      // The leader counts the response as a durable copy, so pending writes must complete first.
       self.snapshotReceptionFailed(ticket)
       self.respondWhenFlushed(ticket, .snapshot(self.vote))
       return
@@ -251,8 +252,8 @@ extension Engine {
     lead.progress[place].acknowledged(sent)
     lead.progress[place].matched(
       through: logID.index, message: sent.message, messages: self.messages)
-    // An earlier snapshot is enough, too, if the log continues after it (transcript
-    // `older-snapshot-is-enough`).
+    // The response to an earlier snapshot also ends the wait, if the log continues after that
+    // snapshot (transcript `older-snapshot-is-enough`).
     if case .snapshotting(let message) = lead.progress[place].state,
       message == sent.message || lead.progress[place].next >= self.log.first
     {
@@ -269,13 +270,14 @@ extension Engine {
 }
 
 extension Engine {
-  /// The first index that an answering peer still needs; `nil` if none does.
+  /// The first index that a responsive peer still needs; `nil` if there is none.
   ///
   /// A peer that gets a snapshot needs the entries after it. Otherwise it would need another
   /// snapshot at once.
   private var firstNeeded: LogIndex? {
     self.lead?.progress.compactMap { progress -> LogIndex? in
-      // The transfer of a database outlasts a short silence, and ends by its own timeout.
+      // A database takes long to send, so its receiver counts even while it does not respond. The
+      // transfer has its own timeout.
       guard !progress.hasLostData, progress.farewell == nil,
         self.isResponsive(progress) || progress.isGettingSnapshot && self.growth.stateSize != nil
       else { return nil }
@@ -291,7 +293,7 @@ extension Engine {
     } ?? false
   }
 
-  /// Whether a peer of this leader has responded lately.
+  /// Whether the peer has acknowledged a message sent within the last election timeout.
   package func isResponsive(_ id: NodeID) -> Bool {
     self.lead?.progress.contains { $0.id == id && self.isResponsive($0) } ?? false
   }
@@ -303,7 +305,7 @@ extension Engine {
     var underWay = lead.progress.count { $0.isGettingSnapshot }
     var waiting: [NodeID] = []
     for id in lead.snapshotQueue {
-      // A peer that pauses enters the queue again, at its end, after the pause.
+      // A peer in backoff leaves the queue, and joins it again at the end after the backoff.
       guard let place = lead.progress.firstIndex(where: { $0.id == id }),
         lead.progress[place].next < self.log.first, self.canSend(to: place, &lead)
       else { continue }
@@ -313,7 +315,8 @@ extension Engine {
       }
       underWay += 1
       let message = self.nextMessage()
-      // In place of a mark, the peer may get any state after which the log continues.
+      // A durable machine sends a frozen state instead of its mark, and that may be at any index
+      // from which the log continues.
       let after = self.growth.stateSize == nil ? self.snapshot.nextIndex : self.log.first
       lead.progress[place].beginSnapshot(message: message, after: after)
       self.instructions.append(

@@ -1,7 +1,7 @@
 /// Actions and switches of an operator.
 extension Engine {
-  /// Campaigns now without a pre-vote, or when the promise that binds this node ends, unless it
-  /// hears a leader before.
+  /// Campaigns without a pre-vote, now or when this node's promise expires, unless a leader's
+  /// message arrives first.
   mutating func campaignRequested() {
     guard self.canCampaign, !self.isLeader else { return }
     self.electionDue = self.now
@@ -33,7 +33,7 @@ extension Engine {
     self.startElectionTimer()
   }
 
-  /// Appends a blank entry, whose writer learns when everything through it is applied.
+  /// Appends a no-op entry, whose writer is notified when the log is applied through it.
   mutating func barrierProposed(timestamp: Timestamp) {
     self.propose(.blank, count: 1, byteCount: 0, timestamp: timestamp)
   }

@@ -3,7 +3,8 @@ extension Engine {
   @inline(__always)
   package var durableLogID: LogID? { self.io.durable.flatMap { self.log.logID(at: $0) } }
 
-  /// Notes that a write is durable: counts this node's own copy, and releases what waited for it.
+  /// Handles a completed write: counts this node's own copy toward the quorum, and releases the
+  /// messages that waited for it.
   mutating func flushed(_ io: IOID) {
     let wasStalled = self.stalledSince != nil
     guard self.io.flush(io, at: self.now) else { return }

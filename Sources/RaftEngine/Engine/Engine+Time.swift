@@ -1,11 +1,11 @@
 extension Engine {
-  /// The next moment at which the passing of time changes something.
+  /// The time at which the next timeout expires.
   package var deadline: Instant {
     var engine = self
     return engine.deadlineNow()
   }
 
-  /// The same without a copy, for use in each turn.
+  /// Returns ``deadline`` without copying the engine, for use in each turn.
   package mutating func deadlineNow() -> Instant {
     let deadline = min(self.snapshotDeadline, self.stallDeadline)
     switch self.role {
@@ -24,8 +24,8 @@ extension Engine {
     }
   }
 
-  /// Binds the starting node as if it had just heard its leader, because it may have given a
-  /// promise before it stopped; the length is the longest that its memberships allow.
+  /// Starts the timers after a restart. Promises are not stored, so a node that may have given one
+  /// before it stopped assumes the longest one that its memberships allow.
   mutating func startTimers() {
     let wasAlone = self.vote.leader.node == self.id && self.isAlone
     if self.vote != .initial, !wasAlone {
@@ -39,7 +39,7 @@ extension Engine {
     self.startElectionTimer()
   }
 
-  /// Starts the election timeout; the only voter need not wait.
+  /// Starts the election timeout; a single voter campaigns at once.
   mutating func startElectionTimer() {
     self.electionDue = self.now
     if !self.isAlone || !self.switches.areElectionsOn {
@@ -49,7 +49,7 @@ extension Engine {
 
   /// Draws a random election timeout, so that nodes rarely campaign together (§3.4).
   ///
-  /// It is longer for a node that is reluctant to lead or has a disk that is nearly full.
+  /// It is longer for a node that has a low priority, is low on disk space or has paused applying.
   mutating func resetElectionTimer() {
     self.skipsPreVote = false
     self.hurriedPause = nil
@@ -101,7 +101,7 @@ extension Engine {
       self.forgetDismissedPeers(&lead)
       self.maintainMembership(&lead)
       if self.configuration.refillsRolledBackPeers { self.refillRolledBackPeers(&lead) }
-      // A leader that is a quorum by itself gets no answers that would do this.
+      // A leader that is a quorum by itself receives no responses that would renew its contact.
       self.renewContact(&lead)
       for place in lead.progress.indices {
         self.retryIfLost(place, &lead)
@@ -125,7 +125,7 @@ extension Engine {
     if self.isPurgeHeld { self.purge() }
   }
 
-  /// Counts an append as lost if it has not been answered in time.
+  /// Treats the oldest append as lost if it has timed out, and returns the peer to probing.
   private mutating func retryIfLost(_ place: Int, _ lead: inout Leadership) {
     guard let oldest = lead.progress[place].inflight.first,
       oldest.at.advanced(byNanoseconds: self.configuration.appendLostAfter) <= self.now

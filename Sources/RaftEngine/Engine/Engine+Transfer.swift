@@ -1,7 +1,7 @@
 /// Leadership transfers (thesis §3.10).
 ///
-/// The leader appends nothing during a transfer, so that the target's log can be completed and the
-/// membership does not change.
+/// The leader appends nothing during a transfer, so that the target can catch up and the membership
+/// does not change.
 extension Engine {
   /// The node that is to take over; `nil` if no transfer is under way.
   @inline(__always)
@@ -65,8 +65,8 @@ extension Engine {
     return .success(wanted)
   }
 
-  /// The voter with the most complete log among those that answered within one election timeout;
-  /// the first of several.
+  /// The voter with the highest match index among those that can lead and responded within one
+  /// election timeout; the lowest ID wins a tie.
   func bestSuccessor(_ lead: Leadership, except others: [NodeID] = []) -> NodeID? {
     let since = self.now.advanced(byNanoseconds: -self.configuration.electionTimeoutMax)
     var best: Progress?
@@ -82,11 +82,11 @@ extension Engine {
     return best?.id
   }
 
-  /// Asks the target to take over when it has the whole log, and again after each heartbeat
-  /// interval.
+  /// Sends the transfer request (TimeoutNow in the thesis) once the target has the whole log, and
+  /// again after each heartbeat interval.
   ///
-  /// From the first request on, the target may be elected at any moment despite all promises, so
-  /// the lease is over for the rest of this leadership.
+  /// From the first request on, the target may be elected at any time despite all promises, so this
+  /// leadership never has a lease again.
   mutating func askToTakeOver(_ lead: inout Leadership) {
     guard let transfer = lead.transfer, let last = self.log.last,
       lead.progress(of: transfer.target)?.matched == last.index
@@ -104,7 +104,7 @@ extension Engine {
         TransferRequest(from: self.vote, to: transfer.target, lastLogID: last)))
   }
 
-  /// Handles the target's answer; `nil` if the request or the answer was lost.
+  /// Handles the target's response; `nil` if the request failed.
   mutating func transferAnswered(
     _ response: TransferResponse?, from peer: NodeID, under vote: Vote
   ) {
@@ -113,7 +113,7 @@ extension Engine {
     }
     switch response {
     case nil where self.isUnfit && transfer.tickets.isEmpty:
-      // The target may be unfit as well, so another one is asked before it is asked again.
+      // The target may be unhealthy too, so the other voters are tried before it is tried again.
       guard var lead = self.takeLead() else { return }
       self.giveUpTransfer(&lead)
       self.giveBack(lead)
@@ -122,7 +122,7 @@ extension Engine {
     case .accepted, nil:
       break
     case .logNotFlushed:
-      // Confirmed entries are durable, so the target was asked too early: ask again.
+      // Acknowledged entries are durable, so the request was only too early: send it again.
       self.leaderships[0].transfer?.askedAt = nil
     case .voteChanged(_, let actual):
       self.refused(behind: actual)
@@ -133,9 +133,10 @@ extension Engine {
     }
   }
 
-  /// Ends a transfer that failed, so that this leader serves again.
+  /// Aborts a failed transfer, so that this leader accepts writes again.
   ///
-  /// What waited for the end of the transfer continues: finishing a joint membership, and changes.
+  /// Membership work that the transfer blocked continues: leaving a joint membership, and deferred
+  /// changes.
   mutating func giveUpTransfer(_ lead: inout Leadership) {
     guard let transfer = lead.transfer else { return }
     let leadsOn = lead.leavesBy == nil && self.stalledSince == nil
@@ -151,7 +152,7 @@ extension Engine {
     }
   }
 
-  /// Answers the callers of a transfer when this node stops leading; `vote` is the later vote, if
+  /// Responds to the callers of a transfer when this node steps down; `vote` is the higher vote, if
   /// known.
   mutating func tellTransferEnd(_ transfer: Transfer, for vote: Vote?) {
     let isTaken = vote?.leader.node == transfer.target
@@ -174,12 +175,12 @@ extension Engine {
     self.leaveIfNotVoter()
   }
 
-  /// Hands over if the committed membership gives this leader no vote, after the commit and not
-  /// before (§4.2.2, §4.2.3).
+  /// Transfers the leadership once a membership in which this leader is not a voter is committed
+  /// (§4.2.2, §4.2.3).
   ///
-  /// A leader that is no member steps down when the transfer ends, with or without success, since
-  /// no other node would tell it to. One that is a learner tries once for each membership and
-  /// otherwise continues to lead, which serves clients as well.
+  /// A removed leader steps down when the transfer ends, even if it failed, since no member would
+  /// send it a higher vote. A leader that became a learner tries once for each membership, and
+  /// otherwise keeps leading, since it can still serve clients.
   mutating func leaveIfNotVoter() {
     guard self.isLeader, self.membership.isSettled, let membership = self.effective,
       !membership.isJoint, !membership.isVoter(self.id),
@@ -199,7 +200,7 @@ extension Engine {
     if self.lead?.leavesBy != nil, self.lead?.transfer == nil { self.stepDown(for: nil) }
   }
 
-  /// A leader asks this node, or another member, to take over.
+  /// Handles a leader's transfer request; the target campaigns at once, without a pre-vote.
   mutating func transferRequested(_ request: TransferRequest, _ ticket: Ticket) {
     guard request.from == self.vote, self.vote.isCommitted else {
       self.respond(

@@ -4,8 +4,8 @@
 /// - It is raised only if every replica supports the new one, and never lowered.
 /// - A member that does not support it does not become a voter.
 ///
-/// A leader records in the membership what its peers announce, so that later leaders know it of
-/// members that are down.
+/// A leader records the versions that its peers report in the membership, so that later leaders
+/// know them even for members that are down.
 extension Engine {
   /// Whether a leader can put a version into force.
   package enum VersionProspect: Hashable {
@@ -13,7 +13,7 @@ extension Engine {
     case available
     /// A membership change must end first.
     case deferred
-    /// Some members lack it; the result is not certain if none of them has responded yet.
+    /// Some members do not support it; that is uncertain if none of them has responded yet.
     case lacking(VersionShortfall, isCertain: Bool)
   }
 
@@ -67,7 +67,7 @@ extension Engine {
   }
 
   /// Whether a response changes what this leader knows about a peer's software; `nil` if the
-  /// response does not count.
+  /// response is stale or from another incarnation.
   @inline(__always)
   package mutating func isNews(
     _ support: PeerSupport, _ sent: Sent, by incarnation: Incarnation?
@@ -87,8 +87,8 @@ extension Engine {
 
   /// Notes that this node applies no more entries.
   ///
-  /// It still campaigns, later than the others: its log may be the only one that can win. As a
-  /// leader it replicates that log and hands over.
+  /// It still campaigns, but later than the others, because its log may be the only one that can
+  /// win. If elected, it replicates that log and then transfers the leadership.
   mutating func applyingPaused() {
     self.isPaused = true
     if case .following = self.role { self.resetElectionTimer() }

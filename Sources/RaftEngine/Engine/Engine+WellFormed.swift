@@ -3,8 +3,8 @@ extension Engine {
   /// The longest promise that a leader may ask for: one minute.
   private static let promiseMax: Int64 = 60_000_000_000
 
-  /// The highest accepted term and index; counting never reaches them, and higher ones would leave
-  /// no numbers to continue with.
+  /// The highest accepted term and index. No real cluster reaches it, and the headroom above it
+  /// keeps increments from overflowing.
   private static let numberMax: UInt64 = 1 << 62
 
   static func isPossible(_ vote: Vote) -> Bool { vote.term.rawValue <= Self.numberMax }
@@ -15,7 +15,7 @@ extension Engine {
     Self.isPossible(logID.index) && logID.leader.term.rawValue <= Self.numberMax
   }
 
-  /// Checks a vote request: a candidate asks for itself.
+  /// Checks a vote request: the vote is uncommitted and names the sender.
   static func isWellFormed(_ request: VoteRequest, from sender: Sender) -> Bool {
     !request.vote.isCommitted && request.vote.leader.node == sender.node
       && Self.isPossible(request.vote) && request.lastLogID.map(Self.isPossible) ?? true

@@ -1,11 +1,11 @@
-/// Witnesses: members that vote and confirm, and store positions without payloads.
+/// Witnesses: members that vote and acknowledge entries, but store them without payloads.
 ///
 /// - A witness never campaigns, because its log cannot serve clients.
-/// - Witnesses alone are no majority, so at least one replica holds each committed entry.
-/// - A witness gets only entries that are durable at a replica of each configuration: at the leader
-///   where it has a vote. Otherwise, after the end of a leader that a change removes, a witness
-///   could have a longer log than all nodes that may campaign, and would vote for none of them.
-/// - Entries without payloads have a kind of their own, which no replica accepts.
+/// - Witnesses alone are never a majority, so at least one replica holds each committed entry.
+/// - A witness receives only entries that are durable on a replica of each configuration, which is
+///   the leader if it is a voter there. Otherwise, if a leader that is being removed fails, a
+///   witness could have a longer log than every possible candidate, and would reject them all.
+/// - Entries without payloads have their own kind, which no replica accepts.
 extension Engine {
   /// The role of a peer, also of a removed one that is still tracked; `nil` if the peer is no
   /// member.
@@ -29,7 +29,7 @@ extension Engine {
     return self.sendableToWitnesses(lead)
   }
 
-  // Functions that run in each step are mutating but change nothing; see `EnginePicture.swift`.
+  // These functions are mutating only to avoid a copy of the engine; see `EnginePicture.swift`.
 
   private mutating func sendableToWitnesses(_ lead: Leadership) -> LogIndex? {
     guard let membership = self.effective else { return nil }
@@ -45,13 +45,13 @@ extension Engine {
     return sendable
   }
 
-  /// Whether a replica's confirmation can release entries to witnesses: this leader has no vote in
-  /// one of the configurations.
+  /// Whether a replica's acknowledgement can release entries to witnesses, which is so if this
+  /// leader is not a voter in one of the configurations.
   mutating func dependsOnOthersForWitnesses() -> Bool {
     self.effective?.configurations.contains { !$0.contains(self.id) } ?? false
   }
 
-  /// Whether this node stores entries of this kind, with or without payloads.
+  /// Whether this node's role accepts this kind of entry: commands have payloads only on a replica.
   @inline(__always)
   func fits(_ kind: EntryKind) -> Bool {
     switch kind {
@@ -61,8 +61,8 @@ extension Engine {
     }
   }
 
-  /// Stops the node because the leader treats it as another kind of member; otherwise it would
-  /// confirm what it does not hold.
+  /// Stops the node because the leader assumes that it has the other role; it would otherwise
+  /// acknowledge data that it does not store.
   mutating func stopForRole(_ ticket: Ticket) {
     self.respond(ticket, .refused(.malformed))
     self.instructions.append(.stop(.otherRole(than: self.configuration.role)))
@@ -70,9 +70,9 @@ extension Engine {
 
   /// Stops if the membership gives this node another role.
   ///
-  /// A node that was removed and added again passes memberships in its log that give it another
-  /// role. It has passed them when it holds all that the leader knows to be committed, including an
-  /// entry of that leader.
+  /// A node that was removed and added again may find its former role in older memberships while it
+  /// catches up. So the check waits until the log reaches the leader's commit position, and that
+  /// position is an entry of this leader.
   mutating func checkRole(after header: AppendHeader) {
     guard let committed = header.committed, committed.leader == header.vote.leader,
       self.log.last.isAtLeast(committed),

@@ -2,7 +2,7 @@
 /// values of the type ``Instruction``.
 ///
 /// The engine has no clock, no IO, no payloads, and no randomness but its seeded generator. The
-/// same inputs at the same moments give the same instructions, in any process.
+/// same inputs at the same times give the same instructions, in any process.
 package struct Engine: Hashable, Sendable {
   /// What a node has stored, as it is known when the node starts.
   package struct Recovered: Hashable, Sendable {
@@ -34,8 +34,8 @@ package struct Engine: Hashable, Sendable {
   package internal(set) var membership: MembershipState
   /// The newest membership entry known to exclude this node, which was a member before.
   var removal: LogID?
-  /// The last commit position that a leader has named since the start, or that this node committed
-  /// as leader; the log may end before it.
+  /// The highest commit position received from a leader since the start, or reached as leader; the
+  /// local log may end before it.
   package internal(set) var committedHeard: LogID?
   /// The last position known to be committed.
   package internal(set) var committed: LogID?
@@ -60,14 +60,14 @@ package struct Engine: Hashable, Sendable {
   var electionDue: Instant
   /// Whether the next campaign skips the pre-vote.
   var skipsPreVote = false
-  /// The promise that binds this node: until it ends, the node neither votes for others nor
+  /// The promise given to a leader: until it expires, this node neither votes for others nor
   /// campaigns.
   var promise: Promise?
-  /// Until when this node expects its leader, whatever it promised; `nil` if it has heard none, or
-  /// if their connection has ended since.
+  /// The end of leader stickiness, regardless of the promise; `nil` if no leader's message has
+  /// arrived, or if their connection has closed since.
   var leaderExpectedUntil: Instant?
-  /// The shortest wait for answers when this node campaigns early because the connection with its
-  /// leader ended; `nil` if it campaigns by the election timeout.
+  /// The backoff between attempts of an early election, after the leader's connection closed; `nil`
+  /// if the normal election timeout applies.
   var hurriedPause: Int64?
   /// The highest term in which this node refused a candidate.
   var termRefused: Term = 0
@@ -75,24 +75,24 @@ package struct Engine: Hashable, Sendable {
   var preVote: PreVote?
   /// Whether a voter with a longer log has refused this node since its last campaign.
   var isBehind = false
-  /// Whether this learner may campaign, because a candidate with a shorter log asked for its vote;
-  /// it ends when a leader with a quorum is heard (see ``noticeNeed(of:)``).
+  /// Whether this learner may campaign, because a candidate with a shorter log requested its vote;
+  /// a message from a leader with a quorum resets it (see ``noticeNeed(of:)``).
   var isNeeded = false
   /// The last position that this node is known to have had before its data was rolled back.
   var lostThrough: LogID?
-  /// Whether this node may be a copy of a member at another address, and so must not campaign.
+  /// Whether this node may be running on a copy of the data of a member at another address, and so
+  /// must not campaign.
   ///
-  /// The runtime sets it at the start. A request that reaches the node ends it.
+  /// The runtime sets it at the start. A vote request or a leader's message clears it.
   package var isHeld = false
   package internal(set) var lastTimestamp: Timestamp
   var sessions: UInt64 = 0
   var messages: UInt64 = 0
-  /// Whether heartbeats to all peers leave at the end of this step.
+  /// Whether heartbeats are sent to all peers at the end of this step.
   var isHeartbeatWanted = false
-  /// Whether heartbeats to peers without a recent answer leave at the end of this step.
+  /// Whether peers without a recent response are sent heartbeats at the end of this step.
   var isHeartbeatDue = false
-  /// When idle peers are told of a commit that no append has announced; `nil` if there is nothing
-  /// to announce, or if this node does not lead.
+  /// When idle peers are sent a commit index that no append has carried; `nil` if none needs it.
   package internal(set) var noticeDue: Instant?
   var isBuildingSnapshot = false
   /// Whether another snapshot was requested while one is being built.
@@ -124,7 +124,7 @@ package struct Engine: Hashable, Sendable {
 
   /// Starts a node with what it has stored.
   ///
-  /// It never resumes a leadership, so each ``LeaderID`` leads at most once.
+  /// It never resumes leading after a restart, so each ``LeaderID`` leads at most once.
   package init(
     id: NodeID, configuration: EngineConfiguration, recovered: Recovered, seed: UInt64,
     at now: Instant
@@ -289,7 +289,7 @@ extension Engine {
 
   /// The leader that this node knows a quorum to have elected; `nil` if it knows none.
   ///
-  /// A node that is held names none, since it would send clients to the cluster that it was copied from.
+  /// A held node returns `nil`, or it would redirect clients to the cluster it was copied from.
   @inline(__always)
   package var leader: NodeID? {
     self.vote.isCommitted && !self.isHeld && (self.isLeader || self.vote.leader.node != self.id)
@@ -312,8 +312,8 @@ extension Engine {
 
   /// Whether this node may adopt the vote `new` while it holds `old`.
   ///
-  /// A node without a membership does not know the cluster's leadership rule, but can be asked for
-  /// its vote (transcript `lagging-voter-must-vote`). It adopts only what both rules allow.
+  /// A node without a membership does not know the cluster's leadership rule, but must still vote
+  /// (transcript `lagging-voter-must-vote`). It adopts only what both rules allow.
   @inline(__always)
   func allows(_ new: Vote, after old: Vote) -> Bool {
     guard let membership = self.effective else {
@@ -327,7 +327,7 @@ extension Engine {
   /// Code that runs in each step uses ``leaderships`` instead.
   package var lead: Leadership? { self.leaderships.first }
 
-  /// The place of the peer in the leader's progress; `nil` if the session has ended.
+  /// The index of the peer in the leader's progress; `nil` if the request's session has ended.
   @inline(__always)
   mutating func place(of sent: Sent) -> Int? {
     self.leaderships.isEmpty ? nil : self.leaderships[0].place(of: sent)
@@ -347,7 +347,7 @@ extension Engine {
     swap(&taken, &self.leaderships)
   }
 
-  /// Takes out the leader's own state, until ``giveBack(_:)``; `nil` if this node does not lead.
+  /// Moves the leader's state out until ``giveBack(_:)``; `nil` if this node does not lead.
   ///
   /// Meanwhile the role is ``Role/transitioning``.
   @inline(__always)
@@ -357,14 +357,14 @@ extension Engine {
     return self.leaderships.popLast()
   }
 
-  /// Ends what ``takeLead()`` began: this node leads again.
+  /// Puts back the state that ``takeLead()`` moved out, and restores the leader's role.
   @inline(__always)
   mutating func giveBack(_ lead: consuming Leadership) {
     self.leaderships.append(lead)
     self.role = .leading
   }
 
-  /// Numbers the next write, with the current vote and the end of the log.
+  /// Creates the ID of the next write from the current vote and the end of the log.
   @inline(__always)
   mutating func submit() -> IOID {
     self.io.submit(vote: self.vote, logID: self.log.last, at: self.now)

@@ -18,7 +18,7 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var electionPriority = ElectionPriority.usual
   /// The time between two heartbeats of a leader.
   package var heartbeatInterval: Int64 = 50_000_000
-  /// A regular heartbeat is left out for a peer that answered a message sent less than this time
+  /// A regular heartbeat is skipped for a peer that acknowledged a message sent less than this time
   /// ago.
   package var heartbeatMinInterval: Int64 = 0
   /// How long a leader waits for an append to announce a commit, before it sends heartbeats to idle
@@ -26,8 +26,9 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var commitNoticeDelay: Int64 = 0
   /// The length of the promise that a leader asks for: more than 0, at most `electionTimeoutMin`.
   package var promise: Int64 = 150_000_000
-  /// How long a follower expects its leader after hearing it, unless their connection ends; at most
-  /// `electionTimeoutMin`, and 0 to expect it only while the promise lasts.
+  /// Leader stickiness: how long a follower rejects other candidates after a leader's message,
+  /// unless their connection closes; at most `electionTimeoutMin`, and 0 to rely on the promise
+  /// alone.
   package var leaderPatience: Int64 = 0
   /// The largest error of a clock's rate, in millionths; less than a million.
   package var clockDriftPerMillion = 1000
@@ -35,21 +36,21 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var appendEntriesMax = 1024
   /// The most bytes of payloads in one append that has several entries.
   package var appendBytesMax = 1 << 20
-  /// The bytes that each entry counts in addition to its payload, in limits on bytes under way.
+  /// The bytes that each entry counts in addition to its payload, in limits on bytes in flight.
   package var entryOverhead = 0
-  /// How many appends to one peer may wait for answers; 0 to let ``PeerPath`` decide.
+  /// How many appends may be in flight to one peer; 0 to let ``PeerPath`` decide.
   package var appendWindow = 1
-  /// No further append is sent to a peer while so many bytes of entries are under way to it; one
+  /// No further append is sent to a peer while this many bytes of entries are in flight to it; one
   /// append is always allowed.
   package var inflightBytesMax = 16 << 20
-  /// An append without an answer counts as lost after this time.
+  /// An append without a response counts as lost after this timeout.
   package var appendLostAfter: Int64 = 1_000_000_000
-  /// The pause after the first failed request to a peer; it doubles up to `backoffMax` while the
+  /// The backoff after the first failed request to a peer; it doubles up to `backoffMax` while the
   /// peer is unreachable.
   package var backoffMin: Int64 = 50_000_000
-  /// The first pauses, if they shall not double from `backoffMin` on; none exceeds `backoffMax`.
+  /// Explicit first backoffs, instead of doubling from `backoffMin`; none exceeds `backoffMax`.
   package var backoffSteps: [Int64] = []
-  /// The longest pause after a failed request to a peer.
+  /// The longest backoff after a failed request to a peer.
   package var backoffMax: Int64 = 1_000_000_000
   /// How many committed entries a marked learner may lack when it is promoted.
   package var promotionLag = 100
@@ -57,8 +58,7 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var refillsRolledBackPeers = false
   /// How long a transfer of leadership may take.
   package var transferTimeout: Int64 = 300_000_000
-  /// A disk counts as hanging if it has reported no write for this time while some wait; `nil` for
-  /// never.
+  /// A disk counts as stalled if no pending write has completed for this time; `nil` for never.
   package var diskStallLimit: Int64?
   /// How long writers wait while their leader has no quorum contact.
   package var abandonAfter: Int64 = 3_000_000_000
@@ -72,21 +72,23 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var snapshotInterval: Int64?
   /// How many entries a purge keeps although a snapshot contains them.
   package var entriesKept = 1000
-  /// How many more entries a leader keeps while peers that answer need them.
+  /// How many more entries a leader keeps while responsive peers need them.
   package var entriesKeptForPeers = 10_000
-  /// About how many bytes the kept entries may have, unless twice the snapshot is more; `nil` for any.
+  /// The approximate byte limit of the kept entries, raised to twice the snapshot's size if that is
+  /// more; `nil` for no limit.
   package var keptBytesMax: Int?
-  /// Whether more than `entriesKept` stay before a mark, by the size of the state.
+  /// Whether a durable machine keeps more than `entriesKept`, in proportion to the size of its
+  /// state.
   package var keepsEntriesBySize = false
   /// How many snapshots are sent at once.
   package var snapshotsSentMax = 2
-  /// What the leader does with a peer that lost confirmed entries.
+  /// What the leader does with a peer that lost acknowledged entries.
   package var logReversion = LogReversionPolicy.refused
   /// The fewest entries that are worth a purge.
   package var purgeBatch = 1
   /// The newest version of the state machine that this node supports; `nil` to record no versions.
   package var machineVersion: UInt16?
-  /// Whether an idle group stops its timers; a host must then report which servers are present.
+  /// Whether an idle group becomes quiescent; a host must then report which servers are present.
   package var allowsSilence = false
 
   package init() {}

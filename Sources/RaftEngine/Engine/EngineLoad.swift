@@ -4,9 +4,9 @@ package struct EngineLoad: Hashable, Sendable {
   package var runCount = 0
   /// Instructions that wait for a write to become durable.
   package var heldCount = 0
-  /// The most appends that are under way to one peer.
+  /// The most appends that are in flight to one peer.
   package var inflightMax = 0
-  /// The most bytes that are under way to one peer.
+  /// The most bytes that are in flight to one peer.
   package var inflightBytesMax = 0
   /// Snapshots that are being sent.
   package var snapshotsSent = 0

@@ -7,12 +7,13 @@ package struct EnginePicture: Sendable {
   package let durableLogID: LogID?
   package let committedAnywhere: LogIndex?
   package let hasQuorumContact: Bool
-  /// The quorum contact: when the messages were sent that a quorum has answered; `nil` if this node
-  /// does not lead.
+  /// The send time of the newest messages that a quorum has acknowledged; `nil` unless this node
+  /// leads.
   package let contact: Instant?
   /// Until when this node counts as having contact with a leader, which may be itself.
   package let leaderContactEnd: Instant?
-  /// Whether the present leader has committed an entry, and so knows all that are committed.
+  /// Whether the current leader is known to have committed an entry of its own, so that its commit
+  /// index covers all committed entries.
   package let hasHeardLeadersCommit: Bool
   package let isRolledBack: Bool
 }
@@ -45,7 +46,7 @@ extension Engine {
   /// The leadership under which this node leads; `nil` if it does not.
   package mutating func leadershipNow() -> LeaderID? { self.leadership }
 
-  /// Since when the disk has been hanging; `nil` if it works.
+  /// Since when the disk has been stalled; `nil` if it works.
   package mutating func stalledSinceNow() -> Instant? { self.stalledSince }
 
   /// The header of a message from this node to that one.

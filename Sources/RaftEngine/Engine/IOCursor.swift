@@ -6,9 +6,9 @@ package struct IOCursor: Hashable, Sendable {
   package private(set) var flushed: UInt64 = 0
   /// The last index whose current entry is durable.
   package private(set) var durable: LogIndex?
-  /// Since when the store has had unfinished writes and reported none; `nil` while all are durable.
+  /// Since when writes have been pending without any completing; `nil` while all are durable.
   package private(set) var waitingSince: Instant?
-  /// Writes through this number may contain entries that were cut off since.
+  /// Writes through this number may contain entries that were truncated since.
   private var cutAt: UInt64 = 0
 
   package init(durable: LogIndex?) {
@@ -22,8 +22,8 @@ package struct IOCursor: Hashable, Sendable {
     return IOID(sequence: self.submitted, vote: vote, logID: logID)
   }
 
-  /// Notes that the entries after this index were cut off: completions of earlier writes say
-  /// nothing about the entries that replace them.
+  /// Records a truncation after this index, so that completions of earlier writes do not mark the
+  /// replacing entries as durable.
   mutating func cut(after index: LogIndex?) {
     self.cutAt = self.submitted
     guard let durable = self.durable else { return }
@@ -35,7 +35,7 @@ package struct IOCursor: Hashable, Sendable {
     self.durable = max(self.durable ?? index, index)
   }
 
-  /// Notes that a write is durable; `false` if that was known.
+  /// Records that a write is durable; `false` if that was already known, or it was never submitted.
   mutating func flush(_ io: IOID, at now: Instant) -> Bool {
     guard io.sequence > self.flushed, io.sequence <= self.submitted else { return false }
     self.flushed = io.sequence

@@ -1,4 +1,4 @@
-/// The number of a request, by which its answer finds the caller.
+/// The ID of a request, by which the runtime routes the response to the caller.
 package struct Ticket: Hashable, Sendable {
   package let number: UInt64
 
@@ -7,7 +7,7 @@ package struct Ticket: Hashable, Sendable {
   }
 }
 
-/// A request to a peer that was answered or failed.
+/// A request sent to a peer; it is returned to the engine with the response or the failure.
 package struct Sent: Hashable, Sendable {
   /// The peer.
   package let peer: NodeID
@@ -19,7 +19,7 @@ package struct Sent: Hashable, Sendable {
   package let at: Instant
   /// The promise that the request asked for, in nanoseconds.
   package let promise: Int64
-  /// Whether the connection sends an append before the last one has its response.
+  /// Whether the connection pipelines appends, without waiting for each response.
   package var overlaps = true
 
   package init(
@@ -35,10 +35,11 @@ package struct Sent: Hashable, Sendable {
 
 /// How the application wants a read to be confirmed.
 package struct ReadWish: Hashable, Sendable {
-  /// How long ago, in nanoseconds, a quorum may have answered for the lease to be enough; `nil` if
-  /// a quorum must be asked.
+  /// The maximum age of the quorum contact for a lease read, in nanoseconds; `nil` if a quorum must
+  /// confirm the read.
   package var ageMax: Int64?
-  /// Whether to ask a quorum if the lease is not enough, instead of only waiting for one.
+  /// Whether to send heartbeats at once if the lease is not enough, instead of waiting for the
+  /// regular ones.
   package var isAsking: Bool
   /// How long to wait, in nanoseconds.
   package var timeout: Int64
@@ -61,19 +62,19 @@ package struct Sender: Hashable, Sendable {
   }
 }
 
-/// Something that happened: the engine's only source of knowledge.
+/// An event for the engine, which learns about the outside world in no other way.
 package enum Input: Hashable, Sendable {
   // From the application.
 
   /// Writers put this many commands into the open batch.
   case proposed(count: Int, byteCount: Int, timestamp: Timestamp)
-  /// The application wants to found a cluster with this membership.
+  /// The application wants to bootstrap a cluster with this membership.
   case bootstrapRequested(Membership, timestamp: Timestamp, Ticket)
   /// The application wants another membership; if `expected` is given, only while the effective
   /// membership is that entry.
   case membershipChangeRequested(
     MembershipChange, retainingRemoved: Bool, expected: LogID? = nil, timestamp: Timestamp, Ticket)
-  /// The application wants to read: from which applied position on is the state current?
+  /// The application wants a read index: the position to apply before a linearizable read.
   case readRequested(ReadWish, Ticket)
   /// The application wants this leader to hand over to this node, or to the best voter if it is
   /// `nil`, within so many nanoseconds; `nil` stands for the configured time.
@@ -93,13 +94,14 @@ package enum Input: Hashable, Sendable {
   case purgeRequested(through: LogIndex)
   /// The application turns exactly these switches on.
   case switched(EngineSwitches)
-  /// The application lets a peer that lost confirmed entries start over, once.
+  /// The application allows one reset of the progress of a peer that lost acknowledged entries.
   case reversionAllowed(NodeID, Ticket)
   /// The application, or a command, needs this version of the state machine.
   case versionWanted(Int)
-  /// Writers wait for envelopes, perhaps at other servers.
+  /// Writers, possibly at other servers, wait for the membership that allows envelopes.
   case envelopesWanted
-  /// Readers at this peer wait for the last commit, or writers for that of the next entries.
+  /// Readers at this peer wait for the current commit index, or writers for the commit of the next
+  /// entries, so its commit notices must not be delayed.
   case commitAwaited(at: NodeID, byWriters: Bool)
 
   // From peers.
@@ -114,13 +116,14 @@ package enum Input: Hashable, Sendable {
   case transferRequested(TransferRequest, Ticket)
   /// A leader offered a snapshot.
   case snapshotOffered(Vote, SnapshotMeta, from: Sender, Ticket)
-  /// A peer answered an append or heartbeat; `by` is the incarnation that it states.
+  /// A peer responded to an append or heartbeat; `by` is the incarnation that it reports.
   case appendAnswered(AppendOutcome, Sent, by: Incarnation? = nil)
   /// A peer answered the request for this vote.
   case voteAnswered(VoteResponse, from: NodeID, under: Vote)
   /// A peer answered the pre-vote about this vote.
   case preVoteAnswered(VoteResponse, from: NodeID, under: Vote)
-  /// A peer answered a snapshot that ends at this position; `by` is the incarnation that it states.
+  /// A peer responded to a snapshot ending at this position; `by` is the incarnation that it
+  /// reports.
   case snapshotAnswered(Vote, through: LogID, Sent, by: Incarnation? = nil)
   /// An append was sent with the entries through this index, of so many bytes. Reported if the
   /// engine did not know the size, or if fewer entries were sent than it asked for.
@@ -133,7 +136,7 @@ package enum Input: Hashable, Sendable {
   case peerFailed(PeerFailure, Sent)
   /// A connection over which this peer sent messages ended, and this node did not close it.
   case connectionEnded(with: NodeID)
-  /// A peer's response told something new about its software.
+  /// A peer's response reported a change of its supported version or its pause.
   case supportLearned(PeerSupport, of: NodeID)
 
   // From the store, the state machine and the clock.
@@ -156,9 +159,10 @@ package enum Input: Hashable, Sendable {
   case shortageChanged(isShort: Bool)
   /// The machine does not understand the log, and applies no more entries.
   case applyingPaused
-  /// The host has contact with exactly these servers, and their disks work; its own can be missing.
+  /// The host reaches exactly these servers, and their disks work; this server is missing if its
+  /// own disk is stalled.
   case presenceChanged([NodeID])
-  /// The host or a request doubts that a silent group is in order.
+  /// The host or a failed request wakes a quiescent group, so that it checks its leader.
   case woken
   /// Time has passed.
   case elapsed

@@ -21,7 +21,7 @@ package enum Instruction: Hashable, Sendable {
 
   /// Refuse the open batch.
   case refuseProposed(ProposalRefusal)
-  /// Tell the writers of all entries after this position that their outcome is unknown.
+  /// Notify the writers of all entries after this position that their outcome is unknown.
   case abandonWrites(after: LogID?)
 
   // To peers.
@@ -33,7 +33,7 @@ package enum Instruction: Hashable, Sendable {
   /// `isSized`, only when it sent fewer entries.
   case sendAppend(
     to: NodeID, through: LogIndex, message: UInt64, AppendHeader, isSized: Bool = false)
-  /// Send a heartbeat, which takes no place among the appends under way.
+  /// Send a heartbeat, which does not count toward the window of appends in flight.
   case sendHeartbeat(to: NodeID, message: UInt64, AppendHeader)
   /// Ask for a vote.
   case requestVote(to: NodeID, VoteRequest)
@@ -100,11 +100,11 @@ package enum ProposalRefusal: Hashable, Sendable {
 package enum MessageRefusal: Hashable, Sendable {
   /// No correct peer sends such a message.
   case malformed
-  /// Another snapshot is being received.
+  /// Another snapshot is being received, or this node is too unhealthy to take over the leadership.
   case busy
 }
 
-/// Why a cluster was not founded.
+/// Why a bootstrap was rejected.
 package enum BootstrapRefusal: Hashable, Sendable {
   /// The node has entries or a vote already.
   case notAllowed(last: LogID?, vote: Vote)
@@ -140,7 +140,7 @@ package enum ReadRefusal: Hashable, Sendable {
   case noQuorum(heard: [NodeID])
 }
 
-/// Why a peer may not start over.
+/// Why a peer's progress was not reset after a loss of data.
 package enum ReversionRefusal: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader

@@ -22,8 +22,8 @@ package struct InstructionQueue: Hashable, Sendable {
   /// The number of instructions that wait for a write.
   var heldCount: Int { self.held.count - self.heldHead }
 
-  /// Moves the ready instructions to `instructions`, which must be empty and gives its storage in
-  /// exchange.
+  /// Swaps the ready instructions into `instructions`, which must be empty, so that both buffers
+  /// are reused.
   package mutating func drain(into instructions: inout [Instruction]) {
     precondition(instructions.isEmpty, "\(instructions.count) instructions were not carried out")
     swap(&self.ready, &instructions)
@@ -51,7 +51,7 @@ package struct InstructionQueue: Hashable, Sendable {
   mutating func hold(
     _ instruction: consuming Instruction, untilFlushed sequence: UInt64, under vote: Vote
   ) {
-    // The newest write, except for answers that rely on the vote alone.
+    // Keeps the queue sorted. Only responses that wait for the vote alone are not added at the end.
     var place = self.held.count
     while place > self.heldHead, self.held[place - 1].sequence > sequence { place -= 1 }
     let held = Held(sequence: sequence, vote: vote, instruction: instruction)
@@ -64,8 +64,8 @@ package struct InstructionQueue: Hashable, Sendable {
 
   /// Releases what waited for writes through this number.
   ///
-  /// If the vote has changed from the one under which an instruction was held, a vote request is
-  /// dropped, and an answer to a leader names the later vote instead.
+  /// If the vote has changed since an instruction was held, a vote request is dropped, and an
+  /// append response becomes a rejection with the higher vote.
   mutating func release(flushed sequence: UInt64, vote: Vote) {
     while self.heldHead < self.held.count, self.held[self.heldHead].sequence <= sequence {
       let next = self.takeHeld()

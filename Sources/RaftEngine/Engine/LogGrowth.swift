@@ -1,8 +1,8 @@
-/// The rule by which the length of the log makes the next snapshot due.
+/// The rule that triggers a snapshot by the size of the log.
 ///
-/// The cost of snapshots then follows the amount of writes, not the size of the state. With a
+/// The cost of snapshots is then proportional to the writes, whatever the size of the state. With a
 /// factor of 2, half a byte of snapshot is written for each byte of log, and a growing state is
-/// written again when it is three times as large.
+/// written again when it has tripled.
 package struct SnapshotGrowth: Hashable, Sendable {
   /// The length of the log at which a snapshot is due, as a multiple of the last snapshot's length.
   package var factor = 2
@@ -71,7 +71,7 @@ struct LogGrowth: Hashable {
     if let rule = self.rule { self.limit = rule.limit(after: snapshotSize) }
   }
 
-  /// Notes how many entries the last attempt covers, before it succeeds.
+  /// Computes the mean entry size of the last attempt; call it before ``succeed(snapshotSize:)``.
   mutating func measure(entryCount: Int) {
     self.entrySize = max(1, self.tried / max(1, entryCount))
   }
@@ -82,14 +82,16 @@ struct LogGrowth: Hashable {
     if let rule = self.rule { self.limit = rule.limit(after: size) }
   }
 
-  /// How many bytes of log stay before a mark, and how many for a peer that needs them.
+  /// For a durable machine: how many bytes of log are kept before a mark, always and for a lagging
+  /// peer.
   ///
-  /// A transfer of the state costs far more than these, and takes long enough for the latter.
+  /// Sending the state costs far more than keeping these. The second limit leaves room for the
+  /// entries that are written while the state is sent.
   var keptBytes: (always: Int, forPeers: Int)? {
     self.stateSize.map { (32 << 20 + $0 / 10, 256 << 20 + 2 * $0) }
   }
 
-  /// About how many entries have so many bytes.
+  /// About how many entries fit into this many bytes.
   func entryCount(of byteCount: Int?) -> Int { (byteCount ?? 0) / self.entrySize }
 
   /// Notes that a received snapshot of this size replaced the state.

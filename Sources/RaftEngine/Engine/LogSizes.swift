@@ -19,7 +19,7 @@ struct LogSizes: Hashable {
     self.nextMark = self.total + Self.step
   }
 
-  /// The last known index that is at least so many bytes before `end`; forgets the earlier ones.
+  /// The last sampled index at least this many bytes before `end`; drops the earlier samples.
   mutating func index(_ byteCount: Int, before end: LogIndex) -> LogIndex? {
     guard let total = self.marks.last(where: { $0.index <= end })?.total,
       let place = self.marks.lastIndex(where: { total - $0.total >= byteCount })

@@ -1,6 +1,6 @@
 /// The leaderships that wrote a log, as runs of consecutive entries.
 ///
-/// It tells the leadership of each entry without reading the store. Its size grows with the number
+/// It gives the leadership of each entry without reading the store. Its size grows with the number
 /// of leaderships, not of entries. Entries before ``purged`` are unknown; the purged entry itself
 /// is known.
 package struct LogIDList: Hashable, Sendable {
@@ -44,7 +44,7 @@ package struct LogIDList: Hashable, Sendable {
   /// Whether no entry follows ``purged``.
   package var isEmpty: Bool { self.runs.isEmpty }
 
-  // MARK: Questions
+  // MARK: Queries
 
   /// The leadership that wrote the entry at this index; `nil` before the purged entry and after the
   /// last one.
@@ -67,8 +67,7 @@ package struct LogIDList: Hashable, Sendable {
     index.rawValue == 0 ? nil : self.logID(at: LogIndex(index.rawValue - 1))
   }
 
-  /// Whether the log contains this entry, or ends its purged part with it; false for all earlier
-  /// ones.
+  /// Whether this entry is in the log or is the last purged one; `false` for all earlier entries.
   package func contains(_ id: LogID) -> Bool {
     self.leader(at: id.index) == id.leader
   }
@@ -86,8 +85,8 @@ package struct LogIDList: Hashable, Sendable {
   /// The last position that is neither after `index` nor of a later leadership than `leader`; `nil`
   /// if it would be before the purged entry.
   ///
-  /// If another log has no later leadership than `leader` through `index`, the two agree on no
-  /// later entry, so one answer skips all entries that cannot match (etcd's `findConflictByTerm`).
+  /// If another log has no later leadership than `leader` through `index`, no later entry can
+  /// match, so one rejection skips all conflicting entries (etcd's `findConflictByTerm`).
   package func lastLogID(notAfter index: LogIndex, ledAtMost leader: LeaderID) -> LogID? {
     let count = Self.count(of: self.runs) { $0.first <= index && $0.leader <= leader }
     if count > 0 {
@@ -100,7 +99,7 @@ package struct LogIDList: Hashable, Sendable {
     return purged
   }
 
-  /// The next index to compare, if two logs agree before `start` and differ from `end` on.
+  /// The next index to probe, if two logs match before `start` and differ from `end` on.
   ///
   /// It is the first index of the middle run between them, or of the run `count` runs before `end`,
   /// if that is later.
@@ -191,7 +190,7 @@ package struct LogIDList: Hashable, Sendable {
     return LogIndex(self.runs[next].first.rawValue - 1)
   }
 
-  /// The number of runs, from the oldest on, that fulfil a condition that no later run fulfils.
+  /// The number of leading runs that satisfy a condition, which must hold for a prefix of the runs.
   ///
   /// Most callers ask about the newest run, so it is tried before the search.
   private static func count(of runs: [Run], where condition: (Run) -> Bool) -> Int {

@@ -1,5 +1,5 @@
-// Versions live in fields that every release stores and passes on: the feature level and the
-// metadata. So they survive leaders, stores and transports that do not know them.
+// Versions are stored in fields that every release preserves: the feature level and the metadata.
+// So they survive leaders, stores and transports that do not know about versions.
 extension Membership.Terms {
   /// The versions that a state machine can have.
   package static let machineVersions = 1...Int(UInt16.max)
@@ -12,14 +12,15 @@ extension Membership.Terms {
     set { self.featureLevel = UInt32(newValue - 1) << 16 | self.featureLevel & 0xffff }
   }
 
-  /// 1 until a node with versions has led; then 3, or 2 while members with an older library may exist.
+  /// Which library the members run: 1 until a node that records versions has led; then 3 if all
+  /// members report a version, or 2 while some may not.
   package var libraryLevel: Int {
     get { Int(self.featureLevel & 0xff) }
     set { self.featureLevel = self.featureLevel & ~0xff | UInt32(newValue) }
   }
 
-  /// Whether values must be written so that older libraries can read them: a member has one, or the
-  /// cluster began with one and can still roll back.
+  /// Whether values need the legacy encoding that older libraries read: a member may run one, or
+  /// the cluster was created by one and can still be downgraded.
   package var needsReleasedForms: Bool {
     self.libraryLevel < 3 || self.featureLevel & 0x100 == 0 && self.machineVersion == 1
   }
@@ -35,7 +36,7 @@ extension Membership.Terms {
   /// The feature level of a new cluster.
   package static let initialFeatureLevel: UInt32 = 0x100 | 3
 
-  /// Whether a replica must know every field of what is written under this membership.
+  /// Whether a replica rejects unknown fields in commands and snapshots under this membership.
   package var checksFields: Bool { self.libraryLevel >= 2 }
 }
 

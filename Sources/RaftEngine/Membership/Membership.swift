@@ -167,7 +167,7 @@ public struct Membership: Hashable, Sendable {
     self.place(of: id).map { self.storage.members[$0] }
   }
 
-  // Functions for the engine's steps, which do not copy the members' texts.
+  // Accessors for the engine's hot path, which avoid copying the members' strings.
 
   /// How many members there are.
   package var memberCount: Int { self.storage.members.count }
@@ -227,7 +227,7 @@ public struct Membership: Hashable, Sendable {
         terms: self.terms))
   }
 
-  /// Whether an answer from this incarnation counts for the member: no other one is known.
+  /// Whether a response from this incarnation counts: the membership names it, or names none.
   package func names(_ incarnation: Incarnation?, as id: NodeID) -> Bool {
     guard let named = self.incarnation(of: id) else { return true }
     return named == incarnation

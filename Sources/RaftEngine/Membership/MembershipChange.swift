@@ -79,7 +79,7 @@ extension Membership {
       leavingRule: leavingRule, terms: self.terms)
   }
 
-  /// Refuses to remove a voter's description, or to give its vote to other data.
+  /// Rejects a change that removes a member which stays a voter, or changes a voter's incarnation.
   private func checkVoters(in draft: Draft) throws(MembershipError) {
     for voter in self.configurations[0] {
       guard let described = draft.members.first(where: { $0.id == voter }) else {
@@ -154,8 +154,8 @@ extension Membership {
       }
     }
 
-    /// Removes the marks of voters: a marked member would become a voter again after it lost its
-    /// vote.
+    /// Clears the promotion marks of voters, which would otherwise be promoted again after a
+    /// demotion.
     mutating func clearPromotionMarks(of voters: [NodeID]) {
       for position in self.members.indices where voters.contains(self.members[position].id) {
         self.members[position].isPromotedWhenCaughtUp = false

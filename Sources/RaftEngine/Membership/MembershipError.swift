@@ -13,7 +13,7 @@ public enum MembershipError: Error, Hashable, Sendable, Codable {
   case unknownVoter(NodeID)
   /// A voter must lose its vote before it is removed.
   case removedVoter(NodeID)
-  /// The member's data was replaced, so the vote would belong to data that is gone.
+  /// The member's data was replaced, so the incarnation that would become a voter no longer exists.
   case replacedMember(NodeID)
   /// The voter's data was replaced; the new incarnation must not take over the vote.
   case exchangedIncarnation(NodeID)

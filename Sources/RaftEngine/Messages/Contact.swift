@@ -9,7 +9,7 @@ public struct Contact: Hashable, Sendable {
 
   /// The protocol version of the message.
   public var protocolVersion: UInt32
-  /// Reserved for several groups in one process; 0.
+  /// The group that the message belongs to, on a host with several groups; otherwise 0.
   public var group: UInt64
   /// The sender's cluster; `nil` while it has none.
   public var cluster: ClusterID?

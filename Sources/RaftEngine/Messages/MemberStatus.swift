@@ -1,4 +1,4 @@
-/// What a member tells its leader about itself in each response to an append.
+/// The status that a member reports to its leader in each append response.
 public struct MemberStatus: Hashable, Sendable {
   /// The time on its wall clock.
   public var time: Timestamp

@@ -1,16 +1,17 @@
-/// What a sender has measured of the path to one peer, and how much it may have in flight there.
+/// Flow control for one peer: the measured round trip and bandwidth, and the limits derived from
+/// them.
 ///
-/// A near peer gets one message at a time, so that waiting writes form large batches. A far peer gets
-/// as many as keep the path busy, and as many bytes as it has been seen to take well within a
-/// timeout. No rule of safety depends on these numbers.
+/// A peer with low latency gets one message at a time, so that waiting writes form large batches.
+/// One with high latency gets enough messages to fill the link, and as many bytes as it has been
+/// seen to receive well within a timeout. Safety does not depend on these numbers.
 package struct PeerPath: Hashable, Sendable {
   /// The largest ``window``.
   package static let windowMax = 512
-  /// Below this round trip, in nanoseconds, a peer is near.
+  /// Below this round trip, in nanoseconds, messages are not pipelined.
   private static let nearRoundTrip: Int64 = 500_000
-  /// A far peer gets one message for each such part of its round trip.
+  /// The window has one message for each such interval of the round trip, in nanoseconds.
   private static let messageInterval: Int64 = 100_000
-  /// How long a shortest round trip counts: once or twice this time.
+  /// The round trip is the minimum over the current and the previous period of this length.
   private static let period: Int64 = 5_000_000_000
   private static let bytesMin = 64 << 10
   private static let bytesFirst = 512 << 10
@@ -19,14 +20,14 @@ package struct PeerPath: Hashable, Sendable {
   package private(set) var roundTrip: Int64 = 0
   /// How many messages may be in flight.
   package private(set) var window = 1
-  /// No further message is sent while this many bytes are in flight, and none is made longer.
+  /// The limit on bytes in flight, and on the size of one message.
   package private(set) var byteLimit = Self.bytesFirst
   private var shortestOfPeriod = Int64.max
   private var periodEnd = Instant(nanoseconds: .min)
 
   package init() {}
 
-  /// Whether messages should overlap.
+  /// Whether the latency is high enough to pipeline messages.
   @inline(__always)
   package var isFar: Bool { self.window > 1 }
 
@@ -47,7 +48,8 @@ package struct PeerPath: Hashable, Sendable {
       ? Int(min(self.roundTrip / Self.messageInterval, Int64(Self.windowMax))) : 1
   }
 
-  /// Notes that the peer took `byteCount` bytes, all that were in flight at `start`, until now.
+  /// Adjusts the byte limit: the peer has now acknowledged the `byteCount` bytes that were in
+  /// flight at `start`.
   ///
   /// - Parameter slack: The tolerated delay beyond two round trips, for the disk and for queues.
   package mutating func delivered(
@@ -59,7 +61,7 @@ package struct PeerPath: Hashable, Sendable {
     if elapsed <= tolerated {
       self.byteLimit = max(self.byteLimit, possible)
     } else if byteCount >= self.byteLimit / 4 {
-      // Few bytes that are late say nothing about the bandwidth.
+      // Only a large transfer lowers the limit: a small, late one says nothing about the bandwidth.
       self.byteLimit = max(Self.bytesMin, min(self.byteLimit, possible))
     }
   }
@@ -69,10 +71,10 @@ package struct PeerPath: Hashable, Sendable {
     self.byteLimit = max(Self.bytesMin, min(self.byteLimit / 2, Self.bytesFirst))
   }
 
-  /// When a request for a whole batch may follow the newest one in flight, without a response.
+  /// When the next batched request may be sent while earlier ones are still in flight.
   ///
-  /// Waiting then adds at most a sixteenth to a long round trip. Over a short one, the response
-  /// comes first.
+  /// The wait adds at most a sixteenth to a long round trip. On a short one, the response arrives
+  /// before the wait ends.
   package static func nextRequest(after newest: Instant, oldest: Instant) -> Instant {
     newest.advanced(byNanoseconds: max(2_000_000, (newest.nanoseconds - oldest.nanoseconds) / 16))
   }

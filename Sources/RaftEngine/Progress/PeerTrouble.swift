@@ -27,8 +27,8 @@ public enum PeerTrouble: Hashable, Sendable {
   case entryTooLarge(LogIndex)
   /// The peer's log lacks entries that it had confirmed as durable, through this index.
   ///
-  /// The leader sends it no entries, and counts none of its responses, until an operator decides. A
-  /// server with peers, or a host, refills it by itself when that is safe.
+  /// The leader sends it no entries, and ignores its responses, until an operator decides. A server
+  /// with peers, or a host, resends the entries by itself when that is safe.
   case lostData(confirmed: LogIndex)
 }
 
@@ -36,8 +36,7 @@ public enum PeerTrouble: Hashable, Sendable {
 public enum LogReversionPolicy: Hashable, Sendable, CaseIterable {
   /// The leader reports ``PeerTrouble/lostData(confirmed:)`` and does not count the peer.
   ///
-  /// A quorum's confirmation relies on all its members, so the loss may already have contributed to
-  /// losing a committed entry.
+  /// A commit relies on every member of its quorum, so a committed entry may already be lost.
   case refused
   /// The leader replicates the log to the peer from the beginning, as to a new member.
   ///

@@ -1,12 +1,11 @@
-/// The search for the last position where a peer's log agrees with the leader's.
+/// The search for the last index at which a peer's log matches the leader's.
 ///
-/// Each hint of the peer skips one leadership of each log, which is enough after an ordinary change
-/// of leaders. If the logs differ in more, the search goes back over more leaderships in each
-/// round. When it has gone too far, it bisects between the known agreement and the known
-/// difference.
+/// Each conflict hint skips one leadership of each log, which is enough after an ordinary change of
+/// leaders. If the logs differ in more, each round goes back over more leaderships than the last.
+/// Once a probe matches, the search bisects between that match and the known conflict.
 ///
-/// The number of rounds is bounded by the number of differing leaderships, and by one and a half
-/// times the binary digits of that number, plus a few.
+/// If n leaderships differ, the search takes at most n rounds, and at most about 1.5·log₂(n) plus a
+/// few.
 extension Progress {
   /// How many hints in a row the search follows before it skips several leaderships.
   private static let hintsFollowed = 2
@@ -16,22 +15,22 @@ extension Progress {
 
   /// The last index that the next append may contain, of a log that ends with `last`.
   ///
-  /// During the search it has one entry, since another refusal is likely.
+  /// After repeated rejections an append has only one entry, since it is likely to be rejected too.
   func sendEnd(of last: LogIndex, entriesMax: Int) -> LogIndex {
     if self.refusals > Self.hintsFollowed, self.next > self.matched.nextIndex { return self.next }
     return min(last, self.next + (min(entriesMax, self.entriesMax ?? entriesMax) - 1))
   }
 
-  /// Handles a refusal; the logs agree at most through `candidate`, and exactly there if
+  /// Handles a rejected append; the logs match at most through `candidate`, and exactly there if
   /// `isCommon`.
   ///
-  /// Returns whether the answer is new.
+  /// Returns `false` if the response is stale.
   mutating func rejected(
     _ rejected: LogIndex, candidate: LogIndex?, isCommon: Bool, message: UInt64
   ) -> Bool {
     guard self.inflight.contains(where: { $0.message == message }) else { return false }
     if rejected < self.matched.nextIndex {
-      // The refusal overtook the answer to an earlier append, which has confirmed this position.
+      // The rejection is out of order: another response has already matched this index.
       guard case .replicating = self.state else { return false }
     }
     self.inflight.removeAll(keepingCapacity: true)
@@ -57,8 +56,7 @@ extension Progress {
       ? end : log.runStart(halfwayFrom: start, upTo: end, back: 2 << min(2 * (leaps - 1), 40))
   }
 
-  /// Notes that the logs agree at the position asked for; the end of the agreement is between it
-  /// and `searchEnd`.
+  /// Switches to bisection after a probe matched: the last match is between it and `searchEnd`.
   mutating func wentTooFar() {
     self.refusals = 64
   }

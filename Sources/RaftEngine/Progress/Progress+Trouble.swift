@@ -1,6 +1,6 @@
 /// Failed requests, and peers that lost entries.
 extension Progress {
-  /// The pauses after failed requests.
+  /// The backoff after failed requests.
   struct Backoff {
     private let steps: [Int64]
     let longest: Int64
@@ -23,13 +23,13 @@ extension Progress {
     }
   }
 
-  /// Whether the peer's log lacks entries that it had confirmed.
+  /// Whether the peer's log lacks entries that it had acknowledged.
   package var hasLostData: Bool {
     if case .lostData? = self.trouble { return true }
     return false
   }
 
-  /// Reports a failed request as the peer's trouble, unless a later request was answered.
+  /// Records a failed request as the peer's fault, unless a later request got a response.
   mutating func noted(_ failure: PeerFailure, message: UInt64) {
     guard message > self.acknowledgedMessage else { return }
     switch self.trouble {
@@ -40,9 +40,9 @@ extension Progress {
 
   /// Handles a failed append or snapshot.
   ///
-  /// The pauses grow while a peer cannot be reached or fails. After a lost answer the pause is
-  /// short, because waiting for it took time already. After a refusal it is the longest, since the
-  /// reason lasts. A message that is too large is first made smaller.
+  /// The backoff grows while a peer is unreachable or fails. After a lost response it is the
+  /// shortest, because the timeout has already taken time. After a rejection it is the longest,
+  /// since the cause persists. An append that is too large is halved and retried at once.
   mutating func failed(
     _ failure: PeerFailure, message: UInt64, at now: Instant, _ backoff: Backoff
   ) {
@@ -74,9 +74,9 @@ extension Progress {
     self.pause = Pause(until: now.advanced(byNanoseconds: pause), cause: failure)
   }
 
-  /// Notes that an append or a snapshot arrived, which ends the pauses and the trouble.
+  /// Records that an append or a snapshot arrived, which clears the backoff and the fault.
   mutating func delivered() {
-    // Grows slowly, because each attempt that fails costs a whole message.
+    // Raises the entry limit slowly, because each attempt that is too large wastes a whole message.
     self.entriesMax = self.entriesMax.flatMap { $0 < 1 << 20 ? $0 + max(1, $0 / 8) : nil }
     guard !self.hasLostData else { return }
     self.trouble = nil
@@ -84,15 +84,15 @@ extension Progress {
     self.pause = nil
   }
 
-  /// Whether the peer's refusal of this position means that it lost entries: the message left after
-  /// the peer had confirmed them.
+  /// Whether rejecting this index proves that the peer lost entries: the message was sent after the
+  /// peer had acknowledged them.
   ///
-  /// The refusal of an earlier message may be older than the entries (openraft#1500).
+  /// An earlier message may have been rejected before the entries arrived (openraft#1500).
   func isReversion(of rejected: LogIndex, message: UInt64) -> Bool {
     rejected < self.matched.nextIndex && message > self.confirmedAt
   }
 
-  /// Stops replicating to a peer that lost confirmed entries, and stops counting it.
+  /// Stops replicating to a peer that lost acknowledged entries, and excludes it from quorums.
   mutating func lostData() {
     guard let confirmed = self.matched else { return }
     self.restart()
@@ -103,7 +103,7 @@ extension Progress {
     self.promisedUntil = nil
   }
 
-  /// Whether any answer of the peer is still counted.
+  /// Whether the peer has appends in flight, or still counts toward a commit, a read or the lease.
   var countsForAnything: Bool {
     self.matched != nil || !self.inflight.isEmpty || self.acknowledgedAt != nil
       || self.acknowledgedMessage > 0 || self.promisedUntil != nil

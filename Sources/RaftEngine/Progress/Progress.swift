@@ -1,8 +1,8 @@
-/// What a leader knows about one peer's log, and the appends that are under way to it.
+/// What a leader knows about one peer's log, and the appends in flight to it.
 ///
 /// Invariants:
 /// - `matched < next`
-/// - ``State/probing``: at most one append is under way, and `next` stays until the answer.
+/// - ``State/probing``: at most one append is in flight, and `next` is fixed until its response.
 /// - ``State/replicating``: `next` advances with each append.
 /// - ``State/snapshotting(message:)``: no append is sent.
 package struct Progress: Hashable, Sendable {
@@ -41,9 +41,9 @@ package struct Progress: Hashable, Sendable {
   var isVoter = true
   /// The incarnation in the membership; `nil` if it has none yet.
   package internal(set) var named: Incarnation?
-  /// The incarnation that the peer stated first in this session; no other one counts.
+  /// The first incarnation that the peer reported in this session; no other one counts.
   package internal(set) var stated: Incarnation?
-  /// The incarnation that answers now, if it is not the one that counts.
+  /// The incarnation that responds now, if it differs from the expected one.
   package internal(set) var replacedBy: Incarnation?
   /// The peer's software; `nil` before it has responded.
   package internal(set) var support: PeerSupport?
@@ -57,18 +57,18 @@ package struct Progress: Hashable, Sendable {
   package internal(set) var path = PeerPath()
   /// During a search: the index after the last one at which the logs can agree.
   var searchEnd: LogIndex?
-  /// How many refusals in a row of this search did not name a common position.
+  /// How many rejections in a row had a hint that did not match this log.
   var refusals = 0
-  /// The number of the last message sent when `matched` last grew.
+  /// The number of the last message sent when `matched` last advanced.
   ///
-  /// If the peer refuses a position below `matched` in answer to a later message, it has lost
+  /// If the peer rejects a position up to `matched` in response to a later message, it has lost
   /// entries.
   var confirmedAt: UInt64 = 0
-  /// Until when no appends are sent, and why.
+  /// The backoff: until when no appends are sent, and why.
   var pause: Pause?
   /// How many requests in a row have failed.
   var failures = 0
-  /// Why the peer does not get what it lacks.
+  /// Why replication to the peer is failing.
   package internal(set) var trouble: PeerTrouble?
   /// For a peer that lost entries: the first entry that was appended after this became known.
   var refillFence: LogIndex?
@@ -76,28 +76,28 @@ package struct Progress: Hashable, Sendable {
   var entriesMax: Int?
   /// While a snapshot is under way: the first index that the peer needs after it.
   var afterSnapshot: LogIndex?
-  /// When the newest answered message was sent.
+  /// The send time of the newest acknowledged message.
   package internal(set) var acknowledgedAt: Instant?
   /// The number of the newest message that the peer has answered.
   package internal(set) var acknowledgedMessage: UInt64 = 0
   /// The end of the peer's promise, by this leader's clock; `nil` if no promise counts.
   package internal(set) var promisedUntil: Instant?
-  /// The highest commit index that the peer knows from the messages sent, and the first message
-  /// with it.
+  /// The highest commit index that the peer can derive from the messages sent to it, and the first
+  /// message that carried it.
   private(set) var committedSent: LogIndex?
   private var committedSentWith: UInt64 = 0
   /// Callers at the peer wait until it knows that the entries before this index are committed.
   var awaitedEnd: LogIndex = 0
-  /// What a removed peer is still to be told; `nil` while it is a member.
+  /// Set while a removed peer is still to be notified of its removal; `nil` for a member.
   var farewell: Farewell?
 
-  /// The entry that removed a peer, and until when the leader tries to tell the peer of it.
+  /// The entry that removed a peer, and until when the leader tries to notify the peer.
   struct Farewell: Hashable {
     let removedAt: LogIndex
     let until: Instant
   }
 
-  /// A time without appends, and its reason.
+  /// A backoff, and the failure that caused it.
   struct Pause: Hashable {
     let until: Instant
     let cause: PeerFailure
@@ -117,8 +117,8 @@ package struct Progress: Hashable, Sendable {
 
   /// Whether an append may be sent now.
   ///
-  /// It must wait while the size of the last one is unknown: then it is not known either where that
-  /// one ends, and whether another fits. With a `window` of 0, ``path`` decides.
+  /// It waits while the size of the last append is unknown, because that append may be cut short,
+  /// and may fill the byte limit. With a `window` of 0, ``path`` sets the limits.
   @inline(__always)
   func canSend(window: Int, bytesMax: Int, at now: Instant) -> Bool {
     if let pause = self.pause, now < pause.until { return false }
@@ -136,7 +136,7 @@ package struct Progress: Hashable, Sendable {
     }
   }
 
-  /// The size in bytes of the entries that are under way.
+  /// The size in bytes of the entries in flight.
   @inline(__always)
   var bytesUnderWay: Int {
     var bytes = 0
@@ -144,10 +144,11 @@ package struct Progress: Hashable, Sendable {
     return bytes
   }
 
-  /// Whether the peer has the entries of this commit, gets no append, and has not been told of the
-  /// commit.
+  /// Whether the peer needs a commit notice: it has the committed entries, has no append in flight,
+  /// and has not been sent this commit index.
   ///
-  /// A far peer is told of all committed entries that it has, since its next response is not near.
+  /// A peer with high latency gets one even with appends in flight, since their responses take
+  /// long.
   @inline(__always)
   func misses(_ committed: LogIndex?) -> Bool {
     guard let committed, let matched = self.matched else { return false }
@@ -175,7 +176,7 @@ package struct Progress: Hashable, Sendable {
       self.inflight[place].byteCount == nil || last < self.inflight[place].through,
       last >= self.inflight[place].first, last <= self.inflight[place].through
     else { return }
-    // Later appends do not follow the shorter one, so the peer will refuse them.
+    // The append was cut short, so later appends leave a gap and the peer will reject them.
     self.inflight.removeSubrange((place + 1)...)
     self.inflight[place].byteCount = byteCount
     self.inflight[place].through = last
@@ -183,7 +184,7 @@ package struct Progress: Hashable, Sendable {
     if case .replicating = self.state { self.next = last.next }
   }
 
-  /// Whether a snapshot is under way.
+  /// Whether a snapshot is in flight.
   @inline(__always)
   var isGettingSnapshot: Bool {
     if case .snapshotting = self.state { return true }
@@ -192,8 +193,7 @@ package struct Progress: Hashable, Sendable {
 
   /// Notes that a snapshot is sent; after it, the peer needs the entries from `next` on.
   ///
-  /// Appends under way are forgotten: their answers must not end the wait for the snapshot's
-  /// answer.
+  /// Appends in flight are forgotten, so that their responses do not end the wait for the snapshot.
   mutating func beginSnapshot(message: UInt64, after next: LogIndex) {
     self.inflight.removeAll(keepingCapacity: true)
     self.endSearch()
@@ -201,8 +201,8 @@ package struct Progress: Hashable, Sendable {
     self.afterSnapshot = next
   }
 
-  /// Notes that a message is sent with this commit index, which the peer believes as far as the
-  /// message proves that the logs agree.
+  /// Records the commit index that a message carries; the peer adopts it only through the last
+  /// entry that the message proves to match.
   mutating func told(committed: LogIndex?, proving proven: LogIndex?, message: UInt64) {
     guard let committed, let proven else { return }
     let index = min(committed, proven)
@@ -216,8 +216,8 @@ package struct Progress: Hashable, Sendable {
     self.farewell = self.farewell ?? Farewell(removedAt: index, until: until)
   }
 
-  /// Whether the leader can stop tracking a removed peer: it knows of the removal, or the time is
-  /// over.
+  /// Whether the leader can stop tracking a removed peer: it knows of the removal, or the deadline
+  /// has passed.
   @inline(__always)
   func isForgotten(at now: Instant) -> Bool {
     guard let farewell = self.farewell else { return false }
@@ -231,17 +231,18 @@ package struct Progress: Hashable, Sendable {
   /// The incarnation whose answers count; `nil` if none is known.
   package var incarnation: Incarnation? { self.named ?? self.stated }
 
-  /// Whether a member with this incarnation is another one than the tracked peer.
+  /// Whether the membership now names a different incarnation than the one tracked in this session.
   func differs(from named: Incarnation?) -> Bool {
     if let known = self.named { return named != known }
     guard let named, let stated = self.stated else { return false }
     return named != stated
   }
 
-  /// Notes an answer: the peer can be reached, and followed this leader when the message was sent.
+  /// Records a response: the peer is reachable, and still followed this leader after the message
+  /// was sent.
   ///
-  /// This ends a pause (openraft#1723), unless the reason is a message that is too large, which the
-  /// peer would refuse again.
+  /// This ends a backoff (openraft#1723), unless its cause was an oversized message, which would
+  /// fail again.
   mutating func acknowledged(_ sent: Sent) {
     self.acknowledgedAt = max(self.acknowledgedAt ?? sent.at, sent.at)
     self.acknowledgedMessage = max(self.acknowledgedMessage, sent.message)
@@ -251,7 +252,7 @@ package struct Progress: Hashable, Sendable {
     if case .failing(let failure) = self.trouble, failure != .tooLarge { self.trouble = nil }
   }
 
-  /// Measures the path by an answer; call it before the answer ends the append.
+  /// Measures round trip and bandwidth; call it before the append is removed from those in flight.
   mutating func measure(_ sent: Sent, at now: Instant, slack: Int64) {
     self.path.responded(to: sent.at, at: now, overlaps: sent.overlaps)
     guard let place = self.place(of: sent.message) else { return }
@@ -273,12 +274,11 @@ package struct Progress: Hashable, Sendable {
       self.matched = index
       self.confirmedAt = messages
     }
-    // Only the answer to an append ends it. Heartbeats are sent beside the appends, and their
-    // answers say nothing about those under way.
+    // Only an append's own response removes it. Heartbeats are sent independently, so their
+    // responses say nothing about the appends in flight.
     if let place = self.place(of: message) {
       let answered = self.inflight[place]
-      // Messages are sent in the order of their numbers, so the answers to earlier ones are not
-      // needed.
+      // Appends are sent in order, so this response also covers all earlier ones.
       if self.inflight.count == 1 {
         self.inflight.removeLast()
       } else {
@@ -297,7 +297,7 @@ package struct Progress: Hashable, Sendable {
     self.next = max(self.next, self.matched.nextIndex)
   }
 
-  /// The place of the append with this number among those under way.
+  /// The index of the append with this message number among those in flight.
   @inline(__always)
   private func place(of message: UInt64) -> Int? {
     for place in self.inflight.indices where self.inflight[place].message == message {
@@ -306,7 +306,7 @@ package struct Progress: Hashable, Sendable {
     return nil
   }
 
-  /// Forgets the appends under way, and probes again.
+  /// Forgets the appends in flight, and returns to probing.
   mutating func restart() {
     if case .replicating = self.state {
       self.next = self.matched.nextIndex

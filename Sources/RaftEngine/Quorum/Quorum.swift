@@ -18,8 +18,8 @@ extension Membership {
 
   /// The greatest value that a majority of every configuration has reached; `nil` if there is none.
   ///
-  /// For log positions this is the commit index, for times the quorum contact, for numbers of
-  /// messages the newest one that a quorum has answered.
+  /// For match indexes this is the commit index, for send times the quorum contact, and for message
+  /// numbers the newest message that a quorum has acknowledged.
   ///
   /// - Parameter value: The value of a voter; `nil` is less than all others. Called once for each
   ///   voter of each configuration.

@@ -3,8 +3,8 @@ package struct Leadership: Hashable, Sendable {
   /// A linearizable read that no quorum has confirmed yet.
   struct PendingRead: Hashable {
     let ticket: Ticket
-    /// The last message sent before the read arrived; only answers to later ones prove that this
-    /// node still led then.
+    /// The last message sent before the read arrived; only responses to later ones prove that this
+    /// node still led when it arrived.
     let after: UInt64
     /// The position that must be applied before the read.
     let logID: LogID
@@ -13,7 +13,7 @@ package struct Leadership: Hashable, Sendable {
   }
 
   /// A membership change that waits until the leader's first entry is committed, or until a change
-  /// of the leader's own accord ends.
+  /// that the leader started by itself is complete.
   struct DeferredChange: Hashable {
     let change: MembershipChange
     let retainingRemoved: Bool
@@ -23,7 +23,7 @@ package struct Leadership: Hashable, Sendable {
     let ticket: Ticket
   }
 
-  /// The leader's first entry, which is blank; the leader commits nothing before it is committed.
+  /// The leader's first entry, a no-op; earlier entries are committed only together with it.
   let first: LogID
   /// The progress of all other members, sorted by id.
   package internal(set) var progress: [Progress]
@@ -36,27 +36,27 @@ package struct Leadership: Hashable, Sendable {
   /// Peers that wait to get a snapshot, in their order.
   var snapshotQueue: [NodeID] = []
   var reads: [PendingRead] = []
-  /// The last message sent before the current round of heartbeats for waiting reads; `nil` if none
-  /// is under way.
+  /// The last message sent before the current round of heartbeats for pending reads; `nil` if no
+  /// round is in flight.
   var readRound: UInt64?
-  /// From when another round may begin although that one is under way.
+  /// When the next round may start even if the current one is still in flight.
   var nextReadRound = Instant.distantFuture
   var deferredChanges: [DeferredChange] = []
   /// The caller that waits for the current membership change.
   var changeTicket: Ticket?
   /// The transfer that is under way.
   package internal(set) var transfer: Transfer?
-  /// Whether a node was asked to take over from this leadership, which ends the lease.
+  /// Whether this leadership has sent a transfer request, which ends its lease for good.
   package internal(set) var isLeaseEnded = false
-  /// When a leader that is no member steps down at the latest.
+  /// The time by which a removed leader steps down.
   var leavesBy: Instant?
-  /// The membership that gives this leader no vote, and because of which it has tried to hand over.
+  /// The membership without this leader's vote for which it has already tried a transfer.
   var handedOverAt: LogID?
-  /// The nodes that were asked to take over since this leader's storage became unfit.
+  /// The transfer targets tried since this leader became unhealthy.
   var declined: [NodeID] = []
-  /// When they are asked again; `nil` before all were asked.
+  /// When they are tried again; `nil` until all were tried.
   var asksAgainAt: Instant?
-  /// Whether the current membership change is one of the leader's own accord.
+  /// Whether the leader started the current membership change by itself.
   var isMaintaining = false
   /// Whether a member has stated its incarnation since incarnations were last added to the
   /// membership.
@@ -83,7 +83,7 @@ package struct Leadership: Hashable, Sendable {
     return false
   }
 
-  /// The next moment at which the passing of time changes something.
+  /// The time at which the leader's next timeout expires.
   @inline(__always)
   var deadline: Instant {
     var deadline = min(self.heartbeatDue, self.transfer?.deadline ?? self.heartbeatDue)
@@ -92,7 +92,7 @@ package struct Leadership: Hashable, Sendable {
     return self.hasUnaskedReads ? min(deadline, self.nextReadRound) : deadline
   }
 
-  /// Whether a read wants a round of heartbeats, and arrived after the last one began.
+  /// Whether a read needs a round of heartbeats, and arrived after the last round began.
   var hasUnaskedReads: Bool {
     for place in self.reads.indices.reversed() {
       if let round = self.readRound, self.reads[place].after <= round { return false }
@@ -101,7 +101,7 @@ package struct Leadership: Hashable, Sendable {
     return false
   }
 
-  /// Notes a round of heartbeats for the waiting reads; rounds overlap if a voter is far.
+  /// Starts a round of heartbeats for pending reads; rounds overlap if a voter has a high latency.
   mutating func beginReadRound(after message: UInt64, at now: Instant) {
     self.readRound = message
     self.nextReadRound = .distantFuture
@@ -112,7 +112,7 @@ package struct Leadership: Hashable, Sendable {
     }
   }
 
-  /// Whether a peer waits to be told of this commit.
+  /// Whether any peer needs a commit notice for this index.
   @inline(__always)
   func isMissed(_ committed: LogIndex?) -> Bool {
     for place in self.progress.indices where self.progress[place].misses(committed) { return true }

@@ -8,7 +8,7 @@ package enum Role: Hashable, Sendable {
   case campaigning(Campaign)
   /// It leads.
   case leading
-  /// It leads, and a function works on the leader's state; never the case between two steps.
+  /// It leads, but the leader's state is temporarily moved out; never the case between two steps.
   case transitioning
 }
 

@@ -27,7 +27,7 @@ public struct ClusterID: Hashable, Sendable {
       let generation = parts.count == 1 ? 0 : UInt32(parts[1])
     else { return nil }
     self.init(high: high, low: low, generation: generation)
-    // Other forms of numbers, such as with a sign, are refused, so that each id has one text.
+    // Rejects other spellings, such as with a sign, so that each ID has exactly one text form.
     guard self.description == text else { return nil }
   }
 }

@@ -13,7 +13,7 @@ public struct IOID: Hashable, Sendable {
   /// The last entry of the log after this write.
   public let logID: LogID?
 
-  /// Makes the name of a write.
+  /// Creates the ID of a write.
   public init(sequence: UInt64, vote: Vote, logID: LogID?) {
     self.sequence = sequence
     self.vote = vote

@@ -1,4 +1,4 @@
-/// The place of an entry in the log; the first entry has index 0.
+/// The index of an entry in the log; the first entry has index 0.
 public struct LogIndex: Hashable, Comparable, Sendable, ExpressibleByIntegerLiteral {
   /// The number itself.
   public let rawValue: UInt64

@@ -1,7 +1,7 @@
 /// Random numbers that depend on the seed alone (SplitMix64).
 ///
 /// The engine draws election timeouts and identifiers from it, so that a run can be reproduced
-/// exactly. It is not fit for secrets.
+/// exactly. It is not cryptographically secure.
 public struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
   private var state: UInt64
 
