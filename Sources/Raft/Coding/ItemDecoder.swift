@@ -158,7 +158,8 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
   private let depth: Int
   /// The position of the first key.
   private let first: Int
-  /// The key that was found last: properties are usually read in the order in which they were written.
+  /// The key that was found last: properties are usually read in the order in which they were
+  /// written.
   @exclusivity(unchecked) private var last: Int
 
   init(_ decoder: ItemDecoder) {
@@ -182,7 +183,8 @@ private final class MapDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
     return keys
   }
 
-  /// Finds a value, looking from the key that was found last to the end, and then from the beginning.
+  /// Finds a value, looking from the key that was found last to the end, and then from the
+  /// beginning.
   @inline(__always)
   private func find(_ key: some CodingKey) -> ItemDecoder? {
     var name = key.stringValue

@@ -1,8 +1,8 @@
 /// The layout of `Codable` values: a byte with its version, then one CBOR data item (RFC 8949).
 ///
 /// Structures are maps with the names of their properties as keys, so a later version of the
-/// application can add optional properties. Maps and arrays have no length but an end mark; numbers,
-/// text and `[UInt8]` have their shortest form.
+/// application can add optional properties. Maps and arrays have no length but an end mark;
+/// numbers, text and `[UInt8]` have their shortest form.
 enum ItemLayout {
   static let version: UInt8 = 1
   /// How deep maps and arrays can be nested in a command, and in all that the releases read.

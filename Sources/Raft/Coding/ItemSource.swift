@@ -277,7 +277,7 @@ final class ItemSource {
     return CodingStack.Exhausted()
   }
 
-  /// Throws from the moment on when the stack is low.
+  /// Throws as soon as the stack is low.
   func checkStack() throws {
     if CodingStack.isLow { self.isExhausted = true }
     if self.isExhausted { throw CodingStack.Exhausted() }

@@ -1,8 +1,8 @@
 /// Writes one value as a data item, while the value fills its containers.
 ///
 /// Bytes are appended as they come, and a container ends as soon as something follows it. But
-/// `Codable` lets a value return to an earlier container, or repeat a key. So each piece is noted in
-/// a *slot* until the `encode(to:)` that wrote it returns, and the pieces are rearranged then if
+/// `Codable` lets a value return to an earlier container, or repeat a key. So each piece is noted
+/// in a *slot* until the `encode(to:)` that wrote it returns, and the pieces are rearranged then if
 /// necessary. What has no meaning as an item is a *fault*, and the value is rejected.
 final class ItemWriter {
   /// The place of one value, or of consecutive finished elements of an array.

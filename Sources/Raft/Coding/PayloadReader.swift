@@ -1,7 +1,7 @@
 /// The bytes of one encoded command or of a snapshot, read from front to back.
 ///
-/// Every function reads what the function of ``PayloadWriter`` with the same name and type wrote, and
-/// throws `DecodingError` if the bytes end before that.
+/// Every function reads what the function of ``PayloadWriter`` with the same name and type wrote,
+/// and throws `DecodingError` if the bytes end before that.
 public struct PayloadReader {
   // The whole batch and a range in it: an `ArraySlice` would count references for each command.
   @usableFromInline let batch: [UInt8]
@@ -9,7 +9,8 @@ public struct PayloadReader {
   @usableFromInline var range: Range<Int>
   /// Whether ``decode(_:)`` fails if the bytes have a field that the decoded value would lose.
   @usableFromInline package var rejectsUnknownFields = false
-  /// Whether this build has just written the bytes, so that unread fields must keep their values too.
+  /// Whether this build has just written the bytes, so that unread fields must keep their values
+  /// too.
   @usableFromInline var isReadingBack = false
   /// The state machine whose retired fields may be lost.
   @usableFromInline package var machine: (any StateMachine.Type)?
@@ -165,7 +166,7 @@ public struct PayloadReader {
     return items
   }
 
-  /// Takes the next bytes away, and returns their place in the batch.
+  /// Takes the next bytes away, and returns their range in the batch.
   @usableFromInline
   mutating func take(_ count: Int) throws(DecodingError) -> Range<Int> {
     guard 0 <= count, count <= self.range.count else {

@@ -1,5 +1,4 @@
-/// Tracks whether members keep up with the cluster. Lag is measured in time, since entries can have
-/// any size.
+/// Tracks whether members keep up with the cluster, by time since entries can have any size.
 ///
 /// A member is current if it has every entry that was committed one to two periods ago. After a
 /// start, or a time without a leader, it must first reach the commit index at that time.
@@ -17,7 +16,8 @@ struct CatchUp {
   /// Follows the engine; it is called at the end of each turn.
   ///
   /// - Parameters:
-  ///   - committed: The cluster's commit index; `nil` until the present leader has committed an entry.
+  ///   - committed: The cluster's commit index; `nil` until the present leader has committed an
+  ///     entry.
   ///   - applied: The last entry that this node's machine has applied.
   ///   - contactEnd: Until when this node has contact with a leader; `nil` if it has none.
   ///   - now: The time of the turn.

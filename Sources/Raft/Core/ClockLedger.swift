@@ -93,7 +93,7 @@ struct ClockLedger: Sendable {
   ///
   /// - Parameters:
   ///   - membership: The effective membership.
-  ///   - now: The present moment.
+  ///   - now: The current time.
   ///   - canWait: Whether voters that have not responded yet may do so soon.
   mutating func review(in membership: Membership, at now: Instant, canWait: Bool) {
     self.readings.removeAll {

@@ -13,9 +13,10 @@ extension EngineDriver {
     return ClockLedger.time(offset: self.clocks.offset ?? offset, own: own, at: core.clock.now())
   }
 
-  /// The timestamp for an entry without a command. It is the epoch unless a majority confirms the
-  /// time. The entry then repeats the log's last timestamp, so a cluster does not inherit a wrong
-  /// clock from its first server.
+  /// The timestamp for an entry without a command; the epoch unless a majority confirms the time.
+  ///
+  /// The entry then repeats the log's last timestamp, so a cluster does not inherit a wrong clock
+  /// from its first server.
   mutating func confirmedTime() -> Timestamp {
     guard let time = self.clusterTime(of: self.core), self.clocks.isConfirmed else { return .epoch }
     return time

@@ -9,7 +9,7 @@ extension EngineDriver {
     self.states.forgetPeers()
   }
 
-  /// Notes the digest in a peer's answer.
+  /// Notes the digest in a peer's response.
   ///
   /// It counts only if it comes from the member's current incarnation and is for an entry that this
   /// leader knows to be committed. So a peer cannot evict other digests by reporting indexes that

@@ -35,7 +35,8 @@ extension EngineDriver {
     self.engine.hasQuorumContact && self.engine.transferTarget == nil
   }
 
-  /// Puts the versions that the writes need into force, or rejects those writes; `false` if they wait.
+  /// Puts the versions that the writes need into force, or rejects those writes; `false` if they
+  /// wait.
   private mutating func provideVersions() -> Bool {
     while let version = self.batch.writes.needs.lazy.map(\.version).max() {
       do {

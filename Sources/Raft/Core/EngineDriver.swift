@@ -51,7 +51,7 @@ struct EngineDriver {
   var commitNotices: [CommitNotice] = []
   /// The writer that waits for the blank entry that is being proposed.
   var barrier: [Writer] = []
-  /// Why peers refused the last message.
+  /// Why peers rejected the last message.
   var refusals: [NodeID: ContactRefusal] = [:]
   /// Responses that are deferred to the end of the turn, so that the metrics agree with them.
   var answers: [@Sendable () -> Void] = []
@@ -165,7 +165,7 @@ struct EngineDriver {
     self.settle()
   }
 
-  /// Publishes the metrics, sends the answers, and sets the next deadline.
+  /// Publishes the metrics, sends the responses, and sets the next deadline.
   mutating func settle() {
     self.followClocks()
     self.publish()
@@ -347,7 +347,7 @@ struct EngineDriver {
     }
   }
 
-  /// Removes the open batch, for the instruction that stores or refuses it.
+  /// Removes the open batch, for the instruction that stores or rejects it.
   mutating func takeBatch() -> Mailbox.WriteBatch {
     var writes = Mailbox.WriteBatch()
     swap(&writes.writers, &self.spareWriters)
@@ -360,7 +360,7 @@ struct EngineDriver {
     self.takeBarrier() + self.tail.takeWriters(from: 0)
   }
 
-  /// Removes the writer of the proposed blank entry, for the instruction that stores or refuses it.
+  /// Removes the writer of the proposed blank entry, for the instruction that stores or rejects it.
   mutating func takeBarrier() -> [Writer] {
     defer { self.barrier = [] }
     return self.barrier

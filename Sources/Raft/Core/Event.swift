@@ -23,9 +23,9 @@ enum Event: Sendable {
   case paused(ApplyPause)
   /// The application knows the version of a member that announces none.
   case versionAssumed(UInt16, of: NodeID)
-  /// A peer refused a message of this node.
+  /// A peer rejected a message of this node.
   case refused(by: NodeID, ContactRefusal)
-  /// A peer answered an append or a heartbeat.
+  /// A peer responded to an append or a heartbeat.
   case appendAnswered(AppendResponse, Sent)
   /// The digest of the machine's state after an entry at which replicas are compared.
   case digested(StateDigest)
@@ -33,7 +33,7 @@ enum Event: Sendable {
   case watched
 }
 
-/// Called with the answer to an append.
+/// Called with the response to an append.
 typealias AppendReplyTo = @Sendable (Result<AppendResponse, RequestError>) -> Void
 
 /// A request that waits for the engine's response.
@@ -42,7 +42,7 @@ enum Question: Sendable {
   case append(AppendReplyTo)
   case request(any Request)
 
-  /// Tells the sender that the node stopped before the engine responded.
+  /// Notifies the sender that the node stopped before the engine responded.
   func stop(_ failure: NodeFailure) {
     switch self {
     case .append(let reply): reply(.failure(.stopped(failure)))
@@ -52,7 +52,7 @@ enum Question: Sendable {
 }
 
 extension Event {
-  /// Tells the sender that the node stopped before it handled this event.
+  /// Notifies the sender that the node stopped before it handled this event.
   func stop(_ failure: NodeFailure) {
     switch self {
     case .append(_, let reply): reply(.failure(.stopped(failure)))

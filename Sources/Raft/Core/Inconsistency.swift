@@ -18,7 +18,7 @@ enum Inconsistency {
   case machineContradicted(LogID, found: LogID?)
   case machineBehind(LogID?, mark: LogID)
 
-  /// The error with which the node refuses to start.
+  /// The error with which the node fails to start.
   var error: StorageError { StorageError(.corrupted, "\(self.finding): \(self.advice)") }
 
   private var finding: String {

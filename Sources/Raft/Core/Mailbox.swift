@@ -10,7 +10,7 @@ final class Mailbox: Sendable {
     var payloads = PayloadWriter()
     var ends: [UInt32] = []
     var writers: [Writer] = []
-    /// The writers, by their place in `writers`, that are bound to one leadership.
+    /// The writers, by their index in `writers`, that are bound to one leadership.
     var bounds: [(writer: Int, leadership: LeaderID)] = []
     /// The writers whose commands need a version of the state machine that may not be in force.
     var needs: [(writer: Int, version: Int)] = []
@@ -157,9 +157,9 @@ final class Mailbox: Sendable {
     return nil
   }
 
-  /// Adds a peer's message; returns the reason if it is refused.
+  /// Adds a peer's message; returns the reason if it is rejected.
   ///
-  /// Messages are refused while the node recovers, which can take minutes. They would pile up, and
+  /// Messages are rejected while the node recovers, which can take minutes. They would pile up, and
   /// the peers repeat them anyway.
   func receive(_ message: consuming Event) -> RequestError? {
     let wake = self.state.withLock(giving: message) { state, message -> Wake? in
@@ -174,15 +174,15 @@ final class Mailbox: Sendable {
 
   private var closed: NodeFailure? { self.state.withLock { $0.closed } }
 
-  /// Adds the commands of one writer to the open batch; returns the reason if they are refused.
+  /// Adds the commands of one writer to the open batch; returns the reason if they are rejected.
   ///
   /// - Parameters:
   ///   - count: The number of commands.
-  ///   - form: Which answer the writer expects.
-  ///   - token: Where the answer goes.
+  ///   - form: Which response the writer expects.
+  ///   - token: Where the response goes.
   ///   - leadership: The only leadership under which the commands may be written; `nil` for any.
   ///   - version: The version of the state machine that the commands need.
-  ///   - opened: The present moment, evaluated if this opens a batch; `nil` if times are not
+  ///   - opened: The current time, evaluated if this opens a batch; `nil` if times are not
   ///     measured.
   ///   - encode: Encodes the command with this number.
   func propose(
@@ -236,7 +236,7 @@ final class Mailbox: Sendable {
     }
   }
 
-  /// Adds an event that becomes an entry; returns the reason if it is refused.
+  /// Adds an event that becomes an entry; returns the reason if it is rejected.
   func propose(_ event: Event) -> WriteError? {
     self.add { state throws(WriteError) in
       _ = try self.room(&state)

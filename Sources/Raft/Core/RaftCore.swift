@@ -51,7 +51,7 @@ final class RaftCore: Sendable {
   let flight = Guarded<FlightMapping?>(nil)
   /// Called with every input of the engine; read once, when the core begins to run.
   let observer = Guarded<(@Sendable (Input) -> Void)?>(nil)
-  /// The next moment at which an input `.elapsed` is due, in nanoseconds of the node's clock.
+  /// The next time at which an input `.elapsed` is due, in nanoseconds of the node's clock.
   private let deadline = Atomic<Int64>(0)
   /// How often the ticker checks whether the deadline has moved, in nanoseconds.
   let tickInterval: Int64
@@ -102,10 +102,10 @@ final class RaftCore: Sendable {
     self.board = MetricsBoard(Metrics(unstarted: id, role: configuration.role))
   }
 
-  /// The wall-clock time that the node's metrics show for this moment.
+  /// The wall-clock time that the node's metrics show for this instant.
   func timestamp(of instant: Instant) -> Timestamp { self.wallClock.timestamp(of: instant) }
 
-  /// Adds writes to the open batch, or returns why they are refused.
+  /// Adds writes to the open batch, or returns why they are rejected.
   ///
   /// Unless they are rejected, the result is delivered to the token later.
   @usableFromInline
@@ -137,8 +137,8 @@ final class RaftCore: Sendable {
     logger?.of(self.id).log(level, message, fields)
   }
 
-  /// Counts and logs a failed snapshot. A machine may throw to postpone one, so errors other than
-  /// encoding errors are logged only if a logger is set.
+  /// Counts and logs a failed snapshot; without a logger only encoding errors are printed, since a
+  /// machine may throw to postpone a snapshot.
   func logSnapshotFailure(_ error: any Error) {
     let reason = "\(error)"
     self.snapshotFailures.withLock { $0 = ($0.count + 1, reason) }
@@ -154,7 +154,7 @@ final class RaftCore: Sendable {
     _ = self.mailbox.post(event)
   }
 
-  /// Sends the core a peer's answer to an append, or the error.
+  /// Sends the core a peer's response to an append, or the error.
   func hear(_ result: Result<AppendResponse, TransportError>, to sent: Sent) {
     switch result {
     case .success(let response):
@@ -165,7 +165,7 @@ final class RaftCore: Sendable {
     }
   }
 
-  /// Sends the core the reason if a peer refused a message.
+  /// Sends the core the reason if a peer rejected a message.
   func note(_ error: any Error, of peer: NodeID) {
     guard case TransportError.refused(let refusal) = error else { return }
     self.post(.refused(by: peer, refusal))
@@ -312,7 +312,7 @@ final class RaftCore: Sendable {
     self.finish(failure)
   }
 
-  /// Closes the mailbox and answers the requests in it, then publishes the end of the node.
+  /// Closes the mailbox and responds to the requests in it, then publishes the end of the node.
   private func finish(_ failure: NodeFailure) {
     let rest = self.mailbox.close(failure)
     self.machine.refuse(rest.writes.writers, .stopped(failure))
@@ -352,7 +352,7 @@ final class RaftCore: Sendable {
     }
   }
 
-  /// Waits until this moment, or until the task is cancelled; for the tasks of the core.
+  /// Waits until this time, or until the task is cancelled; for the tasks of the core.
   func sleep(until deadline: Instant) async {
     guard let timer = self.timer.withLock({ $0 }) else {
       return await self.clock.sleep(until: deadline)

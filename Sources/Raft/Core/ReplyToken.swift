@@ -52,10 +52,10 @@ struct ReplyToken: Sendable {
   }
 }
 
-/// A writer in a batch: its entries, and where the answer goes.
+/// A writer in a batch: its entries, and where the response goes.
 @usableFromInline
 struct Writer: Sendable {
-  /// Which answer the writer expects.
+  /// Which response the writer expects.
   @usableFromInline
   enum Form: Sendable {
     /// One response.
@@ -69,7 +69,7 @@ struct Writer: Sendable {
     /// No response: the writer does not wait.
     case unheard
 
-    /// Whether the writer's task waits for the answer.
+    /// Whether the writer's task waits for the response.
     var isAwaited: Bool {
       switch self {
       case .single, .several, .barrier: true

@@ -28,7 +28,7 @@ struct StateLedger: Sendable {
   private var hasPeers = false
   /// The tag of this node's digests, if a ``StateComparison`` takes them.
   var tag: UInt64?
-  /// This node's own newest digest, for its answers.
+  /// This node's own newest digest, for its responses.
   private(set) var newest: StateDigest?
   /// The nodes whose states differ, sorted by id.
   private(set) var divergences: [StateDivergence] = []
@@ -61,12 +61,12 @@ struct StateLedger: Sendable {
     return self.interval > 0 && digest.index.rawValue.isMultiple(of: self.interval)
   }
 
-  /// Whether this digest is already noted: a peer repeats its newest one in each answer.
+  /// Whether this digest is already noted: a peer repeats its newest one in each response.
   func knows(_ digest: StateDigest, of peer: NodeID) -> Bool {
     self.rows.last { $0.index == digest.index }?.value(of: peer) == digest.value
   }
 
-  /// The place of the row for this index, added if necessary; `nil` if the index is too old.
+  /// The offset of the row for this index, added if necessary; `nil` if the index is too old.
   private mutating func row(at index: LogIndex) -> Int? {
     var place = self.rows.count
     while place > 0, self.rows[place - 1].index >= index {
@@ -137,7 +137,7 @@ struct StateLedger: Sendable {
     self.divergences.first { $0.node == node }
   }
 
-  /// Records a divergence. An earlier one of the same node is kept, unless it was undecided and a
+  /// Records a divergence; an earlier one of the same node is kept, unless it was undecided and a
   /// majority now decides it.
   private mutating func found(_ divergence: StateDivergence) -> [Change] {
     if let known = self.divergence(of: divergence.node) {

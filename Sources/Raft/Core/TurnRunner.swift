@@ -82,7 +82,7 @@ final class TurnRunner: @unchecked Sendable {
     self.leave(isSlow: isSlow)
   }
 
-  /// One turn to send the command to peers, one for their answers, and two for other events.
+  /// One turn to send the command to peers, one for their responses, and two for other events.
   private static let guestTurnsMax = 4
 
   private func leave(isSlow: Bool) {

@@ -26,7 +26,7 @@ struct WaitingReads {
   private var granted: [Granted] = []
   /// The backoff after a failed request: the leadership, and until when it is not asked again.
   private var pause: (leadership: LeaderID, end: Instant)?
-  /// The leader that could not confirm in time that it leads, if that was the last answer.
+  /// The leader that could not confirm in time that it leads, if that was the last response.
   private(set) var unconfirmed: NodeID?
   /// No read times out before this time.
   private var firstEnd = Instant.distantFuture

@@ -61,13 +61,13 @@ public enum WriteError: Error, Hashable, Sendable, Codable {
   /// The command, or all commands of one call together, have more bytes than the limit; nothing
   /// took effect. Trying again does not help.
   case tooLarge(bytes: Int, limit: Int)
-  /// A command cannot be encoded, or not decoded again, for this reason; nothing took effect. Trying
-  /// again does not help.
+  /// A command cannot be encoded, or not decoded again, for this reason; nothing took effect.
+  /// Trying again does not help.
   case notEncodable(String)
   /// ``StateMachine/validate(_:)`` rejected a command for this reason; nothing took effect.
   case invalid(String)
-  /// A command needs a version of the state machine that not all members support; nothing took effect.
-  /// Retry when they are upgraded.
+  /// A command needs a version of the state machine that not all members support; nothing took
+  /// effect. Retry when they are upgraded.
   case unsupportedVersion(VersionShortfall)
   /// The node does not run, or has paused applying; the command did not take effect.
   case stopped(NodeFailure)

@@ -25,7 +25,8 @@ final class LineWriter: Sendable {
     self.descriptor = descriptor
   }
 
-  /// Queues a record, or drops it if the backlog is full; the next one tells how many were dropped.
+  /// Queues a record, or drops it if the backlog is full; the next one reports how many were
+  /// dropped.
   func add(_ record: NodeLogger.Record, as format: NodeLogger.Format) {
     let (line, isStalled) = self.backlog.withLock { backlog -> ([UInt8], Bool) in
       guard backlog.bytes < Self.backlogBytesMax else {

@@ -87,7 +87,7 @@ public struct NodeEvent: Hashable, Sendable {
     case logTruncated(after: LogID?)
     /// The log was purged through this position.
     case logPurged(through: LogID)
-    /// The reason why this node's storage is unfit for a leader; `nil` once it has recovered.
+    /// The fault of this node's storage that keeps it from leading; `nil` once it has recovered.
     case storage(StorageTrouble?)
     /// The node has stopped; the last event.
     case stopped(NodeFailure)

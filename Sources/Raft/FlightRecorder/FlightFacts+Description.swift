@@ -110,7 +110,7 @@ extension FlightFacts: CustomStringConvertible {
     }
   }
 
-  /// Whether the target answered the transfer request.
+  /// Whether the target responded to the transfer request.
   private var isAnswered: Bool { self.flag(1) || self.flag(2) || self.flag(3) }
 
   /// The result of the transfer request.

@@ -50,7 +50,7 @@ enum FlightFile {
       throw StorageError(
         .foreign, "\(path) is no flight recording and is left as it is: name another file")
     } catch {
-      // The header has another version or is damaged: keep the file for a build that can read it.
+      // The header has another version or is corrupt: keep the file for a build that can read it.
     }
     return try Self.replace(path, capacity, descriptor)
   }

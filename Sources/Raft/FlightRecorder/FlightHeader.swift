@@ -1,4 +1,4 @@
-/// The header of a recording: its node, and the clock of its moments.
+/// The header of a recording: its node, and the clock of its instants.
 package struct FlightHeader: Hashable, Sendable {
   /// The number of records that it has room for.
   package let capacity: Int
@@ -8,12 +8,12 @@ package struct FlightHeader: Hashable, Sendable {
   package let incarnation: Incarnation
   /// When the node started, on its own clock.
   package let startMoment: Instant
-  /// The wall-clock time of that moment.
+  /// The wall-clock time of the start.
   package let startTime: Timestamp
   /// The node's cluster; `nil` if none was known.
   package internal(set) var cluster: ClusterID?
 
-  /// What to add to a moment to get nanoseconds since 1970.
+  /// What to add to an instant to get nanoseconds since 1970.
   package var clockOffset: Int64 {
     Int64(bitPattern: self.startTime.nanoseconds) &- self.startMoment.nanoseconds
   }

@@ -18,7 +18,7 @@ package enum FlightLayout {
   /// The most records that a recording may have.
   package static let capacityMax = 1 << 20
 
-  /// Places in the header.
+  /// Word offsets in the header.
   ///
   /// There are two copies, so that one is left if the process ends while it writes the other.
   enum Header {
@@ -37,7 +37,7 @@ package enum FlightLayout {
     static let clusterCheck = 11
   }
 
-  /// Places in a record: an input, then the state after it.
+  /// Word offsets in a record: an input, then the state after it.
   enum Record {
     static let sequence = 0
     static let moment = 1

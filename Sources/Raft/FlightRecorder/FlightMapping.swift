@@ -74,7 +74,7 @@ final class FlightMapping: Sendable {
 
   // MARK: Words
 
-  /// The place of a record's first word.
+  /// The index of a record's first word.
   func place(ofSlot slot: Int) -> Int {
     FlightLayout.headerWords + slot * FlightLayout.recordWords
   }
@@ -92,7 +92,7 @@ final class FlightMapping: Sendable {
     UInt64(littleEndian: self.words[place].load(ordering: .acquiring))
   }
 
-  /// The words from this place on.
+  /// The words from this index on.
   func words(from place: Int, count: Int) -> [UInt64] {
     (place..<place + count).map(self.word)
   }

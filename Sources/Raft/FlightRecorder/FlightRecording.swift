@@ -12,7 +12,7 @@ package struct FlightRecording: Hashable, Sendable {
   package let header: FlightHeader
   /// The records, oldest first.
   package let entries: [Entry]
-  /// How many records are unfinished or damaged.
+  /// How many records are unfinished or corrupt.
   package let tornCount: Int
   /// How many records are missing because the file is too short.
   package let cutCount: Int
@@ -87,7 +87,7 @@ package enum FlightRecordingError: Error, Hashable, Sendable {
   case unknownVersion(UInt32, known: UInt32)
   /// The bytes end within the header.
   case truncated(byteCount: Int)
-  /// Both copies of the header are damaged.
+  /// Both copies of the header are corrupt.
   case damagedHeader
 }
 

@@ -3,7 +3,7 @@ import Synchronization
 
 // The additional work in each turn of a node on a host.
 extension EngineDriver {
-  /// Tells the engine which servers are present, if that has changed.
+  /// Reports to the engine which servers are present, if that has changed.
   mutating func notePresence() {
     guard let host = self.core.hosting?.host,
       case let version = host.presenceVersion.load(ordering: .acquiring),

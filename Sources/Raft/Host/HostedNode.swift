@@ -118,8 +118,7 @@ package final class HostedNode: Sendable {
     }
   }
 
-  /// Runs a turn if the deadline has passed. Usually it has been postponed, and only the timer is
-  /// set again.
+  /// Runs a turn if the deadline has passed; if it was postponed, only sets the timer again.
   private func timerEnded(at moment: Instant) {
     let deadline = self.state.withLock { state -> Instant in
       guard state.alarm == moment else { return .distantFuture }

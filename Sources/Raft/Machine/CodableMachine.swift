@@ -44,8 +44,9 @@ extension StateMachine where Self: Codable {
 
   /// Decodes the machine from a snapshot of ``freeze()``.
   ///
-  /// A property that a build of a lower ``StateMachine/version`` did not have gets its initial value.
-  /// An unknown one from a build of a higher version is dropped only if it still has its initial value.
+  /// A property that a build of a lower ``StateMachine/version`` did not have gets its initial
+  /// value. An unknown one from a build of a higher version is dropped only if it still has its
+  /// initial value.
   public mutating func restore(
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {

@@ -120,7 +120,8 @@ final class DurablePart: @unchecked Sendable {
     return self.envelopes(true)?.freeze(before: state) ?? state
   }
 
-  /// Replaces the state in memory by that of a mark, or of a snapshot that the database already has.
+  /// Replaces the state in memory by that of a mark, or of a snapshot that the database already
+  /// has.
   func restoreMemory(from meta: SnapshotMeta, reading content: any SnapshotReader) async throws {
     let own = try await self.envelopes(false)?.restore(from: meta, reading: content) ?? content
     let rest = PiecewiseReader(try await self.memory.restore(own))

@@ -1,9 +1,10 @@
 /// A state machine whose state is in a database, which the node syncs instead of copying it.
 ///
-/// When a snapshot is due, the node syncs the ``durableStore`` and keeps only a *mark*: the position,
-/// and the locks, idempotency keys and sessions. It calls ``StateMachine/freeze()`` only for a peer or
-/// a backup, and writes the frozen state several times, so that must give the same bytes each time.
-/// ``StateMachine/recover()`` returns the store's position. See <doc:StateMachines#Keep-the-state-on-disk>.
+/// When a snapshot is due, the node syncs the ``durableStore`` and keeps only a *mark*: the
+/// position, and the locks, idempotency keys and sessions. It calls ``StateMachine/freeze()`` only
+/// for a peer or a backup, and writes the frozen state several times, so that must give the same
+/// bytes each time. ``StateMachine/recover()`` returns the store's position. See
+/// <doc:StateMachines#Keep-the-state-on-disk>.
 ///
 /// Commands are applied on a thread of their own, so they may block. If a method throws a
 /// ``StorageError``, the node stops with ``NodeFailure/storage(_:)``.
@@ -30,7 +31,8 @@ public protocol DurableStore: AnyObject, Sendable {
   /// About how many bytes the state has; a larger state keeps more of the log for its peers.
   var byteCount: UInt64 { get }
 
-  /// Ends a batch: stores its effects, its last position and its notes, atomically and without a sync.
+  /// Ends a batch: stores its effects, its last position and its notes, atomically and without a
+  /// sync.
   func commit(through position: LogID, notes: [UInt8]) throws(StorageError)
 
   /// Makes all batches durable; the notes of those up to this index are no longer needed.

@@ -1,7 +1,7 @@
 /// Applies envelopes: entries that carry data of the library, usually before a command.
 ///
-/// The handler's state is replicated like the machine's, and it is called where the machine would be:
-/// one call at a time, in the order of the log.
+/// The handler's state is replicated like the machine's, and it is called where the machine would
+/// be: one call at a time, in the order of the log.
 @usableFromInline
 package protocol EnvelopeHandler: AnyObject, Sendable {
   /// Records whether the machine uses the default `recover()`; called before all other methods.

@@ -118,8 +118,7 @@ extension RaftCore {
     }
   }
 
-  /// A frozen state for a peer. That of another transfer or attempt is reused if the log still has
-  /// the entries after it.
+  /// A frozen state for a peer; an earlier one is reused if the log still has the entries after it.
   func sharedSnapshot() async throws(StorageError) -> FrozenSnapshot {
     if let shared = self.shared.withLock({ $0.snapshot }),
       !self.worker.isSuperseded(shared.meta.lastLogID)

@@ -24,7 +24,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     self.machine = machine
   }
 
-  /// Notes the writers of a batch, which get their answers when its entries are applied.
+  /// Notes the writers of a batch, which get their responses when its entries are applied.
   @usableFromInline
   func expect(_ writers: [Writer], from first: LogIndex) {
     if !self.writers.add(writers, from: first) { self.refuse(writers, .outcomeUnknown) }
@@ -94,8 +94,8 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
 
   /// Applies entries without waiting, for the core's own thread.
   ///
-  /// `writers` are those of the slice's batch. The method answers them from `next` on, and advances
-  /// `next` beyond those that have their last answer. Writers of earlier batches are in
+  /// `writers` are those of the slice's batch. The method responds to them from `next` on, and
+  /// advances `next` beyond those that have their last response. Writers of earlier batches are in
   /// `self.writers`.
   @inlinable
   func applyInline(
@@ -202,7 +202,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
 
   // MARK: Submitted commands
 
-  /// Returns a function that tells the sender of a submitted command that it is committed.
+  /// Returns a function that notifies the sender of a submitted command that it is committed.
   @usableFromInline
   func commitNotice(_ token: ReplyToken) -> @Sendable (LogID) -> Void {
     let submission = token.object(as: Submission<Machine>.self)
@@ -210,7 +210,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     return { logID in notices.add { submission.committed(at: logID) } }
   }
 
-  /// Tells the sender of a submitted command the result, which is the last report.
+  /// Notifies the sender of a submitted command of the result, which is the last report.
   @usableFromInline
   func report(_ token: ReplyToken, _ result: Result<Machine.Response, WriteError>) {
     let submission = token.takeObject(as: Submission<Machine>.self)
@@ -241,15 +241,15 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   @usableFromInline
   func digest() -> UInt64? { self.machine.digest }
 
-  // MARK: Refusals
+  // MARK: Rejections
 
-  /// Tells the expected writers of entries from this index on that the outcome is unknown.
+  /// Notifies the expected writers of entries from this index on that the outcome is unknown.
   @usableFromInline
   func abandon(from index: LogIndex) {
     self.refuse(self.writers.takeAll(from: index))
   }
 
-  /// Tells all expected writers that the outcome is unknown, even while the machine hangs.
+  /// Notifies all expected writers that the outcome is unknown, even while the machine hangs.
   @usableFromInline
   func close() {
     self.refuse(self.writers.close())

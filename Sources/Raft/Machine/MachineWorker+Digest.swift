@@ -54,7 +54,7 @@ extension MachineWorker {
     report(.digested(digest))
   }
 
-  /// Hashes each copy in a short-lived task. Idle logs are not hashed, since a quiescent group
+  /// Hashes each copy in a short-lived task; idle logs are not hashed, since a quiescent group
   /// sends no response that could carry the digest.
   func startComparisonOnDemand(_ report: @escaping @Sendable (Event) -> Void) {
     self.comparison?.runOnDemand(on: self.backgroundThread(named: "raft-digest")) {

@@ -12,7 +12,7 @@ final class MachineWorker: Sendable {
     case buildSnapshot
     /// Restore a snapshot.
     case install(any StoredSnapshot)
-    /// Tell the writers of entries from this index on that the outcome is unknown.
+    /// Notify the writers of entries from this index on that the outcome is unknown.
     case abandon(from: LogIndex)
     /// Give the application access to the machine.
     case lend(Loan)
@@ -137,14 +137,14 @@ final class MachineWorker: Sendable {
     self.queue.close()
   }
 
-  /// Closes the queue and refuses all waiting jobs, even while the machine hangs.
+  /// Closes the queue and rejects all waiting jobs, even while the machine hangs.
   func abandon() {
     self.queue.close()
     for job in self.queue.removeAll() { self.refuse(job) }
     self.machine.close()
   }
 
-  /// Does the jobs until the queue is closed; after a failure it refuses them.
+  /// Does the jobs until the queue is closed; after a failure it rejects them.
   ///
   /// - Parameter snapshot: The snapshot that the machine has taken at the start.
   func run(
@@ -261,7 +261,7 @@ final class MachineWorker: Sendable {
       for item in items { self.forget(item) }
       return
     }
-    // Note all writers first, so that each gets an answer even if an entry cannot be applied.
+    // Note all writers first, so that each gets a response even if an entry cannot be applied.
     for item in items where !item.writers.isEmpty {
       self.machine.expect(item.writers, from: item.slice.chunk.run.first)
     }

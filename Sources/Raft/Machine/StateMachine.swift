@@ -10,8 +10,8 @@
 /// the comparison of replicas in production, by ``digest`` or by what a `Codable` machine encodes.
 /// See <doc:StateMachines>.
 ///
-/// If commands are `Codable`, ``encode(_:into:)`` and ``decode(_:)`` have defaults; for `[UInt8]` these
-/// keep the bytes as they are. If the machine is `Codable`, so have ``freeze()`` and
+/// If commands are `Codable`, ``encode(_:into:)`` and ``decode(_:)`` have defaults; for `[UInt8]`
+/// these keep the bytes as they are. If the machine is `Codable`, so have ``freeze()`` and
 /// ``restore(from:reading:)``.
 ///
 /// The library calls the mutating methods one at a time, and ``digest`` between them, so a machine
@@ -33,8 +33,9 @@ public protocol StateMachine: Sendable {
 
   /// The newest version of the machine that this build supports, from 1, the default, to 65,535.
   ///
-  /// Increase it whenever commands, the state or the effect of a command change. A build supports all
-  /// earlier versions too: ``ApplyContext/version`` says which one applies. See <doc:Upgrading>.
+  /// Increase it whenever commands, the state or the effect of a command change. A build supports
+  /// all earlier versions too: ``ApplyContext/version`` says which one applies. See
+  /// <doc:Upgrading>.
   static var version: Int { get }
 
   /// The lowest version that understands this command with all its fields; 1 by default.
@@ -43,15 +44,16 @@ public protocol StateMachine: Sendable {
   /// ``WriteError/unsupportedVersion(_:)`` while a member lacks it.
   static func version(of command: Command) -> Int
 
-  /// The names of `Codable` fields that earlier versions wrote and this one ignores; none by default.
+  /// The names of `Codable` fields that earlier versions wrote and this one ignores; none by
+  /// default.
   ///
   /// Any other unknown field in a command or snapshot pauses the replica, which would lose data.
   static var retiredFields: Set<String> { get }
 
   /// Checks a command before it enters the log; the default accepts all.
   ///
-  /// It runs only where the command is written, never for entries in the log. So its rules can change
-  /// without a new ``version``.
+  /// It runs only where the command is written, never for entries in the log. So its rules can
+  /// change without a new ``version``.
   ///
   /// - Throws: Any error; the write fails with ``WriteError/invalid(_:)``.
   static func validate(_ command: Command) throws
@@ -67,8 +69,8 @@ public protocol StateMachine: Sendable {
   /// A new command is decoded once before it enters the log, under the same conditions as it is
   /// encoded.
   ///
-  /// - Throws: Any error. A new command is rejected with ``WriteError/notEncodable(_:)``; at an entry
-  ///   of the log, the node pauses applying (``ApplyPause``).
+  /// - Throws: Any error. A new command is rejected with ``WriteError/notEncodable(_:)``; at an
+  ///   entry of the log, the node pauses applying (``ApplyPause``).
   static func decode(_ payload: PayloadReader) throws -> Command
 
   /// Opens the state that the machine itself persisted, and returns the position of the last
@@ -100,7 +102,8 @@ public protocol StateMachine: Sendable {
 
   /// Replaces the state by a snapshot.
   ///
-  /// - Throws: Any error; it stops the node. After a `DecodingError` the node pauses applying instead.
+  /// - Throws: Any error; it stops the node. After a `DecodingError` the node pauses applying
+  ///   instead.
   mutating func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader)
     async throws
 

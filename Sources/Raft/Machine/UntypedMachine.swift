@@ -15,15 +15,16 @@ protocol UntypedMachine: AnyObject, Sendable {
   func markEntries(in marker: ApplyMarker)
   /// Opens what the machine kept; returns the last entry that it contains.
   func recover() async throws -> LogID?
-  /// Notes the writers of a batch whose first entry has this index; ``EntryApplying`` answers them.
+  /// Notes the writers of a batch whose first entry has this index; ``EntryApplying`` responds to
+  /// them.
   func expect(_ writers: [Writer], from first: LogIndex)
-  /// Returns a function that tells the sender of a submitted command its committed position.
+  /// Returns a function that notifies the sender of a submitted command of its committed position.
   func commitNotice(_ token: ReplyToken) -> @Sendable (LogID) -> Void
-  /// Answers writers whose commands are not applied here.
+  /// Fails writers whose commands are not applied here.
   func refuse(_ writers: [Writer], _ error: WriteError)
-  /// Tells the expected writers of entries from this index on that their outcome is unknown.
+  /// Notifies the expected writers of entries from this index on that their outcome is unknown.
   func abandon(from index: LogIndex)
-  /// Tells all expected writers, now and later, that their outcome is unknown.
+  /// Notifies all expected writers, now and later, that their outcome is unknown.
   func close()
   /// Freezes the state.
   func freeze() async throws -> any FrozenState
@@ -39,12 +40,12 @@ protocol UntypedMachine: AnyObject, Sendable {
 /// knows the machine's type, compiles them. That makes each command several times cheaper.
 @usableFromInline
 struct EntryApplying: Sendable {
-  /// Applies entries, and answers the writers of their batch from the given index on, which it
+  /// Applies entries, and responds to the writers of their batch from the given index on, which it
   /// advances.
   @usableFromInline
   typealias Inline = @Sendable (EntrySlice, [Writer], inout Int) throws -> Void
 
-  /// Applies entries, and answers the expected writers.
+  /// Applies entries, and responds to the expected writers.
   @usableFromInline let waiting: @Sendable (EntrySlice) async throws -> Void
   /// Applies entries without waiting; `nil` for a machine that is no `SynchronousStateMachine`.
   @usableFromInline let inline: Inline?

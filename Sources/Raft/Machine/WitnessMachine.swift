@@ -1,8 +1,8 @@
-/// The machine of a witness: it has no state, but answers writers.
+/// The machine of a witness: it has no state, but responds to writers.
 final class WitnessMachine: UntypedMachine {
   private let writers: any UntypedMachine
 
-  /// Creates a witness's machine; the given one only answers the writers.
+  /// Creates a witness's machine; the given one only responds to the writers.
   init(_ machine: any UntypedMachine) {
     self.writers = machine
   }

@@ -1,7 +1,7 @@
 /// A member whose wall clock differs from the cluster's time by more than a second.
 ///
-/// It does not affect the timestamps of entries while a majority with correct clocks runs. Correct it
-/// before another server fails.
+/// It does not affect the timestamps of entries while a majority with correct clocks runs. Correct
+/// it before another server fails.
 public struct ClockSkew: Hashable, Sendable {
   /// The member.
   public let node: NodeID

@@ -28,8 +28,8 @@ public struct Metrics: Hashable, Sendable {
     /// ``RaftNode/addVoter(_:within:)`` takes the vote from the former incarnation and adds this
     /// one.
     public let replacedBy: Incarnation?
-    /// The newest version of the state machine that the peer supports; `nil` before it has announced
-    /// one to this leader.
+    /// The newest version of the state machine that the peer supports; `nil` before it has
+    /// announced one to this leader.
     public internal(set) var machineVersion: Int?
     /// Whether the peer has paused applying; its own ``Metrics/pause`` says why.
     public internal(set) var isPaused = false
@@ -109,7 +109,8 @@ public struct Metrics: Hashable, Sendable {
   /// Whether this node sends no requests, because it may be a copy; see ``Supervision``.
   package var isHeld = false
 
-  /// The version of the state machine that is in force, as far as this node knows it to be committed.
+  /// The version of the state machine that is in force, as far as this node knows it to be
+  /// committed.
   public var machineVersion: Int { self.committedMembership.membership?.terms.machineVersion ?? 1 }
 
   /// The last applied position, or why no further one follows.

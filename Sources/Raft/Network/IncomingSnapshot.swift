@@ -39,7 +39,7 @@ final class IncomingSnapshot: SnapshotReader {
     }
   }
 
-  /// Accepts a piece if it is the next one; returns the answer for the sender.
+  /// Accepts a piece if it is the next one; returns the response for the sender.
   func take(_ piece: PieceBody) async throws(RequestError) -> PieceAnswer {
     while !Task.isCancelled {
       let answer = self.change { state -> Result<PieceAnswer, RequestError>? in

@@ -11,7 +11,7 @@ package final class IncomingSnapshots: Sendable {
 
   /// How many snapshots are received at once.
   ///
-  /// A node installs one at a time and refuses the others.
+  /// A node installs one at a time and rejects the others.
   private let countMax: Int
 
   private let install: @Sendable (SnapshotRequest) async throws(RequestError) -> SnapshotResponse
@@ -25,7 +25,7 @@ package final class IncomingSnapshots: Sendable {
     (self.countMax, self.install) = (countMax, install)
   }
 
-  /// Accepts a piece; returns the answer for the sender.
+  /// Accepts a piece; returns the response for the sender.
   package func take(
     _ piece: PieceBody, _ contact: Contact
   ) async throws(RequestError) -> PieceAnswer {

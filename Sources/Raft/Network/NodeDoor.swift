@@ -21,7 +21,7 @@ package final class NodeDoor: Sendable {
   /// Requests the read index for a linearizable read.
   package let readBarrier:
     @Sendable (ReadBarrierRequest, Contact) async throws(RequestError) -> ReadBarrierResponse
-  /// Tells the node that a connection ended over which this peer sent messages; see
+  /// Notifies the node that a connection ended over which this peer sent messages; see
   /// `RaftNode.connectionEnded(with:)`.
   package let connectionEnded: @Sendable (NodeID) -> Void
 

@@ -1,6 +1,6 @@
-/// A message of another server, with the function that answers it.
+/// A message of another server, with the function that responds to it.
 package enum PeerMessage: Sendable {
-  /// Answers a message; must be called once.
+  /// Responds to a message; must be called once.
   package typealias Answer<Response> = @Sendable (Result<Response, RequestError>) -> Void
 
   case append(AppendRequest, Answer<AppendResponse>)

@@ -27,7 +27,7 @@ package struct PieceBody: Hashable, Sendable {
   var isLast: Bool { self.end == self.snapshot.byteCount }
 }
 
-/// The answer to a piece of a snapshot.
+/// The response to a piece of a snapshot.
 package enum PieceAnswer: Hashable, Sendable {
   /// The receiver expects the piece that begins here.
   case awaiting(offset: UInt64)

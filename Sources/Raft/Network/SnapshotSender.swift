@@ -48,7 +48,7 @@ package struct PieceSize {
 
 /// Sends snapshots in pieces over any kind of connection.
 package struct SnapshotSender: Sendable {
-  /// Sends one piece and waits for its answer.
+  /// Sends one piece and waits for its response.
   package typealias Exchange =
     (PieceBody, _ limit: Duration) async throws(TransportError) -> PieceAnswer
 
@@ -103,7 +103,7 @@ package struct SnapshotSender: Sendable {
     }
   }
 
-  /// Sends one piece, repeatedly if there is no answer.
+  /// Sends one piece, repeatedly if there is no response.
   private func deliver(
     _ piece: PieceBody, _ deadline: ContinuousClock.Instant, _ exchange: Exchange
   ) async throws(TransportError) -> PieceAnswer {

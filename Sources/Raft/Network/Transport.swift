@@ -8,8 +8,8 @@ public protocol Transport: Sendable {
 
   /// The longest command that the transport can carry, in bytes; `nil`, the default, for any.
   ///
-  /// The node rejects longer ones with ``WriteError/tooLarge(bytes:limit:)``: in the log, they would
-  /// block replication.
+  /// The node rejects longer ones with ``WriteError/tooLarge(bytes:limit:)``: in the log, they
+  /// would block replication.
   var commandBytesMax: Int? { get }
 }
 

@@ -78,8 +78,8 @@ public struct Configuration: Hashable, Sendable {
   /// How many appends to one peer may wait for their responses; at most 4096, or 0, the default, to
   /// adapt to each peer's round trip and bandwidth.
   ///
-  /// A near peer then gets one append at a time, and a far one up to 512. A connection that is not
-  /// ``AppendStreaming`` always gets one.
+  /// A peer with low latency then gets one append at a time, and one with high latency up to 512. A
+  /// connection that is not ``AppendStreaming`` always gets one.
   public var appendWindow = 0
   /// How many unacknowledged bytes of entries a leader sends to one peer before it waits; default
   /// 16 MiB.
@@ -161,8 +161,8 @@ public struct Configuration: Hashable, Sendable {
   public var snapshotInterval: Duration?
   /// How many applied entries before a snapshot stay in the log; default 1000.
   ///
-  /// Unless this or ``entriesKeptForPeers`` is above its default, the kept entries have at most about
-  /// 64 MiB, or twice the length of the snapshot if that is more. With the default, a
+  /// Unless this or ``entriesKeptForPeers`` is above its default, the kept entries have at most
+  /// about 64 MiB, or twice the length of the snapshot if that is more. With the default, a
   /// ``DurableStateMachine`` also keeps about 32 MiB and a tenth of its size.
   public var entriesKept = 1000
   /// How many more entries stay in a leader's log while a peer that responds needs them; default
@@ -228,8 +228,8 @@ public struct Configuration: Hashable, Sendable {
   public var flightRecording: String?
   /// A file in which the node notes the entry that it is applying; `nil`, the default, for none.
   ///
-  /// If the state machine traps, the next start names the entry. `RaftServer` uses `APPLYING` in its
-  /// directory.
+  /// If the state machine traps, the next start names the entry. `RaftServer` uses `APPLYING` in
+  /// its directory.
   public var applyMarker: String?
   /// The newest version of the state machine that this node supports, if that is less than
   /// ``StateMachine/version``; `nil`, the default, for no such limit.

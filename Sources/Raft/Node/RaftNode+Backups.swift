@@ -42,8 +42,8 @@ extension RaftNode {
 
   /// Makes this empty node the first server of a new cluster with the state of another's snapshot.
   ///
-  /// Indexes continue as after an unsafe recovery. If the snapshot cannot be read, stored or decoded,
-  /// the node stops with the error that `describe` returns, and its stores stay empty.
+  /// Indexes continue as after an unsafe recovery. If the snapshot cannot be read, stored or
+  /// decoded, the node stops with the error that `describe` returns, and its stores stay empty.
   package func bootstrap(
     with members: [Member], restoring backup: any StoredSnapshot,
     describe: @escaping @Sendable (StorageError) -> StorageError

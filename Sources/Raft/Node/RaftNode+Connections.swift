@@ -4,8 +4,8 @@ extension RaftNode {
   /// Sets the group that the node's messages name.
   package func setGroup(_ group: UInt64) { self.core.group.store(group, ordering: .relaxed) }
 
-  /// Tells the node that a connection from this peer ended although this side did not close it; for
-  /// transports.
+  /// Notifies the node that a connection from this peer ended although this side did not close it;
+  /// for transports.
   ///
   /// The system closes the connections of a process that ends, so a follower can replace its leader
   /// without waiting for the election timeout. Call this after the node got every message of the

@@ -14,8 +14,8 @@ extension RaftNode {
   /// later ones; a program calls it at every start.
   ///
   /// It waits until the node has read its stores. Let **one** of the servers call it, always the
-  /// same one, or give all of them the same cluster id: two servers that found different clusters
-  /// never join. Never call it on a server whose data was lost: add that one again with
+  /// same one, or give all of them the same cluster id: two servers that bootstrap different
+  /// clusters never join. Never call it on a server whose data was lost: add that one again with
   /// ``addVoter(_:within:)`` on the leader.
   ///
   /// - Parameters:

@@ -109,7 +109,7 @@ extension RaftNode {
     }
   }
 
-  /// Changes the membership; returns `nil` if another change is under way or came first.
+  /// Changes the membership; returns `nil` if another change is in progress or came first.
   ///
   /// - Parameter judged: The membership that the change was chosen for; `nil` if it suits any.
   @discardableResult
@@ -126,8 +126,8 @@ extension RaftNode {
     }
   }
 
-  /// Waits until no change is under way or this node does not lead, and returns the metrics of that
-  /// moment.
+  /// Waits until no change is in progress or this node does not lead, and returns the metrics at
+  /// that time.
   ///
   /// The next change may begin at once, so callers decide by these metrics.
   private func settled(
@@ -159,7 +159,7 @@ extension RaftNode {
 /// The next step towards making a server a voter.
 enum Joining: Equatable {
   case done(MembershipReceipt)
-  /// The leader is promoting the server, or has not heard from it yet.
+  /// The leader is promoting the server, or has no response from it yet.
   case wait
   case change(MembershipChange)
   /// No valid membership can give the server a vote.

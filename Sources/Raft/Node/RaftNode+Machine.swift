@@ -57,8 +57,8 @@ extension RaftNode {
 
   /// The newest complete snapshot in this node's store; `nil` if there is none.
   ///
-  /// It stays readable while the returned object exists. In place of a mark, a
-  /// ``DurableStateMachine`` is frozen where it is now, and read once.
+  /// It stays readable while the returned object exists. If it is a mark, the
+  /// ``DurableStateMachine`` is frozen at its current position instead, and read once.
   ///
   /// - Throws: ``StorageError`` of the snapshot store.
   public func latestSnapshot() async throws(StorageError) -> (any StoredSnapshot)? {

@@ -1,6 +1,6 @@
 extension RaftNode {
-  /// Calls the body with the machine as soon as that is as current as wanted, and returns the body's
-  /// result; any replica can do it.
+  /// Calls the body with the machine as soon as that is as current as wanted, and returns the
+  /// body's result; any replica can do it.
   ///
   /// ```swift
   /// let count = try await node.read(.linearizable) { $0.count }

@@ -21,8 +21,8 @@ extension RaftNode {
     }
   }
 
-  /// Whether this node leads with quorum contact, or has heard such a leader within the shortest
-  /// election timeout (``Configuration/promise``, if that is set).
+  /// Whether this node leads with quorum contact, or has received a message from such a leader
+  /// within the shortest election timeout (``Configuration/promise``, if that is set).
   ///
   /// Use it for health checks: on a node that is cut off, ``leader`` still names the last leader.
   public var hasLeaderContact: Bool {

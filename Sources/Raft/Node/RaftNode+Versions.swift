@@ -6,8 +6,8 @@ extension RaftNode {
   /// them. A version that is in force already, or a lower one, changes nothing; so the call may be
   /// retried after any error. See <doc:Upgrading>.
   ///
-  /// - Throws: ``WriteError``; ``WriteError/unsupportedVersion(_:)`` names the members that lack the
-  ///   version.
+  /// - Throws: ``WriteError``; ``WriteError/unsupportedVersion(_:)`` names the members that lack
+  ///   the version.
   public func raiseMachineVersion(to version: Int = Machine.version) async throws(WriteError) {
     while true {
       let leadership = try await withUnsafeContinuation {

@@ -42,9 +42,10 @@ extension RaftNode {
   }
 
   /// On a leader: the time that a new entry would get from the clocks of a majority; `nil` on other
-  /// nodes, and until a new leader has heard a quorum.
+  /// nodes, and until a quorum has responded to a new leader.
   ///
-  /// Use it instead of this server's clock to decide when to write a command that expires something.
+  /// Use it instead of this server's clock to decide when to write a command that expires
+  /// something.
   public var clusterTime: Timestamp? {
     self.core.clusterOffset.withLock { $0 }.map {
       ClockLedger.time(offset: $0, own: self.core.clock.timestamp(), at: self.core.clock.now())
@@ -52,10 +53,11 @@ extension RaftNode {
   }
 
   /// Passes what an operator must know to this logger instead of standard error: that the node has
-  /// paused applying, that its state cannot be encoded, that a clock is wrong, or at which entry the
-  /// previous process ended.
+  /// paused applying, that its state cannot be encoded, that a clock is wrong, or at which entry
+  /// the previous process ended.
   ///
-  /// Call it before ``run()``. `logEvents(to:)` of `RaftService` does this, and logs all events too.
+  /// Call it before ``run()``. `logEvents(to:)` of `RaftService` does this, and logs all events
+  /// too.
   public func reportWarnings(to logger: NodeLogger) {
     self.core.warnings.withLock { $0 = logger }
   }

@@ -15,8 +15,8 @@ public struct ReadConsistency: Hashable, Sendable {
   /// The same, where the leader makes sure in this way that it still leads.
   ///
   /// A node that does not lead can ask for ``ReadPolicy/readIndex`` and ``ReadPolicy/lease``. For
-  /// ``ReadPolicy/custom(ageMax:ifStale:within:)`` it asks as for ``ReadPolicy/readIndex``, which is
-  /// always fresh enough, and takes `within` for the timeout of the whole read.
+  /// ``ReadPolicy/custom(ageMax:ifStale:within:)`` it asks as for ``ReadPolicy/readIndex``, which
+  /// is always fresh enough, and takes `within` for the timeout of the whole read.
   public static func linearizable(_ policy: ReadPolicy) -> ReadConsistency {
     ReadConsistency(policy: policy)
   }

@@ -17,7 +17,7 @@ public struct Triggers: Sendable {
   /// Campaigns now, if this node has a vote and does not lead; also if elections are switched off.
   ///
   /// A promise to a leader still holds: the node campaigns as soon as the promise ends, unless it
-  /// hears from that leader again.
+  /// receives another message from that leader.
   public func startElection(_ start: ElectionStart = .whenPromising) {
     switch start {
     case .whenPromising: self.core.post(.input(.electionRequested))

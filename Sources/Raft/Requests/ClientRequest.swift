@@ -22,7 +22,7 @@ extension ClientRequest {
     driver.step(input)
   }
 
-  /// Answers the caller at the end of the turn, when the metrics already show the result.
+  /// Responds to the caller at the end of the turn, when the metrics already show the result.
   func answer(_ response: Response, in driver: inout EngineDriver) {
     let result = self.result(response, in: &driver)
     driver.answers.append { self.reply.resume(returning: result) }
@@ -33,7 +33,7 @@ extension ClientRequest {
   }
 }
 
-/// Founds a cluster.
+/// Bootstraps a cluster.
 struct BootstrapRequest: ClientRequest {
   let membership: Membership
   let reply: Reply<Void, BootstrapError>

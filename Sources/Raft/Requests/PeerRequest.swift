@@ -9,7 +9,7 @@ protocol PeerRequest: Request {
   /// The input for the engine.
   func input(from sender: Sender, _ ticket: Ticket) -> Input
 
-  /// Translates the engine's response; `nil` if the engine refuses the request.
+  /// Translates the engine's response; `nil` if the engine rejects the request.
   func answer(in response: Response, of driver: inout EngineDriver) -> Answer?
 }
 
@@ -37,7 +37,7 @@ extension PeerRequest {
 }
 
 extension RequestError {
-  /// Translates the engine's refusal of a message.
+  /// Translates the engine's rejection of a message.
   init(_ response: Response) {
     switch response {
     case .refused(.malformed): self = .malformed

@@ -7,7 +7,7 @@ struct ReadRequest: ClientRequest {
     .readRequested(self.wish, ticket)
   }
 
-  /// Answers at once: the caller waits for the state machine, not for the metrics.
+  /// Responds at once: the caller waits for the state machine, not for the metrics.
   func answer(_ response: Response, in driver: inout EngineDriver) {
     self.reply.resume(returning: self.result(response, in: &driver))
   }
@@ -48,7 +48,7 @@ struct StateRequest: Request {
 
 /// Appends a blank entry.
 ///
-/// Its writer is answered when the entry is applied, like other writers.
+/// Its writer gets its response when the entry is applied, like other writers.
 struct BarrierRequest: Request {
   let token: ReplyToken
 

@@ -13,7 +13,7 @@ protocol Request: Sendable {
   /// Notifies the caller that the leadership to which the request was bound has ended.
   func refuse(leader: LeaderHint?)
 
-  /// Tells the caller that the node stopped before the engine responded.
+  /// Notifies the caller that the node stopped before the engine responded.
   ///
   /// - Parameter isBegun: Whether the engine got the request, which may then take effect.
   func stop(_ failure: NodeFailure, isBegun: Bool)

@@ -169,7 +169,7 @@ final class Instruments: Sendable {
 
   // MARK: From the machine's worker
 
-  /// Notes that the machine has applied entries through this index and answered their writers.
+  /// Notes that the machine has applied entries through this index and responded to their writers.
   func applied(through index: LogIndex, from start: Instant, to end: Instant) {
     self.state.withLock { state in
       state.update(through: index) { trace, statistics in

@@ -51,7 +51,7 @@ extension Engine {
   }
 
   /// Whether leader stickiness blocks this candidate: this node still expects messages from a
-  /// different leader. `nil` stands for this node as the candidate.
+  /// different leader; `nil` stands for this node as the candidate.
   @inline(__always)
   func expectsLeader(besides candidate: NodeID?) -> Bool {
     guard let until = self.leaderExpectedUntil, self.now < until, !self.isLeader,

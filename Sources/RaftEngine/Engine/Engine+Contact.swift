@@ -15,7 +15,7 @@ extension Engine {
       receiverIncarnation: incarnation, leadershipRule: self.effective?.terms.leadershipRule)
   }
 
-  /// Why a message with this header must be refused; `nil` if it is accepted.
+  /// Why a message with this header must be rejected; `nil` if it is accepted.
   @inline(__always)
   package func refusal(of contact: Contact) -> ContactRefusal? {
     guard contact.protocolVersion <= Contact.currentProtocolVersion else {

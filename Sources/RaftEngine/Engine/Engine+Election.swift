@@ -42,8 +42,8 @@ extension Engine {
       && membership.incarnation(of: self.id) == self.incarnation
   }
 
-  /// Lets this learner campaign if a candidate with a shorter log requests its vote. It is called
-  /// when this node rejects a vote for a reason other than a live leader.
+  /// Lets this learner campaign if a candidate with a shorter log requests its vote; called when
+  /// this node rejects a vote for a reason other than a live leader.
   ///
   /// Candidates ask only voters, so the candidate has a membership entry that this learner lacks.
   /// Earlier leaders may have left that uncommitted joint membership on a voter that every quorum
@@ -213,8 +213,7 @@ extension Engine {
   }
 
   /// Whether the candidate's log is at least as up to date as this node's, and this node may adopt
-  /// its vote (§3.6.1). A rolled-back node has lost the data for both checks, so it normally
-  /// rejects.
+  /// its vote (§3.6.1); a rolled-back node cannot check either, so it normally rejects.
   func isEligible(_ request: VoteRequest) -> Bool {
     request.lastLogID.isAtLeast(self.log.last) && self.allows(request.vote, after: self.vote)
       && (!self.isRolledBack || self.needsNoMemory(toGrant: request))

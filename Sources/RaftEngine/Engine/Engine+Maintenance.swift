@@ -1,7 +1,7 @@
 /// Membership changes that a leader starts by itself at each heartbeat interval: in one entry, it
 /// records incarnations and versions, raises the promise, and promotes a marked learner.
 extension Engine {
-  /// Records the incarnations at once if those of all members are known. An incomplete set waits
+  /// Records the incarnations at once if those of all members are known; an incomplete set waits
   /// for the next heartbeat interval, which saves entries.
   mutating func bindIfComplete(_ lead: inout Leadership) {
     guard lead.isBindingDue, self.committed.isAtLeast(lead.first), let current = self.effective

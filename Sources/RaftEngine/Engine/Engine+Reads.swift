@@ -27,8 +27,10 @@ extension Engine {
     self.giveBack(consume lead)
   }
 
-  /// Requests a round of heartbeats for the pending reads. While a round is in flight, later reads
-  /// share the next one, which starts early only if a voter has a high latency.
+  /// Requests a round of heartbeats for the pending reads.
+  ///
+  /// While a round is in flight, later reads share the next one, which starts early only if a voter
+  /// has a high latency.
   mutating func askForConfirmation(_ lead: inout Leadership) {
     guard lead.readRound == nil || lead.nextReadRound <= self.now, lead.hasUnaskedReads else {
       return

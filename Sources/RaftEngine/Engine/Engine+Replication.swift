@@ -29,7 +29,7 @@ extension Engine {
     }
   }
 
-  /// Marks removed peers. The leader keeps sending to them until they learn that the removal is
+  /// Marks removed peers, to which the leader keeps sending until they learn that the removal is
   /// committed, for at most one election timeout.
   mutating func dismissRemovedPeers(_ lead: inout Leadership) {
     guard let membership = self.effective, let index = self.membership.effective.logID?.index
@@ -266,7 +266,7 @@ extension Engine {
     return self.log.contains(logID)
   }
 
-  /// Handles a rejected append: the peer lacks the position before the entries. `hint` is the last
+  /// Handles a rejected append: the peer lacks the position before the entries; `hint` is the last
   /// position where the logs can match.
   private mutating func conflicted(
     _ rejected: LogID, hint: LogID?, _ place: Int, _ sent: Sent, _ lead: inout Leadership

@@ -4,8 +4,8 @@ extension Engine {
     self.respond(ticket, response, afterWrite: self.io.submitted)
   }
 
-  /// Responds to a leader once this node's vote is durable, and its log through `proven`. If the
-  /// log already is, the response does not wait for later writes.
+  /// Responds to a leader once this node's vote is durable, and its log through `proven`; if both
+  /// already are, later writes do not delay the response.
   mutating func respondToLeader(
     _ ticket: Ticket, _ outcome: consuming AppendOutcome, relyingOn proven: LogID?
   ) {

@@ -76,8 +76,7 @@ extension Engine {
     }
   }
 
-  /// Enters or leaves quiescence. It runs after every step, so that no handler has to wake the
-  /// node.
+  /// Enters or leaves quiescence after every step, so that no handler has to wake the node.
   mutating func settleSilence() {
     if !self.isLeader { self.silence.trustedUntil = Instant(nanoseconds: .min) }
     guard self.silence.isSilent || self.silence.offers != nil else { return }

@@ -28,8 +28,8 @@ extension Engine {
     if self.snapshotIsDue() { self.buildSnapshot() }
   }
 
-  /// Builds a snapshot. If one is being built, another follows it, because the request also covers
-  /// the entries applied since that one began (openraft#1828).
+  /// Builds a snapshot, or queues one behind the current build, because the request also covers the
+  /// entries applied since that one began (openraft#1828).
   mutating func snapshotRequested() {
     if self.isBuildingSnapshot {
       self.isSnapshotWanted = true

@@ -24,8 +24,10 @@ extension Engine {
     }
   }
 
-  /// Starts the timers after a restart. Promises are not stored, so a node that may have given one
-  /// before it stopped assumes the longest one that its memberships allow.
+  /// Starts the timers after a restart.
+  ///
+  /// Promises are not stored, so a node that may have given one before it stopped assumes the
+  /// longest one that its memberships allow.
   mutating func startTimers() {
     let wasAlone = self.vote.leader.node == self.id && self.isAlone
     if self.vote != .initial, !wasAlone {

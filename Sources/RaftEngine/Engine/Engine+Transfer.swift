@@ -3,7 +3,7 @@
 /// The leader appends nothing during a transfer, so that the target can catch up and the membership
 /// does not change.
 extension Engine {
-  /// The node that is to take over; `nil` if no transfer is under way.
+  /// The node that is to take over; `nil` if no transfer is in progress.
   @inline(__always)
   package var transferTarget: NodeID? {
     self.leaderships.isEmpty ? nil : self.leaderships[0].transfer?.target

@@ -3,8 +3,7 @@ extension Engine {
   /// The longest promise that a leader may ask for: one minute.
   private static let promiseMax: Int64 = 60_000_000_000
 
-  /// The highest accepted term and index. No real cluster reaches it, and the headroom above it
-  /// keeps increments from overflowing.
+  /// The highest accepted term and index, which leaves headroom so that increments cannot overflow.
   private static let numberMax: UInt64 = 1 << 62
 
   static func isPossible(_ vote: Vote) -> Bool { vote.term.rawValue <= Self.numberMax }

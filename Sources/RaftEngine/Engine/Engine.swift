@@ -69,11 +69,11 @@ package struct Engine: Hashable, Sendable {
   /// The backoff between attempts of an early election, after the leader's connection closed; `nil`
   /// if the normal election timeout applies.
   var hurriedPause: Int64?
-  /// The highest term in which this node refused a candidate.
+  /// The highest term in which this node rejected a candidate.
   var termRefused: Term = 0
-  /// The pre-vote that is under way.
+  /// The pre-vote in progress.
   var preVote: PreVote?
-  /// Whether a voter with a longer log has refused this node since its last campaign.
+  /// Whether a voter with a longer log has rejected this node since its last campaign.
   var isBehind = false
   /// Whether this learner may campaign, because a candidate with a shorter log requested its vote;
   /// a message from a leader with a quorum resets it (see ``noticeNeed(of:)``).

@@ -52,7 +52,7 @@ extension Engine {
   /// The header of a message from this node to that one.
   package mutating func contactNow(to id: NodeID) -> Contact { self.contact(to: id) }
 
-  /// Why a message with this header must be refused; `nil` if it is accepted.
+  /// Why a message with this header must be rejected; `nil` if it is accepted.
   package mutating func refusalNow(of contact: Contact) -> ContactRefusal? {
     self.refusal(of: contact)
   }

@@ -118,9 +118,9 @@ package enum Input: Hashable, Sendable {
   case snapshotOffered(Vote, SnapshotMeta, from: Sender, Ticket)
   /// A peer responded to an append or heartbeat; `by` is the incarnation that it reports.
   case appendAnswered(AppendOutcome, Sent, by: Incarnation? = nil)
-  /// A peer answered the request for this vote.
+  /// A peer responded to the request for this vote.
   case voteAnswered(VoteResponse, from: NodeID, under: Vote)
-  /// A peer answered the pre-vote about this vote.
+  /// A peer responded to the pre-vote about this vote.
   case preVoteAnswered(VoteResponse, from: NodeID, under: Vote)
   /// A peer responded to a snapshot ending at this position; `by` is the incarnation that it
   /// reports.
@@ -128,9 +128,9 @@ package enum Input: Hashable, Sendable {
   /// An append was sent with the entries through this index, of so many bytes. Reported if the
   /// engine did not know the size, or if fewer entries were sent than it asked for.
   case appendSent(through: LogIndex, byteCount: Int, Sent)
-  /// A peer refused a message that was meant for another incarnation.
+  /// A peer rejected a message that was meant for another incarnation.
   case contactRefused(by: NodeID, reached: Incarnation)
-  /// A peer answered the transfer request of this leadership; `nil` if the request failed.
+  /// A peer responded to the transfer request of this leadership; `nil` if the request failed.
   case transferAnswered(TransferResponse?, from: NodeID, under: Vote)
   /// A request to a peer failed.
   case peerFailed(PeerFailure, Sent)

@@ -19,7 +19,7 @@ package enum Instruction: Hashable, Sendable {
 
   // To writers.
 
-  /// Refuse the open batch.
+  /// Reject the open batch.
   case refuseProposed(ProposalRefusal)
   /// Notify the writers of all entries after this position that their outcome is unknown.
   case abandonWrites(after: LogID?)
@@ -57,14 +57,14 @@ package enum Instruction: Hashable, Sendable {
 
   // To callers.
 
-  /// Answer a request.
+  /// Respond to a request.
   case respond(Ticket, Response)
 
   /// Stop the node, for a reason that no rule of the protocol can resolve.
   case stop(StopReason)
 }
 
-/// The answer to a request.
+/// The response to a request.
 package enum Response: Hashable, Sendable {
   case append(AppendOutcome)
   case vote(VoteResponse)
@@ -86,7 +86,7 @@ package enum Response: Hashable, Sendable {
   case reversionRefused(ReversionRefusal)
 }
 
-/// Why a batch of writes was refused; none of it takes effect.
+/// Why a batch of writes was rejected; none of it takes effect.
 package enum ProposalRefusal: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader
@@ -96,7 +96,7 @@ package enum ProposalRefusal: Hashable, Sendable {
   case transferring(to: NodeID)
 }
 
-/// Why a message was refused.
+/// Why a message was rejected.
 package enum MessageRefusal: Hashable, Sendable {
   /// No correct peer sends such a message.
   case malformed
@@ -114,7 +114,7 @@ package enum BootstrapRefusal: Hashable, Sendable {
   case witness
 }
 
-/// Why a membership change was refused.
+/// Why a membership change was rejected.
 package enum MembershipRefusal: Hashable, Sendable {
   /// Another node leads, or none does; the change did not begin.
   case notLeader
@@ -132,7 +132,7 @@ package enum MembershipRefusal: Hashable, Sendable {
   case outcomeUnknown
 }
 
-/// Why a linearizable read was refused.
+/// Why a linearizable read was rejected.
 package enum ReadRefusal: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader

@@ -178,7 +178,7 @@ package struct LogIDList: Hashable, Sendable {
 
   // MARK: -
 
-  /// The place of the run that contains this index, which must not be after the last entry.
+  /// The offset of the run that contains this index, which must not be after the last entry.
   private func runPosition(at index: LogIndex) -> Int? {
     let count = Self.count(of: self.runs) { $0.first <= index }
     return count == 0 ? nil : count - 1

@@ -35,8 +35,8 @@ public struct Membership: Hashable, Sendable {
     ///
     /// A restarted voter waits for this time, because it does not remember its promises.
     public var largestPromise: Int64?
-    /// The newest protocol feature that all members understand, in the lower 16 bits; the upper ones
-    /// hold ``machineVersion``.
+    /// The newest protocol feature that all members understand, in the lower 16 bits; the upper
+    /// ones hold ``machineVersion``.
     public var featureLevel: UInt32
 
     /// States what all members agree on.

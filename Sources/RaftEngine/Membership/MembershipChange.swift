@@ -91,7 +91,7 @@ extension Membership {
     }
   }
 
-  /// Refuses to change a member's role: a former witness has no payloads.
+  /// Rejects a change of a member's role: a former witness has no payloads.
   ///
   /// A removed member can be added again in another role.
   private func checkRoles(in draft: Draft) throws(MembershipError) {

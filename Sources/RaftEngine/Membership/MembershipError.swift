@@ -22,8 +22,8 @@ public enum MembershipError: Error, Hashable, Sendable, Codable {
   case witnessMajority([NodeID])
   /// A member cannot change its role: a former witness has no payloads.
   case exchangedRole(NodeID)
-  /// The member cannot become a voter: it has not announced the version of the state machine that is
-  /// in force, or has paused applying.
+  /// The member cannot become a voter: it has not announced the version of the state machine that
+  /// is in force, or has paused applying.
   case outdatedMember(NodeID)
 }
 

@@ -10,13 +10,13 @@ package struct Progress: Hashable, Sendable {
   package enum State: Hashable, Sendable {
     /// Searches for the last position where the two logs agree, with one append at a time.
     case probing
-    /// Sends appends without waiting for the answers.
+    /// Sends appends without waiting for the responses.
     case replicating
-    /// Waits for the answer to the snapshot with this message number.
+    /// Waits for the response to the snapshot with this message number.
     case snapshotting(message: UInt64)
   }
 
-  /// An append that has no answer yet.
+  /// An append that has no response yet.
   struct Inflight: Hashable {
     let message: UInt64
     let first: LogIndex
@@ -33,7 +33,7 @@ package struct Progress: Hashable, Sendable {
   package let id: NodeID
   /// The address under which the membership lists the peer.
   let address: String
-  /// The replication session; answers of other sessions are ignored.
+  /// The replication session; responses of other sessions are ignored.
   package let session: UInt64
   /// The peer's role, also after its removal.
   package let role: Member.Role
@@ -74,11 +74,11 @@ package struct Progress: Hashable, Sendable {
   var refillFence: LogIndex?
   /// The most entries in one append, after the peer found one too large.
   var entriesMax: Int?
-  /// While a snapshot is under way: the first index that the peer needs after it.
+  /// While a snapshot is in flight: the first index that the peer needs after it.
   var afterSnapshot: LogIndex?
   /// The send time of the newest acknowledged message.
   package internal(set) var acknowledgedAt: Instant?
-  /// The number of the newest message that the peer has answered.
+  /// The number of the newest message that the peer has acknowledged.
   package internal(set) var acknowledgedMessage: UInt64 = 0
   /// The end of the peer's promise, by this leader's clock; `nil` if no promise counts.
   package internal(set) var promisedUntil: Instant?
@@ -228,7 +228,7 @@ package struct Progress: Hashable, Sendable {
     return hasHeard || farewell.until <= now
   }
 
-  /// The incarnation whose answers count; `nil` if none is known.
+  /// The incarnation whose responses count; `nil` if none is known.
   package var incarnation: Incarnation? { self.named ?? self.stated }
 
   /// Whether the membership now names a different incarnation than the one tracked in this session.
@@ -266,7 +266,7 @@ package struct Progress: Hashable, Sendable {
     self.promisedUntil = max(self.promisedUntil ?? end, end)
   }
 
-  /// Notes that the peer's log agrees through this index, in answer to an append or a heartbeat.
+  /// Notes that the peer's log agrees through this index, in response to an append or a heartbeat.
   ///
   /// - Parameter messages: The number of the last message sent.
   mutating func matched(through index: LogIndex?, message: UInt64, messages: UInt64) {
@@ -289,7 +289,7 @@ package struct Progress: Hashable, Sendable {
         if self.isSearching { self.wentTooFar() } else { self.state = .replicating }
       }
       if index.nextIndex <= answered.through {
-        // Only a part has arrived, so the peer will refuse the appends after it.
+        // Only a part has arrived, so the peer will reject the appends after it.
         self.inflight.removeAll(keepingCapacity: true)
         self.next = self.matched.nextIndex
       }

@@ -27,11 +27,11 @@ package struct Leadership: Hashable, Sendable {
   let first: LogID
   /// The progress of all other members, sorted by id.
   package internal(set) var progress: [Progress]
-  /// The quorum contact: a quorum has answered messages sent at this time or later.
+  /// The quorum contact: a quorum has acknowledged messages sent at this time or later.
   package internal(set) var contact: Instant
   /// When the next heartbeats are due.
   var heartbeatDue: Instant
-  /// Whether writers were told that their outcome is unknown.
+  /// Whether writers were notified that their outcome is unknown.
   var hasAbandonedWrites = false
   /// Peers that wait to get a snapshot, in their order.
   var snapshotQueue: [NodeID] = []
@@ -44,7 +44,7 @@ package struct Leadership: Hashable, Sendable {
   var deferredChanges: [DeferredChange] = []
   /// The caller that waits for the current membership change.
   var changeTicket: Ticket?
-  /// The transfer that is under way.
+  /// The transfer in progress.
   package internal(set) var transfer: Transfer?
   /// Whether this leadership has sent a transfer request, which ends its lease for good.
   package internal(set) var isLeaseEnded = false
@@ -64,7 +64,7 @@ package struct Leadership: Hashable, Sendable {
   /// Whether callers may wait for a commit at some peer.
   var isCommitAwaited = false
 
-  /// Whether a membership change is under way or waits.
+  /// Whether a membership change is in progress or waits.
   package var isChanging: Bool {
     self.isMaintaining || self.changeTicket != nil || !self.deferredChanges.isEmpty
   }
@@ -124,7 +124,7 @@ package struct Leadership: Hashable, Sendable {
     self.place(of: id).map { self.progress[$0] }
   }
 
-  /// The place of a peer in ``progress``.
+  /// The index of a peer in ``progress``.
   ///
   /// It is a loop because a closure would get copies of the elements.
   @inline(__always)
@@ -140,14 +140,14 @@ package struct Leadership: Hashable, Sendable {
     return self.progress[place].matched
   }
 
-  /// When the newest message that this peer answered was sent; `nil` before any answer.
+  /// When the newest message that this peer acknowledged was sent; `nil` before any response.
   @inline(__always)
   func acknowledgedAt(of id: NodeID) -> Instant? {
     guard let place = self.place(of: id) else { return nil }
     return self.progress[place].acknowledgedAt
   }
 
-  /// The place of the peer that got this request; `nil` if the session has ended.
+  /// The index of the peer that got this request; `nil` if the session has ended.
   @inline(__always)
   func place(of sent: Sent) -> Int? {
     guard let place = self.place(of: sent.peer), self.progress[place].session == sent.session

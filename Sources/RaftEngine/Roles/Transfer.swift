@@ -1,4 +1,4 @@
-/// A transfer of the leadership that is under way (thesis §3.10).
+/// A transfer of the leadership in progress (thesis §3.10).
 ///
 /// It always ends; after a failed one, the leader serves again.
 package struct Transfer: Hashable, Sendable {
@@ -26,7 +26,7 @@ package enum TransferRefusal: Hashable, Sendable {
   case witness(NodeID)
   /// No other voter could lead.
   case noOtherVoter
-  /// No other voter has answered within one election timeout.
+  /// No other voter has responded within one election timeout.
   case noneHeard
   /// A transfer to another target was requested later.
   case replaced(by: NodeID)
