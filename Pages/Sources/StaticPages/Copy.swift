@@ -12,6 +12,7 @@ package struct Copy {
   package init(of sites: [Site]) {
     self.pageCount = sites.reduce(0) { $0 + $1.pages.count }
     var anchors: [String: Set<String>] = [:]
+    var siteOfPage: [String: String] = [:]
     for site in sites {
       for (name, text) in site.images {
         (self.files["\(site.name)/\(name)"], anchors["\(site.name)/\(name)"]) = (text, [])
@@ -20,11 +21,12 @@ package struct Copy {
         let file = Place.file(of: page.address, in: site.name)
         precondition(anchors[file] == nil, "two pages would be \(file)")
         anchors[file] = page.anchors
+        siteOfPage[page.address] = site.name
       }
     }
     for site in sites {
       for page in site.pages {
-        var markup = Markup(page, in: site.name)
+        var markup = Markup(page, in: site.name, among: siteOfPage)
         self.files[markup.file] = markup.html()
         for (file, anchor) in markup.links {
           guard let there = anchors[file] else {

@@ -3,12 +3,15 @@ struct Markup {
   let page: Page
   let file: String
   let site: String
+  /// The site of each page of the copy, by its address.
+  private let sites: [String: String]
   /// The links that were written: the file within the copy, and the part of it.
   private(set) var links: [(file: String, anchor: String)] = []
 
-  init(_ page: Page, in site: String) {
+  init(_ page: Page, in site: String, among sites: [String: String]) {
     self.page = page
     self.site = site
+    self.sites = sites
     self.file = Place.file(of: page.address, in: site)
   }
 
@@ -130,7 +133,7 @@ struct Markup {
       return "<a href=\"\(Self.escaped(target))\">\(text)</a>"
     }
     let parts = address.split(separator: "#", maxSplits: 1).map(String.init)
-    let file = Place.file(of: parts[0], in: self.site)
+    let file = Place.file(of: parts[0], in: self.sites[parts[0]] ?? self.site)
     let anchor = parts.count > 1 ? parts[1] : ""
     self.links.append((file, anchor))
     let path = Place.path(from: self.file, to: file) + (anchor.isEmpty ? "" : "#\(anchor)")
@@ -197,7 +200,9 @@ extension Markup {
     case "codeVoice": return "<code>\(Self.escaped(part["code"].text))</code>"
     case "emphasis": return "<em>\(self.inline(part["inlineContent"].list))</em>"
     case "strong": return "<strong>\(self.inline(part["inlineContent"].list))</strong>"
-    case "reference": return self.link(to: part["identifier"].text)
+    case "reference":
+      let words = part["overridingTitle"].text
+      return self.link(to: part["identifier"].text, saying: words.isEmpty ? nil : words)
     case "image":
       let name = part["identifier"].text
       let text = Self.escaped(self.page.content["references"][name]["alt"].text)

@@ -42,6 +42,21 @@ struct CopyTests {
     #expect(!index.contains("Begin here"))
   }
 
+  @Test("A link leads to a page of another site, and keeps its own words")
+  func otherSites() throws {
+    let page = try Page(
+      address: "/documentation/n",
+      json: Data(
+        """
+        {"abstract": [{"type": "reference", "identifier": "x", "overridingTitle": "words"}],
+         "references": {"x": {"title": "there", "url": "/documentation/m#Part"}}}
+        """.utf8))
+    let other = try Self.page("/documentation/m", leadingTo: "#Part")
+    let copy = Copy(of: [Site("s", pages: [other]), Site("t", pages: [page])])
+    #expect(copy.brokenLinks == [])
+    #expect(copy.files["t/n.html"]?.contains("<a href=\"../s/m.html#Part\">words</a>") == true)
+  }
+
   @Test("The first page says where to begin")
   func beginning() throws {
     let page = try Self.page("/documentation/m/gettingstarted", leadingTo: "#Part")

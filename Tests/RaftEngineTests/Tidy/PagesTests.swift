@@ -21,6 +21,7 @@ struct PagesTests {
     let sites = try SourceTree.text(of: ".ci/build-docs").split(separator: "\n")
       .filter { $0.hasPrefix("site ") }.map { $0.split(separator: " ")[2] }
     let samples = try SourceTree.text(of: ".ci/check-examples")
+    #expect(samples.contains("for catalog in Sources/*/*.docc; do"))
     let index = try SourceTree.text(of: ".spi.yml") + "\n"
     for product in products {
       let page = "Sources/\(product)/\(product).docc/\(product).md"
@@ -34,7 +35,6 @@ struct PagesTests {
       #expect(text.contains("## Topics"), "\(page) has no topics")
       #expect(sites.contains(product[...]), ".ci/build-docs has no site of \(product)")
       #expect(index.contains("- \(product)\n"), "the index of packages does not build \(product)")
-      #expect(samples.contains("check Sources/\(product)/\(product).docc"), "\(product)")
     }
   }
 
@@ -73,9 +73,8 @@ struct PagesTests {
 
   /// The pages that the landing page leads to, in its order.
   private static func linkedPages() throws -> [String] {
-    let mark = "- <doc:"
-    return try SourceTree.text(of: "\(Self.catalog)/Raft.md").split(separator: "\n")
-      .filter { $0.hasPrefix(mark) }.map { String($0.dropFirst(mark.count).prefix { $0 != ">" }) }
+    try SourceTree.text(of: "\(Self.catalog)/Raft.md").split(separator: "\n")
+      .compactMap { $0.wholeMatch(of: /- \[.+\]\((\w+)\.md\)/).map { String($0.1) } }
   }
 
   @Test("Every page of the library is linked from the first one, once")
