@@ -90,7 +90,7 @@ help:
 	@echo "make mutants   do the simulator's checkers find known bugs? takes many minutes"
 	@echo "make fix       lay out the Swift sources anew"
 	@echo "make demo      a cluster that loses its leader and no data: swift run raft-kv demo"
-	@echo "make rehearse  a sharded store under 20 runs of troubles: swift run sensor-fleet verify"
+	@echo "make rehearse  a sharded store under 20 runs of faults: swift run sensor-fleet verify"
 	@echo "make chaos     80 rounds of real servers under faults, 60 flipped bits, and 40 rounds of an orchestrator"
 	@echo "make clean     remove everything that was built"
 

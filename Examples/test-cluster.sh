@@ -1,12 +1,12 @@
 #!/bin/sh
-# Forms a cluster of three servers with curl alone, and checks every answer.
+# Forms a cluster of three servers with curl alone, and checks every response.
 #
 #   Examples/test-cluster.sh              builds raft-kv and uses ports 21001-3 and 22001-3
 #   RAFT_KV=path/to/raft-kv ...           uses this program
 #   API_BASE=31000 RAFT_BASE=32000 ...    uses ports 31001-3 and 32001-3
 #   API_BASE=0 RAFT_BASE=0 ...            uses any free ports
 #
-# Exit status: 0 if every answer was right, else 1 with what differed.
+# Exit status: 0 if every response was right, else 1 with what differed.
 
 set -eu
 # The servers take no options from the environment.
@@ -15,7 +15,7 @@ for name in $(env | sed -n 's/^\(RAFT_KV_[A-Z_]*\)=.*/\1/p'); do unset "$name"; 
 api_base=${API_BASE:-21000}
 raft_base=${RAFT_BASE:-22000}
 servers=''
-folder=$(mktemp -d)
+directory=$(mktemp -d)
 
 clean_up() {
   status=$?
@@ -26,7 +26,7 @@ clean_up() {
   for server in $servers; do
     wait "$server" 2>/dev/null || true
   done
-  rm -rf "$folder"
+  rm -rf "$directory"
   exit "$status"
 }
 trap clean_up EXIT
@@ -36,9 +36,9 @@ trap 'exit 143' TERM HUP
 fail() {
   echo "FAILED: $1" >&2
   for id in 1 2 3; do
-    if [ -s "$folder/n$id.log" ]; then
+    if [ -s "$directory/n$id.log" ]; then
       echo "--- server $id wrote:" >&2
-      tail -n 5 "$folder/n$id.log" >&2
+      tail -n 5 "$directory/n$id.log" >&2
     fi
   done
   exit 1
@@ -59,7 +59,7 @@ member() {
   echo "${text%%\"*}"
 }
 
-# rpc ID PATH [BODY]: sets $answer to the body of the answer and $code to its status.
+# rpc ID PATH [BODY]: sets $response to the body of the response and $code to its status.
 rpc() {
   url="http://$(api "$1")$2"
   if [ $# -ge 3 ]; then
@@ -67,31 +67,31 @@ rpc() {
   else
     set -- "$url"
   fi
-  answer=$(curl --silent --show-error --max-time 60 --write-out '\n%{http_code}' "$@") ||
-    fail "no answer from $url"
-  code=${answer##*
+  response=$(curl --silent --show-error --max-time 60 --write-out '\n%{http_code}' "$@") ||
+    fail "no response from $url"
+  code=${response##*
 }
-  answer=${answer%
+  response=${response%
 *}
 }
 
-# expect PATTERN: the last answer is 200 and matches a pattern of the shell as a whole.
+# expect PATTERN: the last response is 200 and matches a pattern of the shell as a whole.
 expect() {
   expect_code 200
   # The pattern is meant to be one.
   # shellcheck disable=SC2254
-  case $answer in
-  $1) echo "  $answer" | cut -c 1-160 ;;
+  case $response in
+  $1) echo "  $response" | cut -c 1-160 ;;
   *) fail "expected $1
-   found $answer" ;;
+   found $response" ;;
   esac
 }
 
 expect_code() {
-  [ "$code" = "$1" ] || fail "expected status $1, found $code: $answer"
+  [ "$code" = "$1" ] || fail "expected status $1, found $code: $response"
 }
 
-# await PATTERN ID PATH [BODY]: asks until the answer matches, for five seconds at most.
+# await PATTERN ID PATH [BODY]: asks until the response matches, for five seconds at most.
 await() {
   pattern=$1
   shift
@@ -99,7 +99,7 @@ await() {
   while :; do
     rpc "$@"
     # shellcheck disable=SC2254
-    case $answer in
+    case $response in
     $pattern) break ;;
     esac
     [ "$(date +%s)" -lt "$end" ] || break
@@ -118,15 +118,15 @@ fi
 
 echo 'Start three servers that belong to no cluster'
 for id in 1 2 3; do
-  mkfifo "$folder/ready$id"
-  "$program" serve --id "$id" --data "$folder/n$id" \
+  mkfifo "$directory/ready$id"
+  "$program" serve --id "$id" --data "$directory/n$id" \
     --api-addr "127.0.0.1:$(port "$api_base" "$id")" \
     --raft-addr "127.0.0.1:$(port "$raft_base" "$id")" \
-    >"$folder/ready$id" 2>"$folder/n$id.log" &
+    >"$directory/ready$id" 2>"$directory/n$id.log" &
   servers="$servers $!"
-  # The server writes one line as soon as it answers; none if it cannot start.
+  # The server writes one line as soon as it responds; none if it cannot start.
   ready=''
-  read -r ready <"$folder/ready$id" || true
+  read -r ready <"$directory/ready$id" || true
   [ -n "$ready" ] || fail "server $id did not start"
   eval "api$id=$(member api_addr "$ready")"
   eval "raft$id=$(member raft_addr "$ready")"
@@ -143,7 +143,7 @@ echo 'Make server 1 a cluster of its own'
 rpc 1 /init '[]'
 expect '{"Ok":null}'
 
-echo 'Doing it twice is refused'
+echo 'Doing it twice is rejected'
 rpc 1 /init '[]'
 expect '{"Err":{"NotAllowed":{"last_log_id":*,"vote":{"leader_id":*}}}}'
 
@@ -174,7 +174,7 @@ expect "{\"Ok\":{\"1\":$(node 1),\"2\":$(node 2),\"3\":$(node 3)}}"
 echo 'Write on the leader'
 rpc 1 /write '{"Set":{"key":"foo","value":"bar"}}'
 expect "{\"Ok\":{\"log_id\":$log_id,\"data\":{\"value\":{\"value\":\"bar\",\"version\":*}},\"membership\":null}}"
-version=${answer##*\"version\":}
+version=${response##*\"version\":}
 version=${version%%\}*}
 
 echo 'A follower names the leader instead'
@@ -204,11 +204,11 @@ expect '{"Ok":{*"data":{"value":null},*}}'
 rpc 2 /follower_read '"foo"'
 expect '{"Ok":{"value":{"value":"new","version":*}}}'
 
-echo 'Nonsense is refused'
+echo 'Nonsense is rejected'
 rpc 1 /write '{"Set":'
 expect_code 400
 rpc 1 /no-such-route
 expect_code 404
-[ "$answer" = 'not found' ] || fail "expected 'not found', found '$answer'"
+[ "$response" = 'not found' ] || fail "expected 'not found', found '$response'"
 
 echo 'Every answer was right.'

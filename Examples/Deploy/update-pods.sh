@@ -15,14 +15,14 @@ outdated() {
 }
 
 # The disruption budget counts only pods, so the cluster is asked too: it also knows voters that have none.
-# The budget alone decides about a pod that is not ready, and while a release without `can-stop` answers.
+# The budget alone decides about a pod that is not ready, and while a release without `can-stop` responds.
 can_stop() {
-  local id answer
+  local id response
   [ "$(k get pod "$1" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')" != False ] || return 0
   id=$(k exec "$1" -- curl -fsS --noproxy '*' http://127.0.0.1:21001/metrics | jq -e '(.Ok // .).id') || return
-  answer=$(k exec "$1" -- raftctl can-stop "$id" 127.0.0.1:22001 2>&1) && return
-  echo "$1: $answer"
-  [[ $answer == *"unknown subcommand"* || $answer == *"older release"* ]]
+  response=$(k exec "$1" -- raftctl can-stop "$id" 127.0.0.1:22001 2>&1) && return
+  echo "$1: $response"
+  [[ $response == *"unknown subcommand"* || $response == *"older release"* ]]
 }
 
 # Unlike a deletion, an eviction obeys the disruption budget.
