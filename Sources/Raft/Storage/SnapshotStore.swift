@@ -91,13 +91,3 @@ extension SnapshotMeta {
     }
   }
 }
-
-extension [SnapshotMeta] {
-  /// How many of a store's snapshots, the newest one last, it removes to keep `count`.
-  ///
-  /// A copy of the state before a mark goes at once: it is as large as the machine's database.
-  package func outdatedCount(keeping count: Int) -> Int {
-    let copy = self.last?.form == .handle ? self.lastIndex { $0.form == .data } : nil
-    return Swift.max(self.count - count, (copy ?? -1) + 1)
-  }
-}

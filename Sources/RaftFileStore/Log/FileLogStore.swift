@@ -71,7 +71,7 @@ public final class FileLogStore: LogStore {
     if let rate = configuration.scrubRate {
       self.scrubber = try Scrubber(
         rate: rate, next: { number in writer.withLock { $0?.completeSegment(after: number) } },
-        snapshot: { shelf.withLock { $0.newest } })
+        snapshot: { shelf.withLock { $0.list.snapshots.last } })
     } else {
       self.scrubber = nil
     }

@@ -44,19 +44,15 @@ public final class FileSnapshotStore: SnapshotStore {
   }
 
   /// The length of the newest snapshot's content.
-  var byteCount: UInt64 { self.shelf.withLock { $0.newest?.meta.byteCount ?? 0 } }
+  var byteCount: UInt64 { self.shelf.withLock { $0.list.snapshots.last?.meta.byteCount ?? 0 } }
 
   private func newest() throws(StorageError) -> FileSnapshot? {
-    try self.shelf.withLock { (shelf) throws(StorageError) in
-      if let newest = shelf.newest { return newest }
-      if let damage = shelf.damage { throw damage }
-      return nil
-    }
+    try self.shelf.withLock { (shelf) throws(StorageError) in try shelf.list.latest() }
   }
 
   /// Begins to write a snapshot.
   public func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter {
-    let path = self.layout.snapshot(self.shelf.withLock { $0.takeNumber() })
+    let path = self.layout.snapshot(self.shelf.withLock { $0.list.takeNumber() })
     let folder = self.folder
     let draft = try await folder.thread.run { () throws(StorageError) in
       if self.replica != nil, (try? self.newest()) == nil {
@@ -98,7 +94,7 @@ public final class FileSnapshotStore: SnapshotStore {
     let file = try draft.publish(in: self.layout.snapshots)
     let snapshot = FileSnapshot(meta, file: file, path: draft.path, thread: folder.thread)
     let superseded = self.shelf.withLock { shelf in
-      shelf.add(self.replica == nil ? snapshot : snapshot.closed)
+      shelf.list.add(self.replica == nil ? snapshot : snapshot.closed)
       return shelf.retire(keeping: self.snapshotCount)
     }
     Self.remove(superseded, from: folder)

@@ -13,7 +13,7 @@ internal import RaftConcurrency
 public final class RocksDBSnapshotStore: SnapshotStore {
   private let database: Database
   private let thread: WorkerThread
-  private let shelf = Monitor(SnapshotShelf())
+  private let list = Monitor(SnapshotList<RocksDBSnapshot>())
   private let snapshotCount: Int
 
   init(_ database: Database, thread: WorkerThread, snapshotCount: Int) {
@@ -27,16 +27,12 @@ public final class RocksDBSnapshotStore: SnapshotStore {
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if there are snapshots, but
   ///   no description can be read.
   public func latest() async throws(StorageError) -> (any StoredSnapshot)? {
-    try self.shelf.withLock { (shelf) throws(StorageError) in
-      if let newest = shelf.newest { return newest }
-      if let damage = shelf.damage { throw damage }
-      return nil
-    }
+    try self.list.withLock { (list) throws(StorageError) in try list.latest() }
   }
 
   /// Begins to write a snapshot.
   public func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter {
-    let number = self.shelf.withLock { $0.takeNumber() }
+    let number = self.list.withLock { $0.takeNumber() }
     let draft = SnapshotDraft(meta, number: number, in: self.database)
     return DraftSnapshotWriter(draft, on: self.thread) {
       (draft) throws(StorageError) in try self.keep(&draft)
@@ -45,31 +41,30 @@ public final class RocksDBSnapshotStore: SnapshotStore {
 
   /// Finds the snapshots, and removes unfinished and superseded ones.
   func prepare() async throws(StorageError) {
-    let (database, thread, shelf) = (self.database, self.thread, self.shelf)
-    let count = self.snapshotCount
-    try await thread.run { () throws(StorageError) in
-      let found = try SnapshotShelf(in: database, thread: thread)
-      let superseded = shelf.withLock { shelf in
-        shelf = found
-        return shelf.retire(keeping: count)
-      }
-      _ = superseded
+    try await self.thread.run { () throws(StorageError) in
+      let found = try SnapshotList(in: self.database, thread: self.thread)
+      self.update { $0 = found }
     }
   }
 
   /// Finishes a draft and adds the snapshot to the store; blocks.
   func keep(_ draft: inout SnapshotDraft) throws(StorageError) -> RocksDBSnapshot {
-    let newest = self.shelf.withLock { $0.newest?.meta.lastLogID }
+    let newest = self.list.withLock { $0.snapshots.last?.meta.lastLogID }
     let snapshot = RocksDBSnapshot(
       try draft.finish(behind: newest), number: draft.number, in: self.database, thread: self.thread
     )
-    // Release them only after the shelf is unlocked, since that may remove their rows.
-    let superseded = self.shelf.withLock { shelf in
-      shelf.add(snapshot)
-      return shelf.retire(keeping: self.snapshotCount)
-    }
-    _ = superseded
+    self.update { $0.add(snapshot) }
     return snapshot
+  }
+
+  /// Changes the list, and retires all but the newest snapshots.
+  private func update(_ change: (inout SnapshotList<RocksDBSnapshot>) -> Void) {
+    let superseded = self.list.withLock { list in
+      change(&list)
+      return list.retire(keeping: self.snapshotCount)
+    }
+    // Release them only after the list is unlocked, since that may remove their rows.
+    for snapshot in superseded { snapshot.supersede() }
   }
 }
 #endif
