@@ -9,30 +9,19 @@ extension ContactRefusal: JSONShape {
   public func write(to writer: inout JSONWriter) {
     switch self {
     case .unknownProtocol(let version, let newestKnown):
-      writer.variant("UnknownProtocol") { writer in
-        writer.member("version", UInt64(version))
-        writer.member("newest_known", UInt64(newestKnown))
-      }
+      writer.variant(
+        "UnknownProtocol",
+        members: ["version": UInt64(version), "newest_known": UInt64(newestKnown)])
     case .wrongNode(let meant, let reached):
-      writer.variant("WrongNode") { writer in
-        writer.member("meant", meant)
-        writer.member("reached", reached)
-      }
+      writer.variant("WrongNode", members: ["meant": meant, "reached": reached])
     case .wrongIncarnation(let meant, let reached):
-      writer.variant("WrongIncarnation") { writer in
-        writer.member("meant", meant)
-        writer.member("reached", reached)
-      }
+      writer.variant("WrongIncarnation", members: ["meant": meant, "reached": reached])
     case .wrongCluster(let theirs, let ours):
-      writer.variant("WrongCluster") { writer in
-        writer.member("theirs", theirs)
-        writer.member("ours", ours)
-      }
+      writer.variant("WrongCluster", members: ["theirs": theirs, "ours": ours])
     case .wrongLeadershipRule(let theirs, let ours):
-      writer.variant("WrongLeadershipRule") { writer in
-        writer.member("theirs", UInt64(theirs.rawValue))
-        writer.member("ours", UInt64(ours.rawValue))
-      }
+      writer.variant(
+        "WrongLeadershipRule",
+        members: ["theirs": UInt64(theirs.rawValue), "ours": UInt64(ours.rawValue)])
     case .ownMessage(let id): writer.variant("OwnMessage") { $0.member("node_id", id) }
     }
   }

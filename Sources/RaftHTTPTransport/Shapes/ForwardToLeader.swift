@@ -16,8 +16,6 @@ public struct ForwardToLeader: JSONShape, Hashable, Sendable {
   static let name = "ForwardToLeader"
 
   /// Why the leader itself refuses a request; openraft's clients ignore the reason and try again.
-  ///
-  ///
   enum Refusal: String {
     /// The leader is handing over to the named server.
     case transferring = "Transferring"
@@ -37,19 +35,6 @@ public struct ForwardToLeader: JSONShape, Hashable, Sendable {
       writer.member("leader_node", self.leader?.member.map(NodeInfo.init))
       if let refusal { writer.member("reason", refusal.rawValue) }
     }
-  }
-
-  /// The leader's own reason; `nil` if there is none, or an unknown one.
-  static func refusal(_ content: JSONNode) throws(JSONError) -> Refusal? {
-    try content.optional("reason", as: String.self).flatMap(Refusal.init)
-  }
-
-  /// Reads the target of a transfer.
-  static func successor(_ content: JSONNode) throws(JSONError) -> LeaderHint {
-    guard let successor = try ForwardToLeader(content: content).leader else {
-      throw content.mismatch(expected: "a leader_id")
-    }
-    return successor
   }
 
   /// Reads the error with its name.

@@ -55,6 +55,13 @@ extension JSONWriter {
     self.object { writer in writer.member(name) { $0.object(members) } }
   }
 
+  /// Writes `{"Name":{…}}` with these inner members.
+  mutating func variant(_ name: String, members: KeyValuePairs<String, any JSONWritable>) {
+    self.variant(name) { writer in
+      for (name, value) in members { writer.member(name, value) }
+    }
+  }
+
   /// Writes `{"Name":{"node_id":…}}`.
   mutating func variant(_ name: String, node id: NodeID) {
     self.variant(name) { $0.member("node_id", id) }

@@ -1,7 +1,7 @@
 public import Raft
 public import RaftJSON
 
-extension LogReversionError: JSONShape {
+extension LogReversionError: JSONShape, LeaderRequestError {
   /// Writes ``ForwardToLeader``, `{"NothingLost":{"node_id":2}}` or `{"Fatal":…}`.
   public func write(to writer: inout JSONWriter) {
     switch self {
@@ -15,11 +15,9 @@ extension LogReversionError: JSONShape {
   public init(json: JSONNode) throws(JSONError) {
     let variant = try JSONVariant(json)
     switch variant.name {
-    case ForwardToLeader.name:
-      self = .notLeader(try ForwardToLeader(content: try variant.required()).leader)
     case "NothingLost": self = .nothingLost(try variant.nodeID())
-    case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))
-    default: throw variant.unknown("the reason why a peer was not let start over")
+    default:
+      self = try variant.requestError(expected: "the reason why a peer was not let start over")
     }
   }
 }

@@ -44,7 +44,7 @@ extension MembershipError: JSONShape {
   }
 }
 
-extension MembershipChangeError: JSONShape {
+extension MembershipChangeError: JSONShape, ProposalError {
   /// Writes ``ForwardToLeader``, with `"reason":"NoQuorum"` or `"reason":"Transferring"` if the
   /// leader itself rejects the change, `{"ChangeMembershipError":…}`,
   /// `{"PreconditionFailed":{"LastMembershipLogIdMismatch":{"expected":…,"actual":…}}}`,
@@ -61,19 +61,14 @@ extension MembershipChangeError: JSONShape {
     case .inProgress(let committed, let effective):
       writer.object { writer in
         writer.member("ChangeMembershipError") { writer in
-          writer.variant("InProgress") { writer in
-            writer.member("committed", committed)
-            writer.member("membership_log_id", effective)
-          }
+          writer.variant(
+            "InProgress", members: ["committed": committed, "membership_log_id": effective])
         }
       }
     case .preconditionFailed(let expected, let actual):
       writer.object { writer in
         writer.member("PreconditionFailed") { writer in
-          writer.variant(Self.otherMembership) { writer in
-            writer.member("expected", expected)
-            writer.member("actual", actual)
-          }
+          writer.variant(Self.otherMembership, members: ["expected": expected, "actual": actual])
         }
       }
     case .invalid(let error): writer.variant("ChangeMembershipError", error)
@@ -87,17 +82,6 @@ extension MembershipChangeError: JSONShape {
   public init(json: JSONNode) throws(JSONError) {
     let variant = try JSONVariant(json)
     switch variant.name {
-    case ForwardToLeader.name:
-      let content = try variant.required()
-      switch try ForwardToLeader.refusal(content) {
-      case .noQuorum: self = .noQuorum
-      case .transferring: self = .transferring(to: try ForwardToLeader.successor(content))
-      case nil: self = .notLeader(try ForwardToLeader(content: content).leader)
-      }
-    // Servers of the first release send only the reason.
-    case ForwardToLeader.Refusal.noQuorum.rawValue: self = .noQuorum
-    case ForwardToLeader.Refusal.transferring.rawValue:
-      self = .transferring(to: try ForwardToLeader.successor(variant.required()))
     case "ChangeMembershipError": self = try Self.changeError(variant.required())
     case "PreconditionFailed":
       let cause = try JSONVariant(try variant.required())
@@ -108,10 +92,9 @@ extension MembershipChangeError: JSONShape {
       self = .preconditionFailed(
         expected: try content.member("expected", as: LogID.self),
         actual: try content.optional("actual", as: LogID.self))
-    case "OutcomeUnknown": self = .outcomeUnknown
     case "NotCaughtUp": self = .notCaughtUp(try variant.nodeID())
-    case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))
-    default: throw variant.unknown("the reason why a membership was not changed")
+    default:
+      self = try variant.proposalError(expected: "the reason why a membership was not changed")
     }
   }
 

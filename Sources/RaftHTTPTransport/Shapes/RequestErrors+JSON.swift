@@ -1,7 +1,7 @@
 public import Raft
 public import RaftJSON
 
-extension WriteError: JSONShape {
+extension WriteError: JSONShape, ProposalError {
   /// Writes ``ForwardToLeader``, with `"reason":"NoQuorum"` or `"reason":"Transferring"` if the leader
   /// itself rejects the command, `{"OutcomeUnknown":{"message":…}}`,
   /// `{"Overloaded":{"message":…}}`, `{"StorageFull":{"message":…}}`,
@@ -17,16 +17,12 @@ extension WriteError: JSONShape {
     case .overloaded: writer.variant("Overloaded", message: self)
     case .storageFull: writer.variant("StorageFull", message: self)
     case .tooLarge(let bytes, let limit):
-      writer.variant("TooLarge") { writer in
-        writer.member("bytes", bytes)
-        writer.member("limit", limit)
-      }
+      writer.variant("TooLarge", members: ["bytes": bytes, "limit": limit])
     case .invalid(let reason): writer.variant("Invalid") { $0.member("reason", reason) }
     case .unsupportedVersion(let shortfall):
-      writer.variant("UnsupportedVersion") { writer in
-        writer.member("version", shortfall.version)
-        writer.member("node_ids", shortfall.members)
-      }
+      writer.variant(
+        "UnsupportedVersion",
+        members: ["version": shortfall.version, "node_ids": shortfall.members])
     case .notEncodable(let reason):
       writer.variant("NotEncodable") { $0.member("reason", reason) }
     case .stopped(let failure): writer.variant(NodeFailure.name, failure)
@@ -37,18 +33,6 @@ extension WriteError: JSONShape {
   public init(json: JSONNode) throws(JSONError) {
     let variant = try JSONVariant(json)
     switch variant.name {
-    case ForwardToLeader.name:
-      let content = try variant.required()
-      switch try ForwardToLeader.refusal(content) {
-      case .noQuorum: self = .noQuorum
-      case .transferring: self = .transferring(to: try ForwardToLeader.successor(content))
-      case nil: self = .notLeader(try ForwardToLeader(content: content).leader)
-      }
-    // Servers of the first release send only the reason.
-    case ForwardToLeader.Refusal.noQuorum.rawValue: self = .noQuorum
-    case ForwardToLeader.Refusal.transferring.rawValue:
-      self = .transferring(to: try ForwardToLeader.successor(variant.required()))
-    case "OutcomeUnknown": self = .outcomeUnknown
     case "Overloaded": self = .overloaded
     case "StorageFull": self = .storageFull
     case "TooLarge":
@@ -63,13 +47,13 @@ extension WriteError: JSONShape {
           members: try content.member("node_ids", as: [NodeID].self)))
     case "NotEncodable":
       self = .notEncodable(try variant.required()["reason"].string())
-    case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))
-    default: throw variant.unknown("a write error such as {\"ForwardToLeader\":…}")
+    default:
+      self = try variant.proposalError(expected: "a write error such as {\"ForwardToLeader\":…}")
     }
   }
 }
 
-extension ReadError: JSONShape {
+extension ReadError: JSONShape, LeaderRequestError {
   /// Writes ``ForwardToLeader``, `{"QuorumNotEnough":{"cluster":"","got":[1]}}`,
   /// `{"Witness":{"message":…}}` or `{"Fatal":…}`.
   public func write(to writer: inout JSONWriter) {
@@ -81,10 +65,8 @@ extension ReadError: JSONShape {
     switch self {
     case .notLeader(let hint): writer.write(ForwardToLeader(hint))
     case .noQuorum(let heard):
-      writer.variant("QuorumNotEnough") { writer in
-        writer.member("cluster", membership.map(String.init(describing:)) ?? "")
-        writer.member("got", heard)
-      }
+      let cluster = membership.map(String.init(describing:)) ?? ""
+      writer.variant("QuorumNotEnough", members: ["cluster": cluster, "got": heard])
     case .witness: writer.variant("Witness", message: self)
     case .stopped(let failure): writer.variant(NodeFailure.name, failure)
     }
@@ -94,13 +76,11 @@ extension ReadError: JSONShape {
   public init(json: JSONNode) throws(JSONError) {
     let variant = try JSONVariant(json)
     switch variant.name {
-    case ForwardToLeader.name:
-      self = .notLeader(try ForwardToLeader(content: try variant.required()).leader)
     case "QuorumNotEnough":
       self = .noQuorum(heard: try variant.required().member("got", as: [NodeID].self))
     case "Witness": self = .witness
-    case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))
-    default: throw variant.unknown("a read error such as {\"ForwardToLeader\":…}")
+    default:
+      self = try variant.requestError(expected: "a read error such as {\"ForwardToLeader\":…}")
     }
   }
 }
@@ -112,10 +92,7 @@ extension BootstrapError: JSONShape {
   public func write(to writer: inout JSONWriter) {
     switch self {
     case .notAllowed(let last, let vote):
-      writer.variant("NotAllowed") { writer in
-        writer.member("last_log_id", last)
-        writer.member("vote", vote)
-      }
+      writer.variant("NotAllowed", members: ["last_log_id": last, "vote": vote])
     case .notVoter(let id, let members):
       writer.variant("NotInMembers") { writer in
         writer.member("node_id", id)

@@ -1,7 +1,7 @@
 public import Raft
 public import RaftJSON
 
-extension TransferError: JSONShape {
+extension TransferError: JSONShape, LeaderRequestError {
   /// Writes ``ForwardToLeader``, `{"NotMember":{"node_id":9}}`, `{"NotVoter":{"node_id":4}}`,
   /// `{"Witness":{"node_id":5}}`, `{"Replaced":{"node_id":3}}`, `{"GivenUp":{"node_id":2}}`,
   /// `{"Fatal":…}`, or one of `AlreadyLeads`, `NoOtherVoter`, `NoneHeard` and `OutcomeUnknown` with a
@@ -26,8 +26,6 @@ extension TransferError: JSONShape {
   public init(json: JSONNode) throws(JSONError) {
     let variant = try JSONVariant(json)
     switch variant.name {
-    case ForwardToLeader.name:
-      self = .notLeader(try ForwardToLeader(content: try variant.required()).leader)
     case "AlreadyLeads": self = .alreadyLeads
     case "NotMember": self = .notMember(try variant.nodeID())
     case "NotVoter": self = .notVoter(try variant.nodeID())
@@ -37,8 +35,8 @@ extension TransferError: JSONShape {
     case "Replaced": self = .replaced(by: try variant.nodeID())
     case "GivenUp": self = .givenUp(try variant.nodeID())
     case "OutcomeUnknown": self = .outcomeUnknown
-    case NodeFailure.name: self = .stopped(try NodeFailure(json: try variant.required()))
-    default: throw variant.unknown("the reason why leadership was not transferred")
+    default:
+      self = try variant.requestError(expected: "the reason why leadership was not transferred")
     }
   }
 }
