@@ -1,10 +1,6 @@
 import Raft
 import RaftSessions
 
-#if RocksDB
-import RaftRocksDBStore
-#endif
-
 /// The map of one server: in memory, in SQLite, or in RocksDB.
 ///
 /// A cluster may mix them, but only a map in SQLite reads the snapshots of another such map. A map in
@@ -23,81 +19,33 @@ struct KVReplica: SynchronousStateMachine, PartlyDurableMachine {
   /// The size of the map, unless it is in RocksDB.
   let size = MapSize()
   private var memory = SessionMachine(KVMachine())
-  // Each of these replaces the map in memory, which then stays empty.
-  #if RocksDB
-  private var kept: KeptMap?
-  #endif
-  #if SQLite
-  private var stored: SessionMachine<SQLiteMap>?
-  #endif
+  /// Replaces the map in memory, which then stays empty.
+  private var database: (any DatabaseMap)?
+
+  /// A map in the database, or else in memory.
+  init(in database: (any DatabaseMap)? = nil) {
+    self.database = database
+  }
 
   /// The map with all its functions; `nil` if it is in RocksDB.
-  var map: (any KVMap)? {
-    #if RocksDB
-    if self.kept != nil { return nil }
-    #endif
-    #if SQLite
-    if let stored { return stored.machine }
-    #endif
-    return self.memory.machine
-  }
+  var map: (any KVMap)? { self.database == nil ? self.memory.machine : self.database?.map }
 
   /// Whether a command of version 2 was applied.
   var isExtended: Bool {
-    #if SQLite
-    if self.stored?.hasSessions == true { return true }
-    #endif
-    return self.memory.hasSessions || self.map?.isExtended == true
+    (self.database?.hasSessions ?? self.memory.hasSessions) || self.map?.isExtended == true
   }
+
+  var digest: UInt64? { self.database?.digest ?? self.memory.digest }
 
   /// Whether the command is a retry in a session, which does not reach the map.
   func skips(_ command: SessionCommand<KVCommand>) -> Bool {
-    #if SQLite
-    if let stored { return stored.skips(command) }
-    #endif
-    return self.memory.skips(command)
-  }
-
-  /// A map in memory.
-  init() {}
-
-  #if RocksDB
-  /// A map that is kept in this table.
-  init(keptIn table: RocksDBMachineTable) {
-    self.kept = KeptMap(table)
-  }
-  #endif
-
-  #if SQLite
-  /// A map in the SQLite database of this directory.
-  init(storedIn directory: String) {
-    self.stored = SessionMachine(SQLiteMap(in: directory))
-  }
-  #endif
-
-  var digest: UInt64? {
-    #if RocksDB
-    if let kept = self.kept { return kept.digest }
-    #endif
-    #if SQLite
-    if let stored { return stored.digest }
-    #endif
-    return self.memory.digest
+    self.database?.skips(command) ?? self.memory.skips(command)
   }
 
   /// The value of the key, or the reason why it cannot be read.
   func read(_ key: Key) -> Result<KVResponse, StorageError> {
-    #if RocksDB
-    if let kept = self.kept {
-      return Result { () throws(StorageError) in KVResponse(value: try kept.value(of: key)) }
-    }
-    #endif
-    #if SQLite
-    if let map = self.stored?.machine {
-      return Result { () throws(StorageError) in KVResponse(value: try map.stored(key)) }
-    }
-    #endif
-    return .success(self.memory.machine.read(key))
+    guard let database else { return .success(self.memory.machine.read(key)) }
+    return Result { () throws(StorageError) in KVResponse(value: try database.value(of: key)) }
   }
 
   static func encode(_ command: SessionCommand<KVCommand>, into writer: inout PayloadWriter) {
@@ -109,34 +57,17 @@ struct KVReplica: SynchronousStateMachine, PartlyDurableMachine {
   }
 
   mutating func recover() async throws -> LogID? {
-    #if RocksDB
-    if self.kept != nil { return try self.kept?.recover() }
-    #endif
-    #if SQLite
     defer { self.size.bytes = self.map?.byteCount ?? 0 }
-    return try await self.stored?.recover()
-    #else
-    return nil
-    #endif
+    return try await self.database?.recover()
   }
 
   mutating func apply(
     _ command: SessionCommand<KVCommand>, in context: ApplyContext
   ) throws -> KVReceipt {
-    #if RocksDB
-    if self.kept != nil {
-      guard case .plain(let command) = command,
-        let receipt = try self.kept?.apply(command, in: context)
-      else { throw KeptMap.pause(at: context.logID) }
-      return receipt
-    }
-    #endif
-    #if SQLite
-    if let response = try self.stored?.apply(command, in: context) {
-      self.size.bytes = self.stored?.machine.byteCount ?? 0
+    if let response = try self.database?.apply(command, in: context) {
+      self.size.bytes = self.map?.byteCount ?? 0
       return Self.receipt(of: response, at: context.logID)
     }
-    #endif
     defer { self.size.bytes = self.memory.machine.byteCount }
     return Self.receipt(of: try self.memory.apply(command, in: context), at: context.logID)
   }
@@ -155,12 +86,7 @@ struct KVReplica: SynchronousStateMachine, PartlyDurableMachine {
   }
 
   mutating func freeze() async throws -> any FrozenState {
-    #if RocksDB
-    if let kept = self.kept { return try kept.freeze() }
-    #endif
-    #if SQLite
-    if let state = try await self.stored?.freeze() { return state }
-    #endif
+    if let state = try await self.database?.freeze() { return state }
     return try await self.memory.freeze()
   }
 
@@ -168,52 +94,27 @@ struct KVReplica: SynchronousStateMachine, PartlyDurableMachine {
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
     defer { self.size.bytes = self.map?.byteCount ?? 0 }
-    #if RocksDB
-    if try await self.kept?.restore(from: snapshot, reading: content) != nil { return }
-    #endif
-    #if SQLite
-    if try await self.stored?.restore(from: snapshot, reading: content) != nil { return }
-    #endif
+    if try await self.database?.restore(from: snapshot, reading: content) != nil { return }
     try await self.memory.restore(from: snapshot, reading: content)
   }
 
   // MARK: On disk
 
-  var durableStore: (any DurableStore)? {
-    #if RocksDB
-    if let kept = self.kept { return kept.table }
-    #endif
-    #if SQLite
-    if let stored { return stored.durableStore }
-    #endif
-    return nil
-  }
+  var durableStore: (any DurableStore)? { self.database?.durableStore }
 
-  mutating func finishBatch() throws {
-    #if SQLite
-    try self.stored?.finishBatch()
-    #endif
-  }
+  mutating func finishBatch() throws { try self.database?.finishBatch() }
 
   func freezeMemory(before rest: any FrozenState) -> any FrozenState {
-    #if SQLite
-    if let stored { return stored.freezeMemory(before: rest) }
-    #endif
-    return rest
+    self.database?.freezeMemory(before: rest) ?? rest
   }
 
   mutating func restoreMemory(reading content: any SnapshotReader) async throws
     -> any SnapshotReader
   {
-    #if SQLite
-    if let rest = try await self.stored?.restoreMemory(reading: content) { return rest }
-    #endif
-    return content
+    try await self.database?.restoreMemory(reading: content) ?? content
   }
 
   mutating func replay(_ command: SessionCommand<KVCommand>, in context: ApplyContext) {
-    #if SQLite
-    self.stored?.replay(command, in: context)
-    #endif
+    self.database?.replay(command, in: context)
   }
 }

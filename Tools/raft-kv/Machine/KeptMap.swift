@@ -2,12 +2,13 @@
 import Raft
 import RaftJSON
 import RaftRocksDBStore
+import RaftSessions
 
 /// The map in the rows of a database: one row for each key, and one for the map's fingerprint.
 ///
 /// The effect of a command, the fingerprint and the command's position are written atomically.
-struct KeptMap: Sendable {
-  let table: RocksDBMachineTable
+struct KeptMap: DatabaseMap {
+  private let table: RocksDBMachineTable
   private var fingerprint = MapFingerprint()
 
   /// A map in this table.
@@ -16,7 +17,9 @@ struct KeptMap: Sendable {
   }
 
   /// The map's fingerprint.
-  var digest: UInt64 { self.fingerprint.value }
+  var digest: UInt64? { self.fingerprint.value }
+  var durableStore: (any DurableStore)? { self.table }
+  var map: (any KVMap)? { nil }
 
   /// The value of the key.
   func value(of key: Key) throws(StorageError) -> VersionedValue? {
@@ -37,7 +40,10 @@ struct KeptMap: Sendable {
   }
 
   /// Applies the command; returns its result.
-  mutating func apply(_ command: KVCommand, in context: ApplyContext) throws -> KVReceipt {
+  mutating func apply(_ command: SessionCommand<KVCommand>, in context: ApplyContext) throws
+    -> SessionResponse<KVReceipt>
+  {
+    guard case .plain(let command) = command else { throw Self.pause(at: context.logID) }
     let version = context.logID.index.rawValue
     let (key, replaced): (Key, VersionedValue?)
     var written: VersionedValue?
@@ -63,7 +69,7 @@ struct KeptMap: Sendable {
     changes.append(.put(KeptRow.bytes(fingerprint.value), under: KeptRow.fingerprint))
     try self.table.apply(changes, at: context.logID)
     self.fingerprint = fingerprint
-    return KVReceipt(logID: context.logID, response: KVResponse(value: written))
+    return .done(KVReceipt(logID: context.logID, response: KVResponse(value: written)))
   }
 
   /// The error for what this map does not know: to go on without it would change the data.
@@ -112,6 +118,19 @@ struct KeptMap: Sendable {
       at: snapshot.lastLogID)
     self.fingerprint = fingerprint
   }
+
+  // Without sessions or batches, nothing of this map is only in memory.
+  var hasSessions: Bool { false }
+  func skips(_ command: SessionCommand<KVCommand>) -> Bool { false }
+  func finishBatch() {}
+  func freezeMemory(before rest: any FrozenState) -> any FrozenState { rest }
+  func restoreMemory(reading content: any SnapshotReader) -> any SnapshotReader { content }
+  func replay(_ command: SessionCommand<KVCommand>, in context: ApplyContext) {}
+}
+
+extension KVReplica {
+  /// A map that is kept in this table.
+  init(keptIn table: RocksDBMachineTable) { self.init(in: KeptMap(table)) }
 }
 
 /// The form of the rows: one for each key, and one for the fingerprint.

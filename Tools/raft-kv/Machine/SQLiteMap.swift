@@ -3,6 +3,7 @@ import Raft
 import RaftConcurrency
 import RaftJSON
 import RaftSQLite
+import RaftSessions
 
 /// The map in a table of SQLite.
 struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
@@ -178,5 +179,11 @@ struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
     try self.finishBatch()
     try self.store.commit(through: snapshot.lastLogID, notes: [])
   }
+}
+
+extension SessionMachine<SQLiteMap>: DatabaseMap {
+  var map: (any KVMap)? { self.machine }
+
+  func value(of key: Key) throws(StorageError) -> VersionedValue? { try self.machine.stored(key) }
 }
 #endif

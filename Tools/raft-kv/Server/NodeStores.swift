@@ -2,6 +2,7 @@ import Raft
 import RaftFileStore
 import RaftMemoryStore
 import RaftPlatform
+import RaftSessions
 
 #if RocksDB
 import RaftRocksDBStore
@@ -78,7 +79,7 @@ struct NodeStores: Sendable {
 
   private static func sqlite(in folder: String) throws(StorageError) -> KVReplica {
     #if SQLite
-    KVReplica(storedIn: folder)
+    KVReplica(in: SessionMachine(SQLiteMap(in: folder)))
     #else
     throw Self.missing("SQLite", library: "libsqlite3-dev")
     #endif
