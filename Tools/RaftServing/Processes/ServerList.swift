@@ -35,11 +35,8 @@ package final class ServerList<ID: Equatable & Sendable>: Sendable {
   package func concurrently(
     _ action: @escaping @Sendable (ServerProcess<ID>) async throws -> Void
   ) async throws(Failure) {
-    let results = await withTaskGroup(of: Result<Void, Failure>.self) { group in
-      for server in self.all { group.addTask { await outcome { try await action(server) } } }
-      var results: [Result<Void, Failure>] = []
-      for await result in group { results.append(result) }
-      return results
+    let results = await self.all.concurrentMap { server in
+      await outcome { try await action(server) }
     }
     for result in results { try result.get() }
   }

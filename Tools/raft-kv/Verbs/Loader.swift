@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftJSON
 
 /// Writes lines to the cluster, many at once.
@@ -13,28 +14,12 @@ struct Loader: Sendable {
   func run(
     whenAcknowledged: @escaping @Sendable (Line, KVClient.Receipt) -> Void
   ) async throws(ClientError) {
-    let failure = await withTaskGroup(of: ClientError?.self) { group -> ClientError? in
-      for _ in 0..<self.concurrency {
-        group.addTask {
-          do throws(ClientError) {
-            while !Task.isCancelled, let line = self.source.next() {
-              let receipt = try await self.client.write(
-                .set(key: Key(line.key), value: line.text))
-              whenAcknowledged(line, receipt)
-            }
-            return nil
-          } catch {
-            return error
-          }
-        }
+    try await runWorkers(count: self.concurrency) { () async throws(ClientError) in
+      while !Task.isCancelled, let line = self.source.next() {
+        let receipt = try await self.client.write(.set(key: Key(line.key), value: line.text))
+        whenAcknowledged(line, receipt)
       }
-      for await failure in group {
-        guard let failure else { continue }
-        group.cancelAll()
-        return failure
-      }
-      return Task.isCancelled ? .cancelled : nil
     }
-    if let failure { throw failure }
+    if Task.isCancelled { throw .cancelled }
   }
 }

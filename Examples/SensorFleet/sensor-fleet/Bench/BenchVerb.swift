@@ -62,9 +62,7 @@ struct BenchVerb {
       stop.keep(())
     }
     defer { timer.cancel() }
-    do throws(ClientError) {
-      try await load.run(until: stop)
-    } catch {
+    if let error = await load.run(until: stop) {
       throw Failure(.failed, "readings could not be stored: \(error)")
     }
   }

@@ -113,18 +113,9 @@ struct LineLoad: Sendable {
   /// Sends everything.
   func run(on store: any MeasuredStore) async throws(Failure) {
     let next = Counter()
-    let failure = await withTaskGroup(of: Failure?.self) { group in
-      for _ in 0..<self.clients { group.addTask { await self.work(next, store) } }
-      var failure: Failure?
-      for await ended in group {
-        guard let ended else { continue }
-        // Only the first one is the cause: the others are cancelled.
-        failure = failure ?? ended
-        group.cancelAll()
-      }
-      return failure
+    try await runWorkers(count: self.clients) { () async throws(Failure) in
+      try await self.work(next, store)
     }
-    if let failure { throw failure }
   }
 
   /// The number of the next request, for all clients.
@@ -135,19 +126,14 @@ struct LineLoad: Sendable {
     func next() -> Int { self.value.wrappingAdd(1, ordering: .relaxed).oldValue }
   }
 
-  /// One client: sends requests until none is left, and returns why it cannot go on.
-  private func work(_ next: Counter, _ store: any MeasuredStore) async -> Failure? {
+  /// One client: sends requests until none is left.
+  private func work(_ next: Counter, _ store: any MeasuredStore) async throws(Failure) {
     let count = self.readings.count
     while case let turn = next.next(), turn * self.batch < count {
       let first = turn * self.batch
-      do throws(Failure) {
-        try await self.send(first..<min(first + self.batch, count), turn, to: store)
-      } catch {
-        return error
-      }
+      try await self.send(first..<min(first + self.batch, count), turn, to: store)
       self.timeline.show("\(store.name): \(first) of \(count) readings")
     }
-    return nil
   }
 
   /// Sends readings to one server after the other, until all are acknowledged.

@@ -39,12 +39,7 @@ struct FleetDemo: Sendable {
     let hasEnded = Promise<Void>()
     let loading = Task { () -> ClientError? in
       defer { hasEnded.keep(()) }
-      do throws(ClientError) {
-        try await load.run(until: stop)
-        return nil
-      } catch {
-        return error
-      }
+      return await load.run(until: stop)
     }
     do throws(Failure) {
       try await self.playActs()

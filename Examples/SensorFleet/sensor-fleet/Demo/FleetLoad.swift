@@ -12,17 +12,10 @@ struct FleetLoad: Sendable {
   /// How long each client waits between two batches.
   let pause: Duration
 
-  /// Sends until the promise is kept or the source is empty.
-  func run(until stop: Promise<Void>) async throws(ClientError) {
-    let failure = await withTaskGroup(of: ClientError?.self) { group in
-      for _ in 0..<self.clients {
-        group.addTask { await self.send(until: stop) }
-      }
-      var failure: ClientError?
-      for await ended in group { failure = failure ?? ended }
-      return failure
-    }
-    if let failure { throw failure }
+  /// Sends until the promise is fulfilled or the source is empty; returns the first error.
+  func run(until stop: Promise<Void>) async -> ClientError? {
+    await (0..<self.clients).concurrentMap { _ in await self.send(until: stop) }.compactMap(\.self)
+      .first
   }
 
   private func send(until stop: Promise<Void>) async -> ClientError? {

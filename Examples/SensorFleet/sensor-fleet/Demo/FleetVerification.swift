@@ -21,25 +21,16 @@ struct FleetVerification: Sendable {
     let start = ContinuousClock.now
     let devices = Guarded(self.ledger.devices[...])
     let losses = Guarded<[String]>([])
-    let failure = await withTaskGroup(of: ClientError?.self) { group in
-      for _ in 0..<Self.concurrency {
-        group.addTask {
-          do throws(ClientError) {
-            while let device = devices.withLock({ $0.popFirst() }) {
-              let lost = try await self.check(device)
-              losses.withLock { $0 += lost }
-            }
-            return nil
-          } catch {
-            return error
-          }
+    do throws(ClientError) {
+      try await runWorkers(count: Self.concurrency) { () async throws(ClientError) in
+        while let device = devices.withLock({ $0.popFirst() }) {
+          let lost = try await self.check(device)
+          losses.withLock { $0 += lost }
         }
       }
-      var failure: ClientError?
-      for await ended in group { failure = failure ?? ended }
-      return failure
+    } catch {
+      throw Failure(.failed, "readings could not be read back: \(error)")
     }
-    if let failure { throw Failure(.failed, "readings could not be read back: \(failure)") }
     let lost = losses.withLock { $0 }
     guard lost.isEmpty else {
       let shown = lost.prefix(Self.listedMax).map { "\n  \($0)" }.joined()

@@ -59,14 +59,7 @@ struct Rehearsal: Sendable {
     let load = FleetLoad(
       source: source, client: self.rig.client, ledger: ledger, clients: 16,
       pause: .milliseconds(5))
-    let loading = Task { () -> ClientError? in
-      do throws(ClientError) {
-        try await load.run(until: stop)
-        return nil
-      } catch {
-        return error
-      }
-    }
+    let loading = Task { await load.run(until: stop) }
     var tally = Tally()
     do throws(Failure) {
       try await self.wait(until: ledger, has: 500)

@@ -83,10 +83,8 @@ extension FleetNode {
     }
     if time == nil {
       let voters = self.node.voterIDs.compactMap { self.node.member($0) }
-      let clocks = await withTaskGroup(of: String?.self) { group in
-        for voter in voters { group.addTask { await self.status(of: voter)?.date } }
-        return await group.reduce(into: [String]()) { $0.append($1 ?? "") }
-      }.compactMap { try? MomentReader().milliseconds($0, of: "Date") }
+      let clocks = await voters.concurrentMap { await self.status(of: $0)?.date ?? "" }
+        .compactMap { try? MomentReader().milliseconds($0, of: "Date") }
       time = FleetTime.agreed(clocks, voters: voters.count)
       if time == nil, clocks.count > voters.count / 2, !FleetTime.areFarApart(clocks) {
         self.hasComparedClocks.keep(true)
