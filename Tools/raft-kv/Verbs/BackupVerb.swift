@@ -66,15 +66,14 @@ struct BackupVerb: Equatable, Sendable {
 
   private func report(_ info: BackupInfo) -> Report {
     guard self.options.format == .json else { return Report(output: "\(self.path): \(info)\n") }
-    var writer = JSONWriter()
-    writer.object { writer in
+    let line = JSONWriter.line { writer in
       writer.member("file", self.path)
       writer.member("node_id", info.node.rawValue)
       writer.member("last_index", info.lastLogID.index.rawValue)
       writer.member("bytes", info.byteCount)
       if let count = info.unappliedCount { writer.member("unapplied_entries", UInt64(count)) }
     }
-    return Report(output: String(decoding: writer.finish(), as: UTF8.self) + "\n")
+    return Report(output: line)
   }
 }
 

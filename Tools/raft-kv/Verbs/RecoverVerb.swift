@@ -4,6 +4,7 @@ import RaftHTTPTransport
 import RaftJSON
 import RaftPlatform
 import RaftService
+import RaftServing
 
 /// The verb that continues a cluster from one server's folder after the majority was lost.
 struct RecoverVerb {
@@ -121,8 +122,7 @@ struct RecoverVerb {
   }
 
   private func json(_ recovery: UnsafeRecovery, _ salvage: Salvage?, isPerformed: Bool) -> String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("node_id", recovery.node)
       writer.member("cluster", recovery.cluster)
       writer.member("successor", recovery.successor)
@@ -140,6 +140,5 @@ struct RecoverVerb {
       }
       writer.member("performed", isPerformed)
     }
-    return String(decoding: writer.finish(), as: UTF8.self) + "\n"
   }
 }

@@ -10,94 +10,62 @@ struct StatusVerb {
   let client: KVClient
   let format: OutputFormat
 
-  /// The metrics of one server, or the reason why there are none.
-  private struct Sight {
-    let address: SocketAddress
-    let metrics: Result<MetricsReport, ClientError>
-
-    var report: MetricsReport? { try? self.metrics.get() }
-  }
+  private typealias Server = DiscoveredServer<SocketAddress, MetricsReport>
 
   /// Asks all given servers, and the members that they know.
   func status() async -> Report {
-    var sights = await self.ask(self.client.route.all)
-    let known = Set(sights.map(\.address))
-    // A server may have responded at another address than the one that it advertises.
-    let seen = Set(sights.compactMap { $0.report?.id })
-    var others: Set<SocketAddress> = []
-    for sight in sights {
-      for member in sight.report?.effectiveMembership.membership?.members ?? [] {
-        guard !seen.contains(member.id), let text = member.metadata[NodeInfo.apiKey],
-          let address = try? SocketAddress(parsing: text), !known.contains(address)
-        else { continue }
-        others.insert(address)
+    var servers = await Server.discover(from: self.client.route.all, id: \.id) { reports in
+      reports.flatMap { $0.effectiveMembership.membership?.members ?? [] }.compactMap { member in
+        let address = try? member.metadata[NodeInfo.apiKey].map(SocketAddress.init(parsing:))
+        return address.map { (member.id, $0) }
       }
+    } fetch: {
+      try await self.client.metrics(of: $0)
     }
-    sights += await self.ask(Array(others))
-    sights.sort {
-      ($0.report?.id.rawValue ?? .max, $0.address.description)
-        < ($1.report?.id.rawValue ?? .max, $1.address.description)
+    servers.sort {
+      ($0.status?.id.rawValue ?? .max, $0.address.description)
+        < ($1.status?.id.rawValue ?? .max, $1.address.description)
     }
-    let leader = sights.compactMap(\.report)
+    let leader = servers.compactMap(\.status)
       .filter { $0.state == .leader && $0.hasQuorumContact }
       .max { $0.vote.term < $1.vote.term }
-    let isHealthy = leader != nil && sights.allSatisfy { $0.report != nil }
+    let isHealthy = leader != nil && servers.allSatisfy { $0.status != nil }
     let output =
       switch self.format {
-      case .text: Self.table(sights, leader)
-      case .json: Self.json(sights, leader)
+      case .text: Self.table(servers, leader)
+      case .json: Self.json(servers, leader)
       }
     return Report(output: output, code: isHealthy ? .done : .failed)
   }
 
-  private func ask(_ addresses: [SocketAddress]) async -> [Sight] {
-    await withTaskGroup(of: Sight.self) { group in
-      for address in addresses {
-        group.addTask {
-          do throws(ClientError) {
-            let report = try await self.client.metrics(of: address)
-            return Sight(address: address, metrics: .success(report))
-          } catch {
-            return Sight(address: address, metrics: .failure(error))
-          }
-        }
-      }
-      return await group.reduce(into: []) { $0.append($1) }
-    }
-  }
-
   // MARK: For people
 
-  private static func table(_ sights: [Sight], _ leader: MetricsReport?) -> String {
+  private static func table(_ servers: [Server], _ leader: MetricsReport?) -> String {
     var rows = [["NODE", "API", "ROLE", "TERM", "LAST", "COMMITTED", "APPLIED", "SNAPSHOT", "LAG"]]
     var notes = ""
-    for sight in sights {
-      switch sight.metrics {
-      case .failure(let error):
-        let address = sight.address.description
+    for server in servers {
+      let address = server.address.description
+      if let error = server.error { notes += "\(error)\n" }
+      guard let report = server.status else {
         let members = leader?.effectiveMembership.membership?.members ?? []
         if let id = members.first(where: { $0.metadata[NodeInfo.apiKey] == address })?.id {
-          rows.append(
-            [
-              "\(id)", address, "no response", "-", "-", "-", "-", "-",
-              Self.lag(of: id, behind: leader),
-            ])
+          let lag = Self.lag(of: id, behind: leader)
+          rows.append(["\(id)", address, "no response", "-", "-", "-", "-", "-", lag])
         } else {
           rows.append(["-", address, "no response"])
         }
-        notes += "\(error)\n"
-      case .success(let report):
-        rows.append([
-          String(describing: report.id), sight.address.description, Self.role(of: report),
-          String(describing: report.vote.term), Self.text(report.lastLogIndex),
-          Self.text(report.committed?.index), Self.text(report.applied?.index),
-          Self.text(report.snapshot?.index), Self.lag(of: report.id, behind: leader),
-        ])
-        if report.removedAt != nil { notes += "node \(report.id): removed from the cluster\n" }
-        if let trouble = report.storageTrouble { notes += "node \(report.id): \(trouble)\n" }
-        if let pause = report.pause { notes += "node \(report.id): \(pause)\n" }
-        if let failure = report.failure { notes += "node \(report.id): \(failure)\n" }
+        continue
       }
+      rows.append([
+        "\(report.id)", address, Self.role(of: report), "\(report.vote.term)",
+        Self.text(report.lastLogIndex), Self.text(report.committed?.index),
+        Self.text(report.applied?.index), Self.text(report.snapshot?.index),
+        Self.lag(of: report.id, behind: leader),
+      ])
+      if report.removedAt != nil { notes += "node \(report.id): removed from the cluster\n" }
+      if let fault = report.storageTrouble { notes += "node \(report.id): \(fault)\n" }
+      if let pause = report.pause { notes += "node \(report.id): \(pause)\n" }
+      if let failure = report.failure { notes += "node \(report.id): \(failure)\n" }
     }
     var output = TextTable.aligned(rows, left: 3)
     if let leader {
@@ -141,22 +109,11 @@ struct StatusVerb {
 
   // MARK: For programs
 
-  private static func json(_ sights: [Sight], _ leader: MetricsReport?) -> String {
-    var writer = JSONWriter()
-    writer.object { writer in
-      writer.member("leader", leader?.id)
-      writer.member("nodes") { writer in
-        writer.array(sights) { writer, sight in
-          writer.object { writer in
-            writer.member("api_addr", sight.address.description)
-            switch sight.metrics {
-            case .success(let report): writer.member("metrics", report)
-            case .failure(let error): writer.member("error", error.description)
-            }
-          }
-        }
-      }
+  private static func json(_ servers: [Server], _ leader: MetricsReport?) -> String {
+    Server.json(servers, leader: leader?.id) { writer, server in
+      writer.member("api_addr", server.address.description)
+      if let report = server.status { writer.member("metrics", report) }
+      if let error = server.error { writer.member("error", error) }
     }
-    return String(decoding: writer.finish(), as: UTF8.self) + "\n"
   }
 }

@@ -1,6 +1,7 @@
 import Raft
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 
 /// One entry of a log as a line of output.
 struct EntryLine {
@@ -34,8 +35,7 @@ struct EntryLine {
   /// The entry as JSON on one line, with at most this many bytes of its payload.
   func json(showing byteLimit: Int) -> String {
     let shown = self.payload.prefix(byteLimit)
-    var writer = JSONWriter()
-    writer.object { writer in
+    return JSONWriter.line { writer in
       writer.member("log_id", self.logID)
       writer.member("kind", "\(self.kind)")
       writer.member("timestamp", self.timestamp.nanoseconds)
@@ -48,7 +48,6 @@ struct EntryLine {
       }
       if let command = self.command(byteLimit) { writer.member("command", command) }
     }
-    return String(decoding: writer.finish(), as: UTF8.self) + "\n"
   }
 
   private func command(_ byteLimit: Int) -> String? {

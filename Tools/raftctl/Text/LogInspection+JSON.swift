@@ -2,12 +2,12 @@ import Raft
 import RaftFileStore
 import RaftHTTPTransport
 import RaftJSON
+import RaftServing
 
 extension LogInspection {
   /// The log for programs, on one line.
   func json(startingAt snapshot: LogID?) -> String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("folder", self.directory)
       writer.member("checked", self.depth == .everything ? "everything" : "summary")
       writer.member("sound", self.damage.isEmpty)
@@ -29,7 +29,6 @@ extension LogInspection {
         writer.array(self.damage) { writer, damage in damage.write(to: &writer) }
       }
     }
-    return String(decoding: writer.finish(), as: UTF8.self) + "\n"
   }
 }
 

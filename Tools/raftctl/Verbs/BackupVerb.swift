@@ -3,6 +3,7 @@ import RaftConcurrency
 import RaftHTTPTransport
 import RaftJSON
 import RaftService
+import RaftServing
 
 /// The verbs that take and check backups.
 struct BackupVerb: Equatable, Sendable {
@@ -62,8 +63,7 @@ struct BackupVerb: Equatable, Sendable {
 
   private func report(_ info: BackupInfo) -> Report {
     guard self.format == .json else { return Report(output: "\(self.path): \(info)\n") }
-    var writer = JSONWriter()
-    writer.object { writer in
+    let line = JSONWriter.line { writer in
       writer.member("file", self.path)
       writer.member("cluster", info.cluster?.description)
       writer.member("node", info.node)
@@ -76,6 +76,6 @@ struct BackupVerb: Equatable, Sendable {
       writer.member("bytes", info.byteCount)
       writer.member("checksum", String(info.checksum, radix: 16))
     }
-    return Report(output: String(decoding: writer.finish(), as: UTF8.self) + "\n")
+    return Report(output: line)
   }
 }

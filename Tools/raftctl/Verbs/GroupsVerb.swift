@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftHTTPTransport
 import RaftJSON
 import RaftService
+import RaftServing
 
 /// The verb that shows the groups of running hosts, those with problems first.
 struct GroupsVerb: Equatable, Sendable {
@@ -84,8 +85,7 @@ struct GroupsVerb: Equatable, Sendable {
   private static func json(_ hosts: [HostStatus], _ groups: [HostStatus.Group], _ errors: [String])
     -> String
   {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("group_count", hosts.map(\.groupCount).max())
       writer.member("groups") { writer in
         writer.array(groups) { writer, group in
@@ -114,6 +114,5 @@ struct GroupsVerb: Equatable, Sendable {
       }
       writer.member("errors", errors)
     }
-    return String(decoding: writer.finish(), as: UTF8.self) + "\n"
   }
 }

@@ -2,6 +2,7 @@ import RaftCommandLine
 import RaftHTTPTransport
 import RaftJSON
 import RaftService
+import RaftServing
 
 /// The verb that continues a group of a host after its majority was lost.
 struct RecoverVerb: Equatable, Sendable {
@@ -59,8 +60,7 @@ struct RecoverVerb: Equatable, Sendable {
 
           """)
     }
-    var writer = JSONWriter()
-    writer.object { writer in
+    let line = JSONWriter.line { writer in
       writer.member("group", recovery.group)
       writer.member("survivor", recovery.survivor.id)
       writer.member("address", recovery.survivor.address)
@@ -69,7 +69,7 @@ struct RecoverVerb: Equatable, Sendable {
       writer.member("left_behind") { $0.array(recovery.leftBehind) { $0.write($1) } }
       writer.member("performed", self.last != nil)
     }
-    return Report(output: String(decoding: writer.finish(), as: UTF8.self) + "\n")
+    return Report(output: line)
   }
 }
 

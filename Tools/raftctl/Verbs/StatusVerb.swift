@@ -2,24 +2,19 @@ import RaftCommandLine
 import RaftHTTPTransport
 import RaftJSON
 import RaftService
+import RaftServing
 
 /// The verb that shows the leader and the progress of each running server.
 struct StatusVerb {
   let options: OperatorOptions
 
-  /// The status of one server, or the reason why there is none.
-  struct Row {
-    let address: String
-    var id: NodeID?
-    var status: ServerStatus?
-    var error: String?
-  }
+  typealias Row = DiscoveredServer<String, ServerStatus>
 
   /// Asks the given servers, and the members that they know.
   func status() async throws(Failure) -> Report {
     try await self.options.connect { client in
       let rows = await self.rows(client)
-      let leader = Self.leader(of: rows)
+      let leader = Self.leader(among: rows.compactMap(\.status))
       let isOneCluster = Set(rows.compactMap { $0.status?.cluster }).count <= 1
       return Report(
         output: self.options.format == .json ? Self.json(rows, leader) : Self.table(rows, leader),
@@ -31,42 +26,24 @@ struct StatusVerb {
 
   /// The status of each server, by node ID.
   func rows(_ client: @escaping @Sendable (String) -> OperatorClient) async -> [Row] {
-    var rows = await Self.ask(self.options.servers, client)
-    let statuses = rows.compactMap(\.status)
-    // A removed or lagging server may know former members.
-    let members = (Self.leader(of: rows).map { [$0] } ?? statuses).flatMap(\.members).map(
-      \.member)
-    let others = members.filter { member in
-      !rows.contains { $0.id == member.id || $0.address == member.address }
-    }
-    rows += await Self.ask(Array(Set(others.map(\.address))), client)
-    for place in rows.indices where rows[place].id == nil {
-      rows[place].id = members.first { $0.address == rows[place].address }?.id
-    }
-    rows.sort { ($0.id?.rawValue ?? .max, $0.address) < ($1.id?.rawValue ?? .max, $1.address) }
-    return rows
-  }
-
-  private static func ask(
-    _ addresses: [String], _ client: @escaping @Sendable (String) -> OperatorClient
-  ) async -> [Row] {
-    await withTaskGroup(of: Row.self) { group in
-      for address in addresses {
-        group.addTask {
-          do throws(ClusterError) {
-            let status = try await client(address).status()
-            return Row(address: address, id: status.id, status: status)
-          } catch {
-            return Row(address: address, error: error.message)
-          }
-        }
+    let rows = await Row.discover(from: self.options.servers, id: \.id) { statuses in
+      // A removed or lagging server may know former members.
+      (Self.leader(among: statuses).map { [$0] } ?? statuses).flatMap(\.members)
+        .map { ($0.member.id, $0.member.address) }
+    } fetch: { address in
+      do throws(ClusterError) {
+        return try await client(address).status()
+      } catch {
+        throw Failure(.failed, error.message)
       }
-      return await group.reduce(into: []) { $0.append($1) }
+    }
+    return rows.sorted {
+      ($0.id?.rawValue ?? .max, $0.address) < ($1.id?.rawValue ?? .max, $1.address)
     }
   }
 
-  private static func leader(of rows: [Row]) -> ServerStatus? {
-    rows.compactMap(\.status).filter(\.hasQuorumContact).max { $0.term < $1.term }
+  private static func leader(among statuses: [ServerStatus]) -> ServerStatus? {
+    statuses.filter(\.hasQuorumContact).max { $0.term < $1.term }
   }
 
   private static func table(_ rows: [Row], _ leader: ServerStatus?) -> String {
@@ -114,21 +91,12 @@ struct StatusVerb {
   }
 
   private static func json(_ rows: [Row], _ leader: ServerStatus?) -> String {
-    var writer = JSONWriter()
-    writer.object { writer in
-      writer.member("leader", leader?.id)
-      writer.member("nodes") { writer in
-        writer.array(rows) { writer, row in
-          writer.object { writer in
-            writer.member("id", row.id)
-            writer.member("raft_addr", row.address)
-            if let error = row.error { writer.member("error", error) }
-            if let status = row.status { Self.write(status, to: &writer) }
-          }
-        }
-      }
+    Row.json(rows, leader: leader?.id) { writer, row in
+      writer.member("id", row.id)
+      writer.member("raft_addr", row.address)
+      if let error = row.error { writer.member("error", error) }
+      if let status = row.status { Self.write(status, to: &writer) }
     }
-    return String(decoding: writer.finish(), as: UTF8.self) + "\n"
   }
 
   private static func write(_ status: ServerStatus, to writer: inout JSONWriter) {
