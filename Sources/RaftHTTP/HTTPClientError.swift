@@ -51,7 +51,10 @@ extension HTTPClientError: CustomStringConvertible {
       }
     switch self {
     case .unreachable(let address, let reason):
-      return "\(address) is unreachable: \(reason); \(advice)"
+      // The text of a socket error begins with the address, which is named only once.
+      let cause = reason.trimmingPrefix("\(address) could not be reached: ")
+        .replacing("\(address) refused", with: "it refused")
+      return "\(address) is unreachable: \(cause); \(advice)"
     case .connectionLost(let address, let reason):
       return "the connection to \(address) was lost: \(reason); \(advice)"
     case .timeout(let address, _):

@@ -52,6 +52,8 @@ enum FormationStep: Hashable, Sendable {
     } else if greetings.count < responses.count {
       let reasons = responses.compactMap { address, result -> String? in
         guard case .failure(let error) = result else { return nil }
+        // A network error already says which peer cannot be reached.
+        if case .unreachable(let reason) = error, reason.hasPrefix("\(address) ") { return reason }
         return "\(address) (\(error))"
       }
       self = .wait(.init(.notice, "waiting for peers", reasons.joined(separator: ", ")))
