@@ -22,8 +22,6 @@ final class Lifecycle: Sendable {
   let responder = Guarded<(any ServiceResponder)?>(nil)
   /// The host that this server belongs to, while it runs.
   let host = Guarded<(any OperatedHost)?>(nil)
-  /// Set when corruption is found for which the server must stop.
-  let corruption = Promise<StorageError>()
   let measures = MeasureBoard()
 
   /// Enters this phase if the server has neither run nor been closed; returns the previous phase.

@@ -15,7 +15,7 @@ extension RaftServer: ServiceResponder {
   ///
   /// - Throws: `NodeFailure` if the node stopped by itself.
   public func run() async throws(NodeFailure) {
-    try await self.run(heedingSignals: false) { _ = await Promise<Void>().value() }
+    try await self.run(heedingSignals: false, workFailure: Promise(), Self.idle)
   }
 
   /// Takes part in the cluster until the process is asked to end by SIGTERM, or by Ctrl-C (SIGINT).
@@ -24,7 +24,7 @@ extension RaftServer: ServiceResponder {
   ///
   /// - Throws: `NodeFailure` if the node stopped by itself.
   public func runUntilTerminated() async throws(NodeFailure) {
-    try await self.run(heedingSignals: true) { _ = await Promise<Void>().value() }
+    try await self.run(heedingSignals: true, workFailure: Promise(), Self.idle)
   }
 
   /// Runs the server as ``run()`` does, together with the application's own work.
@@ -72,6 +72,8 @@ extension RaftServer: ServiceResponder {
     return true
   }
 
+  @Sendable private static func idle() async { _ = await Promise<Void>().value() }
+
   private func run(heedingSignals: Bool, throwing work: @escaping @Sendable () async throws -> Void)
     async throws
   {
@@ -82,8 +84,9 @@ extension RaftServer: ServiceResponder {
     if let failure = failure.current { throw failure }
   }
 
+  /// Runs a standalone server, or waits for the replica of a group, which its host runs.
   private func run(
-    heedingSignals: Bool, workFailure: Promise<any Error> = Promise(),
+    heedingSignals: Bool, workFailure: Promise<any Error>,
     _ work: @escaping @Sendable () async -> Void
   ) async throws(NodeFailure) {
     if case .standalone(let lifecycle) = self.role {
@@ -113,7 +116,7 @@ extension RaftServer: ServiceResponder {
       }
       self.replica.stopping.keep(())
     }
-    let maintenance = Task { await self.maintain(lifecycle, reportingTo: failure) }
+    let maintenance = Task { await self.maintain(reportingTo: failure) }
     let application = Task {
       await Lifecycle.isInWork.withValue(true) { await work() }
       drained.keep(())
@@ -156,7 +159,7 @@ extension RaftServer: ServiceResponder {
   }
 
   /// Runs the library's own tasks beside the node.
-  private func maintain(_ lifecycle: Lifecycle, reportingTo failure: Promise<NodeFailure>) async {
+  private func maintain(reportingTo failure: Promise<NodeFailure>) async {
     @Sendable func fail(_ error: StorageError) {
       failure.keep(.storage(error))
       self.replica.stopping.keep(())
@@ -171,7 +174,7 @@ extension RaftServer: ServiceResponder {
         }
       }
       group.addTask {
-        if let error = await lifecycle.corruption.value(), await self.becomesDispensable() {
+        if let error = await self.corruption.value(), await self.becomesDispensable() {
           fail(error)
         }
       }

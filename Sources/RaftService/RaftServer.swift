@@ -30,6 +30,8 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
   let shared: SharedResources
   let logger: NodeLogger
   let transfers = BackupTransfers()
+  /// Set when corruption is found for which the server must stop.
+  let corruption = Promise<StorageError>()
 
   /// Opens the directory and the port of a server that forms a cluster with its peers, or joins theirs.
   ///
@@ -213,7 +215,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
       isStateInMemory: options.isStateInMemory)
     self.replica = ReplicaService(forwarding, formation: formation)
     self.node.setServerRecorder(lifecycle.measures)
-    (logStore as? FileLogStore)?.reportDamage { [corruption = lifecycle.corruption] error in
+    (logStore as? FileLogStore)?.reportDamage { [corruption] error in
       logger.log(.error, "corruption found", ["reason": error])
       if options.stopsOnCorruption { corruption.keep(error) }
     }
