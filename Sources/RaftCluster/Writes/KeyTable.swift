@@ -36,7 +36,7 @@ final class KeyTable: @unchecked Sendable {
     var lastTime: UInt64
   }
 
-  /// The limit of the release 9d37ca0, which holds until the log names another.
+  /// The limit of release 0.3.0, which holds until the log names another.
   static var releasedKeysMax: Int { 1_000_000 }
   static var keysMaxRange: ClosedRange<Int> { 1...100_000_000 }
   /// A longer response is discarded, since it would displace many others.

@@ -12,7 +12,7 @@ package struct WriteEnvelope: Hashable, Sendable {
     let fingerprint: UInt64
     /// How long the key is kept, in nanoseconds.
     let lifetime: UInt64
-    /// The limit of keys from this entry on; the release 9d37ca0 cannot read an envelope with one.
+    /// The limit of keys from this entry on; release 0.3.0 cannot read an envelope with one.
     var keysMax: Int?
   }
 
