@@ -37,6 +37,7 @@ struct DemoTests {
       let output = outcome.output
       #expect(outcome.ending == .exited(0), "\(output)\(outcome.errors)")
       #expect(output.contains("is killed (SIGKILL)"))
+      #expect(output.contains("node 4 joined by itself"))
       #expect(output.contains("all \(count) lines are acknowledged"))
       #expect(output.contains("all \(count + 1) acknowledged writes are read back, byte for byte"))
       #expect(output.hasSuffix("nothing was lost or changed\n"))

@@ -11,9 +11,10 @@ struct Demo: Sendable {
   private static let concurrency = 64
   /// The time limit of each step.
   private static let stepTimeout: Duration = .seconds(60)
-  /// The time limits of clients: a request outlasts many fail-overs.
+  /// The time limits of clients: a request outlasts many failovers, and an attempt the 4 seconds for
+  /// which a server forwards a write.
   private static let patience = KVClient.Patience(
-    total: .seconds(40), attempt: .seconds(3), pause: .milliseconds(150))
+    total: .seconds(40), attempt: .seconds(5), pause: .milliseconds(150))
 
   let servers: ServerList<NodeID>
   let source: LineSource
@@ -50,19 +51,17 @@ struct Demo: Sendable {
   // MARK: Acts
 
   private func formCluster() async throws(Failure) -> KVClient {
-    let ids: [NodeID] = [1, 2, 3]
-    for id in ids { try await self.start(id) }
-    let client = KVClient(
-      self.servers.all.map(\.api), http: self.http, patience: Self.patience)
-    do throws(ClientError) {
-      try await client.found(at: self.servers.all[0].api)
-      for server in self.servers.all.dropFirst() {
-        try await client.addLearner(server.id, api: server.api, raft: server.raft)
-      }
-      try await client.changeMembership(ids)
-    } catch {
-      throw Failure(.failed, "the cluster could not be formed: \(error)")
+    let program = try OwnProgram.path()
+    for id: NodeID in [1, 2, 3] {
+      let location = try ServerPlace(data: "\(self.directory)/node-\(id)")
+      self.servers.add(
+        ServerProcess(id, at: location) { $0.serve(program, id: id) + ServerList.timeoutOptions })
     }
+    for server in self.servers.all {
+      try await server.start(with: self.clusterOptions)
+      self.announce(server)
+    }
+    let client = KVClient(self.servers.all.map(\.api), http: self.http, patience: Self.patience)
     let leader = try await self.leader(client)
     self.timeline.tell(
       "they form a cluster: voters 1, 2 and 3; node \(leader.id) leads in term \(leader.vote.term)")
@@ -104,7 +103,7 @@ struct Demo: Sendable {
     _ = await self.ledger.reaching(total * 3 / 5).value(within: Self.stepTimeout)
     let target = try await self.leader(client).committed
     let restart = ContinuousClock.now
-    try await victim.start()
+    try await victim.start(with: self.clusterOptions)
     try await self.servers.wait(for: "node \(old.id) to catch up") {
       guard let report = try? await client.metrics(of: victim.api) else { return false }
       return (report.applied?.index ?? 0) >= (target?.index ?? 0)
@@ -126,26 +125,28 @@ struct Demo: Sendable {
 
   private func addFourth(_ client: KVClient) async throws(Failure) {
     let start = ContinuousClock.now
-    let server = try await self.start(4)
-    do throws(ClientError) {
-      try await client.addLearner(server.id, api: server.api, raft: server.raft)
-      let learned = start.duration(to: .now)
-      try await client.changeMembership([1, 2, 3, 4])
-      self.timeline.tell(
-        "node 4 caught up as a learner in \(learned.forPeople), and was a voter after "
-          + "\(start.duration(to: .now).forPeople)")
-    } catch {
-      throw Failure(.failed, "node 4 could not join: \(error)")
+    self.announce(
+      try await self.servers.start(
+        4, program: OwnProgram.path(), in: self.directory, self.clusterOptions))
+    try await self.servers.wait(for: "node 4 to become a voter") {
+      let report = try? await client.metrics(of: self.servers.all[0].api)
+      return report?.committedMembership.membership?.isVoter(4) == true
     }
+    self.timeline.tell(
+      "node 4 joined by itself, caught up as a learner, and was a voter after "
+        + "\(start.duration(to: .now).forPeople)")
   }
 
   // MARK: Means
 
-  @discardableResult
-  private func start(_ id: NodeID) async throws(Failure) -> ServerProcess<NodeID> {
-    let server = try await self.servers.start(id, program: OwnProgram.path(), in: self.directory)
-    self.timeline.tell("node \(id) runs at \(server.api) (\(server.status))")
-    return server
+  /// With these options, the first three servers form a cluster, and any other one joins it.
+  private var clusterOptions: [String] {
+    let peers = self.servers.all.prefix(3).map { "\($0.raft)" }
+    return ["--peers", peers.joined(separator: ","), "--forward-writes"]
+  }
+
+  private func announce(_ server: ServerProcess<NodeID>) {
+    self.timeline.tell("node \(server.id) runs at \(server.api) (\(server.status))")
   }
 
   /// The metrics of the leader that has quorum contact.
@@ -173,13 +174,16 @@ struct Demo: Sendable {
 }
 
 extension ServerList<NodeID> {
-  /// Starts a server with timeouts that make a failover take about a second.
+  /// Timeouts that make a failover take about a second.
+  static let timeoutOptions = ["--election-timeout-min", "500", "--election-timeout-max", "900"]
+
+  /// Starts a server with these timeouts on free ports.
   @discardableResult
   func start(_ id: NodeID, program: String, in directory: String, _ options: [String] = [])
     async throws(Failure) -> ServerProcess<NodeID>
   {
     try await self.serve(
       id, program: program, data: "\(directory)/node-\(id)",
-      options: ["--election-timeout-min", "500", "--election-timeout-max", "900"], once: options)
+      options: Self.timeoutOptions, once: options)
   }
 }
