@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftConcurrency
 import RaftHTTP
 import RaftPlatform
 import RaftServing
@@ -39,17 +40,13 @@ enum Main {
           ? Curves.json(lines, rounds: options.rounds) + "\n" : Curves.text(lines))
       try self.draw(Curves.charts(lines), options.plot)
     case .cluster(let options):
-      ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
-        try await ClusterBench(options: options).run(until: stop)
-      }
+      self.perform(ClusterBench(options: options).run)
+    case .embedded(let bench):
+      self.perform(bench.run)
     case .state(let bench):
-      ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
-        try await bench.run(until: stop)
-      }
+      self.perform(bench.run)
     case .groups(let bench):
-      ProgramRun(Invocation.program).perform(.stopsInOrder) { stop throws(Failure) in
-        try await bench.run(until: stop)
-      }
+      self.perform(bench.run)
     case .serve(let server):
       server.run(as: Invocation.program)
     case .engine(let options):
@@ -58,6 +55,12 @@ enum Main {
     case .encoding:
       Output.write(try EncodingBench().run())
     }
+  }
+
+  private static func perform(
+    _ bench: @escaping @Sendable (Promise<ExitCode>) async throws(Failure) -> Report
+  ) {
+    ProgramRun(Invocation.program).perform(.stopsInOrder, bench)
   }
 
   private static func draw(_ charts: [Chart], _ path: String?) throws(BenchFailure) {

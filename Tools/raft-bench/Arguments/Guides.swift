@@ -45,6 +45,28 @@ extension Guide {
       """,
     examples: ["raft-bench in-process --clients 64 --operations 200k --executor loop"])
 
+  static let embedded = Guide(
+    summary: "Measures RaftServer.write on durable servers with default options.",
+    options: [
+      Option("clients", "LIST", "The numbers of writing tasks to measure. Default: 256."),
+      Option("seconds", "N", "The length of each measurement. Default: 4."),
+      Option("value-bytes", "N", "The size of a value. Default: 256."),
+      Option("keys", "N", "The number of keys in the dictionary. Default: 100k."),
+      Option("directory", "DIR", "Where temporary data goes. Default: the working directory."),
+      Option(
+        "operations", "N",
+        "Instead, write N empty commands at one server with stores in memory, on its thread and "
+          + "with a slowed clock, for counting instructions."),
+      .format,
+    ],
+    text: """
+      Three servers with peers run in this process, and replicate a Codable dictionary over TCP. Each
+      task has one write in flight at the leader. Each row has a new cluster: write is
+      RaftServer.write, key adds a new idempotency key to each write, and node is RaftNode.write. CPU
+      is that of all servers, per write.
+      """,
+    examples: ["raft-bench embedded --clients 1,64,256"])
+
   static let state = Guide(
     summary: "Measures three servers of raft-kv with a large state in SQLite.",
     options: [

@@ -5,6 +5,7 @@ import RaftServing
 enum Invocation: Command {
   case inProcess(InProcessOptions)
   case cluster(ClusterOptions)
+  case embedded(EmbeddedBench)
   case state(StateBench)
   case groups(GroupsBench)
   case serve(GroupServer)
@@ -19,6 +20,7 @@ enum Invocation: Command {
   static let subcommands: [Subcommand<Self>] = [
     .init("in-process", .inProcess) { try .inProcess(InProcessOptions($0)) },
     .init("cluster", .cluster) { try .cluster(ClusterOptions($0)) },
+    .init("embedded", .embedded) { try .embedded(EmbeddedBench($0)) },
     .init("state", .state) { try .state(StateBench($0)) },
     .init("groups", .groups) { try .groups(GroupsBench($0)) },
     .init("curves", .curves) { try .curves(CurvesOptions($0)) },

@@ -1,4 +1,5 @@
 import RaftCommandLine
+import RaftJSON
 import RaftServing
 
 /// What `raft-bench cluster` measures.
@@ -85,5 +86,19 @@ struct ClusterOptions: Sendable {
     try arguments.value(name)?.split(separator: ",", omittingEmptySubsequences: false).map {
       try Magnitude.number(String($0), of: "--\(name)", in: range)
     }
+  }
+
+  /// One line or one JSON object for each row.
+  func report(_ rows: [(system: String, figures: Figures)]) -> Report {
+    let lines = rows.map { system, figures in
+      guard self.format == .json else { return "\(system): \(figures.text)" }
+      var writer = JSONWriter()
+      writer.object { writer in
+        writer.member("system", system)
+        for (name, value) in figures { writer.member(name, Figure(value)) }
+      }
+      return String(decoding: writer.finish(), as: UTF8.self) + "\n"
+    }
+    return Report(output: lines.joined())
   }
 }

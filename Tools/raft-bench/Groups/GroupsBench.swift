@@ -2,7 +2,6 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
 import RaftHTTP
-import RaftJSON
 import RaftPlatform
 import RaftServing
 
@@ -54,7 +53,7 @@ struct GroupsBench: Sendable {
         return rows
       }
       await http.close()
-      return self.report(try result.get())
+      return self.options.report(try result.get())
     }
   }
 
@@ -136,20 +135,6 @@ struct GroupsBench: Sendable {
       ("writesPerSecond", rates[0]), ("oneGroupWritesPerSecond", rates[1]),
       ("shareOfOneGroup", rates[0] / rates[1]),
     ]
-  }
-
-  /// One line or one JSON object for each row.
-  private func report(_ rows: [(system: String, figures: Figures)]) -> Report {
-    let lines = rows.map { system, figures in
-      guard self.options.format == .json else { return "\(system): \(figures.text)" }
-      var writer = JSONWriter()
-      writer.object { writer in
-        writer.member("system", system)
-        for (name, value) in figures { writer.member(name, Figure(value)) }
-      }
-      return String(decoding: writer.finish(), as: UTF8.self) + "\n"
-    }
-    return Report(output: lines.joined())
   }
 }
 
