@@ -29,9 +29,12 @@ struct KeptMap: DatabaseMap {
   }
 
   /// Opens the stored map; returns the position of the last applied command.
-  mutating func recover() throws(StorageError) -> LogID? {
+  mutating func recover() async throws -> LogID? {
     guard let position = try self.table.recover() else { return nil }
     guard let bytes = try self.table.value(of: KeptRow.fingerprint) else {
+      // Entries without a command move the position before the first row is written.
+      let rows = try await self.table.freeze().rows(after: KeptRow.fingerprint, atMost: 1)
+      if rows.isEmpty { return position }
       throw StorageError(
         .corrupted, "the database has a map at \(position), but not its fingerprint")
     }
