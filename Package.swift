@@ -271,9 +271,12 @@ let package = Package(
       in: "Examples/SensorFleet", linking: [.linkedLibrary("iconv", .when(platforms: [.macOS]))]),
     // Tests.
     module(
-      "TestNetwork", on: ["Raft", "RaftCodec", "RaftSockets", "RaftStoreTesting", "TestPace"],
+      "TestNetwork", on: ["Raft", "RaftCodec", "RaftSockets", "TestPace"],
       in: "Tests"),
-    module("TestNodes", on: ["Raft", "RaftMemoryStore", "RaftStoreTesting"], in: "Tests"),
+    module(
+      "TestNodes",
+      on: ["Raft", "RaftConcurrency", "RaftMemoryStore", "RaftStoreTesting", "TestPace"],
+      in: "Tests"),
     module(
       "TestServers",
       on: [
@@ -285,11 +288,11 @@ let package = Package(
     module("TestPace", on: ["RaftPlatform", "RaftConcurrency", "CTestLimits"], in: "Tests"),
     tests(of: "RaftPlatform", with: ["RaftConcurrency"]),
     tests(of: "RaftEngine"),
-    tests(of: "RaftCollections"),
+    tests(of: "RaftCollections", with: ["RaftEngine"]),
     tests(of: "RaftFiles", with: ["RaftConcurrency", "RaftStoreTesting"]),
-    tests(of: "RaftJSON"),
+    tests(of: "RaftJSON", with: ["RaftEngine"]),
     tests(of: "RaftSockets"),
-    tests(of: "RaftHTTP"),
+    tests(of: "RaftHTTP", with: ["RaftEngine"]),
     // Empty unless the trait is on.
     tests(
       of: "RaftTLS",
@@ -301,6 +304,7 @@ let package = Package(
       of: "Raft",
       with: [
         "RaftMemoryStore", "RaftFileStore", "RaftFiles", "RaftStoreTesting", "RaftConcurrency",
+        "TestNodes",
       ]),
     tests(of: "RaftSessions", with: ["Raft", "RaftMemoryStore", "RaftStoreTesting", "TestNodes"]),
     tests(
@@ -325,8 +329,12 @@ let package = Package(
         "RaftConcurrency", "TestServers",
       ],
       besides: ["Fixtures"]),
-    tests(of: "RaftHTTPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork"]),
-    tests(of: "RaftTCPTransport", with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork"]),
+    tests(
+      of: "RaftHTTPTransport",
+      with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork", "TestNodes"]),
+    tests(
+      of: "RaftTCPTransport",
+      with: ["RaftConcurrency", "RaftMemoryStore", "TestNetwork", "TestNodes"]),
     tests(
       of: "RaftTransportTesting",
       with: [
@@ -350,7 +358,7 @@ let package = Package(
       besides: ["Transcripts"]),
     tests(of: "RaftCommandLine", with: ["RaftConcurrency"]),
     tests(of: "RaftServing", with: ["Raft", "RaftCommandLine", "RaftHTTP", "RaftSockets"]),
-    tests(of: "SensorFleetModel", with: ["RaftJSON"]),
+    tests(of: "SensorFleetModel", with: ["RaftEngine", "RaftJSON"]),
     .testTarget(
       name: "SensorFleetTests",
       dependencies: [
@@ -364,6 +372,7 @@ let package = Package(
       dependencies: [
         "RaftPlatform", "raftctl", "Raft", "RaftCommandLine", "RaftFileStore", "RaftFiles",
         "RaftJSON", "RaftConcurrency", "RaftHTTP", "RaftService", "RaftServing", "TestPace",
+        "TestServers",
       ],
       swiftSettings: strict),
     .testTarget(

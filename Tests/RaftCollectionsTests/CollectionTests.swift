@@ -1,3 +1,4 @@
+import RaftEngine
 import Testing
 
 @testable import RaftCollections
@@ -6,11 +7,10 @@ import Testing
 struct CollectionTests {
   private final class Item {}
 
-  private var state: UInt64 = 7
+  private var generator = SeededGenerator(seed: 7)
 
   private mutating func random(below bound: Int) -> Int {
-    self.state = self.state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-    return Int(self.state >> 33) % bound
+    Int(self.generator.next() % UInt64(bound))
   }
 
   @Test("A deque and its copies hold what arrays hold, and release what is removed")

@@ -1,22 +1,14 @@
 import RaftCollections
+import RaftEngine
 import Testing
 
 @Suite("A sorted map behaves like a dictionary whose keys are in order")
 struct SortedMapTests {
   private typealias Map = SortedMap<Int, [Int]>
 
-  private struct Generator: RandomNumberGenerator {
-    var state: UInt64
-
-    mutating func next() -> UInt64 {
-      self.state = self.state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-      return self.state ^ self.state >> 29
-    }
-  }
-
   @Test("Random changes agree with a model, and leave copies alone", arguments: 0..<6)
   func model(seed: Int) {
-    var random = Generator(state: UInt64(seed))
+    var random = SeededGenerator(seed: UInt64(seed))
     // From one leaf to several branches.
     let range = [8, 400, 24_000][seed % 3]
     var (map, model) = (Map(), [Int: [Int]]())

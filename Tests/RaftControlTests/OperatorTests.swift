@@ -6,43 +6,26 @@ import RaftJSON
 import RaftService
 import RaftServing
 import TestPace
+import TestServers
 import Testing
 
 @testable import raftctl
 
 @Suite("raftctl operates running servers", .realTime, .timeLimit(.minutes(5)))
 struct OperatorTests {
-  private struct Sum: SynchronousStateMachine, Codable {
-    var value = 0
-
-    mutating func apply(_ number: Int, in context: ApplyContext) { self.value += number }
-  }
-
   private static let limit = Duration.seconds(30).patient
 
   private static func with(
     servers count: Int, allowsOperators: Bool = true,
     _ body: ([RaftServer<Sum>], _ addresses: [String], _ directory: String) async throws -> Void
   ) async throws {
-    let directory = try TemporaryFolder(prefix: "raftctl-tests-")
-    defer { directory.remove() }
-    let peers = try (0..<count).map { _ in "\(try ServerPlace(data: "").raft)" }
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      var servers: [RaftServer<Sum>] = []
-      for (place, address) in peers.enumerated() {
-        let server = try await RaftServer(
-          Sum(), at: address, in: "\(directory.path)/\(place)", peers: peers
-        ) {
-          $0.allowsOperators = allowsOperators
-          $0.logger = NodeLogger { _ in }
+    try await ServerCluster<RaftServer<Sum>>.run(addresses: count) { cluster in
+      let servers = try await cluster.startAll {
+        try await RaftServer(Sum(), at: $0, in: $1, peers: cluster.addresses) {
+          ($0.allowsOperators, $0.logger) = (allowsOperators, cluster.logger)
         }
-        servers.append(server)
-        group.addTask { try await server.run() }
       }
-      for server in servers { try await server.waitUntilReady(within: Self.limit) }
-      try await body(servers, peers, directory.path)
-      group.cancelAll()
-      try await group.waitForAll()
+      try await body(servers, cluster.addresses, cluster.directory)
     }
   }
 
@@ -77,43 +60,30 @@ struct OperatorTests {
 
   @Test("Groups with problems come first, and a host rejects what would harm its groups")
   func groups() async throws {
-    try await Self.with(servers: 1) { _, addresses, directory in
-      #expect(
-        try await Self.run("groups", addresses[0]).note?.contains("runs a single group") == true)
-      let peers = try (0..<2).map { _ in "\(try ServerPlace(data: "").raft)" }
-      var hosts: [RaftHost<Sum>] = []
-      for address in peers {
-        hosts.append(
-          try await RaftHost(at: address, in: "\(directory)/\(address)", peers: peers) { _ in
-            Sum()
-          } configure: {
-            ($0.server.allowsOperators, $0.server.logger) = (true, NodeLogger { _ in })
-          })
-      }
+    try await Self.with(servers: 1) { _, addresses, _ in
+      let report = try await Self.run("groups", addresses[0])
+      #expect(report.note?.contains("runs a single group") == true)
+    }
+    try await withHosts(2) { hosts, peers, directory in
       let (first, second) = (hosts[0], hosts[1])
-      async let end: Void = second.run()
-      try await first.run {
-        try await second.waitUntilReady(within: Self.limit)
-        try await first.createGroup("a", on: [1], within: Self.limit)
-        try await first.createGroup("b", on: [2], within: Self.limit)
-        _ = try await Self.repeating("groups", peers[0]) {
-          $0.code == .done && $0.output.contains("\n2 groups\n")
-        }
-        #expect(
-          try await Self.run("remove", "2", peers[0]).note?.contains("drain it first") == true)
-        #expect(
-          try await Self.run("backup", "\(directory)/b", peers[0]).note?.contains("each group")
-            == true)
-        await second.shutdown()
-        let report = try await Self.repeating(
-          "groups", peers[0], "--format", "json", "--limit", "1"
-        ) {
-          $0.output.contains("no majority")
-        }
-        let groups = try JSON(parsing: report.output)["groups"]
-        #expect(report.code == .failed && groups?[0]?["name"] == "b" && groups?[1] == nil)
+      try await first.createGroup("a", on: [1], within: Self.limit)
+      try await first.createGroup("b", on: [2], within: Self.limit)
+      _ = try await Self.repeating("groups", peers[0]) {
+        $0.code == .done && $0.output.contains("\n2 groups\n")
       }
-      try await end
+      #expect(
+        try await Self.run("remove", "2", peers[0]).note?.contains("drain it first") == true)
+      #expect(
+        try await Self.run("backup", "\(directory)/b", peers[0]).note?.contains("each group")
+          == true)
+      await second.shutdown()
+      let report = try await Self.repeating(
+        "groups", peers[0], "--format", "json", "--limit", "1"
+      ) {
+        $0.output.contains("no majority")
+      }
+      let groups = try JSON(parsing: report.output)["groups"]
+      #expect(report.code == .failed && groups?[0]?["name"] == "b" && groups?[1] == nil)
     }
   }
 

@@ -9,12 +9,6 @@ import Testing
 
 @Suite("raftctl recovers a group", .realTime, .timeLimit(.minutes(5)))
 struct RecoverTests {
-  private struct Sum: SynchronousStateMachine, Codable {
-    var value = 0
-
-    mutating func apply(_ number: Int, in context: ApplyContext) { self.value += number }
-  }
-
   private static let limit = Duration.seconds(30).patient
 
   /// Repeats a command until its output or its error has this text.
@@ -32,23 +26,7 @@ struct RecoverTests {
 
   @Test("It needs a confirmation, prints the command, and the lost server can then be removed")
   func recover() async throws {
-    let directory = try TemporaryFolder(prefix: "raftctl-tests-")
-    defer { directory.remove() }
-    let peers = try (0..<3).map { _ in "\(try ServerPlace(data: "").raft)" }
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      var hosts: [RaftHost<Sum>] = []
-      for address in peers {
-        let host = try await RaftHost(at: address, in: "\(directory.path)/\(address)", peers: peers)
-        {
-          _ in
-          Sum()
-        } configure: {
-          ($0.server.allowsOperators, $0.server.logger) = (true, NodeLogger { _ in })
-        }
-        hosts.append(host)
-        group.addTask { try await host.run() }
-      }
-      for host in hosts { try await host.waitUntilReady(within: Self.limit) }
+    try await withHosts(3) { hosts, peers, _ in
       try await hosts[0].createGroup("a", on: [1, 2], within: Self.limit)
       try await hosts[0].group("a", within: Self.limit).write(7, within: Self.limit)
       let look = ["recover", "a", peers[2], "--lost", "2"]
@@ -67,8 +45,6 @@ struct RecoverTests {
       try await Self.run(["remove", "2", peers[0]], until: "is removed")
       let server = try await hosts[2].group("a", within: Self.limit)
       #expect(try await server.read(within: Self.limit) { $0.value } == 7)
-      group.cancelAll()
-      try await group.waitForAll()
     }
   }
 }

@@ -8,24 +8,24 @@ import Testing
 @Suite("Locks and keys of a cluster", .realTime, .timeLimit(.minutes(5)))
 struct ClusterTests {
   /// A client that finds the leader, and asks any node.
-  private static func client(of cluster: Cluster<SessionMachine<Coordination>>)
+  private static func client(of cluster: InProcessCluster<SessionMachine<Coordination>>)
     -> CoordinationClient
   {
     let session = ClientSession<Coordination>(clock: cluster.clock) {
       id, command throws(WriteError) in
-      try await cluster.node(id).write(command)
+      try await cluster.node(preferring: id).write(command)
     }
     return CoordinationClient(askingEvery: .milliseconds(20), clock: cluster.clock) {
       command, limit throws(SessionError) in
       try await session.write(command, within: limit)
     } read: { query in
-      try await cluster.node(nil).read(query.consistency) { $0.machine.answer(query) }
+      try await cluster.node(preferring: nil).read(query.consistency) { $0.machine.answer(query) }
     }
   }
 
   @Test("Leaders are cut off: no token is given twice, and a watch misses no change")
   func cutOffLeaders() async throws {
-    try await Cluster.with(SessionMachine(Coordination())) { cluster in
+    try await InProcessCluster.with(SessionMachine(Coordination())) { cluster in
       let tokens = try await withThrowingTaskGroup(of: [UInt64].self) { clients in
         for _ in 0..<4 { clients.addTask { try await Self.work(20, on: Self.client(of: cluster)) } }
         clients.addTask {

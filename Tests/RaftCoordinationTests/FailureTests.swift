@@ -46,7 +46,7 @@ struct FailureTests {
 
   @Test("A watch on a server that is cut off throws")
   func cutOff() async throws {
-    try await Cluster.with(SessionMachine(Coordination())) { cluster in
+    try await InProcessCluster.with(SessionMachine(Coordination())) { cluster in
       cluster.network.isolate(3)
       let clock = ManualClock()
       let client = Self.client(clock) { query in

@@ -13,23 +13,9 @@ struct DamageTests {
 
   /// A disk with a log after these steps, as a process that ended left it, and what it must hold.
   private static func disk(
-    after steps: [Step], segmentSize: Int = 1 << 20, closing: Closing = .abrupt
+    after steps: [Step], segmentSize: Int = 1 << 20
   ) async throws -> (SimulatedFileSystem, StoreModel) {
-    let disk = SimulatedFileSystem(journal: .nothing)
-    let open = try await OpenStore.open(disk, segmentSize: segmentSize)
-    var model = StoreModel()
-    for step in steps {
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
-    let left = disk.copy()
-    await open.store.close()
-    return (closing == .abrupt ? left : disk, model)
-  }
-
-  private enum Closing {
-    case abrupt
-    case orderly
+    try await OpenStore.disk(after: steps, segmentSize: segmentSize, isClosed: false)
   }
 
   /// What the disk holds, or how the store refuses it.
@@ -142,7 +128,7 @@ struct DamageTests {
       .adopt(ClusterID(high: 3, low: 4)), .append(term: 1, sizes: [5, 6]), .vote(2),
       .append(term: 2, sizes: [7]),
     ]
-    let (disk, model) = try await Self.disk(after: steps, closing: .orderly)
+    let (disk, model) = try await OpenStore.disk(after: steps, segmentSize: 1 << 20)
     let size = try #require(try disk.status(of: Self.first)).size
     // The seal of an orderly close vouches for all before it, not for itself.
     for offset in 0..<size {

@@ -3,6 +3,7 @@ import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
 import Synchronization
+import TestPace
 import Testing
 
 @Suite("A directory of files is packed into a snapshot, and made of one as a whole or not at all")
@@ -165,7 +166,7 @@ struct DirectorySnapshotTests {
     await #expect(throws: StorageError.self) {
       try await snapshot.unpack(Pieces(writer.bytes, of: 10), as: root + "/b")
     }
-    try removeTemporaryDirectory(root)
+    try SystemFileSystem().removeAll(root)
     await #expect {
       try await snapshot.pack("/dev", into: SnapshotSink(Pieces()))
     } throws: {

@@ -1,8 +1,8 @@
 import Raft
 import RaftFileStore
 import RaftFiles
-import RaftPlatform
 import RaftStoreTesting
+import TestPace
 
 /// File stores on the machine's own disk, each in a directory of its own.
 struct SystemFileStores: StoreFactory {
@@ -17,7 +17,7 @@ struct SystemFileStores: StoreFactory {
     return StorePair(log: store.log, snapshots: store.snapshots)
   }
 
-  func removePlace(_ place: String) throws { try removeTemporaryDirectory(place) }
+  func removePlace(_ place: String) throws { try SystemFileSystem().removeAll(place) }
 }
 
 /// File stores on simulated disks, whose power can be cut, whose devices can fail, and whose bytes
@@ -85,29 +85,4 @@ struct SimulatedFileStores: CrashingStoreFactory, FailingStoreFactory, DamagingS
     }
     return try files(at: "/data/node/" + (medium == .log ? "log" : "snapshots"))
   }
-}
-
-/// A new directory on the machine's own file system.
-func makeTemporaryDirectory() -> String {
-  var template = Array("/tmp/raft-file-store.XXXXXX".utf8CString)
-  let made = template.withUnsafeMutableBufferPointer { buffer in
-    buffer.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) }
-  }
-  guard let made else { preconditionFailure("no directory for the test: errno \(errno)") }
-  return made
-}
-
-/// Removes a file store's directory with everything in it.
-func removeTemporaryDirectory(_ directory: String) throws {
-  let disk = SystemFileSystem()
-  for name in try disk.names(in: directory) {
-    let path = FilePath.joining(directory, name)
-    guard try disk.status(of: path)?.kind == .directory else {
-      try disk.remove(path)
-      continue
-    }
-    for inner in try disk.names(in: path) { try disk.remove(FilePath.joining(path, inner)) }
-    rmdir(path)
-  }
-  rmdir(directory)
 }

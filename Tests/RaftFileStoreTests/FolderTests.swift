@@ -3,6 +3,7 @@ import RaftCodec
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @Suite("A directory belongs to one process, one node, one cluster")
@@ -54,7 +55,7 @@ struct FolderTests {
     #expect(error?.kind == .locked)
     #expect(error?.message.hasPrefix("process ") == true, "\(error as Any)")
     await open.store.close()
-    try removeTemporaryDirectory(directory)
+    try SystemFileSystem().removeAll(directory)
   }
 
   @Test("The directory of another node is refused")

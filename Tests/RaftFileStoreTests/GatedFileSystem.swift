@@ -1,4 +1,5 @@
 import RaftFiles
+import RaftStoreTesting
 
 /// A file system with a gate before each operation, by kinds, where a device may stall.
 ///

@@ -11,6 +11,25 @@ struct OpenStore {
   let store: FileStore
   let loaded: StoredLog
 
+  /// A disk with a log after these steps, and what the log must hold.
+  ///
+  /// Unless the store is closed, the disk is as a process that ended abruptly left it.
+  static func disk(
+    after steps: [Step], segmentSize: Int, allocation: SegmentAllocation = .asWritten,
+    isClosed: Bool = true
+  ) async throws -> (SimulatedFileSystem, StoreModel) {
+    let disk = SimulatedFileSystem(journal: .nothing)
+    let open = try await OpenStore.open(disk, segmentSize: segmentSize, allocation: allocation)
+    var model = StoreModel()
+    for step in steps {
+      try await open.take(step, next: model.next, after: model)
+      model = model.after(step)
+    }
+    let left = isClosed ? disk : disk.copy()
+    await open.store.close()
+    return (left, model)
+  }
+
   /// Opens the directory and loads the log.
   static func open(
     _ fileSystem: any FileSystem, directory: String = Self.directory, node: NodeID = 7,

@@ -162,11 +162,11 @@ struct SegmentTests {
     await open.store.close()
     let segments = try disk.names(in: Self.log).count
     #expect(segments > 20)
-    let counted = CountedReads(base: disk)
+    let counted = CountedFileSystem(base: disk)
     let again = try await OpenStore.open(counted, segmentSize: 8192, allocation: .prewritten)
     #expect(again.loaded.last == model.last)
     // For each older file: the header, and the index with some bytes that follow it.
-    #expect(counted.byteCount < 2 * 8192 + segments * 1024, "\(counted.byteCount) bytes")
+    #expect(counted.read < 2 * 8192 + segments * 1024, "\(counted.read) bytes")
     #expect(try await again.contents() == model)
     await again.store.close()
   }
@@ -178,14 +178,14 @@ struct SegmentTests {
     let model = try await Self.fill(open, from: StoreModel(), count: 1000, keeping: nil)
     await open.store.close()
     let segments = try disk.names(in: Self.log).count
-    let counted = CountedReads(base: disk)
+    let counted = CountedFileSystem(base: disk)
     let again = try await OpenStore.open(counted, segmentSize: 8192, allocation: .prewritten)
     let last = try #require(model.last)
-    let before = counted.byteCount
+    let before = counted.read
     let outline = try await again.store.log.outline(from: 0, through: last.index)
     // For each older file the index with some bytes that follow it, and a stretch of the newest.
     #expect(
-      counted.byteCount - before < segments * 3072 + 4 * 8192, "\(counted.byteCount - before)")
+      counted.read - before < segments * 3072 + 4 * 8192, "\(counted.read - before)")
     #expect(outline.stretches.map(\.last) == [last.index])
     #expect(outline.stretches.map(\.leader) == [last.leader])
     #expect(outline.kinds == [.command])

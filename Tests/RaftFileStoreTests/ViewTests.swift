@@ -12,15 +12,7 @@ struct ViewTests {
   private static func disk(
     after steps: [Step], segmentSize: Int = 700, allocation: SegmentAllocation = .asWritten
   ) async throws -> (SimulatedFileSystem, StoreModel) {
-    let disk = SimulatedFileSystem(journal: .nothing)
-    let open = try await OpenStore.open(disk, segmentSize: segmentSize, allocation: allocation)
-    var model = StoreModel()
-    for step in steps {
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
-    await open.store.close()
-    return (disk, model)
+    try await OpenStore.disk(after: steps, segmentSize: segmentSize, allocation: allocation)
   }
 
   /// What a view of the directory shows, as a model.

@@ -1,6 +1,7 @@
 import RaftFiles
 import RaftPlatform
 import RaftStoreTesting
+import TestPace
 
 /// The file systems that the contract is held against.
 enum Disk: CaseIterable, Sendable {
@@ -29,21 +30,9 @@ enum Disk: CaseIterable, Sendable {
 
 /// Runs a body in a fresh temporary directory, and removes that with all that is in it.
 func inTemporaryDirectory(_ body: (_ root: String) throws -> Void) throws {
-  let root = try makeTemporaryDirectory()
+  let root = makeTemporaryDirectory()
   defer { removeTree(root) }
   try body(root)
-}
-
-func makeTemporaryDirectory() throws -> String {
-  let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
-  guard let template = strdup(FilePath.joining(parent, "raft-files-XXXXXX")) else {
-    throw FileError(.createDirectory, parent, .init(errno: errno))
-  }
-  defer { free(template) }
-  guard mkdtemp(template) != nil else {
-    throw FileError(.createDirectory, parent, .init(errno: errno))
-  }
-  return String(cString: template)
 }
 
 func removeTree(_ path: String) {

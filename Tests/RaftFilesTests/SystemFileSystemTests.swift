@@ -13,7 +13,7 @@ struct SystemFileSystemTests {
 
   @Test("A lock excludes another process, which learns who holds it", .exitsProcess)
   func locksOutProcesses() async throws {
-    let root = try makeTemporaryDirectory()
+    let root = makeTemporaryDirectory()
     defer { removeTree(root) }
     let path = "\(root)/lock"
     let lock = try SystemFileSystem().lock(path)

@@ -1,3 +1,4 @@
+import RaftEngine
 import RaftHTTP
 import Testing
 
@@ -37,7 +38,7 @@ struct GzipTests {
     "Members with any blocks give their content, but not beyond the limit",
     arguments: UInt64(1)...40)
   func roundTrip(seed: UInt64) throws {
-    var writer = RandomGzip(state: seed)
+    var writer = RandomGzip(random: SeededGenerator(seed: seed))
     let content = (0...writer.pick(2)).flatMap { _ in writer.member() }
     #expect(try Gzip.decompress(writer.bytes, limit: content.count) == content)
     #expect(throws: Gzip.Fault.tooLong) {
@@ -48,14 +49,11 @@ struct GzipTests {
 
 /// Writes random content in random blocks.
 private struct RandomGzip {
-  var state: UInt64
+  var random: SeededGenerator
   var bytes: [UInt8] = []
   var count = 0
 
-  mutating func pick(_ limit: Int) -> Int {
-    self.state = self.state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-    return Int(self.state >> 33) % limit
-  }
+  mutating func pick(_ limit: Int) -> Int { Int(self.random.next() % UInt64(limit)) }
 
   mutating func put(_ value: Int, _ bits: Int) {
     for place in 0..<bits {

@@ -171,7 +171,7 @@ struct HTTPClientFaultTests {
       let gate = Gate()
       let server = try await ScriptedServer(on: loop) { connection in
         _ = try await connection.readRequest()
-        await gate.open()
+        gate.open()
         end.yield(try await connection.read() == nil)
         end.finish()
       }
@@ -205,7 +205,7 @@ struct HTTPClientFaultTests {
       let gate = Gate()
       let server = try await ScriptedServer(on: loop) { connection in
         _ = try await connection.readRequest()
-        await gate.open()
+        gate.open()
         _ = try await connection.read()
       }
       let client = HTTPClient(on: loop)
@@ -225,7 +225,7 @@ struct HTTPClientFaultTests {
       let gate = Gate()
       let server = try await ScriptedServer(on: serving) { connection in
         _ = try await connection.readRequest()
-        await gate.open()
+        gate.open()
         _ = try await connection.read()
       }
       let loop = try EventLoop.start()
@@ -256,8 +256,8 @@ struct HTTPClientFaultTests {
         on: loop, .init(idlePerServer: 1, idleTimeout: .milliseconds(30)))
       try await withThrowingTaskGroup(of: String.self) { group in
         for _ in 0..<3 { group.addTask { try await client.post("", to: server.address) } }
-        await gate.isReached(by: 3)
-        await gate.open()
+        await gate.reached(by: 3)
+        gate.open()
         for try await text in group { #expect(text == "ok") }
       }
       var count = 0

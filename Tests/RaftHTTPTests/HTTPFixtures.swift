@@ -7,42 +7,7 @@ import Testing
 /// Runs `body` with a loop and shuts the loop down after it.
 func withLoop(_ body: (EventLoop) async throws -> Void) async throws {
   let loop = try EventLoop.start(named: "test-loop")
-  do {
-    try await body(loop)
-  } catch {
-    await loop.shutdown()
-    throw error
-  }
-  await loop.shutdown()
-}
-
-/// A door that tasks wait at until it is opened.
-actor Gate {
-  private var isOpen = false
-  private var waiting: [CheckedContinuation<Void, Never>] = []
-  private var watchers: [(count: Int, continuation: CheckedContinuation<Void, Never>)] = []
-
-  func pass() async {
-    guard !self.isOpen else { return }
-    await withCheckedContinuation { continuation in
-      self.waiting.append(continuation)
-      let count = self.waiting.count
-      for watcher in self.watchers where watcher.count <= count { watcher.continuation.resume() }
-      self.watchers.removeAll { $0.count <= count }
-    }
-  }
-
-  /// Returns when so many tasks wait.
-  func isReached(by count: Int = 1) async {
-    guard self.waiting.count < count else { return }
-    await withCheckedContinuation { self.watchers.append((count, $0)) }
-  }
-
-  func open() {
-    self.isOpen = true
-    for continuation in self.waiting { continuation.resume() }
-    self.waiting = []
-  }
+  try await withCleanup({ try await body(loop) }, cleanup: { await loop.shutdown() })
 }
 
 /// A server whose connections each play one script; the last script serves all further ones.
@@ -117,5 +82,27 @@ extension HTTPClient {
   func post(_ text: String, to address: SocketAddress) async throws -> String {
     let request = HTTPRequest(.post, "/", body: Array(text.utf8))
     return try await self.send(request, to: address, within: .seconds(60).patient).text
+  }
+}
+
+/// Sends requests and reads no response.
+final class NonReadingClient: ConnectionHandler {
+  private(set) var connection: Connection?
+  private let paths: [String]
+
+  init(requesting paths: [String]) { self.paths = paths }
+
+  func start(_ connection: Connection) {
+    self.connection = connection
+    connection.handler = self
+    connection.pauseReading()
+    connection.write(self.paths.flatMap { "GET \($0) HTTP/1.1\r\nHost: a\r\n\r\n".utf8 })
+  }
+
+  func connection(_ connection: Connection, didReceive bytes: RawSpan) {}
+  func connectionDidReachEnd(_ connection: Connection) {}
+  func connectionHasRoom(_ connection: Connection) {}
+  func connectionDidClose(_ connection: Connection, because reason: CloseReason) {
+    self.connection = nil
   }
 }

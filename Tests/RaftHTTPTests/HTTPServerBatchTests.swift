@@ -30,7 +30,7 @@ struct HTTPServerBatchTests {
   func responses() async throws {
     try await withLoop { loop in
       let gate = Gate()
-      await gate.open()
+      gate.open()
       let server = try await Self.server(on: loop, gate) { $0.load.requests = 8 }
       try await withThrowingDiscardingTaskGroup { group in
         for client in 0..<8 {
@@ -63,7 +63,7 @@ struct HTTPServerBatchTests {
           Self.request("/batch/alone"), with: server.address, on: loop)
         #expect(text.hasPrefix("HTTP/1.1 503") && text.contains(expected))
       }
-      await gate.open()
+      gate.open()
     }
   }
 }

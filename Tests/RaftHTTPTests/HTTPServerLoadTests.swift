@@ -27,7 +27,7 @@ struct HTTPServerLoadTests {
         return .text("done")
       }
       try await body(server, gate, loop)
-      await gate.open()
+      gate.open()
     }
   }
 
@@ -39,7 +39,7 @@ struct HTTPServerLoadTests {
         try await connect(to: server.address, on: loop),
       ]
       for client in running { try await client.write(Self.write) }
-      await gate.isReached(by: 2)
+      await gate.reached(by: 2)
       let late = try await connect(to: server.address, on: loop)
       try await late.write(Self.write)
       let refusal = try await late.readText()
@@ -48,7 +48,7 @@ struct HTTPServerLoadTests {
       #expect(refusal.hasSuffix("\r\n\r\n{\"busy\":true}"))
       try await late.write("GET /status HTTP/1.1\r\nHost: a\r\n\r\n")
       #expect(try await late.readText().hasSuffix("done"))
-      await gate.open()
+      gate.open()
       for client in running { #expect(try await client.readText().hasSuffix("done")) }
       try await running[0].write(Self.write)
       #expect(try await running[0].readText().hasSuffix("done"))
@@ -63,13 +63,13 @@ struct HTTPServerLoadTests {
     try await Self.withServer(writes: 1) { server, gate, loop in
       let running = try await connect(to: server.address, on: loop)
       try await running.write(Self.write)
-      await gate.isReached()
+      await gate.reached()
       let insistent = try await connect(to: server.address, on: loop)
       let start = ContinuousClock.now
       try await insistent.write(Self.write + Self.write)
       #expect(try await insistent.readText().hasPrefix(Self.refused))
       // The second request gets to the handler although the first client's is not answered.
-      await gate.isReached(by: 2)
+      await gate.reached(by: 2)
       #expect(start.duration(to: .now) >= .milliseconds(900))
       #expect(await server.statistics.overloads == 1)
     }
@@ -82,7 +82,7 @@ struct HTTPServerLoadTests {
       for _ in 0..<4 {
         try await connect(to: server.address, on: loop).write(Self.write)
       }
-      await gate.isReached(by: 4)
+      await gate.reached(by: 4)
       func other() async throws -> AsyncConnection {
         let connection = try await connect(to: server.address, from: "127.0.0.2", on: loop)
         try await connection.write(Self.write)
@@ -90,7 +90,7 @@ struct HTTPServerLoadTests {
       }
       _ = try await other()
       _ = try await other()
-      await gate.isReached(by: 6)
+      await gate.reached(by: 6)
       #expect(try await other().readText().hasPrefix(Self.refused))
     }
   }
@@ -209,7 +209,7 @@ struct HTTPServerLoadTests {
         mark.yield()
         return HTTPResponse(body: [UInt8](repeating: 0, count: 16 << 20))
       }
-      let clients = (0..<4).map { _ in LoopConfined(Sleeper(), to: loop) }
+      let clients = (0..<4).map { _ in LoopConfined(NonReadingClient(requesting: ["/"]), to: loop) }
       for sleeper in clients {
         try await loop.run {
           _ = ConnectOperation(to: server.address, on: loop, within: .seconds(60).patient) {
@@ -228,25 +228,6 @@ struct HTTPServerLoadTests {
       #expect(count > 16 << 20)
       try await loop.run { for client in clients { client.onLoop.connection?.close() } }
     }
-  }
-}
-
-/// Asks and never reads.
-private final class Sleeper: ConnectionHandler {
-  private(set) var connection: Connection?
-
-  func start(_ connection: Connection) {
-    self.connection = connection
-    connection.handler = self
-    connection.pauseReading()
-    connection.write(Array("GET / HTTP/1.1\r\nHost: a\r\n\r\n".utf8))
-  }
-
-  func connection(_ connection: Connection, didReceive bytes: RawSpan) {}
-  func connectionDidReachEnd(_ connection: Connection) {}
-  func connectionHasRoom(_ connection: Connection) {}
-  func connectionDidClose(_ connection: Connection, because reason: CloseReason) {
-    self.connection = nil
   }
 }
 

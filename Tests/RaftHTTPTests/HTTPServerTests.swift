@@ -27,8 +27,8 @@ struct HTTPServerTests {
           + "POST /2 HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nde\r\n0\r\n\r\n"
           + "GET /3 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
           + "GET /never HTTP/1.1\r\nHost: a\r\n\r\n")
-      await gate.isReached()
-      await gate.open()
+      await gate.reached()
+      gate.open()
       #expect(
         try await connection.readToEnd()
           == "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\nPOST /1 abc"
@@ -207,11 +207,11 @@ struct HTTPServerTests {
       let client = HTTPClient(on: loop, .init(idlePerServer: 0))
       try await withThrowingTaskGroup(of: String.self) { group in
         for _ in 0..<4 { group.addTask { try await client.post("", to: server.address) } }
-        await gate.isReached(by: 2)
+        await gate.reached(by: 2)
         let present = await server.statistics
         #expect(present.connectionsOpen == 2)
         #expect(present.connectionsAccepted == 2)
-        await gate.open()
+        gate.open()
         for try await text in group { #expect(text == "done") }
       }
       #expect(await server.statistics.connectionsAccepted == 4)

@@ -75,7 +75,7 @@ struct HTTPServerTimeTests {
         }
         return .text("unread")
       }
-      let rude = LoopConfined(RudeHandler(), to: loop)
+      let rude = LoopConfined(NonReadingClient(requesting: ["/", "/wait"]), to: loop)
       try await loop.run {
         _ = ConnectOperation(to: server.address, on: loop, within: .seconds(60).patient) { result in
           guard case .success(let connection) = result else { preconditionFailure("\(result)") }
@@ -105,13 +105,13 @@ struct HTTPServerTimeTests {
       #expect(try await idle.read() != nil)
       let running = try await connect(to: server.address, on: loop)
       try await running.write("GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
-      await gate.isReached()
+      await gate.reached()
       let shutdown = Task { await server.shutdown(within: .seconds(60).patient) }
       #expect(try await idle.read() == nil)
       await #expect(throws: SocketError.refused(server.address)) {
         try await connect(to: server.address, on: loop)
       }
-      await gate.open()
+      gate.open()
       #expect(
         try await running.readToEnd() == "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n"
           + "Connection: close\r\nContent-Type: text/plain; charset=utf-8\r\n\r\ndone")
@@ -132,12 +132,12 @@ struct HTTPServerTimeTests {
       }
       let client = HTTPClient(on: loop)
       let request = Task { try await client.post("x", to: server.address) }
-      await gate.isReached()
+      await gate.reached()
       await server.shutdown(within: .milliseconds(20))
       #expect(await server.statistics.connectionsOpen == 0)
       let error = await #expect(throws: HTTPClientError.self) { try await request.value }
       #expect(error?.delivery == .unknown)
-      await gate.open()
+      gate.open()
     }
   }
 }
@@ -149,25 +149,5 @@ private func waitForCancellation() async {
     for await _ in stream {}
   } onCancel: {
     continuation.finish()
-  }
-}
-
-/// Sends two requests and reads no answer.
-private final class RudeHandler: ConnectionHandler {
-  private(set) var connection: Connection?
-
-  func start(_ connection: Connection) {
-    self.connection = connection
-    connection.handler = self
-    connection.pauseReading()
-    connection.write(
-      Array("GET / HTTP/1.1\r\nHost: a\r\n\r\nGET /wait HTTP/1.1\r\nHost: a\r\n\r\n".utf8))
-  }
-
-  func connection(_ connection: Connection, didReceive bytes: RawSpan) {}
-  func connectionDidReachEnd(_ connection: Connection) {}
-  func connectionHasRoom(_ connection: Connection) {}
-  func connectionDidClose(_ connection: Connection, because reason: CloseReason) {
-    self.connection = nil
   }
 }

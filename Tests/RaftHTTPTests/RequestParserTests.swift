@@ -1,3 +1,4 @@
+import RaftEngine
 import RaftHTTP
 import Testing
 
@@ -217,11 +218,8 @@ struct RequestParserTests {
 extension RequestParserTests {
   @Test("Damaged requests are read or refused, the same however they are cut")
   func damage() {
-    var state: UInt64 = 11
-    func next(_ bound: Int) -> Int {
-      state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-      return Int((state >> 33) % UInt64(bound))
-    }
+    var random = SeededGenerator(seed: 11)
+    func next(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
     let interesting = Array("\r\n\t :;,0159aF%\u{0}\u{7f}".utf8) + [0xff]
     for _ in 0..<1500 {
       var bytes = Array(RequestParserTests.valid[next(RequestParserTests.valid.count)].utf8)

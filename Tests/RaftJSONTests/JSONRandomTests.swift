@@ -1,3 +1,4 @@
+import RaftEngine
 import RaftJSON
 import Testing
 
@@ -5,7 +6,7 @@ import Testing
 struct JSONRandomTests {
   @Test("What is written is read back equal", arguments: [1, 2, 3] as [UInt64])
   func roundTrip(_ seed: UInt64) throws {
-    var random = SplitMix64(seed: seed)
+    var random = SeededGenerator(seed: seed)
     for _ in 0..<700 {
       let tree = JSON.random(depth: 5, using: &random)
       #expect(try JSON(parsing: tree.bytes()) == tree)
@@ -15,7 +16,7 @@ struct JSONRandomTests {
 
   @Test("Doubles are written so that they are read back as the same bits")
   func doubles() throws {
-    var random = SplitMix64(seed: 4)
+    var random = SeededGenerator(seed: 4)
     for _ in 0..<2000 {
       let double = Double(bitPattern: random.next())
       guard let number = JSONNumber(double) else { continue }
@@ -26,7 +27,7 @@ struct JSONRandomTests {
 
   @Test("No bytes at all make the reader crash")
   func noise() {
-    var random = SplitMix64(seed: 5)
+    var random = SeededGenerator(seed: 5)
     // Bytes that take the reader further than random ones would.
     let alphabet =
       Array(#"{}[]:,"\u0dD8e+-.123nulltrue "#.utf8) + [0xC3, 0xA9, 0xF0, 0x80, 0, 0x0A]
@@ -43,7 +44,7 @@ struct JSONRandomTests {
 
   @Test("No change of a valid text makes the reader crash, and both ways of checking agree")
   func mutations() {
-    var random = SplitMix64(seed: 6)
+    var random = SeededGenerator(seed: 6)
     var refused = 0
     for _ in 0..<600 {
       let text = JSON.random(depth: 3, using: &random).bytes()
@@ -79,25 +80,8 @@ struct JSONRandomTests {
   }
 }
 
-/// A small generator of random numbers: the same seed gives the same numbers everywhere.
-struct SplitMix64: RandomNumberGenerator {
-  private var state: UInt64
-
-  init(seed: UInt64) {
-    self.state = seed
-  }
-
-  mutating func next() -> UInt64 {
-    self.state &+= 0x9E37_79B9_7F4A_7C15
-    var mixed = self.state
-    mixed = (mixed ^ (mixed >> 30)) &* 0xBF58_476D_1CE4_E5B9
-    mixed = (mixed ^ (mixed >> 27)) &* 0x94D0_49BB_1331_11EB
-    return mixed ^ (mixed >> 31)
-  }
-}
-
 extension JSON {
-  fileprivate static func random(depth: Int, using random: inout SplitMix64) -> JSON {
+  fileprivate static func random(depth: Int, using random: inout SeededGenerator) -> JSON {
     switch Int.random(in: 0..<(depth > 0 ? 9 : 6), using: &random) {
     case 0: return .null
     case 1: return .bool(Bool.random(using: &random))
@@ -123,7 +107,7 @@ extension JSON {
 }
 
 extension String {
-  fileprivate static func random(using random: inout SplitMix64) -> String {
+  fileprivate static func random(using random: inout SeededGenerator) -> String {
     let scalars: [Unicode.Scalar] = [
       "a", "b", "\"", "\\", "/", "\n", "\0", "\u{1F}", "\u{7F}", "é", "漢", "\u{2028}", "😀",
       "\u{10FFFF}",
@@ -136,7 +120,7 @@ extension String {
 
 extension [UInt8] {
   /// Removes, adds, doubles or changes some byte.
-  fileprivate mutating func mutate(using random: inout SplitMix64) {
+  fileprivate mutating func mutate(using random: inout SeededGenerator) {
     guard let position = self.indices.randomElement(using: &random) else { return }
     switch Int.random(in: 0..<4, using: &random) {
     case 0: self.remove(at: position)

@@ -17,103 +17,9 @@ struct RemedyTests {
   private static let stores = ["file"]
   #endif
 
-  /// Three peers that have all applied the keys `early`, `middle` and `late`.
-  private struct Trio {
-    let servers: [ServerProcess<Int>]
-    let http: HTTPClient
-    let folder: String
-    let files = SystemFileSystem()
-
-    static func with(store: String = "file", _ body: (Trio) async throws -> Void) async throws {
-      try await Program.withFolder { folder in
-        let places = try (1...3).map { try ServerPlace(data: "\(folder)/n\($0)") }
-        let peers = places.map { "\($0.raft)" }.joined(separator: ",")
-        let servers = places.enumerated().map { number, place in
-          ServerProcess(number + 1, at: place) {
-            $0.serve(Program.path, id: number + 1)
-              + ["--peers", peers, "--forward-writes", "--segment-size", "64k", "--store", store]
-          }
-        }
-        let result = await outcome {
-          try await HTTPClient.with { http in
-            let trio = Trio(servers: servers, http: http, folder: folder)
-            for server in servers { try await server.start() }
-            for key in ["early", "middle", "late"] { try await trio.run("put", key, "v") }
-            for server in servers {
-              try await trio.expect(["early", "middle", "late"], at: server)
-            }
-            try await body(trio)
-          }
-        }
-        for server in servers { await server.kill() }
-        try result.get()
-      }
-    }
-
-    @discardableResult
-    func run(_ words: String..., ending: Int32 = 0) async throws -> String {
-      let cluster = ["--cluster", self.servers.map { "\($0.api)" }.joined(separator: ",")]
-      let outcome = try await Program.run(
-        words + (words[0] == "recover" ? [] : cluster), in: self.folder,
-        within: .seconds(60).patient)
-      #expect(outcome.ending == .exited(ending), "\(words): \(outcome.errors)")
-      return outcome.output + outcome.errors
-    }
-
-    func ask(_ server: ServerProcess<Int>, _ path: String, _ body: String? = nil) async -> String {
-      let request = HTTPRequest(body == nil ? .get : .post, path, body: Array((body ?? "").utf8))
-      return (try? await self.http.send(request, to: server.api, within: .seconds(20)).text) ?? ""
-    }
-
-    func wait(for text: String, at server: ServerProcess<Int>) async throws {
-      let isThere = try await Program.await(within: .seconds(40).patient) {
-        await self.ask(server, "/readyz").contains(text)
-      }
-      try #require(isThere, "\(server.logTail)")
-    }
-
-    /// Waits until the server is ready, and has exactly these of the three keys.
-    func expect(_ keys: [String], at server: ServerProcess<Int>) async throws {
-      try await self.wait(for: "ok\n", at: server)
-      for key in ["early", "middle", "late"] {
-        var text = ""
-        _ = try await Program.await {
-          text = await self.ask(server, "/follower_read", "\"\(key)\"")
-          return text.hasPrefix(#"{"Ok""#)
-        }
-        #expect(text.contains(#""value":"v""#) == keys.contains(key), "\(key): \(text)")
-      }
-    }
-
-    func stop() async throws {
-      for server in self.servers { try await server.stop(within: .seconds(30).patient) }
-    }
-
-    /// Changes a byte of the entry that sets this key.
-    func corrupt(_ key: String, at server: ServerProcess<Int>) throws {
-      for name in try self.files.names(in: server.data + "/log") {
-        let path = "\(server.data)/log/\(name)"
-        var bytes = try self.files.readFile(at: path)
-        guard let range = bytes.firstRange(of: "\"\(key)\"".utf8) else { continue }
-        bytes[range.lowerBound + 1] ^= 1
-        return try self.files.replaceFile(at: path, with: bytes)
-      }
-      Issue.record("no entry has the key")
-    }
-
-    /// Examines and recovers the first server, and returns the examination.
-    func recover(_ data: String) async throws -> String {
-      let look = try await self.run("recover", "--id", "1", "--data", data)
-      let last = try #require(look.split(separator: "--last ").last?.split(separator: " ").first)
-      try await self.run(
-        "recover", "--id", "1", "--data", data, "--unsafe", "--last", "\(last)", "--reason", "Ann")
-      return look
-    }
-  }
-
   @Test("Neither a removal nor a wrong address costs the majority")
   func leave() async throws {
-    try await Trio.with { trio in
+    try await Trio.withKeys { trio in
       try await trio.run("transfer", "1")
       await trio.servers[2].kill()
       #expect(try await trio.run("leave", "2", ending: 1).contains("too few voters"))
@@ -132,7 +38,7 @@ struct RemedyTests {
 
   @Test("A corrupt server waits with its data, and heals when the others are started")
   func waiting() async throws {
-    try await Trio.with { trio in
+    try await Trio.withKeys { trio in
       try await trio.stop()
       let first = trio.servers[0]
       try trio.corrupt("middle", at: first)
@@ -155,7 +61,7 @@ struct RemedyTests {
     "Corrupt data is recovered as far as it is intact", arguments: Self.stores,
     ["in place", "set aside", "named"])
   func salvage(store: String, place: String) async throws {
-    try await Trio.with(store: store) { trio in
+    try await Trio.withKeys(store: store) { trio in
       try await trio.stop()
       let (first, data) = (trio.servers[0], trio.servers[0].data)
       for server in trio.servers { try trio.corrupt("middle", at: server) }
@@ -181,7 +87,7 @@ struct RemedyTests {
     "A corrupt identity, snapshot or database costs nothing while the log is whole",
     arguments: Self.stores)
   func wholeLog(store: String) async throws {
-    try await Trio.with(store: store) { trio in
+    try await Trio.withKeys(store: store) { trio in
       let (first, data) = (trio.servers[0], trio.servers[0].data)
       _ = await trio.ask(first, "/trigger/snapshot", "")
       var names: [String] = []
@@ -201,7 +107,7 @@ struct RemedyTests {
 
   @Test("What an earlier rebuild has left is not taken for the data of an emptied directory")
   func formerEvidence() async throws {
-    try await Trio.with(store: "file") { trio in
+    try await Trio.withKeys(store: "file") { trio in
       let data = trio.servers[0].data
       try await trio.stop()
       try trio.files.rename(data, to: data + ".damaged-1")
@@ -214,7 +120,7 @@ struct RemedyTests {
 
   @Test("An interrupted installation is completed by the next call")
   func interrupted() async throws {
-    try await Trio.with { trio in
+    try await Trio.withKeys { trio in
       try await trio.stop()
       let (first, data) = (trio.servers[0], trio.servers[0].data)
       try trio.corrupt("late", at: first)
@@ -232,7 +138,7 @@ struct RemedyTests {
 
   @Test("A stale marker does not block a restore, nor a missing or cut backup a rejoin")
   func restore() async throws {
-    try await Trio.with { trio in
+    try await Trio.withKeys { trio in
       let (file, third) = ("\(trio.folder)/backup", trio.servers[2])
       try await trio.run("backup", file)
       try await trio.stop()
@@ -259,5 +165,76 @@ struct RemedyTests {
         try await trio.expect(["early", "middle", "late"], at: third)
       }
     }
+  }
+}
+
+extension Trio {
+  fileprivate var files: SystemFileSystem { SystemFileSystem() }
+
+  /// Calls the body with three peers that have all applied the keys `early`, `middle` and `late`.
+  fileprivate static func withKeys(store: String = "file", _ body: (Trio) async throws -> Void)
+    async throws
+  {
+    try await Trio.with(["--store", store], isNumbered: true) { trio in
+      for server in trio.servers { try await server.start() }
+      for key in ["early", "middle", "late"] { try await trio.run("put", key, "v") }
+      for server in trio.servers { try await trio.expect(["early", "middle", "late"], at: server) }
+      try await body(trio)
+    }
+  }
+
+  @discardableResult
+  fileprivate func run(_ words: String..., ending: Int32 = 0) async throws -> String {
+    let cluster = ["--cluster", self.servers.map { "\($0.api)" }.joined(separator: ",")]
+    let outcome = try await Program.run(
+      words + (words[0] == "recover" ? [] : cluster), in: self.folder,
+      within: .seconds(60).patient)
+    #expect(outcome.ending == .exited(ending), "\(words): \(outcome.errors)")
+    return outcome.output + outcome.errors
+  }
+
+  fileprivate func wait(for text: String, at server: ServerProcess<Int>) async throws {
+    let isThere = try await Program.await(within: .seconds(40).patient) {
+      await self.ask(server, "/readyz").contains(text)
+    }
+    try #require(isThere, "\(server.logTail)")
+  }
+
+  /// Waits until the server is ready, and has exactly these of the three keys.
+  fileprivate func expect(_ keys: [String], at server: ServerProcess<Int>) async throws {
+    try await self.wait(for: "ok\n", at: server)
+    for key in ["early", "middle", "late"] {
+      var text = ""
+      _ = try await Program.await {
+        text = await self.ask(server, "/follower_read", "\"\(key)\"")
+        return text.hasPrefix(#"{"Ok""#)
+      }
+      #expect(text.contains(#""value":"v""#) == keys.contains(key), "\(key): \(text)")
+    }
+  }
+
+  fileprivate func stop() async throws {
+    for server in self.servers { try await server.stop(within: .seconds(30).patient) }
+  }
+
+  /// Changes a byte of the entry that sets this key.
+  fileprivate func corrupt(_ key: String, at server: ServerProcess<Int>) throws {
+    for name in try self.files.names(in: server.data + "/log") {
+      let path = "\(server.data)/log/\(name)"
+      var bytes = try self.files.readFile(at: path)
+      guard let range = bytes.firstRange(of: "\"\(key)\"".utf8) else { continue }
+      bytes[range.lowerBound + 1] ^= 1
+      return try self.files.replaceFile(at: path, with: bytes)
+    }
+    Issue.record("no entry has the key")
+  }
+
+  /// Examines and recovers the first server, and returns the examination.
+  fileprivate func recover(_ data: String) async throws -> String {
+    let look = try await self.run("recover", "--id", "1", "--data", data)
+    let last = try #require(look.split(separator: "--last ").last?.split(separator: " ").first)
+    try await self.run(
+      "recover", "--id", "1", "--data", data, "--unsafe", "--last", "\(last)", "--reason", "Ann")
+    return look
   }
 }

@@ -192,17 +192,7 @@ struct RocksDBTests {
   /// What the machine says of itself; its own method, not the one that all machines have.
   private static func content(_ machine: KVReplica) async throws -> [UInt8] {
     var machine = machine
-    let writer = try await MemorySnapshotStore().begin(
-      SnapshotMeta(
-        lastLogID: LogID(term: 1, node: 1, index: 1),
-        membership: LoggedMembership(
-          logID: LogID(term: 1, node: 1, index: 0),
-          membership: try Membership(voters: [Member(id: 1, address: "a")]))))
-    try await machine.freeze().write(to: SnapshotSink(writer))
-    let reader = try await writer.commit().read()
-    var bytes: [UInt8] = []
-    while let piece = try await reader.next() { bytes += piece }
-    return bytes
+    return try await machine.freeze().bytes()
   }
 }
 #else

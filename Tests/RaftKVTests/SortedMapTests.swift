@@ -67,8 +67,8 @@ struct SortedMapTests {
       changed[key] = VersionedValue(value: key.text, version: 1)
     }
     #expect(one == other)
-    let content = try await Self.content(one)
-    #expect(try await Self.content(other) == content)
+    let content = try await FrozenMap(values: one).bytes()
+    #expect(try await FrozenMap(values: other).bytes() == content)
     changed[keys[70]] = VersionedValue(value: "", version: 2)
     #expect(changed != one)
     // The general parser reads it, with which older servers do.
@@ -135,16 +135,5 @@ struct SortedMapTests {
     }
     try members.finish { map[$0] = $1 }
     return map
-  }
-
-  private static func content(_ map: Map) async throws -> [UInt8] {
-    let logID = LogID(term: 1, node: 1, index: 1)
-    let writer = try await MemorySnapshotStore().begin(
-      SnapshotMeta(lastLogID: logID, membership: .none))
-    try await FrozenMap(values: map).write(to: SnapshotSink(writer))
-    let reader = try await writer.commit().read()
-    var bytes: [UInt8] = []
-    while let piece = try await reader.next() { bytes += piece }
-    return bytes
   }
 }

@@ -160,11 +160,11 @@ struct TransactionTests {
     }
     _ = try apply(.plain(.set(key: Key("a"), value: "1")), 1)
     #expect(
-      try await Self.text(&replica) == Array(#"{"a":{"value":"1","version":1}}"#.utf8))
+      try await replica.freeze().bytes() == Array(#"{"a":{"value":"1","version":1}}"#.utf8))
     let set = KVTransaction.Operation.set(key: Key("b"), value: "2", lifetime: 7)
     _ = try apply(.plain(.transaction(.init(operations: [set]))), 2)
     #expect(
-      try await Self.text(&replica)
+      try await replica.freeze().bytes()
         == Array(
           #"[2,{"a":{"value":"1","version":1},"b":{"value":"2","version":2,"expires_ms":7}}]"#.utf8)
     )
@@ -173,7 +173,7 @@ struct TransactionTests {
     let first = try apply(.once(.set(key: Key("c"), value: "3"), place), 4)
 
     for size in [1, 2, 3, 9, 4000] {
-      let content = try await Self.text(&replica)
+      let content = try await replica.freeze().bytes()
       var copy = KVReplica()
       try await copy.restore(
         from: SnapshotMeta(lastLogID: first.logID, membership: .none),
@@ -181,7 +181,7 @@ struct TransactionTests {
       #expect(copy.isExtended)
       #expect(copy.digest == replica.digest)
       #expect(try copy.map?.nextExpiry() == 7)
-      #expect(try await Self.text(&copy) == content)
+      #expect(try await copy.freeze().bytes() == content)
       let again = try copy.apply(
         .once(.set(key: Key("c"), value: "3"), place),
         in: ApplyContext(logID: LogID(term: 1, node: 1, index: 5), timestamp: .epoch))
@@ -194,15 +194,5 @@ struct TransactionTests {
         }
       }
     }
-  }
-
-  private static func text(_ replica: inout KVReplica) async throws -> [UInt8] {
-    let writer = try await MemorySnapshotStore().begin(
-      SnapshotMeta(lastLogID: LogID(term: 1, node: 1, index: 1), membership: .none))
-    try await replica.freeze().write(to: SnapshotSink(writer))
-    let reader = try await writer.commit().read()
-    var bytes: [UInt8] = []
-    while let piece = try await reader.next() { bytes += piece }
-    return bytes
   }
 }

@@ -3,6 +3,7 @@ import RaftPlatform
 import Raft
 import RaftFiles
 import RaftRocksDBStore
+import TestPace
 import Testing
 
 @Suite("A database that an earlier build wrote is read")
@@ -51,7 +52,7 @@ struct FixtureTests {
     #expect(try store.machine.recover() == LogID(leader: Self.leader, index: 4))
     #expect(try store.machine.value(of: [1, 2]) == [3])
     await store.close()
-    try removeTemporaryDirectory(directory)
+    try SystemFileSystem().removeAll(directory)
   }
 
   /// Writes the fixture into the folder that the variable names, for a new version of the rows.

@@ -1,12 +1,14 @@
 #if RocksDB
 import Raft
+import RaftFiles
 import RaftRocksDBStore
+import TestPace
 
 /// A new directory that goes with the last reference to it.
 final class PassingDirectory: Sendable {
   let path = makeTemporaryDirectory()
 
-  deinit { try? removeTemporaryDirectory(self.path) }
+  deinit { try? SystemFileSystem().removeAll(self.path) }
 }
 
 /// A map of bytes whose state machine keeps it in RocksDB.

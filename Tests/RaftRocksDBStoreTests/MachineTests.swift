@@ -1,7 +1,9 @@
 #if RocksDB
 import Raft
+import RaftFiles
 import RaftRocksDBStore
 import RaftStoreTesting
+import TestPace
 import Testing
 
 @Suite("A machine keeps its state in RocksDB")
@@ -39,7 +41,7 @@ struct MachineTests {
     #expect(try await map.recover() == LogID(term: 2, node: 1, index: 20))
     #expect(try await map.rows() == rows)
     await map.store.close()
-    try removeTemporaryDirectory(directory)
+    try SystemFileSystem().removeAll(directory)
   }
 
   @Test("Notes are kept beside the rows until they are discarded")
@@ -75,7 +77,7 @@ struct MachineTests {
     #expect(try await map.recover() == nil)
     #expect(try await map.rows() == [])
     await map.store.close()
-    try removeTemporaryDirectory(directory)
+    try SystemFileSystem().removeAll(directory)
   }
 
   @Test("A snapshot that ends within a row, or has another form, is refused and leaves nothing")
@@ -104,7 +106,7 @@ struct MachineTests {
     #expect(try await map.rows() == [MachineRow(key: [7], value: [8, 9])])
     #expect(try await map.recover() == meta.lastLogID)
     await map.store.close()
-    try removeTemporaryDirectory(directory)
+    try SystemFileSystem().removeAll(directory)
   }
 
   @Test("A table whose store is closed refuses everything")
@@ -126,7 +128,7 @@ struct MachineTests {
     #expect(await kind { try store.machine.apply([], at: context(1).logID) } == .closed)
     #expect(await kind { _ = try store.machine.freeze() } == .closed)
     #expect(await kind { _ = try await frozen.rows(after: nil, atMost: 1) } == .closed)
-    try removeTemporaryDirectory(directory)
+    try SystemFileSystem().removeAll(directory)
   }
 
   private func context(_ index: UInt64) -> ApplyContext {

@@ -73,11 +73,11 @@ struct OpeningTests {
     let second = try await self.open()
     #expect(second.incarnation == first.incarnation)
     await second.close()
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
     let other = try await self.open()
     #expect(other.incarnation != first.incarnation)
     await other.close()
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("Another node, and another cluster, are refused; a later generation is not")
@@ -89,7 +89,7 @@ struct OpeningTests {
     #expect(await self.refusal(cluster: ClusterID(high: 1, low: 3))?.kind == .foreign)
     #expect(await self.refusal(cluster: ClusterID(high: 1, low: 2, generation: 4)) == nil)
     #expect(await self.refusal() == nil)
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("While it is open nobody else opens it")
@@ -100,7 +100,7 @@ struct OpeningTests {
     #expect(refusal?.message.contains("process \(getpid())") == true)
     await store.close()
     #expect(await self.refusal() == nil)
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A database that was never finished is made anew")
@@ -114,7 +114,7 @@ struct OpeningTests {
     await again.close()
     #expect(try SystemFileSystem().status(of: mark) == nil)
     #expect(await self.refusal(2) == nil)
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A store of files is no place for a database, and a database that lost its head is damaged")
@@ -123,7 +123,7 @@ struct OpeningTests {
     try disk.createDirectory(FilePath.joining(self.directory, "log"))
     try disk.open(FilePath.joining(self.directory, "IDENTITY"), .createNew).close()
     #expect(await self.refusal()?.kind == .foreign)
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
     let store = try await self.open()
     await store.close()
     for name in ["CURRENT", "synced"] {
@@ -133,9 +133,9 @@ struct OpeningTests {
       await #expect(throws: StorageError.self) {
         try await RocksDBStore.open(directory: copy, node: 1)
       }
-      try removeTemporaryDirectory(copy)
+      try SystemFileSystem().removeAll(copy)
     }
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A power cut may leave the end of an unfinished write without its middle")
@@ -164,7 +164,7 @@ struct OpeningTests {
     let again = try await self.open()
     #expect(try await again.log.load().last?.index == 2)
     await again.close()
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("What the database lost of what was synced is told, though RocksDB itself is content")
@@ -189,8 +189,8 @@ struct OpeningTests {
       #expect(error.kind == .corrupted)
       #expect(error.message.contains("synced writes"))
     }
-    try removeTemporaryDirectory(early)
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(early)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("Damage to any file is told when the store is opened or read, also to the sorted ones")
@@ -234,11 +234,11 @@ struct OpeningTests {
             error.kind == .corrupted || error.kind == .foreign, "\(offset) of \(name): \(error)")
           told += 1
         }
-        try removeTemporaryDirectory(copy)
+        try SystemFileSystem().removeAll(copy)
       }
     }
     #expect(sortedCount >= 4 && tried >= 150 && told > tried / 4)
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A device that refuses a write stops the store for good, with a typed error", .exitsProcess)
@@ -254,7 +254,7 @@ struct OpeningTests {
       let second = await failure(of: store.log, appending: 1, at: 1)
       let kept = (try? store.machine.apply([], at: LogID(term: 1, node: 1, index: 0))) != nil
       await store.close()
-      try? removeTemporaryDirectory(directory)
+      try? SystemFileSystem().removeAll(directory)
       guard first?.kind == .io, second?.kind == .closed, !kept else { exit(1) }
       exit(17)
     }

@@ -1,9 +1,9 @@
 #if RocksDB
-import RaftPlatform
 import Raft
 import RaftFiles
 import RaftRocksDBStore
 import RaftStoreTesting
+import TestPace
 
 /// RocksDB stores on the machine's own disk, each in a directory of its own.
 ///
@@ -21,7 +21,7 @@ struct RocksDBStores: CrashingStoreFactory, DamagingStoreFactory {
     return StorePair(log: store.log, snapshots: store.snapshots)
   }
 
-  func removePlace(_ place: String) throws { try removeTemporaryDirectory(place) }
+  func removePlace(_ place: String) throws { try SystemFileSystem().removeAll(place) }
 
   func remains(of place: String, seed: UInt64) throws -> String {
     let copy = makeTemporaryDirectory()
@@ -78,29 +78,5 @@ func flip(_ offset: Int, of path: String) throws {
   let file = try SystemFileSystem().open(path, .readWrite)
   try file.write([~(try file.read(exactly: 1, at: offset)[0])], at: offset)
   file.close()
-}
-
-/// A new directory on the machine's own file system.
-func makeTemporaryDirectory() -> String {
-  var template = Array("/tmp/raft-rocksdb.XXXXXX".utf8CString)
-  let made = template.withUnsafeMutableBufferPointer { buffer in
-    buffer.baseAddress.flatMap { mkdtemp($0) }.map { String(cString: $0) }
-  }
-  guard let made else { preconditionFailure("no directory for the test: errno \(errno)") }
-  return made
-}
-
-/// Removes a store's directory with everything in it.
-func removeTemporaryDirectory(_ directory: String) throws {
-  let disk = SystemFileSystem()
-  for name in try disk.names(in: directory) {
-    let path = FilePath.joining(directory, name)
-    if try disk.status(of: path)?.kind == .directory {
-      try removeTemporaryDirectory(path)
-    } else {
-      try disk.remove(path)
-    }
-  }
-  rmdir(directory)
 }
 #endif

@@ -8,35 +8,28 @@ import Testing
 
 @Suite("Hosts on SQLite that lost their majority", .realTime, .timeLimit(.minutes(5)))
 struct HostRecoveryTests {
-  private static let limit = BackupSite.limit
+  private typealias Hosts = ServerCluster<RaftHost<SQLMachine>>
+
+  private static let limit = Hosts.limit
   private static let insert: SQL = "INSERT INTO t DEFAULT VALUES"
 
   private static func withHosts(
-    _ site: BackupSite, _ body: ([RaftHost<SQLMachine>]) async throws -> Void
+    _ site: Hosts, _ body: ([RaftHost<SQLMachine>]) async throws -> Void
   ) async throws {
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      var hosts: [RaftHost<SQLMachine>] = []
-      for (place, address) in site.addresses.enumerated() {
-        let host = try await RaftHost(
-          at: address, in: site.directory("host", at: place), peers: site.addresses
-        ) {
-          SQLMachine(in: $0.directory)
-        } configure: {
-          ($0.configuration.snapshotAfter, $0.server.logger) = (5, NodeLogger { _ in })
-        }
-        hosts.append(host)
-        group.addTask { try await host.run() }
+    let hosts = try await site.startAll {
+      try await RaftHost(at: $0, in: $1, peers: site.addresses) {
+        SQLMachine(in: $0.directory)
+      } configure: {
+        ($0.configuration.snapshotAfter, $0.server.logger) = (5, site.logger)
       }
-      for host in hosts { try await host.waitUntilReady(within: Self.limit) }
-      try await body(hosts)
-      group.cancelAll()
-      try await group.waitForAll()
     }
+    try await body(hosts)
+    await site.stopAll()
   }
 
   @Test("One host of three brings back the directory, and a group with its keys")
   func lastHost() async throws {
-    try await BackupSite.with { site in
+    try await Hosts.run(addresses: 3) { site in
       try await Self.withHosts(site) { hosts in
         try await hosts[0].createGroup("a", within: Self.limit)
         let server = try await hosts[0].group("a", within: Self.limit)
@@ -45,9 +38,8 @@ struct HostRecoveryTests {
           try await server.execute(Self.insert, key: "\(key)", within: Self.limit)
         }
       }
-      for place in 1...2 { try SystemFileSystem().removeAll(site.directory("host", at: place)) }
-      let store = try await FileStore.open(
-        directory: site.directory("host") + "/directory", node: 1)
+      for place in 1...2 { try SystemFileSystem().removeAll("\(site.directory)/\(place)") }
+      let store = try await FileStore.open(directory: site.directory + "/0/directory", node: 1)
       let directory = try await UnsafeRecovery.examine(
         1, logStore: store.log, snapshotStore: store.snapshots)
       try await directory.perform(
@@ -55,14 +47,14 @@ struct HostRecoveryTests {
 
       try await Self.withHosts(site) { hosts in
         var found: GroupRecovery?
-        try await BackupSite.until {
+        try await Hosts.until {
           found = try? await hosts[0].examineGroup("a")
           return found != nil
         }
         try await hosts[0].recoverGroup(
           "a", acknowledging: .everythingAfterMayBeLost(found?.lastLogID), reason: "Ann",
           within: Self.limit)
-        try await BackupSite.until { await hosts[2].status.problemCount == 0 }
+        try await Hosts.until { await hosts[2].status.problemCount == 0 }
         let server = try await hosts[2].group("a", within: Self.limit)
         for key in [2, 8, 9] {
           let result = try await server.execute(Self.insert, key: "\(key)", within: Self.limit)

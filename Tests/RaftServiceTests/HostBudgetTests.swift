@@ -17,24 +17,14 @@ struct HostBudgetTests {
     of count: Int = 1, _ machine: @escaping @Sendable (HostedReplica) -> Machine,
     body: @escaping @Sendable (RaftHost<Machine>) async throws -> Void
   ) async throws {
-    let directory = try TemporaryFolder(prefix: "raft-host-tests-")
-    defer { directory.remove() }
-    let peers = try (0..<count).map { _ in "\(try ServerPlace(data: "").raft)" }
-    var hosts: [RaftHost<Machine>] = []
-    for (number, address) in peers.enumerated() {
-      let host = try await RaftHost(
-        at: address, in: "\(directory.path)/\(number)", peers: peers, machine: machine
-      ) {
-        ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
-        $0.configuration.entriesKept = 0
+    try await ServerCluster<RaftHost<Machine>>.run(addresses: count) { cluster in
+      let hosts = try await cluster.startAll {
+        try await RaftHost(at: $0, in: $1, peers: cluster.addresses, machine: machine) {
+          ($0.configuration.writeBytesMax, $0.memoryBytesMax) = (1 << 16, 1 << 20)
+          $0.configuration.entriesKept = 0
+        }
       }
-      hosts.append(host)
-    }
-    let first = hosts[0]
-    try await withThrowingDiscardingTaskGroup { group in
-      defer { group.cancelAll() }
-      for host in hosts.dropFirst() { group.addTask { try? await host.run() } }
-      try await first.run { try await body(first) }
+      try await body(hosts[0])
     }
   }
 

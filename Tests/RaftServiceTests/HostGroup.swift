@@ -1,56 +1,24 @@
-import RaftCommandLine
-import RaftConcurrency
 import RaftFileStore
-import RaftFiles
-import RaftServing
-import TestPace
 import Testing
 
 @testable import RaftService
 
 /// Hosts with directories and ports, numbered by their node IDs.
-final class HostGroup: Sendable {
+typealias HostGroup = ServerCluster<RaftHost<Entries>>
+
+extension HostGroup {
   typealias Host = RaftHost<Entries>
-
-  static let limit = PeerGroup.limit
-
-  let directory: String
-  private let addresses: [String]
-  private let configure: @Sendable (inout RaftHostOptions) -> Void
-  private let running = Guarded<[Int: (host: Host, end: Task<Void, any Error>)]>([:])
-  private let records = Guarded<[NodeLogger.Record]>([])
-
-  private init(
-    _ count: Int, in directory: String,
-    _ configure: @escaping @Sendable (inout RaftHostOptions) -> Void
-  ) throws {
-    (self.directory, self.configure) = (directory, configure)
-    self.addresses = try (0..<count).map { _ in "\(try ServerPlace(data: "").raft)" }
-  }
 
   /// Calls the body with ready hosts, and stops all afterwards.
   static func with(
     _ count: Int = 3, _ configure: @escaping @Sendable (inout RaftHostOptions) -> Void = { _ in },
     body: (HostGroup) async throws -> Void
   ) async throws {
-    let directory = try TemporaryFolder(prefix: "raft-host-tests-")
-    defer { directory.remove() }
-    let hosts = try HostGroup(count, in: directory.path, configure)
-    var failure: (any Error)?
-    do {
+    try await self.run(addresses: count, configureHost: configure) { hosts in
       for id in 1...count { try await hosts.start(id) }
-      for id in 1...count { try await hosts[id].waitUntilReady(within: Self.limit) }
+      try await hosts.waitUntilReady()
       try await body(hosts)
-    } catch {
-      Issue.record("\(hosts.records.withLock { $0.suffix(30).map { $0.line(.text) } })")
-      failure = error
     }
-    for id in hosts.running.withLock({ $0.keys.sorted() }) { try await hosts.stop(id) }
-    if let failure { throw failure }
-  }
-
-  subscript(id: Int) -> Host {
-    get throws { try #require(self.running.withLock { $0[id]?.host }) }
   }
 
   func start(_ id: Int, moving moved: Member? = nil) async throws {
@@ -64,24 +32,16 @@ final class HostGroup: Sendable {
       }
       return Entries()
     } configure: {
-      $0.server.logger = NodeLogger { record in self.records.withLock { $0.append(record) } }
+      $0.server.logger = self.logger
       ($0.server.drainTimeout, $0.store.reserveSize, $0.store.segmentSize) = (
         .seconds(2), 0, 64 << 10
       )
       $0.server.relocation = moved.map {
         Relocation([.init(from: self.addresses[Int($0.id.rawValue) - 1], to: $0)])
       }
-      self.configure(&$0)
+      self.configureHost(&$0)
     }
-    let end = Task { try await host.run() }
-    self.running.withLock { $0[id] = (host, end) }
-  }
-
-  func stop(_ id: Int, losingDisk: Bool = false) async throws {
-    let (host, end) = try #require(self.running.withLock { $0.removeValue(forKey: id) })
-    await host.shutdown()
-    try await end.value
-    if losingDisk { try SystemFileSystem().removeAll("\(self.directory)/\(id)") }
+    self.launch(host, as: id)
   }
 
   @discardableResult
@@ -93,19 +53,13 @@ final class HostGroup: Sendable {
     try await self[id].group(name, within: Self.limit).read(within: Self.limit) { $0.numbers }
   }
 
-  func count(ofMessage message: String) -> Int {
-    self.records.withLock { $0.count { $0.message == message } }
-  }
-
   /// Waits until the statuses of the running hosts, by node ID, are as wanted.
   func until(sourceLocation: SourceLocation = #_sourceLocation, _ holds: ([HostStatus]) -> Bool)
     async throws
   {
     try await PeerGroup.until(sourceLocation: sourceLocation) {
       var statuses: [HostStatus] = []
-      for id in self.running.withLock({ $0.keys.sorted() }) {
-        statuses.append(try await self[id].status)
-      }
+      for id in self.numbers { statuses.append(try await self[id].status) }
       return holds(statuses)
     }
   }

@@ -75,6 +75,31 @@ struct IdentityTests {
     }
   }
 
+  @Test(
+    "A newcomer waits while another cluster has its leader's address, until the leader is joined")
+  func misplacedLeader() async throws {
+    try await PeerGroup.with(starting: 0) { group in
+      let first = try await group.start(0, id: 1)
+      _ = try await first.bootstrap(with: [first.member])
+      try await first.write(1, within: Self.limit)
+      try await group.stop(0)
+      try SystemFileSystem().rename("\(group.directory)/0", to: "\(group.directory)/3")
+      // Without peers, a server that has moved does not announce its new address.
+      let moved = try await group.start(3, id: 1)
+      let other = try await group.start(0) { $0.peers = [group.addresses[0]] }
+      try await other.waitUntilReady(within: Self.limit)
+
+      let newcomer = try await group.start(4) { $0.peers = Array(group.addresses[3...4]) }
+      try await group.expect(4, isNotReady: "the cluster knows its leader as")
+      try await group.expect(4, isNotReady: "join node 1 with its present address")
+      try await moved.node.addVoter(moved.member, within: Self.limit)
+      try await newcomer.waitUntilReady(within: Self.limit)
+      #expect(try await newcomer.write(2, within: Self.limit) == 2)
+      #expect(await moved.status.members.map(\.member.address) == Array(group.addresses[3...4]))
+      #expect(await other.status.members.count == 1)
+    }
+  }
+
   @Test("A server that has moved takes part again once the leader has its new address")
   func moved() async throws {
     try await PeerGroup.with { group in

@@ -47,11 +47,8 @@ struct KeyTableTests {
     "Decisions depend only on the live keys, however keys are removed or restored",
     arguments: [(1, 40), (2, 400), (3, 9000)])
   func model(seed: UInt64, limit: Int) async throws {
-    var dice = seed
-    func below(_ bound: Int) -> Int {
-      dice = dice &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-      return Int(dice >> 33) % bound
-    }
+    var random = SeededGenerator(seed: seed)
+    func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
     var (state, now, rejections) = (ServiceState(), UInt64(0), 0)
     var (live, ends): ([String: (end: UInt64, response: [UInt8])], [UInt64: [String]]) = ([:], [:])
     state.keys.keysMax = limit

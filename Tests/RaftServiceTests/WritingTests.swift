@@ -180,7 +180,7 @@ struct WritingTests {
         steps.withLock { $0 += [readiness.description, "drained"] }
       }
       // The lease is longer than the test waits, so only a release lets the job move.
-      @Sendable func job(on server: PeerGroup.Server) async throws {
+      @Sendable func job(on server: RaftServer<Entries>) async throws {
         try await server.runOnOneServer("job", lease: Self.limit * 4) { _ in
           holders.withLock { $0.append(server.node.id) }
           _ = await Promise<Void>().value()

@@ -9,7 +9,7 @@ import Testing
 struct ClientSessionTests {
   @Test("Requests and answers are lost and doubled, leaders cut off: each write takes effect once")
   func exactlyOnce() async throws {
-    try await Cluster.with(SessionMachine(Sum())) { cluster in
+    try await InProcessCluster.with(SessionMachine(Sum())) { cluster in
       let count = try await withThrowingTaskGroup(of: Int.self) { clients in
         for _ in 0..<8 {
           clients.addTask { try await Self.write(60, to: cluster) }
@@ -26,7 +26,7 @@ struct ClientSessionTests {
 
   /// Reads again if the node does not reach the leader in time.
   private static func sum(
-    at node: RaftNode<SessionMachine<Sum>>, of cluster: Cluster<SessionMachine<Sum>>
+    at node: RaftNode<SessionMachine<Sum>>, of cluster: InProcessCluster<SessionMachine<Sum>>
   ) async throws -> Int {
     let deadline = cluster.clock.now() + .seconds(60)
     while true {
@@ -41,10 +41,10 @@ struct ClientSessionTests {
 
   /// Writes over a network that loses a fifth of the requests and of the answers, and doubles others.
   private static func write(
-    _ count: Int, to cluster: Cluster<SessionMachine<Sum>>
+    _ count: Int, to cluster: InProcessCluster<SessionMachine<Sum>>
   ) async throws -> Int {
     let session = ClientSession<Sum>(clock: cluster.clock) { id, command throws(WriteError) in
-      let node = cluster.node(id)
+      let node = cluster.node(preferring: id)
       if Int.random(in: 0..<5) == 0 { throw .outcomeUnknown }
       if Int.random(in: 0..<5) == 0 { Task { try await node.write(command) } }
       let response = try await node.write(command)

@@ -18,7 +18,7 @@ struct ComparisonTests {
 
   @Test("A machine that is not deterministic is reported while writes continue")
   func reported() async throws {
-    try await Cluster.with(SessionMachine(Dice())) { cluster in
+    try await InProcessCluster.with(SessionMachine(Dice())) { cluster in
       let deadline = cluster.clock.now() + Duration.seconds(30).patient
       while cluster.nodes.allSatisfy({ $0.metrics.divergences.isEmpty }) {
         try #require(cluster.clock.now() < deadline)

@@ -5,13 +5,7 @@ import Testing
 /// Runs `body` with a loop and shuts the loop down after it.
 func withLoop(_ body: (EventLoop) async throws -> Void) async throws {
   let loop = try EventLoop.start(named: "test-loop")
-  do {
-    try await body(loop)
-  } catch {
-    await loop.shutdown()
-    throw error
-  }
-  await loop.shutdown()
+  try await withCleanup({ try await body(loop) }, cleanup: { await loop.shutdown() })
 }
 
 /// Sends back what arrives, and the end after it.

@@ -1,10 +1,13 @@
+import RaftEngine
 import SensorFleetModel
 import Testing
 
 @Suite("Whatever is asked, in whatever order", .serialized)
 struct RandomCommandsTests {
   /// A command that somebody could ask for now, sensible or not.
-  private static func command(_ dice: inout Dice, for fleet: FleetConfiguration) -> FleetCommand {
+  private static func command(_ dice: inout SeededGenerator, for fleet: FleetConfiguration)
+    -> FleetCommand
+  {
     let id = ServerID(UInt64(dice.roll(7) + 1))
     let store = dice.roll(20) == 0 ? "other" : "store-\(id)"
     let shard = dice.pick(fleet.shards) ?? ShardAssignment(ShardID(0))
@@ -66,7 +69,7 @@ struct RandomCommandsTests {
 
   @Test("The rules hold, and the same log gives the same assignment", arguments: 1...12)
   func invariants(seed: UInt64) async throws {
-    var dice = Dice(seed: seed)
+    var dice = SeededGenerator(mixing: seed)
     var fleet = try ConfigurationTests.fleet(of: 5, shards: 9, replicas: Int(seed % 3) + 1)
     var copy = fleet
     var taken = 0

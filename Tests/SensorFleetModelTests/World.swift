@@ -1,3 +1,4 @@
+import RaftEngine
 import SensorFleetModel
 
 /// A mistake that the simulated servers can be made to make, to see that it is noticed.
@@ -94,7 +95,7 @@ struct World {
   let flaw: Flaw?
   /// How many of 1000 steps bring more trouble than usual; worlds differ.
   let roughness: Int
-  var dice: Dice
+  var dice: SeededGenerator
   var time: Duration = .seconds(1)
   /// The committed configurations, one for each place in the log.
   var log: [FleetConfiguration]
@@ -110,7 +111,7 @@ struct World {
 
   init(seed: UInt64, flaw: Flaw? = nil) throws {
     self.flaw = flaw
-    self.dice = Dice(seed: seed)
+    self.dice = SeededGenerator(mixing: seed)
     self.roughness = [0, 4, 12, 30][self.dice.roll(4)]
     let fleet = try ConfigurationTests.fleet(
       of: 4, shards: 2, replicas: 1 + Int(seed % 3))

@@ -1,15 +1,5 @@
 package import RaftSockets
-
-/// Runs `body`, and then `cleanup` even if `body` throws.
-package func withCleanup(_ body: () async throws -> Void, cleanup: () async -> Void) async throws {
-  do {
-    try await body()
-  } catch {
-    await cleanup()
-    throw error
-  }
-  await cleanup()
-}
+import TestPace
 
 /// Runs `body` with an event loop, and shuts the loop down after it.
 package func withLoop(_ body: (EventLoop) async throws -> Void) async throws {

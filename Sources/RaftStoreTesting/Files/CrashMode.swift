@@ -1,3 +1,5 @@
+import Raft
+
 /// What a simulated crash leaves of unsynced changes.
 ///
 /// Synced changes are always kept. A seed decides all random choices of a mode, so the same seed on
@@ -21,11 +23,11 @@ public enum CrashMode: Hashable, Sendable {
   /// Everything: the process ended, but the machine did not. The changes are still not durable.
   case keepAll
 
-  var chance: DiskChance {
+  var chance: SeededGenerator {
     switch self {
     case .torn(let seed), .scattered(let seed), .prefix(let seed), .sectors(let seed):
-      DiskChance(seed: seed)
-    case .dropUnsynced, .keepAll: DiskChance(seed: 0)
+      SeededGenerator(seed: seed)
+    case .dropUnsynced, .keepAll: SeededGenerator(seed: 0)
     }
   }
 }

@@ -1,3 +1,5 @@
+import Raft
+
 /// The names in a directory, as processes see them and as a power cut would leave them.
 struct DirectoryNode {
   /// The visible names with their nodes.
@@ -33,7 +35,7 @@ struct DirectoryNode {
   }
 
   /// Applies what this crash mode keeps of the unsynced changes.
-  mutating func crash(_ mode: CrashMode, _ chance: inout DiskChance) {
+  mutating func crash(_ mode: CrashMode, _ chance: inout SeededGenerator) {
     let kept: Int
     switch mode {
     case .keepAll: return

@@ -1,3 +1,5 @@
+package import Raft
+
 /// The bytes of a file, as processes see them and as a power cut would leave them.
 struct FileNode {
   /// What reads return.
@@ -44,7 +46,7 @@ struct FileNode {
   }
 
   /// Applies what this crash mode keeps of the unsynced changes.
-  mutating func crash(_ mode: CrashMode, _ chance: inout DiskChance) {
+  mutating func crash(_ mode: CrashMode, _ chance: inout SeededGenerator) {
     if mode == .keepAll { return }
     var changes = self.unsynced[...]
     if case .prefix = mode {
@@ -64,7 +66,7 @@ extension FileNode.Change {
   private static let page = 4096
   private static let sector = 512
 
-  fileprivate func survivors(of mode: CrashMode, _ chance: inout DiskChance) -> [Self] {
+  fileprivate func survivors(of mode: CrashMode, _ chance: inout SeededGenerator) -> [Self] {
     switch (mode, self) {
     case (.keepAll, _): return [self]
     case (.dropUnsynced, _): return []
@@ -122,4 +124,9 @@ extension [UInt8] {
   }
 
   private static let zeros = [UInt8](repeating: 0, count: 1 << 16)
+}
+
+extension SeededGenerator {
+  /// A number from 0 up to, but not including, the bound.
+  package mutating func below(_ bound: Int) -> Int { Int(self.next() % UInt64(bound)) }
 }

@@ -9,21 +9,6 @@ import Testing
 /// A part of this runs with all tests; `make crash-suite` runs the whole.
 @Suite("Crash suite: decay of every byte that holds the log together, and of any others", .longRun)
 struct DamageSuiteTests {
-  /// A log of several files that was closed in order, and what it holds.
-  private static func makeLog(
-    _ steps: [Step], _ allocation: SegmentAllocation
-  ) async throws -> (SimulatedFileSystem, StoreModel) {
-    let disk = SimulatedFileSystem(journal: .nothing)
-    let open = try await OpenStore.open(disk, segmentSize: 1400, allocation: allocation)
-    var model = StoreModel()
-    for step in steps {
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
-    await open.store.close()
-    return (disk, model)
-  }
-
   /// The places in a segment's file where records stand, by what stands there.
   private struct Map {
     /// Everything but the payloads of entries: headers, votes, indexes and what else there is.
@@ -58,7 +43,8 @@ struct DamageSuiteTests {
       [FixtureTests.steps] + (0..<seeds).map { RandomSteps.draw(40, seed: UInt64($0) + 100) }
     var count = 0
     for steps in scenarios {
-      let (disk, model) = try await Self.makeLog(steps, allocation)
+      let (disk, model) = try await OpenStore.disk(
+        after: steps, segmentSize: 1400, allocation: allocation)
       let names = try disk.names(in: "/data/node/log").filter { $0.hasSuffix(".log") }
       #expect(names.count >= 2)
       var chance = SmallRandom(state: 7)

@@ -5,14 +5,14 @@ import RaftFiles
 import RaftStoreTesting
 
 /// A group's log for the store suites; another group writes between its appends.
-final class GroupBesideAnother: LogStore {
+final class GroupBesideAnother: ForwardingLogStore {
   private let store: SharedStore
-  private let log: GroupLog
+  let base: any LogStore
   private let other: GroupLog
   private let term: Guarded<UInt64>
 
   private init(_ store: SharedStore, term: UInt64) {
-    (self.store, self.log, self.other, self.term) = (
+    (self.store, self.base, self.other, self.term) = (
       store, store.groups[0], store.groups[1], Guarded(term)
     )
   }
@@ -42,30 +42,11 @@ final class GroupBesideAnother: LogStore {
         Vote(leader: LeaderID(term: Term(term), node: 1), isCommitted: false),
         completion: IOCompletion(io: IOID(sequence: term, vote: .initial, logID: nil)) { _, _ in })
     }
-    return self.log.append(entries, completion: completion)
-  }
-
-  func load() async throws(StorageError) -> StoredLog { try await self.log.load() }
-
-  func adopt(_ cluster: ClusterID, completion: IOCompletion) -> Durability {
-    self.log.adopt(cluster, completion: completion)
-  }
-
-  func save(_ vote: Vote, completion: IOCompletion) -> Durability {
-    self.log.save(vote, completion: completion)
-  }
-  func truncate(after last: LogID?) { self.log.truncate(after: last) }
-  func purge(through logID: LogID) { self.log.purge(through: logID) }
-  func note(committed: LogID) { self.log.note(committed: committed) }
-
-  func entries(from first: LogIndex, through last: LogIndex, byteLimit: Int)
-    async throws(StorageError) -> [EntrySlice]
-  {
-    try await self.log.entries(from: first, through: last, byteLimit: byteLimit)
+    return self.base.append(entries, completion: completion)
   }
 
   func close() async {
-    await self.log.close()
+    await self.base.close()
     await self.store.close()
   }
 }

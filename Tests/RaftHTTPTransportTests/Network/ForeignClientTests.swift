@@ -2,9 +2,9 @@ import Raft
 import RaftConcurrency
 import RaftHTTP
 import RaftHTTPTransport
-import RaftMemoryStore
 import RaftSockets
 import TestNetwork
+import TestNodes
 import TestPace
 import Testing
 
@@ -33,25 +33,22 @@ struct ForeignClientTests {
   func cluster() async throws {
     let client = Switchboard()
     let members = [1, 2, 3].map { Member(id: $0, address: "127.0.0.1:\($0)") }
-    let nodes = try members.map { member in
-      let node = try RaftNode(
-        id: member.id, machine: Journal(), logStore: MemoryLogStore(),
-        snapshotStore: MemorySnapshotStore(),
-        transport: HTTPTransport(sending: client, for: Journal.self),
-        configuration: RaftServer.configuration, clock: RaftServer.clock)
-      client.connect(try SocketAddress(parsing: member.address), to: RaftHTTPHandler(node))
-      return node
-    }
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      for node in nodes { group.addTask { try await node.run() } }
-      try await nodes[0].bootstrap(with: members)
-      try await nodes[0].wait(for: .servingLeader, within: RaftServer.limit)
-      _ = try await nodes[0].write("1")
-      for node in nodes {
+    let cluster = InProcessCluster<Journal>()
+    cluster.configuration.electionTimeoutMin = .milliseconds(500)
+    cluster.configuration.electionTimeoutMax = .milliseconds(1000)
+    cluster.configuration.appendTimeout = .seconds(10)
+    try await cluster.run {
+      for member in members {
+        let transport = HTTPTransport(sending: client, for: Journal.self)
+        let node = try cluster.start(member.id, machine: Journal(), transport: transport)
+        client.connect(try SocketAddress(parsing: member.address), to: RaftHTTPHandler(node))
+      }
+      try await cluster.node(1).bootstrap(with: members)
+      _ = try await cluster.leader(among: [1]).write("1")
+      for node in cluster.nodes {
         let lines = try await node.read(.linearizable) { $0.lines }
         #expect(lines == ["1"])
       }
-      group.cancelAll()
     }
   }
 }

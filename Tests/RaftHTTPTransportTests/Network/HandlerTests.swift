@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftJSON
 import TestNetwork
+import TestNodes
 import TestPace
 import Testing
 
@@ -10,15 +11,17 @@ import Testing
 @Suite("What the raft port answers", .realTime, .serialized)
 struct HandlerTests {
   private static let cluster = ClusterID(high: 0, low: 7)
+  private static let member = Member(id: 1, address: "127.0.0.1:1")
 
   /// Runs the body with a node 1 that founded a cluster alone.
   private static func withNode(
-    _ body: (RaftServer, RaftHTTPHandler) async throws -> Void
+    _ body: (RaftNode<Journal>, RaftHTTPHandler) async throws -> Void
   ) async throws {
-    try await withServers(1) { servers in
-      try await servers[0].node.bootstrap(with: [servers[0].member], cluster: Self.cluster)
-      _ = try await servers[0].node.wait(for: .servingLeader, within: RaftServer.limit)
-      try await body(servers[0], servers[0].handler)
+    let cluster = InProcessCluster<Journal>()
+    let node = try cluster.start(1, machine: Journal())
+    try await cluster.run {
+      try await node.bootstrap(with: [Self.member], cluster: Self.cluster)
+      try await body(cluster.leader(among: [1]), RaftHTTPHandler(node))
     }
   }
 
@@ -35,7 +38,7 @@ struct HandlerTests {
 
   @Test("A message is answered with 200 and Ok", arguments: [RaftRoute.vote, .preVote])
   func answered(_ route: RaftRoute) async throws {
-    try await Self.withNode { server, handler in
+    try await Self.withNode { node, handler in
       let response = await handler.respond(to: Self.request(route, Self.voteBody, Self.contact))
       #expect(response.status == .ok)
       #expect(response.headers == ["Content-Type": "application/json"])
@@ -45,7 +48,7 @@ struct HandlerTests {
         return
       }
       #expect(!vote.isGranted)
-      #expect(vote.vote == server.node.metrics.vote)
+      #expect(vote.vote == node.metrics.vote)
       #expect(vote.incarnation != nil)
     }
   }
@@ -127,7 +130,7 @@ struct HandlerTests {
 
   @Test("Other paths and methods are not found, other groups elsewhere")
   func unknownRoutes() async throws {
-    try await Self.withNode { server, handler in
+    try await Self.withNode { node, handler in
       let path = await handler.respond(to: HTTPRequest(.post, "/install"))
       #expect(path == .text("not found", .notFound))
       let method = await handler.respond(to: HTTPRequest(.get, "/vote"))
@@ -136,7 +139,7 @@ struct HandlerTests {
       contact.group = 4
       let group = await handler.respond(to: Self.request(.vote, Self.voteBody, contact))
       #expect(group == .text("there is no group 4 here", .misdirectedRequest))
-      let fourth = RaftHTTPHandler(server.node, group: 4)
+      let fourth = RaftHTTPHandler(node, group: 4)
       let response = await fourth.respond(to: Self.request(.vote, Self.voteBody, contact))
       #expect(response.status == .ok)
     }
@@ -144,11 +147,11 @@ struct HandlerTests {
 
   @Test("A snapshot that is shorter than it says breaks off, and the node goes on")
   func interrupted() async throws {
-    try await Self.withNode { server, handler in
+    try await Self.withNode { node, handler in
       let vote = Vote(leader: LeaderID(term: 9, node: 2), isCommitted: true)
       let logID = LogID(leader: vote.leader, index: 100)
       let membership = try Membership(voters: [
-        server.member, Member(id: 2, address: "127.0.0.1:9"),
+        Self.member, Member(id: 2, address: "127.0.0.1:9"),
       ])
       let body = SnapshotBody(
         vote: vote,
@@ -164,14 +167,14 @@ struct HandlerTests {
           {"Err":{"Interrupted":{"kind":"corrupted","message":"the snapshot has only 2 bytes, 5 \
           were announced"}}}
           """)
-      #expect(server.node.metrics.failure == nil)
+      #expect(node.metrics.failure == nil)
     }
   }
 
   @Test("A stopped node answers that it does not run")
   func stopped() async throws {
-    try await Self.withNode { server, handler in
-      await server.stop()
+    try await Self.withNode { node, handler in
+      await node.shutdown()
       let response = await handler.respond(to: Self.request(.vote, Self.voteBody, Self.contact))
       #expect(response.status == .serviceUnavailable)
       #expect(response.text == #"{"Err":{"Fatal":"Stopped"}}"#)
@@ -180,7 +183,7 @@ struct HandlerTests {
 
   @Test("Mutilated messages are refused and never do harm")
   func mutilated() async throws {
-    try await Self.withNode { server, handler in
+    try await Self.withNode { node, handler in
       // For another node: whatever is still a message is refused as such, and changes nothing.
       let contact = Contact(cluster: Self.cluster, sender: 2, receiver: 3)
       var values = RandomVocabulary(seed: 1, forJSON: true)
@@ -199,7 +202,7 @@ struct HandlerTests {
       }
       #expect(Set(statuses.keys) == [.badRequest, .misdirectedRequest], "\(statuses)")
       #expect(statuses.values.allSatisfy { $0 > 20 }, "\(statuses)")
-      #expect(server.node.metrics.failure == nil)
+      #expect(node.metrics.failure == nil)
     }
   }
 

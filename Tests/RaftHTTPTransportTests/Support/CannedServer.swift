@@ -2,6 +2,7 @@ import Raft
 import RaftHTTP
 import RaftSockets
 import TestNetwork
+import TestPace
 
 @testable import RaftHTTPTransport
 

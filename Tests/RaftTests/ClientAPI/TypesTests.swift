@@ -42,22 +42,12 @@ struct TypesTests {
 
   @Test("Command and response may be any types; the response never leaves the process")
   func anyTypes() async throws {
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
-    let node = try RaftNode(
-      id: 1, machine: Counters(), logStore: MemoryLogStore(),
-      snapshotStore: MemorySnapshotStore(), transport: InProcessNetwork().transport(for: 1),
-      configuration: TestCluster.configuration, clock: clock, seed: 1)
-    let run = outcome { () async throws(NodeFailure) in try await node.run() }
-    try await node.bootstrap(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
-    let one = try await node.write(.add(5, to: 1))
-    #expect(one == Counters.Total(counter: 1, before: 0, after: 5))
-    let many = try await node.write(contentsOf: [.add(2, to: 1), .add(3, to: 2)])
-    #expect(many.map(\.after) == [7, 3])
-    #expect(try await node.read { $0.totals } == [1: 7, 2: 3])
-    await node.shutdown()
-    #expect(await run.value.failure == nil)
+    try await withLoneLeader(Counters()) { node in
+      let one = try await node.write(.add(5, to: 1))
+      #expect(one == Counters.Total(counter: 1, before: 0, after: 5))
+      let many = try await node.write(contentsOf: [.add(2, to: 1), .add(3, to: 2)])
+      #expect(many.map(\.after) == [7, 3])
+      #expect(try await node.read { $0.totals } == [1: 7, 2: 3])
+    }
   }
 }

@@ -10,7 +10,7 @@ struct WrongClockTests {
   ]
 
   /// Writes a command, whose timestamp must be that of a correct clock.
-  private static func expectTrueTime(on leader: RaftNode<Ledger>, of cluster: MixedCluster)
+  private static func expectTrueTime(on leader: RaftNode<Ledger>, of cluster: TestCluster)
     async throws
   {
     let before = cluster.time.nanoseconds
@@ -24,17 +24,17 @@ struct WrongClockTests {
     "Whether it bootstraps and leads or follows, it is only reported",
     arguments: [1, 3] as [NodeID], shifts)
   func reported(wrong: NodeID, shift: Duration) async throws {
-    try await MixedCluster.with { cluster in
-      let leader = try await cluster.start(1, Ledger(), shift: wrong == 1 ? shift : .zero)
-      try await cluster.start(2, Ledger())
-      try await cluster.start(3, Ledger(), shift: wrong == 3 ? shift : .zero)
+    try await TestCluster.withManualElections { cluster in
+      let leader = try await cluster.deploy(1, Ledger(), shift: wrong == 1 ? shift : .zero)
+      try await cluster.deploy(2, Ledger())
+      try await cluster.deploy(3, Ledger(), shift: wrong == 3 ? shift : .zero)
       try await cluster.form(at: leader)
       try await Self.expectTrueTime(on: leader, of: cluster)
       let skew = ClockSkew(node: wrong, offset: shift)
       try await leader.until { $0.clockSkews == [skew] }
       #expect(cluster.warnings.withLock { $0 } == [skew.description])
       guard wrong == 3 else { return }
-      try await cluster.start(3, Ledger())
+      try await cluster.deploy(3, Ledger())
       try await leader.until { $0.clockSkews.isEmpty }
     }
   }
@@ -43,13 +43,13 @@ struct WrongClockTests {
     "Between one correct and one wrong clock, the log decides", arguments: [2, 3] as [NodeID],
     shifts)
   func tie(wrong: NodeID, shift: Duration) async throws {
-    try await MixedCluster.with { cluster in
-      let first = try await cluster.start(1, Ledger())
-      let second = try await cluster.start(2, Ledger(), shift: wrong == 2 ? shift : .zero)
-      try await cluster.start(3, Ledger(), shift: wrong == 3 ? shift : .zero)
+    try await TestCluster.withManualElections { cluster in
+      let first = try await cluster.deploy(1, Ledger())
+      let second = try await cluster.deploy(2, Ledger(), shift: wrong == 2 ? shift : .zero)
+      try await cluster.deploy(3, Ledger(), shift: wrong == 3 ? shift : .zero)
       try await cluster.form(at: first)
       try await second.waitUntilApplied(through: first.writeBarrier())
-      try await cluster.stop(1)
+      try await cluster.stopCleanly(1)
       try await cluster.elect(second)
       try await Self.expectTrueTime(on: second, of: cluster)
     }
@@ -59,15 +59,15 @@ struct WrongClockTests {
     "After a restart of two, a clock that is behind the log does not count",
     arguments: [1, 2] as [NodeID])
   func restart(wrong: NodeID) async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let anHourAgo = Duration.seconds(-3600)
-      let first = try await cluster.start(1, Ledger(), shift: anHourAgo)
-      for id in [2, 3] as [NodeID] { try await cluster.start(id, Ledger(), shift: anHourAgo) }
+      let first = try await cluster.deploy(1, Ledger(), shift: anHourAgo)
+      for id in [2, 3] as [NodeID] { try await cluster.deploy(id, Ledger(), shift: anHourAgo) }
       try await cluster.form(at: first)
       _ = try await first.write([1])
-      for id in [1, 2, 3] as [NodeID] { try await cluster.stop(id) }
-      let leader = try await cluster.start(1, Ledger(), shift: wrong == 1 ? Self.shifts[1] : .zero)
-      try await cluster.start(2, Ledger(), shift: wrong == 2 ? Self.shifts[1] : .zero)
+      for id in [1, 2, 3] as [NodeID] { try await cluster.stopCleanly(id) }
+      let leader = try await cluster.deploy(1, Ledger(), shift: wrong == 1 ? Self.shifts[1] : .zero)
+      try await cluster.deploy(2, Ledger(), shift: wrong == 2 ? Self.shifts[1] : .zero)
       try await cluster.elect(leader)
       try await Self.expectTrueTime(on: leader, of: cluster)
       try await leader.until { $0.clockSkews.map(\.node) == [wrong] && !$0.clockSkews[0].isCertain }
@@ -76,12 +76,12 @@ struct WrongClockTests {
 
   @Test("A cluster that grows from one server does not inherit its clock")
   func growing() async throws {
-    try await MixedCluster.with { cluster in
-      let leader = try await cluster.start(1, Ledger(), shift: Self.shifts[0])
+    try await TestCluster.withManualElections { cluster in
+      let leader = try await cluster.deploy(1, Ledger(), shift: Self.shifts[0])
       try await cluster.form(at: leader)
       for id in [2, 3] as [NodeID] {
         try await leader.writeBarrier()
-        try await cluster.start(id, Ledger())
+        try await cluster.deploy(id, Ledger())
         try await leader.addVoter(TestCluster.member(id))
       }
       try await Self.expectTrueTime(on: leader, of: cluster)

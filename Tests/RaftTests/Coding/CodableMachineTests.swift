@@ -33,26 +33,6 @@ struct CodableMachineTests {
       logID: LogID(term: 1, node: 1, index: LogIndex(index)), timestamp: .epoch)
   }
 
-  /// Runs the body with a leading node over these stores.
-  private func lead<Machine: StateMachine>(
-    _ machine: Machine, _ log: some LogStore, _ snapshots: some SnapshotStore,
-    _ body: (RaftNode<Machine>) async throws -> Void
-  ) async throws {
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
-    let node = try RaftNode(
-      id: 1, machine: machine, logStore: log, snapshotStore: snapshots,
-      transport: InProcessNetwork().transport(for: 1), configuration: TestCluster.configuration,
-      clock: clock, seed: 1)
-    let run = outcome { () async throws(NodeFailure) in try await node.run() }
-    try await node.bootstrapIfNew(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
-    try await body(node)
-    await node.shutdown()
-    #expect(await run.value.failure == nil)
-  }
-
   @Test("A snapshot shows the state at its moment, of a struct and of a class")
   func snapshots() async throws {
     func check<Machine: StateMachine>(
@@ -100,7 +80,7 @@ struct CodableMachineTests {
     }
     let (log, snapshots) = (MemoryLogStore(), MemorySnapshotStore())
     var texts: [String] = []
-    try await self.lead(Lenient(), log, snapshots) { node in
+    try await withLoneLeader(Lenient(), log: log, snapshots: snapshots) { node in
       try await node.write(300)
       texts = try await node.read { $0.texts }
       let index = try await node.writeBarrier().index
@@ -110,7 +90,7 @@ struct CodableMachineTests {
       } while (try? await node.wait(for: .snapshot(atLeast: index), within: .milliseconds(50)))
         == nil
     }
-    try await self.lead(Lenient(), log, snapshots) { node in
+    try await withLoneLeader(Lenient(), log: log, snapshots: snapshots) { node in
       let restored = try await node.read { $0.texts }
       let isEqual = restored == texts
       #expect(isEqual && texts.count == 300)
@@ -135,7 +115,8 @@ struct CodableMachineTests {
         return self.sum
       }
     }
-    try await self.lead(Picky(), MemoryLogStore(), MemorySnapshotStore()) { node in
+    try await withLoneLeader(Picky(), log: MemoryLogStore(), snapshots: MemorySnapshotStore()) {
+      node in
       let first = try await node.write(Picky.Odd(number: 1))
       let alone = await outcome { () async throws(WriteError) in
         try await node.write(Picky.Odd(number: 2))

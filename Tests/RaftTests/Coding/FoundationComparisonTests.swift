@@ -1,26 +1,11 @@
 import Foundation
 import Raft
+import RaftStoreTesting
 import Testing
 
 @Suite("The coder agrees with Foundation's JSON coders")
 struct FoundationComparisonTests {
   private typealias Key = CodingTrial.Key
-
-  private struct Dice: RandomNumberGenerator {
-    var state: UInt64
-
-    mutating func next() -> UInt64 {
-      self.state &+= 0x9E37_79B9_7F4A_7C15
-      let mixed = (self.state ^ self.state >> 30) &* 0xD6E8_FEB8_6659_FD93
-      return mixed ^ mixed >> 32
-    }
-
-    mutating func below(_ limit: Int) -> Int { Int(self.next() % UInt64(limit)) }
-
-    mutating func number<Number: FixedWidthInteger>() -> Number {
-      Number.random(in: .min ... .max, using: &self) >> self.below(Number.bitWidth)
-    }
-  }
 
   private indirect enum Sample: Codable, Hashable {
     case empty
@@ -33,7 +18,7 @@ struct FoundationComparisonTests {
     case set(Set<Sample>)
     case maps([String: Sample?], [Int: Sample], [Sample: Int])
 
-    init(_ dice: inout Dice, depth: Int) {
+    init(_ dice: inout SeededGenerator, depth: Int) {
       let bytes = (0..<dice.below(30)).map { _ in dice.number() as UInt8 }
       let text = String(decoding: bytes, as: UTF8.self)
       let kind = depth == 0 ? dice.below(6) : 3 + dice.below(6)
@@ -62,7 +47,7 @@ struct FoundationComparisonTests {
   @Test("Random values come back equal in both, and equal ones have the same canonical bytes")
   func values() throws {
     for seed in 0..<300 as Range<UInt64> {
-      var dice = Dice(state: seed)
+      var dice = SeededGenerator(seed: seed)
       let sample = Sample(&dice, depth: 3)
       let json = try JSONDecoder().decode(Sample.self, from: JSONEncoder().encode(sample))
       #expect(try CodingTrial.copy(sample) == json && json == sample, "seed \(seed)")
@@ -90,7 +75,7 @@ struct FoundationComparisonTests {
     let steps: Int
 
     func encode(to encoder: any Encoder) throws {
-      var dice = Dice(state: self.seed)
+      var dice = SeededGenerator(seed: self.seed)
       var maps = [encoder.container(keyedBy: Key.self)]
       var lists = [maps[0].nestedUnkeyedContainer(forKey: "list")]
       var late: [any Encoder] = []
@@ -147,5 +132,11 @@ struct FoundationComparisonTests {
     let large = Data(repeating: 200, count: 1 << 20)
     #expect(try CodingTrial.bytes(large).count == large.count + 8)
     #expect(try CodingTrial.copy(large) == large)
+  }
+}
+
+extension SeededGenerator {
+  fileprivate mutating func number<Number: FixedWidthInteger>() -> Number {
+    Number.random(in: .min ... .max, using: &self) >> self.below(Number.bitWidth)
   }
 }

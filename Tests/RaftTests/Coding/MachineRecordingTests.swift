@@ -135,23 +135,16 @@ struct MachineRecordingTests {
 
   /// Leaves ten commands, a snapshot and ten more commands in the stores.
   private func fill(_ store: FileStore) async throws -> LogID {
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
-    let node = try RaftNode(
-      id: 1, machine: Office(), logStore: store.log, snapshotStore: store.snapshots,
-      transport: InProcessNetwork().transport(for: 1), configuration: TestCluster.configuration,
-      clock: clock, seed: 1)
-    let run = Task { try await node.run() }
-    try await node.bootstrapIfNew(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
-    _ = try await node.write(contentsOf: (0..<10).map(Self.command))
-    node.triggers.buildSnapshot()
-    try await node.wait(for: .init("a snapshot") { $0.snapshot != nil }, within: TestCluster.limit)
-    _ = try await node.write(contentsOf: (10..<20).map(Self.command))
-    await node.shutdown()
-    try await run.value
-    return try #require(node.metrics.snapshot)
+    var leader: RaftNode<Office>?
+    try await withLoneLeader(Office(), log: store.log, snapshots: store.snapshots) { node in
+      leader = node
+      _ = try await node.write(contentsOf: (0..<10).map(Self.command))
+      node.triggers.buildSnapshot()
+      try await node.wait(
+        for: .init("a snapshot") { $0.snapshot != nil }, within: TestCluster.limit)
+      _ = try await node.write(contentsOf: (10..<20).map(Self.command))
+    }
+    return try #require(leader?.metrics.snapshot)
   }
 
   @Test("A server's directory is recorded, whole or from its snapshot", arguments: [false, true])

@@ -2,8 +2,8 @@ import Raft
 import RaftStoreTesting
 
 /// A log store that marks each of its reports in the journal of the disk below it.
-final class NotingLogStore: LogStore {
-  private let base: any LogStore
+final class NotingLogStore: ForwardingLogStore {
+  let base: any LogStore
   private let disk: SimulatedFileSystem
 
   init(_ base: any LogStore, on disk: SimulatedFileSystem) {
@@ -13,44 +13,14 @@ final class NotingLogStore: LogStore {
 
   static func mark(_ sequence: UInt64) -> String { "flushed #\(sequence)" }
 
-  private func noting(_ completion: IOCompletion) -> IOCompletion {
-    IOCompletion(io: completion.io) { [disk] io, error in
-      guard let error else {
+  func write(_ completion: IOCompletion, _ body: (IOCompletion) -> Durability) -> Durability {
+    body(
+      IOCompletion(io: completion.io) { [disk] io, error in
+        if let error { return completion.failed(error) }
         disk.note(Self.mark(io.sequence))
         completion.flushed()
-        return
-      }
-      completion.failed(error)
-    }
+      })
   }
-
-  func load() async throws(StorageError) -> StoredLog { try await self.base.load() }
-
-  func adopt(_ cluster: ClusterID, completion: IOCompletion) -> Durability {
-    self.base.adopt(cluster, completion: self.noting(completion))
-  }
-
-  func save(_ vote: Vote, completion: IOCompletion) -> Durability {
-    self.base.save(vote, completion: self.noting(completion))
-  }
-
-  func append(_ entries: EntrySlice, completion: IOCompletion) -> Durability {
-    self.base.append(entries, completion: self.noting(completion))
-  }
-
-  func truncate(after last: LogID?) { self.base.truncate(after: last) }
-
-  func purge(through logID: LogID) { self.base.purge(through: logID) }
-
-  func note(committed: LogID) { self.base.note(committed: committed) }
-
-  func entries(
-    from first: LogIndex, through last: LogIndex, byteLimit: Int
-  ) async throws(StorageError) -> [EntrySlice] {
-    try await self.base.entries(from: first, through: last, byteLimit: byteLimit)
-  }
-
-  func close() async { await self.base.close() }
 }
 
 extension FileJournal {

@@ -164,7 +164,7 @@ private struct PowerCut {
   /// While disks' threads wait for the processor, one leader may be followed by another.
   private func readAndWrite(_ servers: [Server]) async throws -> ([[UInt8]], LogIndex) {
     while true {
-      let leader = try await self.leader(servers)
+      let leader = try await servingLeader(among: servers.map(\.node), within: TestCluster.limit)
       do {
         try await leader.linearizableRead()
         let lines = try await leader.read { $0.lines.map(\.command) }
@@ -173,29 +173,6 @@ private struct PowerCut {
         continue
       }
     }
-  }
-
-  private func leader(_ servers: [Server]) async throws -> RaftNode<Ledger> {
-    let found = await withTaskGroup(of: Int?.self) { group in
-      for (place, server) in servers.enumerated() {
-        group.addTask {
-          let metrics = try? await server.node.wait(
-            for: .servingLeader, within: TestCluster.limit)
-          return metrics.map { _ in place }
-        }
-      }
-      for await place in group {
-        guard let place else { continue }
-        group.cancelAll()
-        return place as Int?
-      }
-      return nil
-    }
-    guard let found else {
-      let metrics = servers.map { String(describing: $0.node.metrics) }.joined(separator: "\n")
-      throw Lost(description: "seed \(self.seed): no leader after the restart\n\(metrics)")
-    }
-    return servers[found].node
   }
 
   private func start(

@@ -124,10 +124,10 @@ struct RecoveryCrashTests {
 }
 
 /// A log store that takes so many writes, and fails at the next.
-private final class FailingLogStore: LogStore {
+private final class FailingLogStore: ForwardingLogStore {
   static let error = StorageError(.io, "injected")
 
-  private let base: any LogStore
+  let base: any LogStore
   private let rest: Guarded<Int>
 
   init(_ base: any LogStore, after count: Int) {
@@ -135,9 +135,7 @@ private final class FailingLogStore: LogStore {
     self.rest = Guarded(count)
   }
 
-  private func write(
-    _ completion: IOCompletion, _ body: (IOCompletion) -> Durability
-  ) -> Durability {
+  func write(_ completion: IOCompletion, _ body: (IOCompletion) -> Durability) -> Durability {
     let isTaken = self.rest.withLock { rest in
       rest -= 1
       return rest >= 0
@@ -148,32 +146,4 @@ private final class FailingLogStore: LogStore {
     }
     return body(completion)
   }
-
-  func load() async throws(StorageError) -> StoredLog { try await self.base.load() }
-
-  func adopt(_ cluster: ClusterID, completion: IOCompletion) -> Durability {
-    self.write(completion) { self.base.adopt(cluster, completion: $0) }
-  }
-
-  func save(_ vote: Vote, completion: IOCompletion) -> Durability {
-    self.write(completion) { self.base.save(vote, completion: $0) }
-  }
-
-  func append(_ entries: EntrySlice, completion: IOCompletion) -> Durability {
-    self.write(completion) { self.base.append(entries, completion: $0) }
-  }
-
-  func truncate(after last: LogID?) { self.base.truncate(after: last) }
-
-  func purge(through logID: LogID) { self.base.purge(through: logID) }
-
-  func note(committed: LogID) { self.base.note(committed: committed) }
-
-  func entries(
-    from first: LogIndex, through last: LogIndex, byteLimit: Int
-  ) async throws(StorageError) -> [EntrySlice] {
-    try await self.base.entries(from: first, through: last, byteLimit: byteLimit)
-  }
-
-  func close() async { await self.base.close() }
 }

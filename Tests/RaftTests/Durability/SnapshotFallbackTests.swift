@@ -15,29 +15,14 @@ struct SnapshotFallbackTests {
     on disk: SimulatedFileSystem, entriesKept: Int,
     _ body: (RaftNode<Ledger>) async throws -> Void
   ) async throws -> Result<Void, NodeFailure> {
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
     let store = try await FileStore.open(
       directory: "/data", node: 1, fileSystem: disk,
       configuration: FileStoreConfiguration(segmentSize: 4096, reserveSize: 0, scrubRate: nil))
     var configuration = TestCluster.steady
     configuration.snapshotAfter = nil
     configuration.entriesKept = entriesKept
-    let node = try RaftNode(
-      id: 1, machine: Ledger(), logStore: store.log, snapshotStore: store.snapshots,
-      transport: InProcessNetwork().transport(for: 1), configuration: configuration, clock: clock,
-      seed: 1)
-    let run = outcome { () async throws(NodeFailure) in try await node.run() }
-    do {
-      try await body(node)
-    } catch {
-      await node.shutdown()
-      _ = await run.value
-      throw error
-    }
-    await node.shutdown()
-    return await run.value
+    return try await withLoneNode(
+      Ledger(), configuration, log: store.log, snapshots: store.snapshots, body)
   }
 
   /// A disk with a node's log and two snapshots, and where the content of the newest one is damaged.

@@ -7,41 +7,22 @@ import Testing
 struct IsolationTests {
   /// Counts how often a node asked for votes, or for the promise of one.
   private final class Askings: MetricsRecorder {
-    private struct State {
-      var count = 0
-      var awaited = Int.max
-      var waiting: UnsafeContinuation<Void, Never>?
-    }
-
-    private let state = Guarded(State())
+    private let count = Guarded(0)
+    /// Opens at the sixth request.
+    let several = Gate()
 
     func add(_ count: Int, to counter: Measure.Counter) {
       guard counter == .voteRequests else { return }
-      let reached = self.state.withLock { state -> UnsafeContinuation<Void, Never>? in
-        state.count += count
-        guard state.count >= state.awaited else { return nil }
-        defer { state.waiting = nil }
-        return state.waiting
+      let total = self.count.withLock { total in
+        total += count
+        return total
       }
-      reached?.resume()
+      if total >= 6 { self.several.open() }
     }
 
     func set(_ gauge: Measure.Gauge, to value: UInt64) {}
 
     func record(_ size: Int, in histogram: Measure.Histogram) {}
-
-    /// Waits until it has asked so often.
-    func reached(_ count: Int) async {
-      await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-        let isReached = self.state.withLock { state in
-          guard state.count < count else { return true }
-          state.awaited = count
-          state.waiting = continuation
-          return false
-        }
-        if isReached { continuation.resume() }
-      }
-    }
   }
 
   /// Cuts a follower off until it has asked for votes several times; returns its round and the
@@ -58,7 +39,7 @@ struct IsolationTests {
       let askings = Askings()
       follower.setMetricsRecorder(askings)
       cluster.network.isolate(follower.id)
-      await askings.reached(6)
+      await askings.several.pass()
       _ = try await follower.withState { $0.term }
       rounds = (
         Term(follower.metrics.term.rawValue - before.rawValue),

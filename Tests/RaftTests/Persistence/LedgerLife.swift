@@ -61,17 +61,6 @@ struct LedgerStores: Sendable {
     _ = try await writer.commit()
   }
 
-  /// A node over the stores, that nobody runs yet.
-  func node<Machine: StateMachine>(
-    _ machine: Machine, clock: PatientClock
-  ) throws -> RaftNode<Machine> {
-    var configuration = TestCluster.configuration
-    configuration.snapshotAfter = nil
-    return try RaftNode(
-      id: 1, machine: machine, logStore: self.log, snapshotStore: self.snapshots,
-      transport: ScriptedTransport(), configuration: configuration, clock: clock, seed: 1)
-  }
-
   /// Runs a node over the stores while the body goes on, then stops it.
   ///
   /// - Returns: how the run ended.
@@ -79,29 +68,17 @@ struct LedgerStores: Sendable {
   func live<Machine: StateMachine>(
     _ machine: Machine, _ body: (RaftNode<Machine>) async throws -> Void = { _ in }
   ) async throws -> Result<Void, NodeFailure> {
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
-    let node = try self.node(machine, clock: clock)
-    let run = outcome { () async throws(NodeFailure) in try await node.run() }
-    do {
-      try await body(node)
-    } catch {
-      await node.shutdown()
-      _ = await run.value
-      throw error
-    }
-    await node.shutdown()
-    return await run.value
+    var configuration = TestCluster.configuration
+    configuration.snapshotAfter = nil
+    return try await withLoneNode(
+      machine, configuration, log: self.log, snapshots: self.snapshots,
+      transport: ScriptedTransport(), body)
   }
 
   /// Runs a node over the stores that stops by itself; returns why.
   func failure<Machine: StateMachine>(_ machine: Machine) async throws -> NodeFailure? {
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
-    let node = try self.node(machine, clock: clock)
-    let run = outcome { () async throws(NodeFailure) in try await node.run() }
-    return await run.value.failure
+    try await self.live(machine) { node in
+      _ = await node.metricsUpdates.first { $0.failure != nil }
+    }.failure
   }
 }

@@ -29,12 +29,6 @@ struct InlineApplyTests {
     var durableStore: (any DurableStore)?
     var count = 0
 
-    static func encode(_ command: [UInt8], into writer: inout PayloadWriter) {
-      writer.write(command)
-    }
-
-    static func decode(_ payload: PayloadReader) throws -> [UInt8] { payload.bytes }
-
     mutating func apply(_ command: [UInt8], in context: ApplyContext) throws -> Place {
       if command == [66] { throw Failure() }
       self.count += 1
@@ -199,12 +193,6 @@ struct InlineApplyTests {
   /// Numbers its commands.
   private struct Numbering: SynchronousStateMachine, Unkept {
     var count = 0
-
-    static func encode(_ command: [UInt8], into writer: inout PayloadWriter) {
-      writer.write(command)
-    }
-
-    static func decode(_ payload: PayloadReader) throws -> [UInt8] { payload.bytes }
 
     mutating func apply(_ command: [UInt8], in context: ApplyContext) -> [Int] {
       self.count += 1

@@ -5,107 +5,40 @@ import Testing
 
 @Suite("While a snapshot is built", .timeLimit(.minutes(5)))
 struct BuildingTests {
-  /// A ledger whose snapshots are written only when the gate is open, and that puts some off.
-  private struct SlowLedger: StateMachine {
-    struct Busy: Error {}
-
-    let gate: Gate
-    private var deferrals: Int
-    private(set) var ledger = Ledger()
-
-    init(_ gate: Gate, deferrals: Int = 0) {
-      self.gate = gate
-      self.deferrals = deferrals
-    }
-
-    static func encode(_ command: [UInt8], into writer: inout PayloadWriter) {
-      Ledger.encode(command, into: &writer)
-    }
-
-    static func decode(_ payload: PayloadReader) throws -> [UInt8] { payload.bytes }
-
-    mutating func apply(_ command: [UInt8], in context: ApplyContext) async throws -> LogIndex {
-      try await self.ledger.apply(command, in: context)
-    }
-
-    mutating func freeze() async throws -> any FrozenState {
-      guard self.deferrals == 0 else {
-        self.deferrals -= 1
-        throw Busy()
-      }
-      return Frozen(gate: self.gate, state: try await self.ledger.freeze())
-    }
-
-    mutating func restore(
-      from snapshot: SnapshotMeta, reading content: any SnapshotReader
-    ) async throws {
-      try await self.ledger.restore(from: snapshot, reading: content)
-    }
-
-    struct Frozen: FrozenState {
-      let gate: Gate
-      let state: any FrozenState
-
-      func write(to sink: SnapshotSink) async throws {
-        await self.gate.pass()
-        try await self.state.write(to: sink)
-      }
-    }
-  }
-
   @Test("Commands are stored, applied and read, and the snapshot does not contain them")
   func goesOn() async throws {
     let gate = Gate()
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = nil
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
     let snapshots = MemorySnapshotStore()
-    let node = try RaftNode(
-      id: 1, machine: SlowLedger(gate), logStore: MemoryLogStore(), snapshotStore: snapshots,
-      transport: InProcessNetwork().transport(for: 1), configuration: configuration, clock: clock,
-      seed: 1)
-    let run = outcome { () async throws(NodeFailure) in try await node.run() }
-    try await node.bootstrap(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
-    let first = try await node.write([1])
-    node.triggers.buildSnapshot()
-    await gate.reached()
-    for number in 2..<20 { _ = try await node.write([UInt8(number)]) }
-    #expect(try await node.read { $0.ledger.lines.count } == 19)
-    #expect(node.metrics.snapshot == nil)
-    gate.open()
-    let metrics = try await node.wait(for: .snapshot(atLeast: first), within: TestCluster.limit)
-    #expect(metrics.snapshot?.index == first)
-    #expect(try await snapshots.latest()?.meta.lastLogID.index == first)
-    await node.shutdown()
-    #expect(await run.value.failure == nil)
+    let machine = GatedLedger(snapshotGate: gate)
+    try await withLoneLeader(machine, configuration, snapshots: snapshots) { node in
+      let first = try await node.write([1])
+      node.triggers.buildSnapshot()
+      await gate.reached()
+      for number in 2..<20 { _ = try await node.write([UInt8(number)]) }
+      #expect(try await node.read { $0.ledger.lines.count } == 19)
+      #expect(node.metrics.snapshot == nil)
+      gate.open()
+      let metrics = try await node.wait(for: .snapshot(atLeast: first), within: TestCluster.limit)
+      #expect(metrics.snapshot?.index == first)
+      #expect(try await snapshots.latest()?.meta.lastLogID.index == first)
+    }
   }
 
   @Test("A machine that puts a snapshot off is asked again when the next is due")
   func deferred() async throws {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = 10
-    let clock = PatientClock()
-    let ticking = Task { await clock.run() }
-    defer { ticking.cancel() }
-    let node = try RaftNode(
-      id: 1, machine: SlowLedger(Gate(isOpen: true), deferrals: 2), logStore: MemoryLogStore(),
-      snapshotStore: MemorySnapshotStore(), transport: InProcessNetwork().transport(for: 1),
-      configuration: configuration, clock: clock, seed: 1)
-    let run = outcome { () async throws(NodeFailure) in try await node.run() }
-    try await node.bootstrap(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
-    for number in 0..<60 as Range<UInt8> {
-      let index = try await node.write([number])
-      try await node.wait(for: .applied(atLeast: index), within: TestCluster.limit)
+    try await withLoneLeader(GatedLedger(deferrals: 2), configuration) { node in
+      for number in 0..<60 as Range<UInt8> {
+        let index = try await node.write([number])
+        try await node.wait(for: .applied(atLeast: index), within: TestCluster.limit)
+      }
+      let metrics = try await node.wait(for: .snapshot(atLeast: 1), within: TestCluster.limit)
+      // Two attempts of ten entries each came to nothing.
+      #expect(try #require(metrics.snapshot).index >= 29)
     }
-    let metrics = try await node.wait(for: .snapshot(atLeast: 1), within: TestCluster.limit)
-    // Two attempts of ten entries each came to nothing.
-    #expect(try #require(metrics.snapshot).index >= 29)
-    await node.shutdown()
-    #expect(await run.value.failure == nil)
   }
 
   @Test("Without a rule no snapshot is built, however much is applied")

@@ -64,10 +64,10 @@ struct CodableComparisonTests {
 
   @Test("An apply that iterates over a dictionary is reported, in a cluster that then is idle")
   func dictionaryOrder() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       #expect(cluster.configuration.digestInterval == Configuration().digestInterval)
-      let leader = try await cluster.start(1, Workers())
-      for id in [2, 3] as [NodeID] { try await cluster.start(id, Workers()) }
+      let leader = try await cluster.deploy(1, Workers())
+      for id in [2, 3] as [NodeID] { try await cluster.deploy(id, Workers()) }
       try await cluster.form(at: leader)
       try await leader.write(100)
       try await leader.write(-1)
@@ -77,9 +77,9 @@ struct CodableComparisonTests {
 
   @Test("A machine that is a class is compared too")
   func object() async throws {
-    try await MixedCluster.with { cluster in
-      let leader = try await cluster.start(1, Dice())
-      try await cluster.start(2, Dice())
+    try await TestCluster.withManualElections { cluster in
+      let leader = try await cluster.deploy(1, Dice())
+      try await cluster.deploy(2, Dice())
       try await cluster.form(at: leader)
       try await leader.write(1)
       try await leader.until { $0.divergences.map(\.node) == [2] }
@@ -88,17 +88,17 @@ struct CodableComparisonTests {
 
   @Test("Only the wrong replica is reported, beside one from a snapshot and one of a later build")
   func noFalseAlarm() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       cluster.configuration.snapshotAfter = 10
-      let leader = try await cluster.start(1, Workers())
-      try await cluster.start(2, Workers())
-      let wrong = try await cluster.start(3, Workers())
-      try await cluster.start(4, NewWorkers())
+      let leader = try await cluster.deploy(1, Workers())
+      try await cluster.deploy(2, Workers())
+      let wrong = try await cluster.deploy(3, Workers())
+      try await cluster.deploy(4, NewWorkers())
       try await cluster.form(at: leader)
-      try await cluster.stop(2)
+      try await cluster.stopCleanly(2)
       for count in 0..<30 { try await leader.write(count) }
       try await leader.until { $0.purged != nil }
-      try await cluster.start(2, Workers())
+      try await cluster.deploy(2, Workers())
       try await wrong.withStateMachine { $0.queue = ["stray"] }
       try await leader.write(1)
       let metrics = try await leader.until { metrics in

@@ -48,9 +48,9 @@ struct VersionTests {
     }
   }
 
-  private static func upgraded(_ cluster: MixedCluster) async throws -> [RaftNode<New>] {
+  private static func upgraded(_ cluster: TestCluster) async throws -> [RaftNode<New>] {
     let nodes = try await [
-      cluster.start(1, New()), cluster.start(2, New()), cluster.start(3, New()),
+      cluster.deploy(1, New()), cluster.deploy(2, New()), cluster.deploy(3, New()),
     ]
     try await cluster.form(at: nodes[0])
     return nodes
@@ -58,10 +58,10 @@ struct VersionTests {
 
   @Test("A rollback holds the version back, and only commands that need it are rejected")
   func rollback() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let leader = try await Self.upgraded(cluster)[0]
       #expect(try await leader.write(.init(seats: 8)) == 8)
-      let old = try await cluster.start(3, Old())
+      let old = try await cluster.deploy(3, Old())
       try await leader.until { $0.replication.last?.machineVersion == 1 }
       let lacking = WriteError.unsupportedVersion(VersionShortfall(version: 2, members: [3]))
       for extra in [nil, 100, nil] { try leader.submit(.init(seats: 1, extra: extra)) }
@@ -75,16 +75,16 @@ struct VersionTests {
 
   @Test("Each command keeps the version of its position, in replays and after snapshots")
   func position() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let leader = try await Self.upgraded(cluster)[0]
       #expect(try await leader.write(.init(seats: 8)) == 8)
       #expect(try await leader.write(.init(seats: 1, extra: 1)) == 10)
       #expect(try await leader.write(.init(seats: 8)) == 10)
-      let replayed = try await cluster.start(2, New())
+      let replayed = try await cluster.deploy(2, New())
       #expect(try await replayed.read(.linearizable) { $0.sold } == 10)
       replayed.triggers.buildSnapshot()
       try await replayed.until { $0.purged != nil }
-      let restored = try await cluster.start(2, New())
+      let restored = try await cluster.deploy(2, New())
       #expect(try await leader.write(.init(seats: 8)) == 10)
       #expect(try await restored.read(.linearizable) { $0.sold } == 10)
       #expect(restored.metrics.machineVersion == 2)
@@ -93,10 +93,10 @@ struct VersionTests {
 
   @Test("A new leader raises the version by what the log says of a member that is down")
   func memberDown() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let nodes = try await Self.upgraded(cluster)
       try await nodes[1].waitUntilApplied(through: nodes[0].writeBarrier())
-      try await cluster.stop(1)
+      try await cluster.stopCleanly(1)
       try await cluster.elect(nodes[1])
       #expect(try await nodes[1].write(.init(seats: 1, extra: 1)) == 2)
     }
@@ -106,9 +106,9 @@ struct VersionTests {
     "A build that is too old pauses, still completes the quorum, and continues after its upgrade",
     arguments: ["log", "own snapshot", "leader's snapshot"])
   func pause(source: String) async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let nodes = try await Self.upgraded(cluster)
-      if source == "leader's snapshot" { try await cluster.stop(3) }
+      if source == "leader's snapshot" { try await cluster.stopCleanly(3) }
       try await nodes[0].raiseMachineVersion()
       if source != "log" {
         let node = nodes[source == "own snapshot" ? 2 : 0]
@@ -116,11 +116,11 @@ struct VersionTests {
         node.triggers.buildSnapshot()
         try await node.until { $0.purged != nil }
       }
-      let old = try await cluster.start(3, Old())
+      let old = try await cluster.deploy(3, Old())
       let pause = try #require(try await old.until { $0.pause != nil }.pause)
       #expect(pause.reason.contains("uses version 2"))
       #expect(cluster.warnings.withLock { $0 } == [pause.reason])
-      try await cluster.stop(2)
+      try await cluster.stopCleanly(2)
       #expect(try await nodes[0].write(.init(seats: 1, extra: 1)) == 2)
       try await nodes[0].until { $0.replication.last?.isPaused == true }
       await #expect(throws: ReadError.stopped(.stateMachine(pause.description))) {
@@ -130,20 +130,20 @@ struct VersionTests {
       await #expect(throws: ReadError.self) {
         try await old.waitUntilApplied(through: nodes[0].writeBarrier())
       }
-      #expect(try await cluster.start(3, New()).read(.linearizable) { $0.sold } == 2)
+      #expect(try await cluster.deploy(3, New()).read(.linearizable) { $0.sold } == 2)
     }
   }
 
   @Test("A paused node with the only complete log passes it on, and the leadership too")
   func pausedLeader() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let leader = try await Self.upgraded(cluster)[0]
-      try await cluster.stop(2)
+      try await cluster.stopCleanly(2)
       _ = try await leader.write(.init(seats: 1, extra: 1))
-      try await cluster.stop(1)
-      let behind = try await cluster.start(2, New())
+      try await cluster.stopCleanly(1)
+      let behind = try await cluster.deploy(2, New())
       cluster.configuration = TestCluster.configuration
-      try await cluster.start(3, Old())
+      try await cluster.deploy(3, Old())
       try await behind.wait(for: .servingLeader, within: TestCluster.limit)
       #expect(try await behind.read(.linearizable) { $0.sold } == 2)
     }
@@ -151,26 +151,26 @@ struct VersionTests {
 
   @Test("A build that is too old gets its vote only after its upgrade")
   func noVote() async throws {
-    try await MixedCluster.with { cluster in
-      let leader = try await cluster.start(1, New())
+    try await TestCluster.withManualElections { cluster in
+      let leader = try await cluster.deploy(1, New())
       try await cluster.form(at: leader)
       try await leader.raiseMachineVersion()
-      try await cluster.start(2, Old())
+      try await cluster.deploy(2, Old())
       let outdated = MembershipChangeError.invalid(.outdatedMember(2))
       await #expect(throws: outdated) { try await leader.addVoter(TestCluster.member(2)) }
       await #expect(throws: outdated) { try await leader.changeMembership(.addVoters([2])) }
       #expect(try await leader.write(.init(seats: 1, extra: 1)) == 2)
       #expect(leader.metrics.effectiveMembership.membership?.voters == [1])
-      try await cluster.start(2, New())
+      try await cluster.deploy(2, New())
       #expect(try await leader.addVoter(TestCluster.member(2)).membership.voters == [1, 2])
     }
   }
 
   @Test("A field without a new version pauses the old build, which would drop it")
   func forgottenVersion() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let leader = try await Self.upgraded(cluster)[0]
-      let old = try await cluster.start(3, Old())
+      let old = try await cluster.deploy(3, Old())
       _ = try await leader.write(.init(seats: 1, note: "aisle"))
       #expect(try await old.until { $0.pause != nil }.pause?.reason.contains("note") == true)
     }
@@ -183,18 +183,18 @@ struct VersionTests {
       node.triggers.buildSnapshot()
       try await node.wait(for: .snapshot(atLeast: index), within: TestCluster.limit)
     }
-    try await MixedCluster.with { cluster in
-      let old = try await cluster.start(1, Old())
+    try await TestCluster.withManualElections { cluster in
+      let old = try await cluster.deploy(1, Old())
       try await cluster.form(at: old)
       _ = try await old.write(.init(seats: 1))
       try await snapshot(old)
       for note in [nil, "aisle"] {
-        let new = try await cluster.start(1, New())
+        let new = try await cluster.deploy(1, New())
         try await cluster.elect(new)
         #expect(try await new.read { [$0.offer, $0.limit] } == [nil, 4])
         _ = try await new.write(.init(seats: 1, note: note))
         try await snapshot(new)
-        let pause = try await cluster.start(1, Old()).metrics.pause
+        let pause = try await cluster.deploy(1, Old()).metrics.pause
         #expect(pause?.reason.contains("notes") == note.map { _ in true })
       }
     }
@@ -202,7 +202,7 @@ struct VersionTests {
 
   @Test("An invalid command does not enter the log, nor do those written together with it")
   func validation() async throws {
-    try await MixedCluster.with { cluster in
+    try await TestCluster.withManualElections { cluster in
       let leader = try await Self.upgraded(cluster)[0]
       let invalid = WriteError.invalid("NoSeats()")
       await #expect(throws: invalid) { try await leader.write(.init(seats: 0)) }

@@ -21,12 +21,6 @@ struct Ledger: StateMachine {
 
   var digest: UInt64? { self.fingerprint }
 
-  static func encode(_ command: [UInt8], into writer: inout PayloadWriter) {
-    writer.write(command)
-  }
-
-  static func decode(_ payload: PayloadReader) throws -> [UInt8] { payload.bytes }
-
   mutating func apply(_ command: [UInt8], in context: ApplyContext) async throws -> LogIndex {
     if command == self.poison { throw Failure() }
     self.add(

@@ -71,30 +71,49 @@ func withSoloNode(
   _ solo: SoloNode, _ body: (SoloNode, Task<Result<Void, NodeFailure>, Never>) async throws -> Void
 ) async throws {
   let run = solo.run()
-  do {
+  try await withCleanup {
     try await body(solo, run)
-  } catch {
+  } cleanup: {
     solo.gate.open()
     await solo.node.shutdown()
     _ = await run.value
-    throw error
   }
-  solo.gate.open()
-  await solo.node.shutdown()
-  _ = await run.value
 }
 
-/// Runs the body in a task that keeps what comes of it.
-func outcome<Value: Sendable, Failure: Error>(
-  _ body: @escaping @Sendable () async throws(Failure) -> Value
-) -> Task<Result<Value, Failure>, Never> {
-  Task {
-    do throws(Failure) {
-      return .success(try await body())
-    } catch {
-      return .failure(error)
-    }
+/// Runs node 1 with any machine and stores beside the body, and returns how its run ended.
+@discardableResult
+func withLoneNode<Machine: StateMachine>(
+  _ machine: Machine, _ configuration: Configuration, log: any LogStore,
+  snapshots: any SnapshotStore, transport: any Transport = InProcessNetwork().transport(for: 1),
+  _ body: (RaftNode<Machine>) async throws -> Void
+) async throws -> Result<Void, NodeFailure> {
+  let clock = PatientClock()
+  let ticking = Task { await clock.run() }
+  defer { ticking.cancel() }
+  let node = try RaftNode(
+    id: 1, machine: machine, logStore: log, snapshotStore: snapshots, transport: transport,
+    configuration: configuration, clock: clock, seed: 1)
+  let run = outcome { () async throws(NodeFailure) in try await node.run() }
+  try await withCleanup {
+    try await body(node)
+  } cleanup: {
+    await node.shutdown()
+    _ = await run.value
   }
+  return await run.value
+}
+
+/// Runs the body with the leader of a cluster of one node, which must not fail.
+func withLoneLeader<Machine: StateMachine>(
+  _ machine: Machine, _ configuration: Configuration = TestCluster.configuration,
+  log: any LogStore = MemoryLogStore(), snapshots: any SnapshotStore = MemorySnapshotStore(),
+  _ body: (RaftNode<Machine>) async throws -> Void
+) async throws {
+  try await withLoneNode(machine, configuration, log: log, snapshots: snapshots) { node in
+    try await node.bootstrapIfNew(with: [TestCluster.member(1)])
+    try await node.wait(for: .servingLeader, within: TestCluster.limit)
+    try await body(node)
+  }.get()
 }
 
 extension Result {

@@ -1,37 +1,13 @@
 import Raft
+import RaftConcurrency
 import RaftMemoryStore
 import RaftStoreTesting
-import TestPace
+@_exported import TestNodes
+@_exported import TestPace
 
-/// Some nodes in this process, over memory stores that survive a restart of their node.
-final class TestCluster: @unchecked Sendable {
-  typealias Node = RaftNode<Ledger>
+typealias TestCluster = InProcessCluster<Ledger>
 
-  private struct Server {
-    let log: MemoryLogStore
-    let snapshots: MemorySnapshotStore
-    let gate: GatedLogStore
-    var node: Node
-    var run: Task<Result<Void, NodeFailure>, Never>
-  }
-
-  let network = InProcessNetwork()
-  private let clock = PatientClock()
-  private let ticking: Task<Void, Never>
-  private let configuration: Configuration
-  private let wrap: @Sendable (any Transport) -> any Transport
-  private var servers: [NodeID: Server] = [:]
-
-  /// Timings that leave room for a busy machine.
-  static var configuration: Configuration {
-    var configuration = Configuration()
-    configuration.heartbeatInterval = .milliseconds(20)
-    configuration.electionTimeoutMin = .milliseconds(120)
-    configuration.electionTimeoutMax = .milliseconds(240)
-    configuration.readTimeout = .seconds(2)
-    return configuration
-  }
-
+extension TestCluster {
   /// For tests in which no leader is to be missed: a founder leads at once all the same.
   static var steady: Configuration {
     var configuration = TestCluster.configuration
@@ -40,112 +16,33 @@ final class TestCluster: @unchecked Sendable {
     return configuration
   }
 
-  static let limit = Duration.seconds(10).patient
-
-  init(
-    _ configuration: Configuration = TestCluster.configuration,
-    through wrap: @escaping @Sendable (any Transport) -> any Transport = { $0 }
-  ) {
-    self.configuration = configuration
-    self.wrap = wrap
-    let clock = self.clock
-    self.ticking = Task { await clock.run() }
-  }
-
-  deinit {
-    self.ticking.cancel()
-  }
-
-  /// The moment now, on the clock of all nodes.
+  /// The time on the clock of all nodes.
   var now: Instant { self.clock.now() }
-
-  static func member(_ id: NodeID) -> Member { Member(id: id, address: "node-\(id)") }
 
   static func witness(_ id: NodeID) -> Member {
     Member(id: id, address: "node-\(id)", role: .witness)
   }
 
-  /// Starts a node, with what its stores hold from before.
   @discardableResult
-  func start(
-    _ id: NodeID, machine: Ledger = Ledger(), as role: Member.Role = .replica,
-    over store: MemoryLogStore? = nil
-  ) throws -> Node {
-    var configuration = self.configuration
-    configuration.role = role
-    let log = store ?? self.servers[id]?.log ?? MemoryLogStore()
-    let snapshots = self.servers[id]?.snapshots ?? MemorySnapshotStore()
-    let gate = GatedLogStore(log)
-    let node = try RaftNode(
-      id: id, machine: machine, logStore: gate, snapshotStore: snapshots,
-      transport: self.wrap(self.network.transport(for: id)), configuration: configuration,
-      clock: self.clock, seed: id.rawValue)
-    self.network.attach(node)
-    let run = Task { () -> Result<Void, NodeFailure> in
-      do throws(NodeFailure) {
-        try await node.run()
-        return .success(())
-      } catch {
-        return .failure(error)
-      }
-    }
-    self.servers[id] = Server(log: log, snapshots: snapshots, gate: gate, node: node, run: run)
-    return node
+  func start(_ id: NodeID, as role: Member.Role = .replica, over store: MemoryLogStore? = nil)
+    throws -> Node
+  {
+    try self.start(id, machine: Ledger(), as: role, over: store)
   }
 
   /// Starts a stopped node over empty stores, as if its disk had been lost.
   @discardableResult
   func startAnew(_ id: NodeID, as role: Member.Role = .replica) throws -> Node {
-    self.servers[id] = nil
+    self.loseDisk(of: id)
     return try self.start(id, as: role)
-  }
-
-  func node(_ id: NodeID) -> Node {
-    guard let server = self.servers[id] else { preconditionFailure("no node \(id)") }
-    return server.node
-  }
-
-  /// Where a node keeps its log.
-  func log(of id: NodeID) -> MemoryLogStore {
-    guard let server = self.servers[id] else { preconditionFailure("no node \(id)") }
-    return server.log
-  }
-
-  /// The disk under a node's log, which may hang, fail or be full.
-  func disk(of id: NodeID) -> GatedLogStore {
-    guard let server = self.servers[id] else { preconditionFailure("no node \(id)") }
-    return server.gate
-  }
-
-  /// Where a node keeps its snapshots.
-  func snapshots(of id: NodeID) -> MemorySnapshotStore {
-    guard let server = self.servers[id] else { preconditionFailure("no node \(id)") }
-    return server.snapshots
-  }
-
-  /// Waits for the end of a node's run.
-  func end(of id: NodeID) async -> Result<Void, NodeFailure> {
-    await self.servers[id]?.run.value ?? .success(())
-  }
-
-  /// Cancels the task that runs a node.
-  func cancel(_ id: NodeID) {
-    self.servers[id]?.run.cancel()
-  }
-
-  /// Stops a node; its stores stay.
-  func stop(_ id: NodeID) async {
-    self.network.detach(id)
-    await self.node(id).shutdown()
-    _ = await self.end(of: id)
   }
 
   /// Stops a node and starts it without anything it ever stored but its incarnation, as a store
   /// might that lost records unnoticed.
   func startEmpty(_ id: NodeID) async throws {
-    let incarnation = try await self.servers[id]?.log.load().incarnation
+    let incarnation = try await self.log(of: id).load().incarnation
     await self.stop(id)
-    self.servers[id] = nil
+    self.loseDisk(of: id)
     try self.start(id, over: MemoryLogStore(incarnation: incarnation))
   }
 
@@ -155,51 +52,93 @@ final class TestCluster: @unchecked Sendable {
     try await self.node(ids[0]).bootstrap(with: ids.map(TestCluster.member))
     return try await self.leader(among: ids)
   }
-
-  /// Waits until one of these nodes serves as leader.
-  func leader(among ids: [NodeID]) async throws -> Node {
-    try await servingLeader(among: ids.map(self.node))
-  }
-
-  /// Stops all nodes and waits for the end of their runs.
-  func stopAll() async {
-    for id in self.servers.keys.sorted() { await self.stop(id) }
-  }
 }
 
-/// None of some nodes led in time.
-struct NoLeader: Error, CustomStringConvertible {
-  let metrics: [Metrics]
-  var description: String { "no leader: \(self.metrics)" }
-}
+// Nodes that are restarted with another state machine or wall clock.
+extension TestCluster {
+  private struct ShiftedClock: NodeClock {
+    let base: PatientClock
+    let shift: Duration
 
-/// Waits until one of these nodes serves as leader.
-func servingLeader<Machine>(
-  among nodes: [RaftNode<Machine>]
-) async throws -> RaftNode<Machine> {
-  let found = await withTaskGroup(of: NodeID?.self) { group in
-    for node in nodes {
-      group.addTask {
-        let metrics = try? await node.wait(for: .servingLeader, within: TestCluster.limit)
-        return metrics?.id
-      }
+    func now() -> Instant { self.base.now() }
+    func sleep(until deadline: Instant) async { await self.base.sleep(until: deadline) }
+    func timestamp() -> Timestamp {
+      let start: Int64 = 1_800_000_000_000_000_000
+      return Timestamp(nanoseconds: UInt64(start + self.now().nanoseconds + self.shift.nanoseconds))
     }
-    for await id in group {
-      guard let id else { continue }
-      group.cancelAll()
-      return id as NodeID?
+  }
+
+  /// The time on a correct wall clock.
+  var time: Timestamp { ShiftedClock(base: self.clock, shift: .zero).timestamp() }
+
+  /// Runs the body; no node may fail, and only the test starts elections.
+  static func withManualElections(_ body: (TestCluster) async throws -> Void) async throws {
+    try await withCluster(TestCluster.steady) { cluster in
+      cluster.configuration.promise = .milliseconds(50)
+      cluster.configuration.backoffMax = .milliseconds(50)
+      cluster.configuration.entriesKept = 0
+      cluster.configuration.entriesKeptForPeers = 0
+      cluster.configuration.electionPriority = .never
+      cluster.configuration.isHandoverAtShutdownEnabled = false
+      try await body(cluster)
+      for id in cluster.ids { try await cluster.stopCleanly(id) }
     }
-    return nil
   }
-  guard let leader = nodes.first(where: { $0.id == found }) else {
-    throw NoLeader(metrics: nodes.map(\.metrics))
+
+  /// Starts a node in place of the one that runs with this ID, and collects its warnings.
+  @discardableResult
+  func deploy<Other: StateMachine>(_ id: NodeID, _ machine: Other, shift: Duration = .zero)
+    async throws -> RaftNode<Other>
+  {
+    try await self.stopCleanly(id)
+    let logger = NodeLogger { [warnings] record in
+      warnings.withLock { $0.append(record.fields["reason"] ?? record.message) }
+    }
+    let node = try self.start(
+      id, machine: machine, clock: ShiftedClock(base: self.clock, shift: shift),
+      prepare: { $0.reportWarnings(to: logger) })
+    _ = try? await node.read { _ in }
+    return node
   }
-  return leader
+
+  /// Stops a node by cancellation, and throws if it has failed.
+  func stopCleanly(_ id: NodeID) async throws {
+    self.network.detach(id)
+    self.cancel(id)
+    try await self.end(of: id).get()
+  }
+
+  /// Bootstraps a cluster of all nodes, and waits until the leader has recorded each.
+  func form<Other>(at leader: RaftNode<Other>) async throws {
+    try await leader.bootstrap(with: self.ids.map(TestCluster.member))
+    try await self.elect(leader)
+    try await leader.until { metrics in
+      metrics.committedMembership.membership?.members.allSatisfy { $0.incarnation != nil } ?? false
+    }
+  }
+
+  func elect<Other>(_ node: RaftNode<Other>) async throws {
+    for _ in 0..<100
+    where (try? await node.wait(for: .servingLeader, within: .milliseconds(100))) == nil {
+      node.triggers.startElection()
+    }
+    try await node.wait(for: .servingLeader, within: TestCluster.limit)
+  }
 }
 
 /// The nodes 1, 2 and 3 without this one.
 func others(than id: NodeID) -> [NodeID] {
   ([1, 2, 3] as [NodeID]).filter { $0 != id }
+}
+
+extension RaftNode {
+  /// Waits until the metrics meet a condition.
+  @discardableResult
+  func until(line: Int = #line, _ isMet: @escaping @Sendable (Metrics) -> Bool) async throws
+    -> Metrics
+  {
+    try await self.wait(for: WaitCondition("line \(line)", isMet), within: TestCluster.limit)
+  }
 }
 
 extension RaftNode<Ledger> {
@@ -213,11 +152,5 @@ func withCluster(
   _ body: (TestCluster) async throws -> Void
 ) async throws {
   let cluster = TestCluster(configuration, through: wrap)
-  do {
-    try await body(cluster)
-  } catch {
-    await cluster.stopAll()
-    throw error
-  }
-  await cluster.stopAll()
+  try await cluster.run { try await body(cluster) }
 }

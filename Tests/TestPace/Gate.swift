@@ -1,7 +1,7 @@
 import RaftConcurrency
 
 /// A door that a test closes and opens: whoever comes while it is closed waits before it.
-final class Gate: Sendable {
+package final class Gate: Sendable {
   private struct State {
     var isOpen: Bool
     var waiting: [UnsafeContinuation<Void, Never>] = []
@@ -10,12 +10,12 @@ final class Gate: Sendable {
 
   private let state: Guarded<State>
 
-  init(isOpen: Bool = false) {
+  package init(isOpen: Bool = false) {
     self.state = Guarded(State(isOpen: isOpen))
   }
 
   /// Waits until the door is open; cancellation does not help.
-  func pass() async {
+  package func pass() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let resumed = self.state.withLock { state -> [UnsafeContinuation<Void, Never>] in
         guard !state.isOpen else { return [continuation] }
@@ -30,7 +30,7 @@ final class Gate: Sendable {
   }
 
   /// Waits until somebody, or so many, stand before the closed door.
-  func reached(by count: Int = 1) async {
+  package func reached(by count: Int = 1) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let isReached = self.state.withLock { state in
         guard state.waiting.count < count else { return true }
@@ -41,12 +41,12 @@ final class Gate: Sendable {
     }
   }
 
-  func close() {
+  package func close() {
     self.state.withLock { $0.isOpen = false }
   }
 
   /// Lets in all who wait and all who come.
-  func open() {
+  package func open() {
     let waiting = self.state.withLock { state in
       state.isOpen = true
       defer { state.waiting = [] }
