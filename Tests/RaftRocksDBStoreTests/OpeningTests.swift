@@ -43,7 +43,7 @@ struct OpeningTests {
     try await self.open(3).close()
     #expect(RocksDBStore.node(in: self.directory) == 3)
     #expect(await self.refusal(3) == nil)
-    try removeTemporaryDirectory(self.directory)
+    try SystemFileSystem().removeAll(self.directory)
   }
 
   /// A store in which a few entries are durable.

@@ -59,15 +59,20 @@ struct IdentityTests {
   @Test("The copy of a single server grows without its newcomers joining the original")
   func grownCopy() async throws {
     try await PeerGroup.with(starting: 0) { group in
-      let alone = { (options: inout ServerOptions) in options.peers = [group.addresses[0]] }
+      let alone = { (options: inout ServerOptions) in
+        (options.peers, options.metadata) = ([group.addresses[0]], ["api": "original"])
+      }
       try await group.start(0, alone).write(1, within: Self.limit)
       try await group.stop(0)
       try Self.copy(0, to: 3, in: group)
       try await group.start(0, alone).waitUntilReady(within: Self.limit)
       for index in 3...4 {
-        try await group.start(index) { $0.peers = Array(group.addresses[3...4]) }
+        try await group.start(index) {
+          ($0.peers, $0.metadata) = (Array(group.addresses[3...4]), ["api": "copy"])
+        }
       }
       #expect(try await group[4].write(2, within: Self.limit) == 2)
+      #expect(try await group[3].status.members.allSatisfy { $0.member.metadata["api"] == "copy" })
       #expect(
         try await group[3].status.members.map(\.member.address) == Array(group.addresses[3...4]))
       #expect(try await group[0].status.members.count == 1)
@@ -76,14 +81,16 @@ struct IdentityTests {
   }
 
   @Test(
-    "A newcomer waits while another cluster has its leader's address, until the leader is joined")
-  func misplacedLeader() async throws {
+    "A newcomer waits while the original or a stranger has its leader's address, until that is joined",
+    arguments: [true, false])
+  func misplacedLeader(isCopy: Bool) async throws {
     try await PeerGroup.with(starting: 0) { group in
       let first = try await group.start(0, id: 1)
       _ = try await first.bootstrap(with: [first.member])
       try await first.write(1, within: Self.limit)
       try await group.stop(0)
-      try SystemFileSystem().rename("\(group.directory)/0", to: "\(group.directory)/3")
+      try Self.copy(0, to: 3, in: group)
+      if !isCopy { try SystemFileSystem().removeAll("\(group.directory)/0") }
       // Without peers, a server that has moved does not announce its new address.
       let moved = try await group.start(3, id: 1)
       let other = try await group.start(0) { $0.peers = [group.addresses[0]] }
@@ -256,6 +263,19 @@ struct IdentityTests {
       await formation.watch(formation.node.metrics)
       #expect(try await group[0].readiness.passes)
       #expect(group.count(ofMessage: "another cluster claims this server") > 0)
+    }
+  }
+
+  @Test("A server that a recovery left behind says so, and rejoins with an empty directory")
+  func returnsAfterRecovery() async throws {
+    try await PeerGroup.with { group in
+      for index in 0...2 { try await group.stop(index) }
+      try await Self.recoverFirst(in: group)
+      try await group.start(0).write(1, within: Self.limit)
+      try await group.start(1)
+      try await group.expect(1, isNotReady: "left behind")
+      try await group.stop(1, losingDisk: true)
+      #expect(try await group.start(1).write(2, within: Self.limit) == 2)
     }
   }
 
