@@ -5,21 +5,10 @@ import Testing
 
 @Suite("A simulated disk")
 struct DiskTests {
-  private func entries(_ range: Range<UInt64>, after chain: UInt64 = 0) -> [SimulatedEntry] {
-    var entries: [SimulatedEntry] = []
-    for index in range {
-      entries.append(
-        SimulatedEntry(
-          logID: LogID(term: 1, node: 1, index: LogIndex(index)), kind: .command,
-          timestamp: .epoch, payload: index, after: entries.last?.chain ?? chain))
-    }
-    return entries
-  }
-
   @Test("A loss of power takes what was not flushed, and may tear the first lost write apart")
   func lossOfPower() {
     var disk = SimulatedDisk()
-    let all = self.entries(0..<6)
+    let all = log((0..<6).map { id(1, 1, $0) })
     disk.write(.append(all[0..<2]))
     disk.write(.append(all[2..<5]))
     disk.write(.append(all[5..<6]))
@@ -30,9 +19,8 @@ struct DiskTests {
 
   @Test("A purged log forgets entries, keeps its end and knows its history")
   func purge() {
-    var log = SimulatedLog()
-    let all = self.entries(0..<10)
-    log.append(all[...])
+    var log = simulatedLog((0..<10).map { id(1, 1, $0) })
+    let all = Array(log.entries)
     log.purge(through: all[3].logID)
     #expect(log.entry(at: 3) == nil && log.entry(at: 4) == all[4] && log.holds(all[2].logID))
     log.truncate(after: all[5].logID)

@@ -10,11 +10,7 @@ struct NetworkTests {
     committed: nil, promise: 0, session: 1)
 
   private func append(to node: NodeID, entryCount: UInt64) -> Packet {
-    let entries = (0..<entryCount).map { index in
-      SimulatedEntry(
-        logID: LogID(term: 1, node: 1, index: LogIndex(index)), kind: .command,
-        timestamp: .epoch, payload: index, after: 0)
-    }
+    let entries = log((0..<entryCount).map { id(1, 1, $0) })
     let sent = Sent(peer: node, session: 1, message: 1, at: Instant(nanoseconds: 0))
     return Packet(
       from: 1, fromLife: 1, to: node, life: 0, content: .append(self.header, entries[...], sent))

@@ -4,13 +4,24 @@ import Testing
 @testable import RaftSimulator
 
 /// The property that a broken rule is reported under; `nil` if nothing was found.
-func finding(_ body: () throws(Finding) -> Void) -> Property? {
+func finding(_ body: () throws -> Void) -> Property? {
   do {
     try body()
-    return nil
+  } catch let finding as Finding {
+    return finding.property
   } catch {
-    return error.property
+    Issue.record(error)
   }
+  return nil
+}
+
+/// Expects that the checkers in the body report this property; `nil` expects no report.
+func expectFinding(
+  _ property: Property?, sourceLocation: SourceLocation = #_sourceLocation,
+  in body: () throws -> Void
+) {
+  let found = finding(body)
+  #expect(found == property, sourceLocation: sourceLocation)
 }
 
 func id(_ term: UInt64, _ node: UInt64, _ index: UInt64) -> LogID {

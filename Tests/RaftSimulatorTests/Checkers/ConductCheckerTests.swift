@@ -11,7 +11,7 @@ struct ConductCheckerTests {
     func stands(
       _ grants: [(Vote, NodeID)], question: Vote? = nil, for own: Vote, asked: Membership?
     ) -> Property? {
-      finding { () throws(Finding) in
+      finding {
         var checker = Candidacies(nodeCount: 5, electionTimeout: 150, patience: 150)
         let now = Instant(nanoseconds: 0)
         try checker.asked(question ?? own, at: now)
@@ -40,7 +40,7 @@ struct ConductCheckerTests {
   @Test("Candidacies: a node stands above all rounds that it refused since its start")
   func refusedRounds() {
     func stands(in term: UInt64, restarted: Bool) -> Property? {
-      finding { () throws(Finding) in
+      finding {
         var checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
         checker.refused(4, by: 1)
         checker.refused(2, by: 1)
@@ -60,7 +60,7 @@ struct ConductCheckerTests {
       _ candidate: UInt64, at moment: Int64, behind own: Vote? = nil, lost: NodeID? = nil,
       restarted: Bool = false
     ) -> Property? {
-      finding { () throws(Finding) in
+      finding {
         var checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
         checker.heard(leader, by: 2, at: Instant(nanoseconds: 100))
         if let lost { checker.lost(lost, by: 2) }
@@ -81,7 +81,7 @@ struct ConductCheckerTests {
   @Test("Candidacies: after three questions the next come an election timeout apart")
   func patientCandidates() {
     func finds(_ moments: [Int64], _ before: (inout Candidacies) -> Void = { _ in }) -> Property? {
-      finding { () throws(Finding) in
+      finding {
         var checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
         for (place, moment) in moments.enumerated() {
           if place == moments.count - 1 { before(&checker) }
@@ -101,7 +101,7 @@ struct ConductCheckerTests {
   func steadyLeader() {
     let leader = vote(3, 1).committed
     func finds(_ request: VoteRequest, hasContact: Bool?, after: Vote) -> Property? {
-      finding { () throws(Finding) in
+      finding {
         try QuorumContact().stepped(
           1, .voteRequested(request, from: Sender(node: 2, cluster: nil), Ticket(1)),
           from: .init(vote: leader, last: nil, hasContact: hasContact),
@@ -122,7 +122,7 @@ struct ConductCheckerTests {
     let checker = QuorumContact()
     let leader = vote(3, 1).committed
     func writes(_ hasContact: Bool?, through index: UInt64) -> Property? {
-      finding { () throws(Finding) in
+      finding {
         try checker.stepped(
           1, .proposed(count: 1, byteCount: 8, timestamp: .epoch),
           from: .init(vote: leader, last: id(3, 1, 5), hasContact: hasContact),
@@ -135,27 +135,22 @@ struct ConductCheckerTests {
     for (promise, hasContact, property) in [
       (20, false, .quorumContact), (0, false, nil), (20, true, nil),
     ] as [(Int64, Bool, Property?)] {
-      #expect(
-        finding { () throws(Finding) in
-          try checker.asks(leader, for: promise, hasContact: hasContact)
-        } == property)
+      expectFinding(property) { try checker.asks(leader, for: promise, hasContact: hasContact) }
     }
     for (before, after, property) in [
       (50, 80, .quorumContact), (50, 50, nil), (20, 30, nil), (20, 31, .quorumContact),
     ] as [(Int64, Int64, Property?)] {
-      #expect(
-        finding { () throws(Finding) in
-          try checker.probed(
-            2, from: Instant(nanoseconds: before), to: Instant(nanoseconds: after),
-            at: Instant(nanoseconds: 30))
-        } == property)
+      expectFinding(property) {
+        try checker.probed(
+          2, from: Instant(nanoseconds: before), to: Instant(nanoseconds: after),
+          at: Instant(nanoseconds: 30))
+      }
     }
-    #expect(
-      finding { () throws(Finding) in
-        let now = Instant(nanoseconds: 30)
-        try checker.probed(2, from: .distantFuture, to: Instant(nanoseconds: 90), at: now)
-        try checker.probed(2, from: now, to: .distantFuture, at: now)
-      } == nil)
+    expectFinding(nil) {
+      let now = Instant(nanoseconds: 30)
+      try checker.probed(2, from: .distantFuture, to: Instant(nanoseconds: 90), at: now)
+      try checker.probed(2, from: now, to: .distantFuture, at: now)
+    }
   }
 
   @Test("Backed leases: a promise binds as long as it was given, and as a restart remembers it")
@@ -179,11 +174,10 @@ struct ConductCheckerTests {
   func unbackedLease() {
     let checker = BackedLeases(nodeCount: 1)
     for (holds, property) in [(true, .exclusiveLease), (false, nil)] as [(Bool, Property?)] {
-      #expect(
-        finding { () throws(Finding) in
-          try checker.check(
-            LeaderID(term: 2, node: 1), boundUntil: Instant(nanoseconds: 5), holds: holds)
-        } == property)
+      expectFinding(property) {
+        try checker.check(
+          LeaderID(term: 2, node: 1), boundUntil: Instant(nanoseconds: 5), holds: holds)
+      }
     }
   }
 }

@@ -8,6 +8,7 @@ struct ClusterRunTests {
   private static func run(
     _ seed: UInt64, _ profile: Profile, steps: Int, kind: Scenario.Kind = .cluster
   ) -> SimulationReport {
+    SimulatedExecutor.install()
     var scenario = Scenario(seed: seed, kind: kind, steps: steps)
     scenario.profile = profile
     let report = NodeSimulation(scenario).run()
@@ -18,7 +19,6 @@ struct ClusterRunTests {
   @Test("Some seeds break no rule, and reach lost disks, retries and fences", .exitsProcess)
   func seeds() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       var met = Coverage()
       // In seed 14 the only log of the first bootstrap is lost.
       for seed: UInt64 in [1, 4, 14] { met.add(Self.run(seed, .wipes, steps: 10_000).coverage) }
@@ -33,7 +33,6 @@ struct ClusterRunTests {
   @Test("Probes, outsiders and rollbacks break no rule", .exitsProcess)
   func orchestration() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       var met = Self.run(2, .chaos, steps: 60_000).coverage
       met.add(Self.run(3, .chaos, steps: 20_000).coverage)
       #expect(met.replacementsWhenReady > 0 && met.outsiders > 0 && met.refills > 0)
@@ -43,7 +42,6 @@ struct ClusterRunTests {
   @Test("A silent group on hosts escapes each trap", .exitsProcess)
   func hosted() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       var met = Coverage()
       for seed: UInt64 in 1...4 {
         met.add(Self.run(seed, .calm, steps: 60_000, kind: .hosted).coverage)
@@ -58,7 +56,6 @@ struct ClusterRunTests {
   @Test("The same seed gives the same run", .exitsProcess)
   func repeatable() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       #expect(Self.run(5, .chaos, steps: 5000) == Self.run(5, .chaos, steps: 5000))
     }
   }

@@ -27,16 +27,21 @@ struct NodeChecksTests {
     .written([.init(index: LogIndex(index), isEffective: true, found: found)])
   }
 
-  @Test("Calls in the order of the log break nothing")
-  func good() {
-    let checks = NodeChecks(
+  /// Checks two writes in a row, and then a read with this outcome.
+  private static func finding(ofLastRead outcome: CallBook.Outcome) -> Finding? {
+    NodeChecks(
       lines: Self.lines(Self.first, Self.second),
       calls: [
         Self.call(.write([Self.first]), Self.done(1), from: 0, to: 1),
         Self.call(.write([Self.second]), Self.done(2, found: 1), from: 2, to: 3),
-        Self.call(.read(key: 0), .read(2, at: 2), from: 4, to: 5),
-      ])
-    #expect(checks.violation() == nil)
+        Self.call(.read(key: 0), outcome, from: 4, to: 5),
+      ]
+    ).violation()
+  }
+
+  @Test("Calls in the order of the log break nothing")
+  func good() {
+    #expect(Self.finding(ofLastRead: .read(2, at: 2)) == nil)
   }
 
   @Test("A write that was acknowledged and is not there is found")
@@ -78,14 +83,7 @@ struct NodeChecksTests {
 
   @Test("A read that does not see what was acknowledged before it began is found")
   func stale() {
-    let checks = NodeChecks(
-      lines: Self.lines(Self.first, Self.second),
-      calls: [
-        Self.call(.write([Self.first]), Self.done(1), from: 0, to: 1),
-        Self.call(.write([Self.second]), Self.done(2, found: 1), from: 2, to: 3),
-        Self.call(.read(key: 0), .read(1, at: 1), from: 4, to: 5),
-      ])
-    #expect(checks.violation()?.property == .linearizability)
+    #expect(Self.finding(ofLastRead: .read(1, at: 1))?.property == .linearizability)
   }
 
   @Test("Commands of one write with another's between them are found")

@@ -8,7 +8,6 @@ struct PlantedBugTests {
   @Test("A log store that reports entries before they are durable is found", .exitsProcess)
   func earlyReports() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       #expect(PlantedBugTests.firstFinding(EarlyStores()) != nil)
     }
   }
@@ -16,7 +15,6 @@ struct PlantedBugTests {
   @Test("A transport that answers for peers that it did not reach is found", .exitsProcess)
   func inventedAnswers() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       #expect(PlantedBugTests.firstFinding(InventiveTransports()) != nil)
     }
   }
@@ -26,13 +24,13 @@ struct PlantedBugTests {
     .exitsProcess)
   func staleReads() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       #expect(PlantedBugTests.firstFinding(ForgetfulTransports()) == .linearizability)
     }
   }
 
   /// The first violation in some seeds.
   static func firstFinding(_ interposer: any NodeInterposer) -> Property? {
+    SimulatedExecutor.install()
     for seed in 1...40 as ClosedRange<UInt64> {
       let scenario = Scenario(seed: seed, of: .nodes, steps: 30_000)
       var profile = NodeProfile(of: scenario)

@@ -9,7 +9,6 @@ struct OwnMachineTests {
   @Test("A correct one breaks nothing, and agrees with its model in the end", .exitsProcess)
   func correct() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       var met = Coverage()
       for seed in 1...6 as ClosedRange<UInt64> {
         let report = OwnMachineTests.run(seed) { _ in Ledger() }
@@ -23,7 +22,6 @@ struct OwnMachineTests {
   @Test("One whose effect depends on the node is found by its state", .exitsProcess)
   func divergence() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       let found = OwnMachineTests.first { Ledger(.dependsOnNode($0)) }
       #expect(found?.property == .stateMachineSafety)
       #expect(found?.evidence.contains("the machine of node") == true)
@@ -33,7 +31,6 @@ struct OwnMachineTests {
   @Test("One that loses something in a snapshot is found", .exitsProcess)
   func lossySnapshot() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       let found = OwnMachineTests.first { _ in Ledger(.forgetsInSnapshot) }
       #expect(found?.property == .stateMachineSafety)
     }
@@ -42,7 +39,6 @@ struct OwnMachineTests {
   @Test("One that breaks its invariant is found, with the words of the invariant", .exitsProcess)
   func brokenInvariant() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       let found = OwnMachineTests.first { _ in Ledger(.makesMoney) }
       #expect(found?.property == .invariant)
       #expect(found?.evidence.contains("401 in all") == true)
@@ -54,7 +50,6 @@ struct OwnMachineTests {
     .exitsProcess)
   func shrinking() async {
     await #expect(processExitsWith: .success) {
-      SimulatedExecutor.install()
       func run(_ scenario: Scenario) -> SimulationReport {
         OwnMachineTests.run(scenario) { _ in Ledger(.makesMoney) }
       }
@@ -87,6 +82,7 @@ struct OwnMachineTests {
   static func run(
     _ scenario: Scenario, _ machine: @escaping @Sendable (NodeID) -> Ledger
   ) -> SimulationReport {
+    SimulatedExecutor.install()
     let workload = MachineWorkload(
       machine: machine,
       command: { chance in

@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftPlatform
 import RaftSimulator
 
@@ -5,8 +6,8 @@ import RaftSimulator
 enum TranscriptFiles {
   /// Where they lie.
   static let folder =
-    String(#filePath.prefix { _ in true })
-    .split(separator: "/", omittingEmptySubsequences: false).dropLast(2).joined(separator: "/")
+    #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(2).joined(
+      separator: "/")
     + "/Transcripts"
 
   /// The names of all transcripts, without their ending.
@@ -26,21 +27,7 @@ enum TranscriptFiles {
   static func path(_ name: String) -> String { "\(Self.folder)/\(name).transcript" }
 
   static func text(_ path: String) -> String? {
-    guard let file = fopen(path, "r") else { return nil }
-    defer { fclose(file) }
-    var bytes: [UInt8] = []
-    var piece = [UInt8](repeating: 0, count: 1 << 14)
-    while true {
-      let count = fread(&piece, 1, piece.count, file)
-      guard count > 0 else { return String(decoding: bytes, as: UTF8.self) }
-      bytes += piece[..<count]
-    }
-  }
-
-  static func write(_ text: String, to path: String) -> Bool {
-    guard let file = fopen(path, "w") else { return false }
-    let isWritten = fputs(text, file) >= 0
-    return fclose(file) == 0 && isWritten
+    FileContent.bytes(of: path).map { String(decoding: $0, as: UTF8.self) }
   }
 
   static func transcript(_ name: String) throws -> Transcript {

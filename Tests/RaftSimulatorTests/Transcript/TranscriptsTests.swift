@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftPlatform
 import RaftSimulator
 import TestPace
@@ -13,7 +14,7 @@ struct TranscriptsTests {
     guard transcript.simulators.contains(.engines) else { return }
     let report = transcript.play(on: .engines)
     if TranscriptFiles.isRecording, report.failure == nil {
-      #expect(TranscriptFiles.write(report.recorded, to: TranscriptFiles.path(name)))
+      #expect(Output.write(report.recorded, toFile: TranscriptFiles.path(name)))
     } else {
       #expect(report.isRight, "\(report)")
     }
