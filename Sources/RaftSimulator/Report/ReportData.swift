@@ -116,4 +116,9 @@ struct ReportData {
 extension JSON {
   /// A number without a fraction.
   package static func integer(_ value: some BinaryInteger) -> JSON { .number(JSONNumber(value)) }
+
+  /// An object of named counts, in their order.
+  package static func counts(_ counts: [(String, Int)]) -> JSON {
+    .object(counts.reduce(into: JSONObject()) { $0[$1.0] = .integer($1.1) })
+  }
 }

@@ -8,6 +8,20 @@ extension NodeStage {
 
   // MARK: Calls
 
+  /// Runs a request on a node and reports its text, unless the node is down or dies meanwhile.
+  private func request(
+    _ call: Int, at id: NodeID,
+    _ body: @escaping @Sendable (RaftNode<SimulatedMachine>) async -> String
+  ) {
+    guard let life = self.station(id).life else { return self.onAnswer(call, CallText.down) }
+    self.perform {
+      Task {
+        let text = await body(life.node)
+        self.onAnswer(call, life.isDead ? CallText.unknown : text)
+      }
+    }
+  }
+
   func write(_ value: UInt64, to register: Int, at id: NodeID, call: Int) {
     guard let life = self.station(id).life else { return self.onAnswer(call, CallText.down) }
     let command = SimulatedCommand(value: value, key: register, expected: nil)
@@ -78,13 +92,7 @@ extension NodeStage {
     _ change: MembershipChange, _ removed: RemovedVoters, if expected: LogID?, at id: NodeID,
     call: Int
   ) {
-    guard let life = self.station(id).life else { return self.onAnswer(call, CallText.down) }
-    self.perform {
-      Task {
-        let text = await Self.change(change, removed, expected, life.node)
-        self.onAnswer(call, life.isDead ? CallText.unknown : text)
-      }
-    }
+    self.request(call, at: id) { await Self.change(change, removed, expected, $0) }
   }
 
   private static func change(
@@ -109,13 +117,7 @@ extension NodeStage {
   }
 
   func transfer(from: NodeID, to: NodeID?, call: Int) {
-    guard let life = self.station(from).life else { return self.onAnswer(call, CallText.down) }
-    self.perform {
-      Task {
-        let text = await Self.transfer(to: to, life.node)
-        self.onAnswer(call, life.isDead ? CallText.unknown : text)
-      }
-    }
+    self.request(call, at: from) { await Self.transfer(to: to, $0) }
   }
 
   private static func transfer(
@@ -140,15 +142,9 @@ extension NodeStage {
   }
 
   func found(_ voters: [NodeID], at id: NodeID, call: Int) {
-    guard let life = self.station(id).life else { return self.onAnswer(call, CallText.down) }
     let rule = self.world.profile.leadershipRule
     let members = voters.map { self.world.profile.member($0) }
-    self.perform {
-      Task {
-        let text = await Self.found(members, life.node, rule)
-        self.onAnswer(call, life.isDead ? CallText.unknown : text)
-      }
-    }
+    self.request(call, at: id) { await Self.found(members, $0, rule) }
   }
 
   private static func found(
@@ -174,15 +170,9 @@ extension NodeStage {
   func ask(
     _ id: NodeID, for vote: Vote, last: LogID?, _ question: TranscriptCommand.Question, call: Int
   ) {
-    guard let life = self.station(id).life else { return self.onAnswer(call, CallText.down) }
     let contact = self.contact(from: vote.leader.node, to: id)
     let request = VoteRequest(vote: vote, lastLogID: last)
-    self.perform {
-      Task {
-        let text = await Self.ask(life.node, request, contact, question)
-        self.onAnswer(call, life.isDead ? CallText.unknown : text)
-      }
-    }
+    self.request(call, at: id) { await Self.ask($0, request, contact, question) }
   }
 
   private static func ask(

@@ -28,8 +28,8 @@ extension TranscriptCommand {
     }
   }
 
-  /// `3:`, whose log or vote follows.
-  private static func readOwner(_ reader: inout CommandReader) throws(CommandFault) -> NodeID {
+  /// `3:`, the node that the rest of the command is about.
+  static func readOwner(_ reader: inout CommandReader) throws(CommandFault) -> NodeID {
     let word = try reader.take("a node")
     guard word.hasSuffix(":"), let id = CommandReader.node(word.dropLast()) else {
       throw reader.fault("expected 'NODE:', found '\(word)'")

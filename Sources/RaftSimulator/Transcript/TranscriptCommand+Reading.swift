@@ -30,7 +30,7 @@ extension TranscriptCommand {
     case .fail: .fail(try reader.node())
     case .snapshot: .snapshot(try reader.node())
     case .elect: .elect(try reader.node())
-    case .found: try self.readFounding(&reader)
+    case .found: .found(try self.readOwner(&reader), try reader.someNodes())
     case .transfer: try self.readTransfer(&reader)
     case .change: try self.readChange(&reader)
     case .write: try self.readWrite(&reader)
@@ -67,14 +67,6 @@ extension TranscriptCommand {
   }
 
   // MARK: Leadership and members
-
-  private static func readFounding(_ reader: inout CommandReader) throws(CommandFault) -> Self {
-    let word = try reader.take("a node")
-    guard word.hasSuffix(":"), let id = CommandReader.node(word.dropLast()) else {
-      throw reader.fault("expected 'NODE:', found '\(word)'")
-    }
-    return .found(id, try reader.someNodes())
-  }
 
   private static func readTransfer(_ reader: inout CommandReader) throws(CommandFault) -> Self {
     guard reader.isFollowedByArrow else { return .transfer(from: try reader.node(), to: nil) }

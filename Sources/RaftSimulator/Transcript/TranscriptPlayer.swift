@@ -16,7 +16,7 @@ final class TranscriptPlayer {
     }
   }
 
-  private let stage: any TranscriptStage
+  let stage: any TranscriptStage
   let ids: [NodeID]
   private var calls: [Call] = []
   private var stops: [String] = []
@@ -214,7 +214,7 @@ final class TranscriptPlayer {
       try self.checkUp(append.to)
       self.stage.tell(append, call: self.call(label))
     default:
-      try self.trouble(command, on: self.stage)
+      try self.trouble(command)
     }
   }
 }

@@ -28,13 +28,7 @@ extension ServerClient {
     var request: JSONObject = ["after": last.map { .string($0) } ?? .null]
     if isLocal { request["local"] = true }
     let body = JSON.object(request).text()
-    return await self.ask("/list", body, at: address, within: .seconds(5)) { (error: ReadError) in
-      if case .notLeader(let hint) = error {
-        (error.description, false, hint)
-      } else {
-        (error.description, false, nil)
-      }
-    }
+    return await self.ask("/list", body, at: address, within: .seconds(5), Self.meaning)
   }
 
   /// All keys, with the revision from which changes follow; from the leader, or as a server has them.

@@ -134,14 +134,14 @@ final class ServerClient: Sendable {
         (error: JSON) in ("\(error)", false, nil)
       }.map { (shape: FoundShape) in shape.found }
     }
-    return await self.ask(reading.rawValue, body, at: address, within: self.limit) {
-      (error: ReadError) in
-      if case .notLeader(let hint) = error {
-        (error.description, false, hint)
-      } else {
-        (error.description, false, nil)
-      }
-    }.map { (shape: FoundShape) in shape.found }
+    return await self.ask(reading.rawValue, body, at: address, within: self.limit, Self.meaning)
+      .map { (shape: FoundShape) in shape.found }
+  }
+
+  /// Interprets a failed read: it has no effect, and may name the leader.
+  static func meaning(of error: ReadError) -> (text: String, hasEffect: Bool, hint: LeaderHint?) {
+    guard case .notLeader(let hint) = error else { return (error.description, false, nil) }
+    return (error.description, false, hint)
   }
 
   // MARK: Operators

@@ -94,7 +94,7 @@ struct Workload: Sendable {
     }
   }
 
-  private func rest<Chance: RandomNumberGenerator>(_ chance: inout Chance) async {
+  private func rest(_ chance: inout SeededGenerator) async {
     let time = Duration.milliseconds(Int.random(in: 0...self.restMax, using: &chance))
     try? await ContinuousClock().sleep(for: time)
   }

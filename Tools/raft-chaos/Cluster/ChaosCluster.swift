@@ -126,8 +126,8 @@ final class ChaosCluster: Sendable {
 
   /// Takes a server of these for one who disturbs it, so that nobody else does; the leader in half
   /// of the cases.
-  func claim<Chance: RandomNumberGenerator>(
-    _ chance: inout Chance, where isWanted: (ChaosServer) -> Bool = { _ in true }
+  func claim(
+    _ chance: inout SeededGenerator, where isWanted: (ChaosServer) -> Bool = { _ in true }
   ) async -> ChaosServer? {
     let wantsLeader = Bool.random(using: &chance)
     let order = self.servers.filter(isWanted).shuffled(using: &chance)

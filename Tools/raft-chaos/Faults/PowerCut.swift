@@ -24,19 +24,13 @@ struct PowerCut {
   /// What the library before the server kept of it.
   let medium: String
   /// Whether nothing that was not synced survives, instead of what chance leaves.
-  let isTotal: Bool
+  var isTotal = false
   private let files = SystemFileSystem()
-
-  init(data: String, medium: String, isTotal: Bool = false) {
-    self.data = data
-    self.medium = medium
-    self.isTotal = isTotal
-  }
 
   /// Replaces the folder by what is left; returns how many bytes were lost.
   ///
   /// - Throws: ``Failure`` if the files cannot be read or written.
-  func strike<Chance: RandomNumberGenerator>(_ chance: inout Chance) throws(Failure) -> Int {
+  func strike(_ chance: inout SeededGenerator) throws(Failure) -> Int {
     let left = self.data + ".left"
     TemporaryFolder(existing: left).remove()
     do throws(FileError) {
@@ -61,8 +55,8 @@ struct PowerCut {
   }
 
   /// Writes what is left of a folder, named by its path below the root, to another one.
-  private func keep<Chance: RandomNumberGenerator>(
-    _ folder: String, in left: String, _ objects: [UInt64: String], _ chance: inout Chance
+  private func keep(
+    _ folder: String, in left: String, _ objects: [UInt64: String], _ chance: inout SeededGenerator
   ) throws(FileError) -> Int {
     let (tree, live) = ("\(self.medium)/tree\(folder)", "\(self.data)\(folder)")
     try self.files.createDirectory(left + folder)
@@ -93,8 +87,8 @@ struct PowerCut {
   }
 
   /// Writes what is left of one file.
-  private func keep<Chance: RandomNumberGenerator>(
-    synced: String?, seen: String, as path: String, _ chance: inout Chance
+  private func keep(
+    synced: String?, seen: String, as path: String, _ chance: inout SeededGenerator
   ) throws(FileError) -> Int {
     var bytes =
       try synced.map { (path) throws(FileError) in try self.files.readFile(at: path) } ?? []
@@ -107,8 +101,8 @@ struct PowerCut {
   }
 
   /// Lets some of the newer bytes survive; returns how many do not.
-  static func merge<Chance: RandomNumberGenerator>(
-    _ newer: [UInt8], into bytes: inout [UInt8], _ chance: inout Chance
+  static func merge(
+    _ newer: [UInt8], into bytes: inout [UInt8], _ chance: inout SeededGenerator
   ) -> Int {
     let sectors = stride(from: 0, to: max(newer.count, bytes.count), by: Self.sector).filter {
       newer[Self.range($0, in: newer)] != bytes[Self.range($0, in: bytes)]

@@ -58,8 +58,8 @@ struct SealedData {
   }
 
   /// Changes one bit of one byte of these stretches, each byte as likely as the others.
-  func flip<Chance: RandomNumberGenerator>(
-    oneOf stretches: [Stretch], _ chance: inout Chance
+  func flip(
+    oneOf stretches: [Stretch], _ chance: inout SeededGenerator
   ) throws(FileError) -> Flip? {
     let total = stretches.reduce(0) { $0 + $1.length }
     guard total > 0 else { return nil }

@@ -19,13 +19,9 @@ extension Storm {
     _ server: ChaosServer, _ kind: FaultKind, _ chance: inout SeededGenerator
   ) async throws(Failure) {
     switch kind {
-    case .killed:
+    case .killed, .powerCut:
       await server.process.kill()
-      self.note(kind, "server \(server.id)")
-      await self.rest(0...1500, &chance)
-    case .powerCut:
-      await server.process.kill()
-      try self.cutPower(server, &chance)
+      if kind == .powerCut { try self.cutPower(server, &chance) }
       self.note(kind, "server \(server.id)")
       await self.rest(0...1500, &chance)
     case .stopped:
@@ -105,9 +101,7 @@ extension Storm {
     for server in servers { try await self.cluster.start(server) }
   }
 
-  private func cutPower(
-    _ server: ChaosServer, _ chance: inout SeededGenerator
-  ) throws(Failure) {
+  private func cutPower(_ server: ChaosServer, _ chance: inout SeededGenerator) throws(Failure) {
     let lost = try server.cutPower(&chance)
     self.tally.withLock { $0.count("bytes lost by power cuts", lost) }
   }
@@ -157,9 +151,7 @@ extension Storm {
   /// Changes bytes of one server's sealed data, while it runs or stands still.
   ///
   /// One server at a time: it is to be rebuilt from the others.
-  private func flip(
-    _ server: ChaosServer, _ chance: inout SeededGenerator
-  ) async throws(Failure) {
+  private func flip(_ server: ChaosServer, _ chance: inout SeededGenerator) async throws(Failure) {
     guard await self.canLoseData(of: server) else { return }
     let isFree = self.damaged.withLock { damaged in
       guard damaged == nil || damaged == server.id else { return false }
@@ -167,20 +159,15 @@ extension Storm {
       return true
     }
     guard isFree, !server.isBeingRebuilt else { return }
-    let flip: SealedData.Flip?
-    if Bool.random(using: &chance) {
-      await server.process.kill()
-      flip = try Self.flip(server, withSnapshot: true, &chance)
-    } else {
-      flip = try Self.flip(server, withSnapshot: false, &chance)
-    }
-    guard let flip else { return }
+    let isStopped = Bool.random(using: &chance)
+    if isStopped { await server.process.kill() }
+    guard let flip = try Self.flip(server, withSnapshot: isStopped, &chance) else { return }
     self.note(.bytesFlipped, "server \(server.id), \(flip)")
   }
 
   /// Flips a bit of a server's sealed data; `nil` if it has none.
-  static func flip<Chance: RandomNumberGenerator>(
-    _ server: ChaosServer, withSnapshot isSnapshotMeant: Bool, _ chance: inout Chance
+  static func flip(
+    _ server: ChaosServer, withSnapshot isSnapshotMeant: Bool, _ chance: inout SeededGenerator
   ) throws(Failure) -> SealedData.Flip? {
     let sealed = SealedData(in: server.data)
     do throws(FileError) {

@@ -60,9 +60,7 @@ struct Storm: Sendable {
     }
   }
 
-  private func bring(
-    _ kind: FaultKind, _ chance: inout SeededGenerator
-  ) async throws(Failure) {
+  private func bring(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
     switch kind {
     case .killed, .stopped, .terminated, .powerCut, .diskFull, .writeFailed, .syncFailed,
       .diskStalled, .bytesFlipped, .diskEmptied:
@@ -95,9 +93,7 @@ struct Storm: Sendable {
   }
 
   /// Waits for some time from a range of milliseconds.
-  func rest<Chance: RandomNumberGenerator>(
-    _ milliseconds: ClosedRange<Int>, _ chance: inout Chance
-  ) async {
+  func rest(_ milliseconds: ClosedRange<Int>, _ chance: inout SeededGenerator) async {
     let time = Duration.milliseconds(Int.random(in: milliseconds, using: &chance))
     try? await ContinuousClock().sleep(for: time)
   }

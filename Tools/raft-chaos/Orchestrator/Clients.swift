@@ -1,3 +1,4 @@
+import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 import RaftServing
@@ -44,6 +45,15 @@ final class Clients: Sendable {
       }
       return await tasks.reduce(into: []) { $0 += $1.map { [$0] } ?? [] }.sorted()
     }
+  }
+
+  /// Writes while the body runs.
+  func run(during body: () async throws -> Void) async throws(Failure) {
+    let load = Task { await self.run() }
+    let result = await outcome(of: body)
+    load.cancel()
+    await load.value
+    try result.get()
   }
 
   /// Writes at each server until it is cancelled; three quarters of the groups stay idle.

@@ -31,11 +31,7 @@ extension Orchestrator {
     let stopped = other.servers.filter { !$0.isRunning }
     try await other.start(stopped)
     for server in stopped { _ = await server.child?.line(within: self.site.options.timeout) }
-    let load = Task { [clients = other.clients] in await clients.run() }
-    let result = await outcome(of: body)
-    load.cancel()
-    await load.value
-    try result.get()
+    try await other.clients.run(during: body)
   }
 
   private func delete(_ other: Deployment) async throws(Failure) {

@@ -33,14 +33,10 @@ final class Orchestrator {
   /// Performs an operation under load, and checks the cluster.
   func play(_ round: PlannedRound) async throws(Failure) {
     (self.round, self.chance) = (round, SeededGenerator(seed: round.seed))
-    let load = Task { [clients = self.production.clients] in await clients.run() }
-    let result = await outcome {
+    try await self.production.clients.run {
       try await self.perform(round.kind)
       try await self.production.waitUntilReady()
     }
-    load.cancel()
-    await load.value
-    try result.get()
     try await self.production.verify()
   }
 

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftJSON
+import RaftSimulator
 
 /// What an orchestrator did and found, for people and for programs.
 struct OrchestratorReport: Sendable {
@@ -44,20 +45,17 @@ struct OrchestratorReport: Sendable {
 
   /// One object on one line.
   var json: String {
-    func object(_ counts: [(String, Int)]) -> JSON {
-      .object(counts.reduce(into: [:]) { $0[$1.0] = .number(JSONNumber($1.1)) })
-    }
     let findings = self.findings.map { finding -> JSON in
       [
-        "round": .number(JSONNumber(finding.round)), "operation": .string(finding.kind.rawValue),
+        "round": .integer(finding.round), "operation": .string(finding.kind.rawValue),
         "what": .string(finding.what),
       ]
     }
     let report: JSON = [
-      "rounds": .number(JSONNumber(self.rounds)),
-      "operations": object(OperationKind.allCases.map { ($0.rawValue, self.operations[$0] ?? 0) }),
-      "effects": object(self.effects.sorted { $0.key < $1.key }),
-      "writes_acknowledged": .number(JSONNumber(self.acknowledged)),
+      "rounds": .integer(self.rounds),
+      "operations": .counts(OperationKind.allCases.map { ($0.rawValue, self.operations[$0] ?? 0) }),
+      "effects": .counts(self.effects.sorted { $0.key < $1.key }),
+      "writes_acknowledged": .integer(self.acknowledged),
       "findings": .array(findings), "kept": self.kept.map(JSON.string) ?? .null,
     ]
     return report.text() + "\n"

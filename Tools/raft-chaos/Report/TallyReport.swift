@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftJSON
+import RaftSimulator
 
 /// A tally for people and for programs.
 struct TallyReport {
@@ -48,39 +49,20 @@ struct TallyReport {
 
   /// One object on one line.
   var json: String {
-    var writer = JSONWriter()
-    writer.object { writer in
-      writer.member("rounds", self.tally.rounds)
-      writer.member("network", self.network)
-      writer.member("faults") { writer in
-        writer.object { writer in
-          for kind in FaultKind.allCases {
-            writer.member("\(kind)", self.tally.faults[kind] ?? 0)
-          }
-        }
-      }
-      writer.member("effects") { writer in
-        writer.object { writer in
-          for (effect, count) in self.tally.effects.sorted(by: { $0.key < $1.key }) {
-            writer.member(effect, count)
-          }
-        }
-      }
-      writer.member("calls_answered", self.tally.succeeded)
-      writer.member("calls_refused", self.tally.failed)
-      writer.member("calls_unknown", self.tally.unknown)
-      writer.member("writes_acknowledged", self.tally.acknowledged)
-      writer.member("writes_looked_for", self.tally.lookups)
-      writer.member("findings") { writer in
-        writer.array(self.tally.findings) { writer, finding in
-          writer.object { writer in
-            writer.member("seed", finding.seed)
-            writer.member("what", finding.what)
-          }
-        }
-      }
-      writer.member("kept", self.kept)
+    let tally = self.tally
+    let findings = tally.findings.map { finding -> JSON in
+      ["seed": .integer(finding.seed), "what": .string(finding.what)]
     }
-    return String(decoding: writer.finish(), as: UTF8.self) + "\n"
+    let report: JSON = [
+      "rounds": .integer(tally.rounds), "network": .string(self.network),
+      "faults": .counts(FaultKind.allCases.map { ("\($0)", tally.faults[$0] ?? 0) }),
+      "effects": .counts(tally.effects.sorted { $0.key < $1.key }),
+      "calls_answered": .integer(tally.succeeded), "calls_refused": .integer(tally.failed),
+      "calls_unknown": .integer(tally.unknown),
+      "writes_acknowledged": .integer(tally.acknowledged),
+      "writes_looked_for": .integer(tally.lookups),
+      "findings": .array(findings), "kept": self.kept.map(JSON.string) ?? .null,
+    ]
+    return report.text() + "\n"
   }
 }

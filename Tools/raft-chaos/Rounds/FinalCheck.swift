@@ -26,7 +26,7 @@ struct FinalCheck: Sendable {
     do throws(Failure) {
       try await self.cluster.endFaults()
       let start = ContinuousClock.now
-      try await self.cluster.wait(for: "all members to be alike") { await self.isSettled() }
+      try await self.settle()
       self.timeline.tell(
         "the cluster is whole again after \(start.duration(to: .now).forPeople)")
       return []
@@ -88,7 +88,7 @@ struct FinalCheck: Sendable {
         try? await ContinuousClock().sleep(for: .milliseconds(100))
       }
     }
-    guard await self.hasSettledAgain(), let leader = await self.cluster.leader(),
+    guard (try? await self.settle()) != nil, let leader = await self.cluster.leader(),
       let report = await self.cluster.client.metrics(of: leader.place.api),
       let members = report.committedMembership.membership?.members
     else { return ["the cluster is whole no more: \(await self.picture())"] }
@@ -139,13 +139,8 @@ struct FinalCheck: Sendable {
     return findings
   }
 
-  private func hasSettledAgain() async -> Bool {
-    do throws(Failure) {
-      try await self.cluster.wait(for: "all members to be alike") { await self.isSettled() }
-      return true
-    } catch {
-      return false
-    }
+  private func settle() async throws(Failure) {
+    try await self.cluster.wait(for: "all members to be alike") { await self.isSettled() }
   }
 
   /// What one server itself holds.

@@ -7,21 +7,11 @@ import RaftSimulator
 /// Nodes are simulated one run at a time in a process, since the executor of their tasks is the
 /// process's own; and a run that ends its process takes no other one with it.
 struct Runner {
-  private let scenario: Scenario
-  private let seeds: ClosedRange<UInt64>
-  private let jobs: Int
+  let scenario: Scenario
+  let seeds: ClosedRange<UInt64>
+  let jobs: Int
   /// Is told of every run, in no certain order if there are several jobs; `false` ends the rest.
-  private let report: (SimulationReport) -> Bool
-
-  init(
-    _ scenario: Scenario, seeds: ClosedRange<UInt64>, jobs: Int,
-    report: @escaping (SimulationReport) -> Bool
-  ) {
-    self.scenario = scenario
-    self.seeds = seeds
-    self.jobs = jobs
-    self.report = report
-  }
+  let report: (SimulationReport) -> Bool
 
   /// Runs all; returns what went wrong with the processes, if something did.
   func run() -> String? {

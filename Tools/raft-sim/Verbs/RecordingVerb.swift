@@ -36,11 +36,7 @@ struct RecordingOptions: Equatable {
 
 /// Shows what nodes recorded of their last steps.
 struct RecordingVerb {
-  private let options: RecordingOptions
-
-  init(_ options: RecordingOptions) {
-    self.options = options
-  }
+  let options: RecordingOptions
 
   func run() -> Int32 {
     var recordings: [Recording] = []
@@ -66,10 +62,7 @@ struct RecordingVerb {
       return 0
     }
     let page = ReportPage(run.timeline(of: self.options.shown, command: command)).html
-    guard Output.write(page, toFile: path) else {
-      Output.complain("raft-sim: \(path) cannot be written: check the directory and the disk\n")
-      return 1
-    }
+    guard Output.write(page, toFile: path) else { return ReplayVerb.unwritable(path) }
     Output.write("\(run.stepCount) steps; the page is in \(path)\n")
     return 0
   }

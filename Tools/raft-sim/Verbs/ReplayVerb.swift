@@ -3,11 +3,7 @@ import RaftSimulator
 
 /// Runs one seed again and shows what happens.
 struct ReplayVerb {
-  private let options: ReplayOptions
-
-  init(_ options: ReplayOptions) {
-    self.options = options
-  }
+  let options: ReplayOptions
 
   func run() -> Int32 {
     if let page = self.options.page { return self.draw(on: page) }
@@ -48,7 +44,7 @@ struct ReplayVerb {
     return 1
   }
 
-  private static func unwritable(_ path: String) -> Int32 {
+  static func unwritable(_ path: String) -> Int32 {
     Output.complain("raft-sim: \(path) cannot be written: check the directory and the disk\n")
     return 1
   }

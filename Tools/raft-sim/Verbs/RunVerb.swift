@@ -3,13 +3,9 @@ import RaftSimulator
 
 /// Runs many seeds and says what they met.
 struct RunVerb {
-  private let options: RunOptions
+  let options: RunOptions
   /// After how many violations there is enough to look at.
   private static let violationsMax = 10
-
-  init(_ options: RunOptions) {
-    self.options = options
-  }
 
   func run() -> Int32 {
     var tally = Tally(self.options.scenario)
@@ -18,7 +14,7 @@ struct RunVerb {
     let count = isTooMany ? UInt64.max : gaps
     let progress = ProgressLine(interval: .seconds(10))
     let runner = Runner(
-      self.options.scenario, seeds: self.options.seeds, jobs: self.options.jobs
+      scenario: self.options.scenario, seeds: self.options.seeds, jobs: self.options.jobs
     ) { report in
       tally.add(report)
       if self.options.format == .json { Output.write(report.json + "\n") }

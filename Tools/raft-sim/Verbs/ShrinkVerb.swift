@@ -3,11 +3,7 @@ import RaftSimulator
 
 /// Looks for a smaller run that breaks the same property.
 struct ShrinkVerb {
-  private let scenario: Scenario
-
-  init(_ scenario: Scenario) {
-    self.scenario = scenario
-  }
+  let scenario: Scenario
 
   func run() -> Int32 {
     guard let violation = self.scenario.run().violation else {

@@ -4,13 +4,9 @@ import RaftSimulator
 
 /// Runs new seeds for a long time: all kinds of runs, all profiles in turn.
 struct SoakVerb {
-  private let options: SoakOptions
+  let options: SoakOptions
   /// How many seeds one profile runs before the next one has its turn.
   private static let seedsEach: UInt64 = 50
-
-  init(_ options: SoakOptions) {
-    self.options = options
-  }
 
   /// Ends with the first violation, or when the time is over.
   func run() -> Int32 {
@@ -53,7 +49,7 @@ struct SoakVerb {
   private func soak(_ scenario: Scenario, _ seeds: ClosedRange<UInt64>) -> Int32? {
     var tally = Tally(scenario)
     var found: Violation?
-    let trouble = Runner(scenario, seeds: seeds, jobs: self.options.jobs) { report in
+    let trouble = Runner(scenario: scenario, seeds: seeds, jobs: self.options.jobs) { report in
       tally.add(report)
       found = found ?? report.violation
       return found == nil

@@ -60,17 +60,14 @@ struct Tally {
 
   /// One line for programs.
   var json: String {
-    func object(_ counts: [(name: String, count: Int)]) -> JSON {
-      .object(counts.reduce(into: JSONObject()) { $0[$1.name] = .integer($1.count) })
-    }
-    return JSON.object([
+    JSON.object([
       "simulated": .string(self.scenario.subject.rawValue),
       "profile": .string(self.scenario.profile.name), "runs": .integer(self.runCount),
       "steps": .integer(self.steps), "stepsPerSecond": .integer(self.speed),
       "simulatedSeconds": .integer(self.coverage.simulatedTime / 1_000_000_000),
       "violations": .integer(self.violationCount),
-      "coverage": object(self.coverage.counts(in: self.scenario)),
-      "faults": object(self.coverage.faultCounts),
+      "coverage": .counts(self.coverage.counts(in: self.scenario)),
+      "faults": .counts(self.coverage.faultCounts),
     ]).text()
   }
 }

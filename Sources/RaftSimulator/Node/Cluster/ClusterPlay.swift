@@ -304,9 +304,7 @@ final class ClusterPlay: @unchecked Sendable {
     let lines = self.world.appliedCommands.map {
       SimulatedMachine.Line(index: $0.logID.index, command: $0.command, isEffective: true)
     }
-    if let broken = self.clients.violation(in: lines) {
-      self.world.fail(broken.property, broken.evidence)
-    }
+    self.world.fail(self.clients.violation(in: lines))
     for station in self.cluster.stations {
       guard let own = try? await station.life?.node.read({ $0.lines }) else { continue }
       let isCurrent = self.play.isConverged && !self.record.isRemoved(station)

@@ -212,7 +212,7 @@ final class CoordinatingClient: GuestClient, @unchecked Sendable {
     do throws(Finding) {
       return try body(self.record)
     } catch {
-      self.world.fail(error.property, error.evidence)
+      self.world.fail(error)
       return nil
     }
   }

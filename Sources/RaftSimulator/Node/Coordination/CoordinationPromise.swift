@@ -15,11 +15,3 @@ extension Finding {
     self.init(.invariant, "\(promise.rawValue): \(evidence)")
   }
 }
-
-extension NodeWorld {
-  /// Ends the run, for this promise is broken.
-  func fail(_ promise: CoordinationPromise, _ evidence: String) {
-    let finding = Finding(promise, evidence)
-    self.fail(finding.property, finding.evidence)
-  }
-}

@@ -45,15 +45,18 @@ final class WatchReader: @unchecked Sendable {
       guard self.world.violation == nil else { return }
       guard self.world.now < deadline else {
         self.world.fail(
-          .watchedChanges, "a watch of \(self.prefix) delivers nothing after \(self.place.revision)"
-        )
+          Finding(
+            .watchedChanges,
+            "a watch of \(self.prefix) delivers nothing after \(self.place.revision)"))
         return
       }
       await self.read(for: 100_000_000)
     }
     guard self.keys != self.record.changes.keys(under: self.prefix) else { return }
     self.world.fail(
-      .watchedChanges, "what a watch of \(self.prefix) delivered does not lead to the present keys")
+      Finding(
+        .watchedChanges,
+        "what a watch of \(self.prefix) delivered does not lead to the present keys"))
   }
 
   private func read() async {
@@ -65,7 +68,7 @@ final class WatchReader: @unchecked Sendable {
         self.changes = changes
         try self.take(event)
       } catch let error as Finding {
-        self.world.fail(error.property, error.evidence)
+        self.world.fail(error)
       } catch {
         self.move(to: self.client)
         await self.world.sleep(for: 20_000_000)

@@ -101,17 +101,8 @@ public final class SimulatedExecutor: @unchecked Sendable {
   func settle(for nanoseconds: Int64) -> Int {
     SimulatedThread.enter(self)
     defer { SimulatedThread.leave() }
-    let end = self.now + nanoseconds
-    while true {
-      while let (_, due) = self.sleepers.next(through: self.now) { self.ready.append(due) }
-      if !self.ready.isEmpty {
-        _ = self.runNext()
-      } else if let next = self.sleepers.nextTime, next <= end {
-        self.now = next
-      } else {
-        return self.sleepers.count
-      }
-    }
+    self.runReady(through: self.now + nanoseconds, probe: {})
+    return self.sleepers.count
   }
 
   /// Does something, and goes on for so many virtual nanoseconds.
@@ -122,6 +113,12 @@ public final class SimulatedExecutor: @unchecked Sendable {
     defer { SimulatedThread.leave() }
     action()
     let end = self.now + nanoseconds
+    self.runReady(through: end, probe: probe)
+    self.now = max(self.now, end)
+  }
+
+  /// Runs jobs until none is ready, and none becomes ready through this time.
+  private func runReady(through end: Int64, probe: () -> Void) {
     while true {
       while let (_, due) = self.sleepers.next(through: self.now) { self.ready.append(due) }
       if !self.ready.isEmpty {
@@ -130,10 +127,9 @@ public final class SimulatedExecutor: @unchecked Sendable {
       } else if let next = self.sleepers.nextTime, next <= end {
         self.now = next
       } else {
-        break
+        return
       }
     }
-    self.now = max(self.now, end)
   }
 
   /// How many jobs became ready on another thread.

@@ -169,17 +169,13 @@ extension CallBook.Outcome: CustomStringConvertible {
     case .written(let responses):
       responses.map { "\($0.isEffective ? "done" : "mismatch") at \($0.index)" }
         .joined(separator: ", ")
-    case .read(let value, let index): "value \(value) as of \(index.map(String.init) ?? "-")"
+    case .read(let value, let index): "value \(value) as of \(index?.description ?? "-")"
     case .refused(let error): "rejected, \(PlainWords.of(error))"
     case .notRead: "not read"
     case .unknown: "unknown"
     case .done: "done"
     }
   }
-}
-
-extension String {
-  fileprivate init(_ index: LogIndex) { self = index.description }
 }
 
 extension SimulatedCommand: CustomStringConvertible {

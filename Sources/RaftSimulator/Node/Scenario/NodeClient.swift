@@ -151,23 +151,25 @@ struct NodeClient {
 
   /// What is applied after an entry of this call's own is what every earlier call left.
   private func readBehindBarrier(key: Int, at life: NodeLife) async {
-    let call = self.book.begin(.read(key: key), by: self.number, at: life.station.id)
-    var outcome = CallBook.Outcome.notRead
-    do {
+    await self.recordRead(key: key, at: life) {
       try await life.node.writeBarrier()
-      outcome = try await Self.look(at: key, in: life)
-    } catch {}
-    await life.station.untilAwake()
-    self.book.end(call, outcome)
+      return try await Self.look(at: key, in: life)
+    }
   }
 
   func read(key: Int, at life: NodeLife, _ policy: ReadPolicy? = nil) async {
-    let call = self.book.begin(.read(key: key), by: self.number, at: life.station.id)
-    var outcome = CallBook.Outcome.notRead
-    do throws(ReadError) {
+    await self.recordRead(key: key, at: life) {
       try await life.node.linearizableRead(policy ?? self.policy())
-      outcome = try await Self.look(at: key, in: life)
-    } catch {}
+      return try await Self.look(at: key, in: life)
+    }
+  }
+
+  /// Enters a read into the history; one that throws has read nothing.
+  private func recordRead(
+    key: Int, at life: NodeLife, _ read: () async throws -> CallBook.Outcome
+  ) async {
+    let call = self.book.begin(.read(key: key), by: self.number, at: life.station.id)
+    let outcome = (try? await read()) ?? .notRead
     await life.station.untilAwake()
     self.book.end(call, outcome)
   }
@@ -186,31 +188,25 @@ struct NodeClient {
 
   /// Reads from any node, with the leader's word on how far it must be.
   private func read(key: Int, at other: NodeLife, barrierFrom life: NodeLife) async {
-    let call = self.book.begin(.read(key: key), by: self.number, at: other.station.id)
-    var outcome = CallBook.Outcome.notRead
-    do throws(ReadError) {
+    await self.recordRead(key: key, at: other) {
       let barrier = try await life.node.readBarrier(self.policy())
       // A follower may never get there: it may be removed, or cut off. Nobody waits for ever.
       let isThere = try? await other.node.wait(
         for: .applied(atLeast: barrier.index), within: .milliseconds(400))
-      if isThere != nil { outcome = try await Self.look(at: key, in: other) }
-    } catch {}
-    await other.station.untilAwake()
-    self.book.end(call, outcome)
+      guard isThere != nil else { return .notRead }
+      return try await Self.look(at: key, in: other)
+    }
   }
 
   /// Reads from any node, which asks the leader itself.
   private func readCurrent(key: Int, at life: NodeLife) async {
-    let call = self.book.begin(.read(key: key), by: self.number, at: life.station.id)
-    var outcome = CallBook.Outcome.notRead
-    do throws(ReadError) {
-      outcome = try await life.node.read(.linearizable(self.policy())) {
+    await self.recordRead(key: key, at: life) {
+      let outcome: CallBook.Outcome = try await life.node.read(.linearizable(self.policy())) {
         .read($0.registers[key], at: $0.lines.last?.index)
       }
       if life.node.metrics.state != .leader { self.world.coverage.readsOfFollowers += 1 }
-    } catch {}
-    await life.station.untilAwake()
-    self.book.end(call, outcome)
+      return outcome
+    }
   }
 
   private static func look(

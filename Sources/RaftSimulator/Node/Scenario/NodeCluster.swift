@@ -228,17 +228,12 @@ final class NodeCluster: @unchecked Sendable {
       if !holds { self.world.fail(.monotony, "\(what) went back: first \(old), then \(new)") }
     }
     require(new.term >= old.term, "term")
-    require((new.committed?.index).nextPlace >= (old.committed?.index).nextPlace, "committed")
-    require((new.applied?.index).nextPlace >= (old.applied?.index).nextPlace, "applied")
-    require((new.snapshot?.index).nextPlace >= (old.snapshot?.index).nextPlace, "snapshot")
-    require((new.purged?.index).nextPlace >= (old.purged?.index).nextPlace, "purged")
+    require(new.committed.nextIndex >= old.committed.nextIndex, "committed")
+    require(new.applied.nextIndex >= old.applied.nextIndex, "applied")
+    require(new.snapshot.nextIndex >= old.snapshot.nextIndex, "snapshot")
+    require(new.purged.nextIndex >= old.purged.nextIndex, "purged")
     require(
-      (new.applied?.index).nextPlace <= (new.committed?.index).nextPlace,
+      new.applied.nextIndex <= new.committed.nextIndex,
       "what is committed, below what is applied,")
   }
-}
-
-extension LogIndex? {
-  /// The index behind this one; 0 behind none.
-  var nextPlace: LogIndex { self?.next ?? 0 }
 }

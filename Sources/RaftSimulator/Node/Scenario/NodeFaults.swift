@@ -188,7 +188,7 @@ final class NodeFaults: @unchecked Sendable {
         metrics.committedMembership.membership == membership,
         let entry = metrics.committedMembership.logID,
         // What a follower has applied is on its disk.
-        (metrics.applied?.index).nextPlace > entry.index
+        metrics.applied.nextIndex > entry.index
       else { return membership.member(other.id) == nil && other.life == nil }
       return membership.voters.allSatisfy { id in
         membership.member(id)?.incarnation

@@ -168,16 +168,14 @@ final class NodePlay: @unchecked Sendable {
   private func judge(
     _ lines: [SimulatedMachine.Line], _ leader: RaftNode<SimulatedMachine>
   ) async throws(ReadError) {
-    if let broken = NodeChecks(lines: lines, calls: self.book.calls).violation() {
-      self.world.fail(broken.property, broken.evidence)
-    }
+    self.world.fail(NodeChecks(lines: lines, calls: self.book.calls).violation())
     switch LinearizabilityChecker().check(self.book.history) {
     case .violation(let evidence): self.world.fail(.linearizability, "\(evidence)")
     case .undecided: self.world.coverage.undecidedHistories += 1
     case .linearizable: break
     }
     let wish = try await leader.read { $0.guest?.judgement(of: lines.map(\.command)) }
-    if let broken = wish ?? nil { self.world.fail(broken.property, broken.evidence) }
+    self.world.fail(wish ?? nil)
   }
 
   var isConverged: Bool {

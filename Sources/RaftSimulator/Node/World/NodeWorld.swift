@@ -82,6 +82,11 @@ final class NodeWorld: @unchecked Sendable {
       time: self.now)
   }
 
+  /// Ends the run if a checker found something.
+  func fail(_ finding: Finding?) {
+    if let finding { self.fail(finding.property, finding.evidence) }
+  }
+
   /// Waits for so many virtual nanoseconds.
   func sleep(for nanoseconds: Int64) async {
     await self.executor.wait(until: self.now + nanoseconds)
@@ -116,10 +121,8 @@ final class NodeWorld: @unchecked Sendable {
   /// A node stores entries: a witness positions alone, a replica everything.
   func noteStored(_ run: EntryRun, on id: NodeID) {
     self.checkTime(of: run)
-    if self.profile.mixesVersions, let membership = run.membership,
-      let wrong = self.deployments.check(membership)
-    {
-      self.fail(wrong.property, wrong.evidence)
+    if self.profile.mixesVersions, let membership = run.membership {
+      self.fail(self.deployments.check(membership))
     }
     let role = self.profile.role(of: id)
     if run.kind == .withheld { self.coverage.positionsWithheld += run.count }

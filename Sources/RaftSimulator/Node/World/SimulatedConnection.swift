@@ -165,9 +165,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     let note = Note(message, from: self.from, to: self.to, self.world)
     note.sent()
     if self.network.loses(from: self.from, to: self.to) {
-      note.lost()
-      self.lose(call)
-      return
+      return self.lose(call, note)
     }
     let way = self.network[self.from, self.to]
     let arrive = { (reply: @escaping @Sendable (Result<Response, RequestError>) -> Void) in
@@ -184,9 +182,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     case .twice:
       carry()
       self.world.executor.after(delay) { arrive { _ in } }
-    case .lose:
-      note.lost()
-      self.lose(call)
+    case .lose: self.lose(call, note)
     case .hold: break
     }
     if self.world.happens(way.duplicatesPerMille) {
@@ -216,9 +212,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     let station = self.network.station(of: self.to)
     station.whenAwake {
       guard let life = station.life, !life.isDead else {
-        note.lost()
-        self.lose(call)
-        return
+        return self.lose(call, note)
       }
       note.arrived()
       delivery(life.node) { result in
@@ -241,17 +235,13 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
       to: self.from, self.world)
     note.sent()
     guard !self.network.loses(from: self.to, to: self.from) else {
-      note.lost()
-      self.lose(call)
-      return
+      return self.lose(call, note)
     }
     let carry = { self.carryBack(result, to: call, note) }
     switch self.network.rules.verdict(on: carry, message.kind.answer, from: self.to, to: self.from)
     {
     case .carry, .twice: carry()
-    case .lose:
-      note.lost()
-      self.lose(call)
+    case .lose: self.lose(call, note)
     case .hold: break
     }
   }
@@ -274,7 +264,8 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   }
 
   /// The sender learns that a connection broke, or learns nothing until its time is up.
-  private func lose<Response: Sendable>(_ call: SimulatedCall<Response>) {
+  private func lose<Response: Sendable>(_ call: SimulatedCall<Response>, _ note: Note? = nil) {
+    note?.lost()
     self.world.coverage.messagesLost += 1
     let isScripted = self.world.profile.script != nil
     guard isScripted || self.world.happens(500) else { return }

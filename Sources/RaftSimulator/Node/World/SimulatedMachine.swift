@@ -88,9 +88,7 @@ struct SimulatedMachine: SynchronousStateMachine {
       throw Failure()
     }
     self.checkOrder(context)
-    if let wrong = Deployments.check(command, in: context, supported: self.supported) {
-      world.fail(wrong.property, wrong.evidence)
-    }
+    world.fail(Deployments.check(command, in: context, supported: self.supported))
     world.noteApplied(
       AppliedCommand(logID: context.logID, command: command, version: context.version),
       on: station.id)
