@@ -101,10 +101,8 @@ struct Candidacies {
 
   /// A node starts; what it asked and refused it does not remember.
   mutating func started(_ node: NodeID) {
-    self.candidates[Int(node.rawValue) - 1].refused = 0
-    self.candidates[Int(node.rawValue) - 1].question = nil
-    self.candidates[Int(node.rawValue) - 1].leader = nil
-    self.candidates[Int(node.rawValue) - 1].questions = nil
+    let index = Int(node.rawValue) - 1
+    self.candidates[index] = Candidate(rounds: self.candidates[index].rounds)
   }
 
   /// A leader goes on although a member refused it behind this vote.

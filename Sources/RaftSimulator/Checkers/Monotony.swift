@@ -27,25 +27,16 @@ struct Monotony {
   mutating func stepped(
     _ node: NodeID, vote: Vote, committed: LogID?, applied: LogID?
   ) throws(Finding) {
-    let place = Int(node.rawValue) - 1
-    if vote != self.positions[place].vote {
-      let before = self.positions[place].vote
-      guard self.rule.allows(vote, after: before) else {
-        throw Finding(.monotony, "node \(node) went back from vote \(before) to \(vote)")
-      }
-      self.positions[place].vote = vote
+    let before = self.positions[Int(node.rawValue) - 1]
+    guard vote == before.vote || self.rule.allows(vote, after: before.vote) else {
+      throw Finding(.monotony, "node \(node) went back from vote \(before.vote) to \(vote)")
     }
-    if committed != self.positions[place].committed {
-      guard committed.isAtLeast(self.positions[place].committed) else {
-        throw Finding(.monotony, "the commit position of node \(node) went back")
-      }
-      self.positions[place].committed = committed
+    guard committed == before.committed || committed.isAtLeast(before.committed) else {
+      throw Finding(.monotony, "the commit position of node \(node) went back")
     }
-    if applied != self.positions[place].applied {
-      guard applied.isAtLeast(self.positions[place].applied) else {
-        throw Finding(.monotony, "the applied position of node \(node) went back")
-      }
-      self.positions[place].applied = applied
+    guard applied == before.applied || applied.isAtLeast(before.applied) else {
+      throw Finding(.monotony, "the applied position of node \(node) went back")
     }
+    self.started(node, vote: vote, committed: committed, applied: applied)
   }
 }

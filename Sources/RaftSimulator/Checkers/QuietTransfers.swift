@@ -7,16 +7,6 @@ struct QuietTransfers {
     let vote: Vote
     let target: NodeID?
     let last: LogID?
-
-    init(vote: Vote, target: NodeID?, last: LogID?) {
-      self.vote = vote
-      self.target = target
-      self.last = last
-    }
-
-    init(_ engine: Engine) {
-      self.init(vote: engine.vote, target: engine.transferTarget, last: engine.log.last)
-    }
   }
 
   /// A node has made a step.
@@ -30,5 +20,11 @@ struct QuietTransfers {
       node \(node) hands over to \(target) and adds to its log, which ended at \
       \(before.last.map(String.init(describing:)) ?? "nothing")
       """)
+  }
+}
+
+extension QuietTransfers.Scene {
+  init(_ engine: Engine) {
+    self.init(vote: engine.vote, target: engine.transferTarget, last: engine.log.last)
   }
 }

@@ -9,21 +9,6 @@ struct QuorumContact {
     let last: LogID?
     /// Whether the node leads and hears a quorum; `nil` if it does not lead.
     let hasContact: Bool?
-
-    init(vote: Vote, last: LogID?, hasContact: Bool?) {
-      self.vote = vote
-      self.last = last
-      self.hasContact = hasContact
-    }
-
-    init(_ engine: Engine, at now: Instant) {
-      var hasContact: Bool?
-      if let lead = engine.lead {
-        let end = lead.contact.advanced(byNanoseconds: engine.configuration.electionTimeoutMax)
-        hasContact = now < end || engine.effective?.voters == [engine.id]
-      }
-      self.init(vote: engine.vote, last: engine.log.last, hasContact: hasContact)
-    }
   }
 
   /// A node was asked for its vote, or for writes.
@@ -60,5 +45,16 @@ struct QuorumContact {
   func asks(_ leader: Vote, for promise: Int64, hasContact: Bool) throws(Finding) {
     guard promise > 0, !hasContact else { return }
     throw Finding(.quorumContact, "\(leader) hears no quorum and asks for promises")
+  }
+}
+
+extension QuorumContact.Scene {
+  init(_ engine: Engine, at now: Instant) {
+    var hasContact: Bool?
+    if let lead = engine.lead {
+      let end = lead.contact.advanced(byNanoseconds: engine.configuration.electionTimeoutMax)
+      hasContact = now < end || engine.effective?.voters == [engine.id]
+    }
+    self.init(vote: engine.vote, last: engine.log.last, hasContact: hasContact)
   }
 }

@@ -10,34 +10,6 @@ struct SoundProgress {
     let session: UInt64
     let matched: LogIndex?
     let message: UInt64
-
-    /// Present if the input is such an answer.
-    init?(_ input: Input, to engine: Engine) {
-      switch input {
-      case .appendAnswered(_, let sent, _), .snapshotAnswered(_, _, let sent, _):
-        guard let now = Self(of: sent.peer, in: engine), now.session != sent.session else {
-          return nil
-        }
-        self = now
-      default: return nil
-      }
-    }
-
-    init?(of peer: NodeID, in engine: Engine) {
-      guard let lead = engine.lead, let progress = lead.progress(of: peer) else {
-        return nil
-      }
-      self.init(
-        peer: peer, session: progress.session, matched: progress.matched,
-        message: progress.acknowledgedMessage)
-    }
-
-    init(peer: NodeID, session: UInt64, matched: LogIndex?, message: UInt64) {
-      self.peer = peer
-      self.session = session
-      self.matched = matched
-      self.message = message
-    }
   }
 
   /// A node was told of an answer that came late: it must not count (etcd-io/raft#349).
@@ -73,5 +45,28 @@ struct SoundProgress {
     throw Finding(
       .soundProgress,
       "\(leader) says that node \(peer) lost entries through \(confirmed), but it lost nothing")
+  }
+}
+
+extension SoundProgress.LateAnswer {
+  /// Present if the input is such an answer.
+  init?(_ input: Input, to engine: Engine) {
+    switch input {
+    case .appendAnswered(_, let sent, _), .snapshotAnswered(_, _, let sent, _):
+      guard let now = Self(of: sent.peer, in: engine), now.session != sent.session else {
+        return nil
+      }
+      self = now
+    default: return nil
+    }
+  }
+
+  init?(of peer: NodeID, in engine: Engine) {
+    guard let lead = engine.lead, let progress = lead.progress(of: peer) else {
+      return nil
+    }
+    self.init(
+      peer: peer, session: progress.session, matched: progress.matched,
+      message: progress.acknowledgedMessage)
   }
 }

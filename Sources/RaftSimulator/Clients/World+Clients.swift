@@ -12,14 +12,11 @@ extension World {
   private static let patience = 2000 * milliseconds
 
   func clientsAct() throws(Finding) {
-    guard self.phase == .chaos else {
-      // Whether the cluster recovers is seen by what clients are told then: none is left out.
-      return self.phase == .quiet ? () : try self.clientsAskAgain()
+    if self.phase == .chaos {
+      return try self.play(.request, always: self.clientsLook, self.clientsAsk)
     }
-    try self.play(.request, always: self.clientsLook, self.clientsAsk)
-  }
-
-  private func clientsAskAgain() throws(Finding) {
+    // The responses show whether the cluster recovers, so no request is left out.
+    guard self.phase == .healing else { return }
     self.clientsLook()
     try self.clientsAsk()
   }
@@ -71,21 +68,27 @@ extension World {
   }
 
   private func call(_ kind: ClientCall.Kind, on node: SimulatedNode) -> Int {
-    let number = self.calls.count
     var register = self.dice.below(self.plan.registerCount)
     if case .compareAndSet(let expected) = kind, expected > 0 {
       register = self.calls[Int(expected)].register
     }
-    self.clientEvents += 1
-    self.calls.append(
-      ClientCall(
-        number: number, kind: kind, register: register, value: UInt64(number), node: node.id,
-        asked: self.clientEvents, askedAt: self.now))
+    let number = self.begin(kind, of: register, value: UInt64(self.calls.count), at: node.id)
     self.openCalls.append(number)
-    self.waitingCount += 1
     self.trace(
       .client, node, "call \(number)\(self.turn): \(kind) of register \(register)",
       mark: .asked(call: number))
+    return number
+  }
+
+  /// Enters a call into the table; returns its number.
+  func begin(_ kind: ClientCall.Kind, of register: Int, value: UInt64, at id: NodeID) -> Int {
+    let number = self.calls.count
+    self.clientEvents += 1
+    self.calls.append(
+      ClientCall(
+        number: number, kind: kind, register: register, value: value, node: id,
+        asked: self.clientEvents, askedAt: self.now))
+    self.waitingCount += 1
     return number
   }
 

@@ -3,12 +3,9 @@ extension Coverage {
   struct Row {
     let name: String
     let path: any WritableKeyPath<Coverage, Int> & Sendable
-    /// How often 100 runs of 100,000 steps must meet it, for each subject; 0 if they need not, `nil`
-    /// if it is not counted there.
-    private let minimum: Int?
-    private let ofNodes: Int?
-    private let ofCoordination: Int?
-    private let ofCluster: Int?
+    /// How often 100 runs of 100,000 steps must meet it, for each kind of run; 0 if they need not,
+    /// absent if it is not counted there.
+    private(set) var minimums: [Scenario.Kind: Int] = [:]
 
     init(
       _ name: String, _ path: any WritableKeyPath<Coverage, Int> & Sendable, minimum: Int? = 0,
@@ -16,10 +13,10 @@ extension Coverage {
     ) {
       self.name = name
       self.path = path
-      self.minimum = minimum
-      self.ofNodes = ofNodes
-      self.ofCoordination = ofNodes.map { _ in 0 }
-      self.ofCluster = ofNodes.map { _ in 0 }
+      if let ofNodes {
+        self.minimums = [.nodes: ofNodes, .coordination: 0, .cluster: 0, .hosted: 0]
+      }
+      self.minimums[.engines] = minimum
     }
 
     /// A line that only runs of coordination or of clusters have.
@@ -29,20 +26,8 @@ extension Coverage {
     ) {
       self.name = name
       self.path = path
-      self.minimum = nil
-      self.ofNodes = nil
-      self.ofCoordination = ofCoordination
-      self.ofCluster = ofCluster
-    }
-
-    func minimum(of kind: Scenario.Kind) -> Int? {
-      switch kind {
-      case .engines: self.minimum
-      case .nodes: self.ofNodes
-      case .coordination: self.ofCoordination
-      case .cluster: self.ofCluster
-      case .hosted: self.ofNodes.map { _ in 0 }
-      }
+      self.minimums[.coordination] = ofCoordination
+      self.minimums[.cluster] = ofCluster
     }
   }
 
@@ -114,7 +99,7 @@ extension Coverage {
 
   /// The counts that runs of this kind can have.
   public func counts(in scenario: Scenario) -> [(name: String, count: Int)] {
-    Self.rows.filter { $0.minimum(of: scenario.kind) != nil }.map {
+    Self.rows.filter { $0.minimums[scenario.kind] != nil }.map {
       ($0.name, self[keyPath: $0.path])
     }
   }
@@ -131,7 +116,7 @@ extension Coverage {
   public func shortfalls(in scenario: Scenario) -> [String] {
     Self.rows.compactMap { row in
       let count = self[keyPath: row.path]
-      let minimum = row.minimum(of: scenario.kind) ?? 0
+      let minimum = row.minimums[scenario.kind] ?? 0
       return count >= minimum ? nil : "\(row.name): \(count) of \(minimum)"
     }
   }

@@ -7,7 +7,7 @@ struct SimulatedEntry: Equatable {
   static let byteCount = 8
 
   let logID: LogID
-  let kind: EntryKind
+  private(set) var kind: EntryKind
   let timestamp: Timestamp
   /// The place of the membership in the run's table; -1 for none.
   let membership: Int32
@@ -31,20 +31,13 @@ struct SimulatedEntry: Equatable {
     self.chain = Self.chain(logID, payload, after: chain)
   }
 
-  private init(_ entry: SimulatedEntry, kind: EntryKind) {
-    self.logID = entry.logID
-    self.kind = kind
-    self.timestamp = entry.timestamp
-    self.membership = entry.membership
-    self.payload = entry.payload
-    self.chain = entry.chain
-  }
-
   /// The entry as a member of this kind gets it: a witness gets no payload of a command.
   ///
   /// The number stays, so that the checkers know which entry it is.
   func form(for role: Member.Role) -> SimulatedEntry {
-    role == .witness && self.kind == .command ? SimulatedEntry(self, kind: .withheld) : self
+    var entry = self
+    if role == .witness, self.kind == .command { entry.kind = .withheld }
+    return entry
   }
 
   /// Whether the two are the same entry, with its payload or without.

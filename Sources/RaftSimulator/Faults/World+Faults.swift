@@ -222,10 +222,17 @@ extension World {
       }
     guard self.isSensible(change, for: node) else { return }
     let expected = self.drawExpected(by: node)
+    try self.requestChange(change, of: node, retaining: self.dice.isHeads(), expected: expected)
+  }
+
+  func requestChange(
+    _ change: MembershipChange, of node: SimulatedNode, retaining: Bool = false,
+    expected: LogID? = nil
+  ) throws(Finding) {
     try self.step(
       node,
       .membershipChangeRequested(
-        change, retainingRemoved: self.dice.isHeads(), expected: expected,
+        change, retainingRemoved: retaining, expected: expected,
         timestamp: Timestamp(nanoseconds: UInt64(self.now)),
         self.ticket(.membership(expected: expected), on: node)))
   }

@@ -109,11 +109,7 @@ extension World {
 
   private func change(_ change: MembershipChange, by node: SimulatedNode) throws(Finding) {
     guard self.isSensible(change, for: node) else { return }
-    try self.step(
-      node,
-      .membershipChangeRequested(
-        change, retainingRemoved: false, timestamp: Timestamp(nanoseconds: UInt64(self.now)),
-        self.ticket(.membership(expected: nil), on: node)))
+    try self.requestChange(change, of: node)
   }
 
   /// Whether nobody can count on what this node has said: every other node knows durably a

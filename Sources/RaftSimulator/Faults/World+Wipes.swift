@@ -102,10 +102,6 @@ extension World {
         ? .batch([.removeVoters([id]), .removeMembers([id])])
         : .batch([.removeMembers([id]), .addLearners([member])])
     }
-    try self.step(
-      leader,
-      .membershipChangeRequested(
-        change, retainingRemoved: false, timestamp: Timestamp(nanoseconds: UInt64(self.now)),
-        self.ticket(.membership(expected: nil), on: leader)))
+    try self.requestChange(change, of: leader)
   }
 }

@@ -31,10 +31,8 @@ struct Packet {
 
   /// Whether it is an append that carries a membership.
   var hasMembership: Bool {
-    if case .append(_, let entries, _) = self.content {
-      return entries.contains { $0.membership >= 0 }
-    }
-    return false
+    guard case .append(_, let entries, _) = self.content else { return false }
+    return entries.contains { $0.membership >= 0 }
   }
 
   /// Whether it is an append that carries entries.

@@ -5,7 +5,7 @@ extension Timeline.Step {
   var changes: [String] {
     guard let after = self.after else { return [] }
     guard let before = self.before else {
-      return [after.role.word, "\(after.vote)", "log \(Self.text(after.last))"]
+      return [after.role.word, "\(after.vote)", "log \(after.last.brief)"]
     }
     var changes: [String] = []
     if before.role != after.role { changes.append("\(before.role.word) > \(after.role.word)") }
@@ -26,11 +26,9 @@ extension Timeline.Step {
   ) {
     guard before != after else { return }
     let isSameLeader = before?.leader == after?.leader
-    let new = isSameLeader ? after.map { "\($0.index)" } ?? "-" : Self.text(after)
+    let new = isSameLeader ? after.map { "\($0.index)" } ?? "-" : after.brief
     changes.append("\(name) \(before.map { "\($0.index)" } ?? "-") > \(new)")
   }
-
-  private static func text(_ logID: LogID?) -> String { logID.map { "\($0)" } ?? "-" }
 }
 
 extension ServerState {

@@ -64,7 +64,7 @@ extension EngineStage {
   // MARK: Calls
 
   func write(_ value: UInt64, to register: Int, at id: NodeID, call: Int) {
-    let number = self.begin(.write, of: register, value: value, at: id)
+    let number = self.world.begin(.write, of: register, value: value, at: id)
     self.calls[call] = number
     self.node(id).openBatch.append(number)
     self.step(id, .proposed(count: 1, byteCount: 8, timestamp: self.timestamp))
@@ -72,7 +72,7 @@ extension EngineStage {
   }
 
   func read(_ register: Int, at id: NodeID, barrierFrom other: NodeID, call: Int) {
-    let number = self.begin(.read, of: register, value: 0, at: id)
+    let number = self.world.begin(.read, of: register, value: 0, at: id)
     self.calls[call] = number
     let floor = self.world.checkers.clientOracle.acknowledged
     let ticket = self.ticket(for: call, .read(call: number, floor: floor), on: other)

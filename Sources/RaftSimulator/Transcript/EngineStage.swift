@@ -111,7 +111,7 @@ final class EngineStage: TranscriptStage {
     case .write(let value):
       let call =
         calls[entry.logID]
-        ?? self.begin(.write, of: TranscriptOpening.register, value: value, at: 1)
+        ?? self.world.begin(.write, of: TranscriptOpening.register, value: value, at: 1)
       calls[entry.logID] = call
       self.world.answer(call, .unknown)
       return SimulatedEntry(
@@ -120,18 +120,6 @@ final class EngineStage: TranscriptStage {
   }
 
   // MARK: Calls
-
-  /// Enters a call into the world's table.
-  func begin(_ kind: ClientCall.Kind, of register: Int, value: UInt64, at id: NodeID) -> Int {
-    let number = self.world.calls.count
-    self.world.clientEvents += 1
-    self.world.calls.append(
-      ClientCall(
-        number: number, kind: kind, register: register, value: value, node: id,
-        asked: self.world.clientEvents, askedAt: self.world.now))
-    self.world.waitingCount += 1
-    return number
-  }
 
   /// Tells of the calls that were answered since.
   func report() {

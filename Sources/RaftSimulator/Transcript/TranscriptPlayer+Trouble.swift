@@ -4,22 +4,12 @@ import Raft
 extension TranscriptPlayer {
   func trouble(_ command: TranscriptCommand) throws(CommandFault) {
     switch command {
-    case .elect(let id):
-      try self.checkUp(id)
-      self.stage.elect(id)
-    case .snapshot(let id):
-      try self.checkUp(id)
-      self.stage.buildSnapshot(id)
+    case .elect(let id): self.stage.elect(try self.running(id))
+    case .snapshot(let id): self.stage.buildSnapshot(try self.running(id))
     case .crash(let ids):
-      for id in ids {
-        try self.checkUp(id)
-        self.stage.crash(id)
-      }
+      for id in ids { self.stage.crash(try self.running(id)) }
     case .stop(let ids):
-      for id in ids {
-        try self.checkUp(id)
-        self.stage.stop(id)
-      }
+      for id in ids { self.stage.stop(try self.running(id)) }
     case .start(let ids):
       for id in ids {
         try self.checkDown(id)
@@ -28,24 +18,22 @@ extension TranscriptPlayer {
     case .wipe(let id):
       try self.checkDown(id)
       self.stage.wipe(id)
-    case .pause(let id, let length):
-      try self.checkUp(id)
-      self.stage.pause(id, for: length)
-    case .clock(let id, let length):
-      try self.checkUp(id)
-      self.stage.jumpClock(of: id, by: length)
-    case .stall(let id):
-      try self.checkUp(id)
-      self.stage.stall(id)
+    case .pause(let id, let length): self.stage.pause(try self.running(id), for: length)
+    case .clock(let id, let length): self.stage.jumpClock(of: try self.running(id), by: length)
+    case .stall(let id): self.stage.stall(try self.running(id))
     case .resume(let id):
       try self.check(id)
       self.stage.resume(id)
-    case .fail(let id):
-      try self.checkUp(id)
-      self.stage.failDisk(id)
+    case .fail(let id): self.stage.failDisk(try self.running(id))
     default:
       try self.troubleNetwork(command)
     }
+  }
+
+  /// The node, after a check that it runs.
+  private func running(_ id: NodeID) throws(CommandFault) -> NodeID {
+    try self.checkUp(id)
+    return id
   }
 
   private func checkDown(_ id: NodeID) throws(CommandFault) {

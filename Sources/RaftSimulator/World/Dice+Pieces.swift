@@ -15,17 +15,6 @@ extension Dice {
 }
 
 extension World {
-  /// Does something with other dice, so that what it draws, or whether it is done at all, moves
-  /// no other draw.
-  func roll<Result>(
-    _ own: Dice, _ body: () throws(Finding) -> Result
-  ) throws(Finding) -> Result {
-    let shared = self.dice
-    self.dice = own
-    defer { self.dice = shared }
-    return try body()
-  }
-
   /// Numbers a piece of the run, and does it with dice of its own unless the scenario leaves it
   /// out.
   ///
@@ -36,13 +25,14 @@ extension World {
   ) throws(Finding) {
     self.pieces[kind] += 1
     let number = self.pieces[kind]
-    try self.roll(Dice(seed: self.scenario.seed, kind, number)) { () throws(Finding) in
-      always()
-      guard self.scenario[kind].admits(number) else { return }
-      let before = self.piece
-      self.piece = (kind, number)
-      defer { self.piece = before }
-      try body()
-    }
+    // A generator of its own, so that what it draws, or whether it is done at all, moves no other
+    // draw.
+    let (shared, before) = (self.dice, self.piece)
+    defer { (self.dice, self.piece) = (shared, before) }
+    self.dice = Dice(seed: self.scenario.seed, kind, number)
+    always()
+    guard self.scenario[kind].admits(number) else { return }
+    self.piece = (kind, number)
+    try body()
   }
 }

@@ -104,9 +104,9 @@ final class SimulatedNode {
   /// One line for people, however long the log.
   var summary: String {
     let engine = self.engine
-    let last = engine.log.last.map(String.init(describing:)) ?? "-"
-    let committed = engine.committed.map(String.init(describing:)) ?? "-"
-    let applied = self.machine.state.applied.map(String.init(describing:)) ?? "-"
+    let last = engine.log.last.brief
+    let committed = engine.committed.brief
+    let applied = self.machine.state.applied.brief
     return """
       node \(self.id) \(engine.serverState) \(engine.vote) log to \(last) committed \(committed) \
       applied \(applied) members \(engine.membership.effective)
