@@ -21,7 +21,7 @@ public struct Scenario: Hashable, Sendable {
     /// Servers that form and heal their cluster from a list of peers, and clients that write at any
     /// of them.
     case cluster
-    /// Nodes on hosts, which are silent while no client calls.
+    /// Nodes on hosts, which are quiescent while no client calls.
     case hosted
   }
 
@@ -36,7 +36,7 @@ public struct Scenario: Hashable, Sendable {
     case request = "calls"
   }
 
-  /// Where all chance comes from.
+  /// The seed of all random decisions.
   public var seed: UInt64
   /// What is simulated.
   public var kind: Kind

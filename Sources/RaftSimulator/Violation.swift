@@ -20,7 +20,7 @@ public enum Property: String, Hashable, Sendable, CaseIterable {
   case promisesKept = "promises kept"
   /// No node campaigns without need and consent.
   case candidacies = "candidacies"
-  /// A leader acts by whether it hears a quorum.
+  /// A leader acts by whether it has contact with a quorum.
   case quorumContact = "quorum contact"
   /// A leader that hands over appends nothing.
   case quietTransfers = "quiet transfers"
@@ -30,7 +30,7 @@ public enum Property: String, Hashable, Sendable, CaseIterable {
   case soundProgress = "sound progress"
   /// While a leader holds a lease, nobody else leads.
   case exclusiveLease = "exclusive lease"
-  /// Clients were told what happened.
+  /// The responses to clients match what happened.
   case clientOracle = "client oracle"
   /// The responses to all clients have one order that explains them.
   case linearizability = "linearizability"

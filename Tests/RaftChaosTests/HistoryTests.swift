@@ -3,7 +3,7 @@ import Testing
 
 @testable import raft_chaos
 
-@Suite("What must not be is noticed")
+@Suite("The checks of raft-chaos report violations")
 struct HistoryTests {
   private static let line = Ledger.Line(key: "w0-1", value: "7")
 
@@ -26,7 +26,7 @@ struct HistoryTests {
   @Test("A write that was refused, or whose outcome is unknown, may be missing")
   func unacknowledgedWrites() {
     let ledger = Ledger()
-    ledger.note(Self.line, .unknown("no answer"))
+    ledger.note(Self.line, .unknown("no response"))
     ledger.note(Ledger.Line(key: "w0-2", value: "8"), .refused("no leader"))
     #expect(ledger.losses(at: "server 1", holding: ["w0-1": nil]) == [])
     #expect(ledger.unknownCount == 1)

@@ -42,7 +42,7 @@ struct InvocationTests {
     #expect(network.explanation.hasSuffix("; round trips of 60 to 70 ms"))
   }
 
-  @Test("Ways are told by direction")
+  @Test("Links are directed")
   func ways() {
     #expect(Set<Way>.out(of: [1], to: [1, 2, 3]) == [Way(from: 1, to: 2), Way(from: 1, to: 3)])
     #expect(Set<Way>.between([1], [2]) == [Way(from: 1, to: 2), Way(from: 2, to: 1)])
@@ -67,7 +67,7 @@ struct InvocationTests {
   }
 
   @Test(
-    "What cannot be understood is answered by what was expected",
+    "What cannot be understood is rejected with what was expected",
     arguments: [
       ("storm", "unknown subcommand 'storm'"),
       ("run --only weather", "--only 'weather': there are certificates, clocks, disks, membership"),
@@ -92,7 +92,7 @@ struct InvocationTests {
       ])
   }
 
-  @Test("A control file has no fault in it, and keeps what it is told")
+  @Test("A control file has no fault in it, and keeps what is written to it")
   func control() throws {
     let folder = try TemporaryFolder(prefix: "raft-chaos-tests-")
     defer { folder.remove() }

@@ -96,7 +96,7 @@ struct OrchestratorTests {
         == ["x is a foreign write, by a client of clone3"])
   }
 
-  @Test("A status is healthy only if exactly the deployed servers vote, without trouble")
+  @Test("A status is healthy only if exactly the deployed servers vote, without problems")
   func status() throws {
     func leader(_ id: String = "2", voter: Bool = true, trouble: String = "null", of all: [String])
       throws -> String?

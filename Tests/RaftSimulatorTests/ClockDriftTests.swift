@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The simulated clock")
 struct ClockDriftTests {
-  @Test("A clock that drifts shows a moment when the agenda says that it does")
+  @Test("A clock that drifts shows a time when the agenda says that it does")
   func clock() {
     for drift in [-100_000, -20_000, 0, 7, 20_000, 100_000] as [Int64] {
       let clock = SimulatedClock(startingAt: 5_000_000_123, worldTime: 77, drift: drift)

@@ -4,11 +4,11 @@ import Testing
 
 @testable import raft_sim
 
-@Suite("A cluster of engines under random troubles", .longRun)
+@Suite("A cluster of engines under random faults", .longRun)
 struct ClusterTests {
   /// A seed that fails is replayed by the command that the violation names; so is one that ends the
   /// process by a broken precondition.
-  @Test("Stays safe while troubles last and recovers when they end")
+  @Test("Stays safe while faults last and recovers when they end")
   func staysSafeAndRecovers() {
     var met = Coverage()
     for seed in 1...60 as ClosedRange<UInt64> {

@@ -79,7 +79,7 @@ struct CodeMask {
     }
   }
 
-  /// The place behind the bracket that closes this one.
+  /// The offset behind the bracket that closes this one.
   private func end(ofBracketAt start: Int) -> Int {
     var depth = 0
     for place in start..<self.bytes.count {

@@ -86,8 +86,8 @@ package struct MechanicalMutant: Equatable {
 
   /// Draws from the changes, each at most once.
   ///
-  /// Each has its place in the line by its title and the seed alone, so that a change somewhere else
-  /// in the sources does not draw others.
+  /// Each is ranked by its title and the seed alone, so that a change somewhere
+  /// else in the sources does not draw others.
   package static func draw(
     _ count: Int, of candidates: [MechanicalMutant], seed: UInt64
   ) -> [MechanicalMutant] {

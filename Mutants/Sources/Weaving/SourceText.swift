@@ -60,7 +60,7 @@ package struct SourceText {
     return found.first
   }
 
-  /// Places among the dense bytes.
+  /// Indexes among the dense bytes.
   private func matches(_ text: String, from start: Int, atMost most: Int) -> [Range<Int>] {
     let wanted = text.utf8.filter { !Self.isSpace($0) }
     guard !wanted.isEmpty, wanted.count <= self.dense.count else { return [] }

@@ -102,7 +102,7 @@ struct Workshop {
     throw MutantError("too many mutants do not compile; see \(self.folder)/build.txt")
   }
 
-  /// The number of the mechanical mutant at this place.
+  /// The number of the mechanical mutant at this index.
   func number(of place: Int) -> Int { self.known.count + 1 + place }
 
   private func writeCopy() throws(MutantError) {

@@ -46,7 +46,7 @@ struct BackedLeases {
     return until <= now ? 0 : min(now.nanoseconds(to: until), longest)
   }
 
-  /// A leader has taken note of an answer.
+  /// A leader has taken note of a response.
   func answered(_ node: SimulatedNode, among nodes: [SimulatedNode], at now: Int64) throws(Finding)
   {
     guard node.engine.holdsLease(at: node.clock.instant(at: now)),

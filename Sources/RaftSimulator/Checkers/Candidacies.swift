@@ -1,12 +1,11 @@
 import RaftEngine
 
-/// Who stands for election has reason to: the round is above all that the node refused, and where
-/// it asks first whether it could win, a quorum of the voters said yes to its last question (§9.6).
+/// Checks that a node campaigns only with reason: its term is above all terms that it rejected, and
+/// with pre-vote, a quorum of the voters granted its last pre-vote request (§9.6).
 ///
-/// Nobody says yes who expects to hear again from a leader that it heard, and nobody asks ever again
-/// in a hurry.
+/// No node grants a pre-vote while it has a live leader, and no node repeats its requests too fast.
 struct Candidacies {
-  /// What a node was told about a round in which it may stand.
+  /// The pre-votes that a node was granted for one term.
   private struct Round {
     let vote: Vote
     var granted: [NodeID]
@@ -16,19 +15,19 @@ struct Candidacies {
     var rounds: [Round] = []
     /// The vote for which the node asked last whether it could win.
     var question: Vote?
-    /// The highest round in which the node refused somebody in its present life.
+    /// The highest round in which the node refused somebody in its current run.
     var refused: Term = 0
-    /// The leader that the node heard last and lost no connection to, and when.
+    /// The leader whose message arrived last, and when; `nil` once its connection has ended.
     var leader: (vote: Vote, heardAt: Instant)?
-    /// The questions since the node heard a leader, or an operator wanted it to stand: how many, and
-    /// when the first and the last was asked.
+    /// The pre-vote rounds since the last message of a leader, or since an operator asked for an
+    /// election: their count, and the times of the first and the last.
     var questions: (count: Int64, first: Instant, last: Instant)?
   }
 
   private var candidates: [Candidate]
   /// The shortest election timeout, in nanoseconds.
   private let electionTimeout: Int64
-  /// How long a node expects to hear again from a leader that it heard, in nanoseconds.
+  /// How long a node considers its leader alive after a message, in nanoseconds.
   private let patience: Int64
 
   init(nodeCount: Int, electionTimeout: Int64, patience: Int64) {
@@ -55,10 +54,10 @@ struct Candidacies {
     self.candidates[place].leader = nil
   }
 
-  /// A node asks a voter whether it could win with this vote; it asks all at the same moment.
+  /// A node asks a voter whether it could win with this vote; it asks all at the same time.
   ///
-  /// Three questions may come soon, as when a leader's connection ended after an operator's wish; the
-  /// others come an election timeout apart.
+  /// Three rounds may follow quickly, as when a leader's connection ends after an operator's
+  /// request; later ones must be an election timeout apart.
   mutating func asked(_ vote: Vote, at now: Instant) throws(Finding) {
     let place = Int(vote.leader.node.rawValue) - 1
     self.candidates[place].question = vote
@@ -107,8 +106,8 @@ struct Candidacies {
 
   /// A leader goes on although a member refused it behind this vote.
   ///
-  /// Who stands behind a candidate of the leader's own round will not follow in it: only a new
-  /// round frees it, so a leader that may stand for one does.
+  /// A node that voted for another candidate of the leader's term cannot follow in that term. Only
+  /// a new term frees it, so a leader that is a voter must campaign again.
   func goesOn(_ leadership: Vote, refusedBehind vote: Vote) throws(Finding) {
     guard vote.term == leadership.term, vote.leader != leadership.leader, !vote.isCommitted
     else { return }

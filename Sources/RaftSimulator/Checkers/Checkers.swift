@@ -118,7 +118,7 @@ struct Checkers {
       request.vote, by: node.id, behind: node.engine.vote, at: instant)
   }
 
-  /// A leader, if the node still is one, has taken note of a peer's answer.
+  /// A leader, if the node still is one, has taken note of a peer's response.
   func answered(
     _ node: SimulatedNode, by peer: SimulatedNode, among nodes: [SimulatedNode], at now: Int64
   ) throws(Finding) {
@@ -145,7 +145,7 @@ struct Checkers {
       target, last, for: request.from.leader, in: lead.progress(of: target.id)?.incarnation)
   }
 
-  /// The disk may be lost since the peer answered; what it held then counts.
+  /// The disk may be lost since the peer responded; what it held then counts.
   private func holds(
     _ peer: SimulatedNode, _ known: LogID, for leader: LeaderID, in life: Incarnation?
   ) throws(Finding) {

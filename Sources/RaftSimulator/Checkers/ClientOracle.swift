@@ -1,8 +1,8 @@
 import RaftEngine
 
-/// What clients were told is what happened: nothing appears that nobody wrote, an acknowledged
-/// write is there once, a refused one never, and a read sees every write that was acknowledged
-/// before it was asked for.
+/// Checks responses against the log: nothing appears that no client wrote, an acknowledged write is
+/// there once, a rejected one never, and a read sees every write that was acknowledged before it
+/// began.
 struct ClientOracle {
   /// How far writes were acknowledged.
   private(set) var acknowledged: LogIndex?

@@ -3,10 +3,10 @@ import RaftEngine
 /// What is committed is durable on a quorum of every configuration in force, and no node gives it
 /// up again except for a snapshot that contains it.
 struct CommittedNeverLost {
-  /// A leader commits this entry, which these nodes hold durably in the life that is named.
+  /// A leader commits this entry, which these nodes hold durably in the named incarnation.
   ///
   /// A disk may be lost after its node has confirmed an entry and before the leader counts that;
-  /// what the node has in a later life counts for nothing.
+  /// what the node has in a later incarnation counts for nothing.
   ///
   /// - Parameter memberships: The membership in force after the commit, and the one before, which
   ///   decided if the commit itself put another one in force.

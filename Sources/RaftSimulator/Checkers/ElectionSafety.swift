@@ -1,7 +1,7 @@
 import RaftEngine
 
-/// One leadership is held by one node in one life of its process, and where the cluster's rule
-/// wants it, a round of election has one leader (§3.2, Figure 3.2).
+/// Checks that each leadership belongs to one process of one node, and that a term has one leader
+/// where the cluster's rule demands it (§3.2, Figure 3.2).
 struct ElectionSafety {
   private struct Elected {
     let leader: LeaderID

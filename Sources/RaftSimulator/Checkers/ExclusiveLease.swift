@@ -1,11 +1,11 @@
 import RaftEngine
 
-/// While a leader could answer a read by its lease, nobody begins to lead in a later round (§6.4.1).
+/// While a leader could serve a lease read, nobody begins to lead in a later round (§6.4.1).
 ///
 /// Late grants may still make a leader of an earlier round. It commits nothing: the voters on whose
 /// promises the lease rests are in the later one.
 struct ExclusiveLease {
-  /// A node begins to lead at a moment of the world.
+  /// A node begins to lead at this virtual time.
   func elected(
     _ node: SimulatedNode, among nodes: [SimulatedNode], at now: Int64
   ) throws(Finding) {

@@ -11,7 +11,7 @@ struct MemoryBounds {
   struct Surroundings {
     /// Entries in its log, those in a snapshot alone not counted.
     let entryCount: Int
-    /// Questions that it has not answered.
+    /// Requests that it has not responded to.
     let questionCount: Int
     /// Writes that its disk has not reported as durable.
     let writeCount: Int
@@ -33,10 +33,10 @@ struct MemoryBounds {
       "snapshots in flight to peers", node)
     // A stretch has one entry at least.
     try self.require(load.runCount, atMost: around.entryCount, "stretches of its log", node)
-    // Members that left may be told of it for a while, but nobody is tracked who was none.
+    // Removed members may be tracked for a while, so the bound is the number of all nodes.
     try self.require(load.peerCount, atMost: self.nodeCount, "peers that it tracks", node)
     try self.require(load.readCount, atMost: around.readCount, "reads that wait", node)
-    // What waits for a write is the answer to a question, or one vote request for each peer; a
+    // What waits for a write is the response to a request, or one vote request for each peer; a
     // candidate asks under its newest write alone, but earlier ones wait until the disk reports.
     try self.require(
       load.heldCount, atMost: around.questionCount + self.nodeCount * around.writeCount,

@@ -1,6 +1,6 @@
 import RaftEngine
 
-/// In one life of a node, its vote, its commit position and its applied position never go back.
+/// Checks that a node's vote, commit position and applied position never go back while it runs.
 struct Monotony {
   /// What a node was at when it was last looked at.
   private struct Position {

@@ -1,8 +1,8 @@
 import RaftEngine
 
-/// What a node said, it stands by: its vote and what it confirmed are durable before it speaks, it
-/// grants nothing against an earlier grant, and while it promised a leader to wait, it neither
-/// votes for another nor campaigns.
+/// Checks that a node keeps its word: votes and acknowledged entries are durable before it sends
+/// them, it never contradicts an earlier vote, and while it has promised a leader to wait, it
+/// neither votes for another node nor campaigns.
 struct PromisesKept {
   /// What one node has promised.
   private struct Given {
@@ -64,7 +64,7 @@ struct PromisesKept {
         .promisesKept,
         "node \(node) starts with \(vote), after it spoke under \(self.given[place].spoken)")
     }
-    // Nobody heard of a promise to a leader whose vote the disk does not hold.
+    // A promise to a leader whose vote is not on the disk was never sent.
     self.given[place].promises.removeAll { !self.rule.allows(vote, after: $0.vote) }
     for number in self.given[place].promises.indices {
       let rest = clockBefore.nanoseconds(to: self.given[place].promises[number].until)
@@ -73,8 +73,8 @@ struct PromisesKept {
     }
   }
 
-  /// A node lost its disk, and with it the memory of what it said; no vote of its next life counts
-  /// where those of the former one did.
+  /// A node lost its disk, and with it the memory of what it said; no vote of its next incarnation
+  /// counts where those of the former one did.
   mutating func lostDisk(_ node: NodeID) {
     self.given[Int(node.rawValue) - 1] = Given()
   }
@@ -99,7 +99,8 @@ struct PromisesKept {
   /// A node was asked to take over: only the leader behind which it stands may ask it, and only it,
   /// and only if its disk holds all of the leader's log.
   ///
-  /// Who asks lets the node off its promise, also if its power fails before anybody hears of it.
+  /// The request releases the node from its promise, even if it then loses power before it sends
+  /// anything.
   mutating func tookOver(
     _ node: NodeID, asked request: TransferRequest, from before: Vote, to vote: Vote,
     isHeld: Bool

@@ -2,7 +2,7 @@ import RaftEngine
 
 /// While a leader hands over to a target it appends nothing, so that the target can have it all.
 struct QuietTransfers {
-  /// What of a node tells whether it kept quiet.
+  /// The state of a node that is compared before and after a step.
   struct Scene {
     let vote: Vote
     let target: NodeID?

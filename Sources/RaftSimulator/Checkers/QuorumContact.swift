@@ -1,13 +1,13 @@
 import RaftEngine
 
-/// A leader acts by whether it hears a quorum: with it, no candidate deposes it; without it, it
-/// takes no writes, and its probes bind nobody and keep nobody waiting.
+/// Checks CheckQuorum: no candidate deposes a leader that has contact with a quorum; a leader
+/// without contact takes no writes, and its probes neither ask for promises nor delay elections.
 struct QuorumContact {
-  /// What of a node tells, before and after an input, how it acted.
+  /// The state of a node that is compared before and after an input.
   struct Scene {
     let vote: Vote
     let last: LogID?
-    /// Whether the node leads and hears a quorum; `nil` if it does not lead.
+    /// Whether the node leads and has contact with a quorum; `nil` if it does not lead.
     let hasContact: Bool?
   }
 
@@ -31,7 +31,7 @@ struct QuorumContact {
   }
 
   /// A node took a message that asks for no promise, under the vote that it has; its timer was and
-  /// is due at these moments.
+  /// is due at these times.
   func probed(_ node: NodeID, from before: Instant, to after: Instant, at now: Instant)
     throws(Finding)
   {

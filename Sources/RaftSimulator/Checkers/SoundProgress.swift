@@ -1,9 +1,9 @@
 import RaftEngine
 
-/// What a leader takes for held by a member, that member holds durably, unless it follows a later
-/// leader by now (§3.5; openraft and etcd call the position *matched*).
+/// Checks that a member has durably stored what its leader counts as matched, unless it follows a
+/// later leader by now (§3.5; openraft and etcd call the position *matched*).
 struct SoundProgress {
-  /// What a leader knows of a peer when an answer comes to a message from before the peer was
+  /// What a leader knows of a peer when a response comes to a message from before the peer was
   /// removed and added again.
   struct LateAnswer: Equatable {
     let peer: NodeID
@@ -12,7 +12,7 @@ struct SoundProgress {
     let message: UInt64
   }
 
-  /// A node was told of an answer that came late: it must not count (etcd-io/raft#349).
+  /// A node received a response that came late: it must not count (etcd-io/raft#349).
   ///
   /// - Parameter after: What the node knows of the peer now; `nil` if it does not lead any more.
   func answeredLate(_ before: LateAnswer, to node: NodeID, after: LateAnswer?) throws(Finding) {
@@ -22,7 +22,7 @@ struct SoundProgress {
       "node \(node) counts a response from before node \(before.peer) was added again")
   }
 
-  /// A leader has taken note of an answer.
+  /// A leader has taken note of a response.
   ///
   /// - Parameters:
   ///   - known: The last position that the leader takes for held by the peer.
@@ -49,7 +49,7 @@ struct SoundProgress {
 }
 
 extension SoundProgress.LateAnswer {
-  /// Present if the input is such an answer.
+  /// Present if the input is such a response.
   init?(_ input: Input, to engine: Engine) {
     switch input {
     case .appendAnswered(_, let sent, _), .snapshotAnswered(_, _, let sent, _):

@@ -6,7 +6,7 @@ struct StateMachineSafety {
   /// The machine's fingerprint after each entry.
   private var digests: [UInt64] = []
 
-  /// A node takes an entry for committed that another one has in its place.
+  /// Checks an entry that a node has committed against the one that others committed at that index.
   func committed(
     _ entry: SimulatedEntry, node: NodeID, _ history: CommittedHistory
   ) throws(Finding) {

@@ -1,6 +1,6 @@
 import RaftEngine
 
-/// What a client asked for, and what it was told.
+/// One request of a client, and its outcome.
 struct ClientCall {
   enum Kind: Equatable {
     case write
@@ -9,7 +9,7 @@ struct ClientCall {
   }
 
   enum Outcome: Equatable {
-    /// Nobody answered yet.
+    /// No response has arrived yet.
     case pending
     /// The command was applied; the register has this version now.
     case written(version: UInt64)
@@ -32,7 +32,7 @@ struct ClientCall {
     }
   }
 
-  /// The number of the call: its place in the run's table.
+  /// The number of the call: its index in the run's table.
   let number: Int
   let kind: Kind
   let register: Int
@@ -43,7 +43,7 @@ struct ClientCall {
   /// When it was asked, in the order of all that clients saw.
   let asked: Int
   let askedAt: Int64
-  /// When the answer came, in the same order; `nil` if none came.
+  /// When the response came, in the same order; `nil` if none came.
   var answered: Int?
   var outcome = Outcome.pending
   /// How often the command was committed.

@@ -8,7 +8,7 @@ extension ClientCall {
 }
 
 extension World {
-  /// The longest that a client waits for an answer.
+  /// The longest that a client waits for a response.
   private static let patience = 2000 * milliseconds
 
   func clientsAct() throws(Finding) {
@@ -97,7 +97,7 @@ extension World {
     self.piece.map { $0.kind == .request ? " of request \($0.number)" : "" } ?? ""
   }
 
-  /// A client hears of its call, if it still waits.
+  /// Delivers the outcome of a call, if its client still waits.
   func answer(_ call: Int, _ outcome: ClientCall.Outcome) {
     guard self.calls[call].outcome == .pending else { return }
     self.clientEvents += 1
@@ -150,9 +150,9 @@ extension World {
 
   // MARK: Reads
 
-  /// A client asks for a read; its question waits in the queue of a node that stands still.
+  /// A client asks for a read; its request waits in the queue of a node that stands still.
   ///
-  /// - Parameter wish: What will do; drawn if it is `nil`, or if the question waits.
+  /// - Parameter wish: What will do; drawn if it is `nil`, or if the request waits.
   func askRead(of node: SimulatedNode, _ wish: ReadWish? = nil) throws(Finding) {
     let call = self.call(.read, on: node)
     let floor = self.checkers.clientOracle.acknowledged
@@ -191,13 +191,13 @@ extension World {
     self.answerReads(of: node)
   }
 
-  /// Answers the reads that wait for no more than is applied.
+  /// Serves the reads that wait for no more than is applied.
   func answerReads(of node: SimulatedNode) {
     guard !node.waitingReads.isEmpty else { return }
     let applied = node.machine.state.applied
     node.waitingReads.removeAll { read in
       guard applied.nextIndex > read.from.index else { return false }
-      // A lease is looked at again when the answer is given.
+      // A lease is looked at again when the read is served.
       if let end = read.end, node.clock.instant(at: self.now) >= end {
         self.answer(read.call, .refused)
         return true

@@ -1,7 +1,7 @@
 extension World {
-  /// What all clients did and were told, for a checker that knows nothing of logs.
+  /// What all clients did, and the responses, for a checker that knows nothing of logs.
   var clientHistory: ClientHistory {
-    // At each place of the order of what clients saw, the call that began or ended there.
+    // For each client event in order, the call that began (positive) or ended (negative) with it.
     var seen = Array(repeating: 0, count: self.clientEvents + 1)
     for call in self.calls.dropFirst() {
       seen[call.asked] = call.number

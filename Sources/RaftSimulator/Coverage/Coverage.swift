@@ -30,7 +30,7 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var membershipChanges = 0
   /// Joint memberships that another leader finished than the one that wrote them.
   public internal(set) var changesFinishedByAnother = 0
-  /// Leaders that lost their place while clients waited for writes.
+  /// Leaders that lost their leadership while clients waited for writes.
   public internal(set) var deposedWithPendingWrites = 0
   /// Messages that were sent; counted in runs of nodes.
   public internal(set) var messagesSent = 0
@@ -42,13 +42,13 @@ public struct Coverage: Hashable, Sendable {
   public internal(set) var messagesReordered = 0
   /// Messages that a link held back.
   public internal(set) var messagesHeld = 0
-  /// Times at which a node was told that a connection ended.
+  /// Times at which a node was notified that a connection ended.
   public internal(set) var connectionsEnded = 0
   /// Times at which links were cut.
   public internal(set) var partitions = 0
   /// Disks that made nothing durable for a while.
   public internal(set) var diskStalls = 0
-  /// Leaders that lost their place while their disk hung.
+  /// Leaders that lost their leadership while their disk hung.
   public internal(set) var leadersStalled = 0
   /// Removed nodes that got an empty disk.
   public internal(set) var disksEmptied = 0

@@ -9,7 +9,7 @@ struct SimulatedEntry: Equatable {
   let logID: LogID
   private(set) var kind: EntryKind
   let timestamp: Timestamp
-  /// The place of the membership in the run's table; -1 for none.
+  /// The index of the membership in the run's table; -1 for none.
   let membership: Int32
   /// What tells the entry from every other: the number of a client's call, or a number that no
   /// call has.

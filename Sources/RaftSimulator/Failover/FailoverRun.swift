@@ -2,7 +2,7 @@ import Raft
 import RaftCollections
 import RaftEngine
 
-/// One cluster that meets one trouble.
+/// One cluster that meets one fault.
 final class FailoverRun {
   private let world: World
   private let scenario: Scenario
@@ -91,7 +91,7 @@ final class FailoverRun {
 }
 
 extension Plan {
-  /// The plan of a cluster in which nothing is left to chance but delays and timeouts.
+  /// The plan of a cluster in which only delays and timeouts are random.
   init(_ configuration: EngineConfiguration, nodeCount: Int, networkDelay: Int64) {
     self.nodeCount = nodeCount
     self.voterCount = nodeCount

@@ -1,4 +1,4 @@
-/// A trouble that comes over the cluster.
+/// A fault that can be injected into a cluster of engines.
 enum Fault: Hashable, Sendable {
   // Of the network.
   case split
@@ -29,10 +29,10 @@ enum Fault: Hashable, Sendable {
   case transfer
   case membership
   case rebuild
-  // In several acts, each an ordinary trouble, in an unlucky order.
+  // Sequences of ordinary faults in an unlucky order.
   case returningMember
   case divergingTail
   case deafLeader
-  /// All troubles end for a while; then one of the former has the stage for itself.
+  /// All faults end for a while; then one of the sequences above runs alone.
   case respite
 }

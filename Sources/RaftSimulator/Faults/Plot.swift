@@ -1,7 +1,7 @@
 import RaftEngine
 
-/// A trouble in several acts: what a network, a disk and operators do at any time, in the order
-/// that hurts most.
+/// A sequence of ordinary faults of the network, disks and operators, in the order that is most
+/// likely to expose a bug.
 enum Plot {
   case respite(Respite)
   case returning(ReturningMember)
@@ -9,7 +9,7 @@ enum Plot {
   case deaf(DeafLeader)
   case handingOn(HandingOn)
 
-  /// A cluster without troubles comes together, and then one of the others has the stage for itself.
+  /// A period without faults, in which the cluster converges; then another sequence runs alone.
   struct Respite {
     enum Act {
       case gathering
@@ -19,7 +19,7 @@ enum Plot {
     var act = Act.gathering
   }
 
-  /// A peer's answers are on their way while it is removed, perhaps gets an empty disk, and is
+  /// A peer's responses are on their way while it is removed, perhaps gets an empty disk, and is
   /// added again; then they arrive.
   struct ReturningMember {
     enum Act {
@@ -50,8 +50,8 @@ enum Plot {
     var act = Act.parting
   }
 
-  /// A leader stands still while the answers to its last messages are on their way and another
-  /// one is elected; a client asks it, then the answers arrive, then it goes on.
+  /// A leader is paused while the responses to its last messages are held back and another leader
+  /// is elected; then it gets a read, then the old responses, and resumes.
   struct DeafLeader {
     enum Act {
       case stop

@@ -102,7 +102,7 @@ extension World {
       mark: .linksCut(self.network.cutLinks))
   }
 
-  /// Only the bridge, if there is one, hears the node and is heard by it.
+  /// Cuts all links of the node, except those with the bridge if there is one.
   func isolate(_ node: SimulatedNode, bridge: NodeID?) {
     self.coverage.partitions += 1
     for other in self.nodes where other.id != bridge && other.id != node.id {
@@ -179,7 +179,7 @@ extension World {
     self.trace(.fault, node, "its disk stalls", mark: .diskStalls(until: node.stalledUntil))
   }
 
-  /// A leader begins a change; perhaps it does not live to see its end.
+  /// Sometimes schedules a crash, pause or partition of a leader that begins a membership change.
   func layAmbush(for node: SimulatedNode) {
     guard self.phase == .chaos, self.dice.happens(perMille: 300),
       self.scenario.profile.weights.contains(where: { $0.fault == .crashDuringChange })

@@ -28,7 +28,7 @@ extension World {
 
   // MARK: A respite
 
-  /// All troubles end and every node gets its vote back; then a plot has the stage for itself.
+  /// Ends all faults and makes every node a voter again; then one fault sequence runs alone.
   func plotRespite() {
     guard self.now >= self.undisturbedUntil + 20_000 * milliseconds else { return }
     self.liftTroubles()
@@ -52,7 +52,7 @@ extension World {
     }
   }
 
-  /// A plot is over: faults come again.
+  /// A fault sequence is over: faults come again.
   private func endRespite() { self.undisturbedUntil = min(self.undisturbedUntil, self.now) }
 
   // MARK: A member that returns
@@ -222,7 +222,7 @@ extension World {
     self.trace(.fault, leader, "the responses that it waits for are held back")
     let plot = Plot.DeafLeader(leader: leader.engine.vote.leader)
     self.schedule(.deaf(plot), in: self.dice.duration(upTo: 100 * milliseconds))
-    // The answers to the round that this one sends will be among those that arrive late.
+    // The responses to the round that this one sends will be among those that arrive late.
     if self.dice.isHeads() { try self.askRead(of: leader, Self.askingEveryone) }
   }
 
@@ -248,7 +248,7 @@ extension World {
         self.checkers.clientOracle.acknowledged.nextIndex
           > leader.engine.committed.map(\.index).nextIndex
       else { return self.schedule(.deaf(plot), in: 50 * milliseconds) }
-      // The question is what it hears first when it goes on, before its own timer.
+      // The read is its first input when it resumes, before its own timer.
       leader.pausedUntil = self.now
       self.trace(.fault, leader, "goes on, and is asked", mark: .paused(until: self.now))
       try self.askRead(of: leader, Self.askingEveryone)

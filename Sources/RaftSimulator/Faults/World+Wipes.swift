@@ -15,7 +15,7 @@ extension World {
   }
 
   /// Whether a majority of every configuration that anybody still goes by keeps its data, and
-  /// everybody with a vote there can tell one life from another.
+  /// everybody with a vote there can tell one incarnation from another.
   ///
   /// While a change is under way, the one who wrote it may be needed to settle it, and a learner
   /// may be about to get a vote.

@@ -1,4 +1,4 @@
-/// What clients did to a map of registers and what they were told, in the order in which it
+/// The requests of clients to a map of registers and their responses, in the order in which all
 /// happened.
 ///
 /// The order of the calls of this type is the order of events: an operation that ended before
@@ -34,7 +34,7 @@ public struct ClientHistory: Sendable {
     return id
   }
 
-  /// The operation took effect, and its client was told so.
+  /// The operation took effect, and its client got the response.
   ///
   /// The response must belong to the action; a mismatch of an expected version must tell the
   /// version that was found.
@@ -51,7 +51,7 @@ public struct ClientHistory: Sendable {
     self.end(id, .failed, at: time)
   }
 
-  /// The client gave up, or was told that the outcome is unknown: the operation may have taken
+  /// The client gave up, or was notified that the outcome is unknown: the operation may have taken
   /// effect, and may still at any later time.
   public mutating func giveUp(on id: ClientOperation.ID, at time: UInt64 = 0) {
     self.end(id, .unknown, at: time)

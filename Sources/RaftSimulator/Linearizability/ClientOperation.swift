@@ -1,4 +1,4 @@
-/// One call of one client on one key: what it asked, and what it was told.
+/// One call of one client on one key: its request and its outcome.
 public struct ClientOperation: Hashable, Sendable {
   /// The number of an operation: its place in its ``ClientHistory``, from 0.
   public struct ID: Hashable, Comparable, Sendable {
@@ -42,7 +42,7 @@ public struct ClientOperation: Hashable, Sendable {
     case read
   }
 
-  /// What a client is told when its operation succeeded.
+  /// What a client received when its operation succeeded.
   public enum Answer: Hashable, Sendable {
     /// The value is set, and the register has this version now; `nil` if the response does not say.
     case written(version: UInt64?)
@@ -78,9 +78,9 @@ public struct ClientOperation: Hashable, Sendable {
   public internal(set) var endedAt: UInt64?
   /// How it ended.
   public internal(set) var outcome: Outcome
-  /// The place of its invocation in the order of all events of the history.
+  /// The index of its invocation in the order of all events of the history.
   let invocation: Int
-  /// The place of its end in the order of all events of the history.
+  /// The index of its end in the order of all events of the history.
   var end: Int?
 }
 

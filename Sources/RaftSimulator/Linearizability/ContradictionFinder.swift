@@ -1,4 +1,4 @@
-/// The search for pairs of answers on one register that exclude each other.
+/// The search for pairs of responses on one register that exclude each other.
 ///
 /// It takes a time proportional to the number of operations and finds the common violations in
 /// histories with unique values or versions. Finding none proves nothing.

@@ -1,8 +1,8 @@
 /// The operations on one register up to a point of a history, as the search needs them.
 ///
-/// Operations that failed, and reads without an answer, place no demand on the order; they are
-/// left out. A write of unknown outcome is dropped if nothing shows its effect, and if an answer
-/// shows it and no other write can have been seen, it must take effect before that answer; this
+/// Operations that failed, and reads without a response, place no demand on the order; they are
+/// left out. A write of unknown outcome is dropped if nothing shows its effect, and if a response
+/// shows it and no other write can have been seen, it must take effect before that response; this
 /// keeps the number of free choices small in long histories with many unknown outcomes.
 struct KeyHistory {
   /// One operation.
@@ -82,7 +82,7 @@ struct KeyHistory {
       version: version)
   }
 
-  /// Lets every write that must have been seen take effect before the answer that shows it.
+  /// Lets every write that must have been seen take effect before the response that shows it.
   private mutating func tighten() {
     let writers = Dictionary(grouping: self.steps.indices) { self.steps[$0].written }
     let states = KnownVersions(in: self.steps)
@@ -125,11 +125,11 @@ struct KeyHistory {
   }
 }
 
-/// Which value belongs to which version of a register, as far as answers tell.
+/// Which value belongs to which version of a register, as far as responses show.
 struct KnownVersions {
   private var values: [UInt64: UInt64] = [:]
 
-  /// Collects what the answers of these steps tell.
+  /// Collects what the responses of these steps show.
   init(in steps: [KeyHistory.Step]) {
     for step in steps where step.isRequired {
       if case .observe(let found) = step.effect, let value = found.value {
@@ -140,7 +140,7 @@ struct KnownVersions {
     }
   }
 
-  /// The value that the register had at this version; `nil` if no answer tells.
+  /// The value that the register had at this version; `nil` if no response shows it.
   func value(of version: UInt64) -> UInt64? {
     self.values[version]
   }

@@ -1,6 +1,6 @@
 import RaftCollections
 
-/// Decides whether what clients were told about a map of registers can be explained by a single
+/// Decides whether what clients received about a map of registers can be explained by a single
 /// map that serves one operation after another, each between its invocation and its end.
 ///
 /// Registers are independent, so each is examined alone (Herlihy and Wing's locality). An operation

@@ -1,4 +1,4 @@
-/// The search for an order of one register's operations that explains all answers.
+/// The search for an order of one register's operations that explains all responses.
 ///
 /// It places one step after another, always one that was asked before the earliest deadline among
 /// the unplaced ones (Wing and Gong), and never enters a situation twice (Lowe's memoisation).
@@ -64,7 +64,7 @@ struct LinearizationSearch {
     self.linkByTime()
   }
 
-  /// Searches until the answer is known or a limit is reached.
+  /// Searches until the verdict is known or a limit is reached.
   mutating func run(effortMax: Int, byteCountMax: Int) -> Result {
     var isNewSituation = true
     var cursor = 0

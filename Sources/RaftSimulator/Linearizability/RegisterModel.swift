@@ -4,7 +4,7 @@ struct RegisterModel: Hashable {
   private(set) var value: UInt64?
   /// The version, or the least that it can be.
   private(set) var version: UInt64 = 0
-  /// Whether the version is known exactly; it is not after a change whose answer did not tell.
+  /// Whether the version is known exactly; it is not after a change whose response lacks it.
   private(set) var hasExactVersion = true
 
   /// The register after a step, or `nil` if the step cannot come next.

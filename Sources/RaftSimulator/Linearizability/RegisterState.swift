@@ -5,7 +5,7 @@
 public struct RegisterState: Hashable, Sendable {
   /// The value; `nil` if the register was never written.
   public var value: UInt64?
-  /// The version, 0 if the register was never written; `nil` if the client was not told.
+  /// The version, 0 if the register was never written; `nil` if the client did not get it.
   public var version: UInt64?
 
   /// States what was seen.

@@ -5,7 +5,7 @@
 struct SearchedStates {
   /// Records of all situations, one after another: word count, words.
   private var arena: [UInt64] = []
-  /// Open addressing: hash and the place in the arena plus one; 0 is a free slot.
+  /// Open addressing: hash and the offset in the arena plus one; 0 is a free slot.
   private var slots: [(hash: UInt64, place: Int)]
   private(set) var count = 0
   /// The situation that is being looked up, kept to save allocations.

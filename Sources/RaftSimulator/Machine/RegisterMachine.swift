@@ -19,7 +19,7 @@ struct RegisterMachine {
       self.registers = Array(repeating: Register(), count: registerCount)
     }
 
-    /// Applies an entry; returns what its client is told.
+    /// Applies an entry; returns its client's outcome.
     mutating func apply(_ entry: SimulatedEntry, _ call: ClientCall?) -> ClientCall.Outcome {
       self.applied = entry.logID
       var outcome = ClientCall.Outcome.unknown

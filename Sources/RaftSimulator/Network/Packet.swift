@@ -16,17 +16,17 @@ struct Packet {
   }
 
   let from: NodeID
-  /// The life in which the sender asked.
+  /// The run in which the sender asked.
   let fromLife: Int
   let to: NodeID
-  /// The life that an answer is for; 0 for questions, which any life answers.
+  /// The run of the receiver that a response is for; 0 for requests, which any run may serve.
   let life: Int
   let content: Content
-  /// Who speaks to whom; answers do not state it.
+  /// Who speaks to whom; responses do not state it.
   var contact: Contact?
-  /// The life of the sender's data.
+  /// The incarnation of the sender's data.
   var incarnation: Incarnation?
-  /// The packet's place among all that were sent.
+  /// The packet's index among all that were sent.
   var number = 0
 
   /// Whether it is an append that carries a membership.

@@ -1,10 +1,10 @@
 import RaftCollections
 import RaftEngine
 
-/// Connections between nodes, as far as nodes are told of their end.
+/// Notifies nodes of connections that end.
 extension World {
-  /// A process ended, and its connections with it; those whom it reached hear of that, unless the
-  /// whole machine lost power.
+  /// Ends the connections of a process that died; its peers notice, unless the whole machine lost
+  /// power.
   func endConnections(of node: SimulatedNode) {
     guard self.dice.happens(perMille: 700) else { return }
     for other in self.nodes where other.id != node.id { self.endConnection(of: other, with: node) }

@@ -2,7 +2,7 @@ import RaftCollections
 import RaftEngine
 
 extension World {
-  /// Sends a packet; whoever waits for an answer may hear of its loss.
+  /// Sends a packet; if it is lost, the node that waits for its response may be notified.
   func send(_ unnumbered: Packet) {
     var packet = unnumbered
     self.network.number(&packet)
@@ -68,7 +68,7 @@ extension World {
     }
   }
 
-  /// How sure a sender can be to hear that a message came to nothing.
+  /// Whether a sender is always notified that a message failed.
   enum Certainty {
     case sometimes
     case always
@@ -82,7 +82,7 @@ extension World {
     self.agenda.add(.failed(id, life: life, failure, sent), at: self.now + delay)
   }
 
-  /// A message meant another life of its receiver's data.
+  /// A message meant another incarnation of its receiver's data.
   private func refuse(
     _ packet: Packet, _ refusal: ContactRefusal, by node: SimulatedNode
   ) throws(Finding) {

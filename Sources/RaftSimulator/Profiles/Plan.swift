@@ -8,7 +8,7 @@ struct Plan {
   let witnesses: Set<NodeID>
   let rule: LeadershipRule
   let configuration: EngineConfiguration
-  /// Promises, in nanoseconds, one of which each later life of a node is configured with; none if
+  /// Promises, in nanoseconds, one of which each later run of a node is configured with; none if
   /// they all have the same.
   let otherPromises: [Int64]
   let registerCount: Int
@@ -23,12 +23,12 @@ struct Plan {
   let duplicatesPerMille: Int
   /// The greatest drift of a clock, in millionths.
   let drift: Int
-  /// How many clients wait for an answer at most.
+  /// How many clients wait for a response at most.
   let callsMax: Int
-  /// The longest time between two troubles, and between two bursts of client calls.
+  /// The longest time between two faults, and between two bursts of client calls.
   let faultGap: Int64
   let clientGap: Int64
-  /// What a transcript plays by; `nil` where chance brings the troubles.
+  /// The settings of a transcript; `nil` in runs with random faults.
   let script: ScriptedPlay?
 
   init(_ scenario: Scenario, dice: inout Dice) {
@@ -80,7 +80,7 @@ struct Plan {
   /// In one run of three some nodes are witnesses; never the first one, and so few that the first
   /// voters can be founders.
   ///
-  /// They have dice of their own, so that the other runs stay what they would be anyway.
+  /// They are drawn by a generator of their own, so that they change no other draw.
   static func witnesses(of scenario: Scenario, nodeCount: Int, voterCount: Int) -> Set<NodeID> {
     var dice = Dice(seed: ~scenario.seed)
     guard nodeCount > 1, dice.happens(perMille: 333) else { return [] }

@@ -1,6 +1,6 @@
 /// Which faults a run injects, and how often.
 public struct Profile: Hashable, Sendable {
-  /// A trouble and how often it comes compared with the others.
+  /// A fault and how often it comes compared with the others.
   struct Weight: Hashable, Sendable {
     let fault: Fault
     let weight: Int
@@ -10,9 +10,9 @@ public struct Profile: Hashable, Sendable {
   public let name: String
   /// What it is for.
   public let summary: String
-  /// Which troubles come.
+  /// Which faults come.
   let weights: [Weight]
-  /// What the longest time between two troubles may be, in milliseconds.
+  /// What the longest time between two faults may be, in milliseconds.
   let gaps: [Int64]
   /// What the share of lost messages may be, in thousandths.
   let losses: [Int]

@@ -14,7 +14,7 @@ extension RecordedRun {
     return timeline
   }
 
-  /// Tells everything in order, like the trace of a simulated run.
+  /// Emits all records in order, like the trace of a simulated run.
   public func trace(of shown: ClosedRange<Int> = 1...Int.max, to sink: (TraceRecord) -> Void) {
     for (index, step) in self.steps.enumerated() where shown.contains(index + 1) {
       for record in self.records(of: step, number: index + 1) { sink(record) }

@@ -41,7 +41,7 @@ public struct RecordedRun: Sendable {
   /// How many steps all recordings have together.
   public var stepCount: Int { self.steps.count }
 
-  /// Lays recordings side by side; what two recordings of one node both tell is told once.
+  /// Merges recordings; a step that two recordings of one node contain appears once.
   public init(_ recordings: [Recording]) {
     let contents = recordings.map(\.content)
     self.nodes = Set(contents.map(\.header.node)).sorted()
@@ -83,7 +83,7 @@ public struct RecordedRun: Sendable {
     return notes + recordings.compactMap(\.loss)
   }
 
-  /// A moment of the wall clock in universal time.
+  /// A timestamp as a date in UTC.
   private static func date(_ nanoseconds: Int64) -> String {
     var seconds = time_t(nanoseconds / 1_000_000_000)
     var parts = tm()
@@ -99,7 +99,7 @@ public struct RecordedRun: Sendable {
   private mutating func findMessages() {
     struct Way: Hashable {
       let from: NodeID
-      /// `nil` for answers, whose receivers are not recorded.
+      /// `nil` for responses, whose receivers are not recorded.
       let to: NodeID?
       let kind: InstructionSummary
     }

@@ -1,7 +1,7 @@
 import Raft
 package import RaftJSON
 
-/// A timeline as data of a page; the script on the page reads the same places.
+/// A timeline as data of a page; the script on the page reads the same array indexes.
 struct ReportData {
   private let timeline: Timeline
   private var places: [NodeID: Int] = [:]

@@ -30,7 +30,7 @@ extension ReportScript {
       for (const [node, label] of headRoles.entries()) {
         if (!label) continue;
         const face = faceAt(node, row.item.order);
-        const role = troubleAt(node, "down", row.item.order) ? "stopped"
+        const role = faultAt(node, "down", row.item.order) ? "stopped"
           : face ? face[0] : facesOf[node].every((p) => !p.face) ? "nothing known" : "";
         label.textContent = role + (face && role !== "stopped" ? " " + face[1] : "");
       }
@@ -102,7 +102,7 @@ extension ReportScript {
         for (let node = 0; node < NODES; node++) {
           const face = faceAt(node, order);
           let text = face ? face[index] : "?";
-          if (index === 0 && troubleAt(node, "down", order)) text = "stopped";
+          if (index === 0 && faultAt(node, "down", order)) text = "stopped";
           const isChanged = node === acting && was && face && was[index] !== face[index];
           const cell = el("td", isChanged ? "changed" : "", text, line);
           if (isChanged) cell.title = "before: " + was[index];
@@ -142,7 +142,7 @@ extension ReportScript {
       const title = el("h2", "", "", side);
       const where = item.node >= 0 ? " · " + name(item.node) : "";
       if (item.type === "step") link(item.step, "Step " + item.step, title);
-      else el("span", "", {fault: "Event", ask: "Call", answer: "Response"}[item.type]
+      else el("span", "", {fault: "Event", ask: "Call", response: "Response"}[item.type]
         || "Violation", title);
       el("span", "", where + " · " + seconds(item.time), title);
       stateTable(item.order, item.type === "step" ? item.node : -1, item.was, side);
@@ -150,7 +150,7 @@ extension ReportScript {
         el("h3", "", item.title || "What happened", side);
         el("pre", "", item.text, side);
         if (item.call) {
-          el("pre", "was", item.call.question + "\n" + (item.call.answer || "pending"), side);
+          el("pre", "was", item.call.question + "\n" + (item.call.response || "pending"), side);
         }
         el("p", "was", "between step " + item.step + " and the next", side);
         return;

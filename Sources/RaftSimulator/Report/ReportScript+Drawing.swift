@@ -122,7 +122,7 @@ extension ReportScript {
         make("rect", {
           x: clientX + call.slot * 6, y, width: 4, height: Math.max(3, end - y), rx: 2,
           fill: `var(${ENDS[call.ending]})`,
-        }, svg).tip = `${call.question}\n${call.answer || "no response"}`;
+        }, svg).tip = `${call.question}\n${call.response || "no response"}`;
       }
     }
 
@@ -176,20 +176,20 @@ extension ReportScript {
           class: "halo " + line.style, "pointer-events": "none",
         }, svg, line.text);
         if (colour && line.style === "what") text.style.fill = `var(${colour})`;
-        if (item.type === "answer") text.style.fill = `var(${ENDS[item.call.ending]})`;
+        if (item.type === "response") text.style.fill = `var(${ENDS[item.call.ending]})`;
       }
     }
 
     function drawCallEnd(row, svg) {
       const {item, y} = row, call = item.call;
       const at = clientX + 58 + (row.lines.length ? row.lines[0].text.length * 5.9 : 0);
-      const x = laneX[call.node] - 7, isAnswer = item.type === "answer";
-      const colour = isAnswer ? `var(${ENDS[call.ending]})` : "var(--dim)";
+      const x = laneX[call.node] - 7, isResponse = item.type === "response";
+      const colour = isResponse ? `var(${ENDS[call.ending]})` : "var(--dim)";
       make("line", {
         x1: at, x2: x, y1: y, y2: y, stroke: colour, "stroke-width": 1,
         "stroke-dasharray": "1 3",
       }, svg);
-      if (isAnswer) arrowHead(x, y, at + 1, y, colour, svg);
+      if (isResponse) arrowHead(x, y, at + 1, y, colour, svg);
       else arrowHead(at, y, x, y, colour, svg);
       make("line", {
         x1: clientX + call.slot * 6 + 4, x2: clientX + 52, y1: y, y2: y, stroke: colour,

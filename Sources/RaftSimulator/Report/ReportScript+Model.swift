@@ -29,7 +29,7 @@ extension ReportScript {
       kind: s[0], node: s[1], from: s[2], upTo: s[3], groups: s[4], deaf: s[5],
     }));
     const calls = data.calls.map((c) => ({
-      number: c[3], node: c[4], question: c[5], answer: c[6], ending: c[7],
+      number: c[3], node: c[4], question: c[5], response: c[6], ending: c[7],
       asked: {order: c[0], step: c[1], time: c[2]}, ended: moment(c[8]),
     }));
     const violation = data.violation && {
@@ -70,7 +70,7 @@ extension ReportScript {
       }
       return bands;
     });
-    const troubleAt = (node, kind, order) =>
+    const faultAt = (node, kind, order) =>
       spans.some((s) => s.kind === kind && s.node === node && s.from <= order && order < s.upTo);
 
     // Calls side by side: each takes the first column that is free.
@@ -85,7 +85,7 @@ extension ReportScript {
     for (const call of calls) {
       items.push({type: "ask", call, node: call.node, text: call.question, ...call.asked});
       if (call.ended) {
-        items.push({type: "answer", call, node: call.node, text: call.answer, ...call.ended});
+        items.push({type: "response", call, node: call.node, text: call.response, ...call.ended});
       }
     }
     if (violation) items.push(violation);

@@ -15,7 +15,7 @@ extension Timeline {
     let kind: Kind
     /// The node; `nil` for a cut.
     let node: NodeID?
-    /// The first and the last moment, as places in the order of all that happened.
+    /// The first and the last time, as indexes in the order of all that happened.
     let from: Int
     let upTo: Int
     /// For a cut: the links that carry nothing.
@@ -58,7 +58,7 @@ extension Timeline {
     return spans.sorted { ($0.from, $0.upTo) < ($1.from, $1.upTo) }
   }
 
-  /// A trouble of one node that ends by itself, or with the node's life, or with all troubles.
+  /// A fault of one node that ends by itself, with the node's process, or when all faults end.
   private func span(
     _ kind: Span.Kind, of node: NodeID, from: Int, untilTime time: Int64
   ) -> Span {
@@ -74,7 +74,7 @@ extension Timeline {
     return Span(kind: kind, node: node, from: from, upTo: end)
   }
 
-  /// The place of the first step that is not before a time.
+  /// The index of the first step that is not before a time.
   private func order(atTime time: Int64) -> Int {
     let place = self.steps.partitioningIndex { $0.moment.time >= time }
     return place < self.steps.count ? self.steps[place].moment.order : self.end

@@ -1,7 +1,7 @@
 public import Raft
 
 /// A stretch of a run as people look at it: what every node did, which messages went where, which
-/// faults occurred and what clients were told.
+/// faults occurred and what clients received.
 ///
 /// A ``TimelineRecorder`` makes it from a trace; ``TextTimeline`` and ``ReportPage`` show it. All
 /// things in it are numbered by one order, in which they happened.
@@ -34,7 +34,7 @@ public struct Timeline: Sendable {
 
   /// A point in time in the run.
   public struct Moment: Hashable, Sendable {
-    /// The place among all that happened.
+    /// The index among all that happened.
     public let order: Int
     /// How many inputs the engines had been given.
     public let step: Int
@@ -64,7 +64,7 @@ public struct Timeline: Sendable {
 
   /// One message from node to node.
   public struct Message: Hashable, Sendable {
-    /// Its place among all that were sent.
+    /// Its index among all that were sent.
     public let number: Int
     /// What it is called.
     public let name: String
@@ -104,7 +104,7 @@ public struct Timeline: Sendable {
     public let question: String
     /// When it was asked.
     public let asked: Moment
-    /// What the client was told; empty while it waits.
+    /// What the client received; empty while it waits.
     public internal(set) var answer = ""
     /// How the call ended; `nil` while the client waits.
     public internal(set) var ending: TraceMark.CallEnd?

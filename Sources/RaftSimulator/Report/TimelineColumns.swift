@@ -1,6 +1,6 @@
 import Raft
 
-/// The columns of a text timeline, and what they show of the nodes at the moment.
+/// The columns of a text timeline, and what they show of the nodes in the current row.
 struct TimelineColumns {
   struct Row {
     let moment: Timeline.Moment
@@ -35,7 +35,7 @@ struct TimelineColumns {
     return "   step        time  \("net".padded(to: self.netWidth))  " + names.joined()
   }
 
-  /// Shows the nodes as they are after everything through this place.
+  /// Shows the nodes as they are after everything through this index.
   mutating func advance(to order: Int) {
     while self.nextStep < self.timeline.steps.count,
       self.timeline.steps[self.nextStep].moment.order <= order

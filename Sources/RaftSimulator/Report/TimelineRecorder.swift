@@ -15,7 +15,7 @@ public struct TimelineRecorder {
   private var timeline: Timeline
   private var order = 0
   private var states: [NodeID: Timeline.State] = [:]
-  /// Places of messages and calls in the timeline, by number.
+  /// Indexes of messages and calls in the timeline, by number.
   private var messagePlaces: [Int: Int] = [:]
   private var callPlaces: [Int: Int] = [:]
 

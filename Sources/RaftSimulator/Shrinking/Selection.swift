@@ -1,4 +1,4 @@
-/// Which of the numbered things of a run take place.
+/// Which of a run's numbered faults, ambushes or requests take place.
 public enum Selection: Hashable, Sendable {
   /// All of them.
   case all

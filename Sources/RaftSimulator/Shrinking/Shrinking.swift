@@ -33,7 +33,7 @@ public struct Shrinking {
 
   /// The smallest violation found; its scenario runs into it again.
   ///
-  /// - Parameter found: Is told of every smaller one on the way.
+  /// - Parameter found: Is called for every smaller one on the way.
   public func smallest(found: (Violation) -> Void = { _ in }) -> Violation {
     var best = self.violation
     let most = best.scenario.nodeCount ?? 9

@@ -26,7 +26,7 @@ public enum TraceMark: Hashable, Sendable {
     case unknown
   }
 
-  /// A message was sent or lost: its place among all that were sent, and what it is called.
+  /// A message was sent or lost: its index among all that were sent, and what it is called.
   case message(number: Int, name: String)
   /// The message of this number brought the input.
   case arrived(message: Int)

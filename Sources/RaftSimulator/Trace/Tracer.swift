@@ -58,15 +58,15 @@ extension Packet.Content {
   var name: String {
     switch self {
     case .append(_, let entries, _): entries.isEmpty ? "heartbeat" : "append"
-    case .appendAnswer: "answer to append"
+    case .appendAnswer: "response to append"
     case .vote: "vote request"
-    case .voteAnswer: "answer to vote request"
+    case .voteAnswer: "response to vote request"
     case .preVote: "pre-vote request"
-    case .preVoteAnswer: "answer to pre-vote request"
+    case .preVoteAnswer: "response to pre-vote request"
     case .snapshot: "snapshot"
-    case .snapshotAnswer: "answer to snapshot"
+    case .snapshotAnswer: "response to snapshot"
     case .transfer: "transfer request"
-    case .transferAnswer: "answer to transfer request"
+    case .transferAnswer: "response to transfer request"
     }
   }
 

@@ -1,6 +1,6 @@
 import Raft
 
-/// The words for what calls are told and what machines hold, the same on every stage.
+/// The text of outcomes and register values, the same for engines and nodes.
 enum CallText {
   static func register(_ register: Int) -> String {
     register < CommandReader.registers.count ? String(CommandReader.registers[register]) : "x"
@@ -16,7 +16,7 @@ enum CallText {
 
   static func transferring(to id: NodeID) -> String { "refused: hands over to \(id)" }
 
-  /// What becomes of the wish that a leader hand over.
+  /// The outcomes of a leadership transfer.
   enum Handover {
     static func done(to id: NodeID) -> String { "done: \(id) takes over" }
     static func noMember(_ id: NodeID) -> String { "refused: \(id) is no member" }

@@ -12,7 +12,7 @@ extension EngineStage {
     return ticket
   }
 
-  /// An engine answered a question.
+  /// An engine responded to a request.
   func answered(_ ticket: Ticket, _ response: Response) {
     guard let call = self.asked.removeValue(forKey: ticket) else { return }
     switch response {

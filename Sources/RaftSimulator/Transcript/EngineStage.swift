@@ -7,7 +7,7 @@ final class EngineStage: TranscriptStage {
   private(set) var violation: String?
   var onAnswer: (Int, String) -> Void = { _, _ in }
   var onStop: (NodeID, String) -> Void = { _, _ in }
-  /// Which call asked the question with this ticket.
+  /// Which call sent the request with this ticket.
   var asked: [Ticket: Int] = [:]
   /// Which call of the transcript is which of the world's.
   var calls: [Int: Int] = [:]
@@ -31,7 +31,7 @@ final class EngineStage: TranscriptStage {
     self.attempt { () throws(Finding) in try self.prepare(opening) }
   }
 
-  /// Does something; the first rule that is broken ends the play.
+  /// Does something; the first rule that is broken ends the run.
   func attempt(_ body: () throws(Finding) -> Void) {
     guard self.violation == nil else { return }
     do {
@@ -121,7 +121,7 @@ final class EngineStage: TranscriptStage {
 
   // MARK: Calls
 
-  /// Tells of the calls that were answered since.
+  /// Reports the calls that have ended since.
   func report() {
     for (call, number) in self.calls.sorted(by: { $0.key < $1.key }) {
       let known = self.world.calls[number]

@@ -18,7 +18,7 @@ enum MessageKind: String, CaseIterable {
 }
 
 extension MessageKind {
-  /// The kind of the answers to messages of this kind.
+  /// The kind of the responses to messages of this kind.
   var answer: MessageKind {
     switch self {
     case .append, .heartbeat, .appendAnswer: .appendAnswer

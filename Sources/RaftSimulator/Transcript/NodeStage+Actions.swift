@@ -42,7 +42,7 @@ extension NodeStage {
       let response = try await life.node.write(command)
       return (.written([response]), CallText.done(at: response.index))
     } catch {
-      // What a dead process says is not heard.
+      // The response of a dead process is lost.
       guard !life.isDead else { return (.unknown, CallText.unknown) }
       return switch error {
       case .notLeader(let hint): (.refused(error), CallText.refused(hint?.id))

@@ -165,7 +165,7 @@ final class NodeStage: TranscriptStage, @unchecked Sendable {
     switch slice.run.kind {
     case .command:
       let payload = PayloadReader(slice.payload(at: index))
-      guard let command = try? SimulatedMachine.decode(payload) else { return "damaged" }
+      guard let command = try? SimulatedMachine.decode(payload) else { return "corrupt" }
       return DiskContent.text(register: command.key, value: command.value)
     case .membership: return slice.run.membership.map { "\($0)" } ?? "membership"
     default: return "\(slice.run.kind)"

@@ -1,8 +1,8 @@
 import Raft
 import RaftEngine
 
-/// The settings under which transcripts are played: everything is quick and certain, and time
-/// alone elects nobody for many commands.
+/// The settings of transcripts: delays are short and fixed, and election timeouts are so long that
+/// many commands pass before one fires.
 struct ScriptedPlay {
   /// How long each command takes: four heartbeats.
   static let pause: Int64 = 200 * milliseconds
@@ -17,7 +17,7 @@ struct ScriptedPlay {
   var witnesses: Set<NodeID> = []
   var rule = LeadershipRule.manyPerTerm
   var isPreVoteEnabled = true
-  /// How many entries an append carries, and how many appends wait for their answers.
+  /// How many entries an append carries, and how many appends wait for their responses.
   var appendEntriesMax = 64
   var appendWindow = 1
   /// After how many applied entries a snapshot is built; `nil` for never.
@@ -31,7 +31,7 @@ struct ScriptedPlay {
     (4500 + 500 * Int64(id.rawValue)) * milliseconds
   }
 
-  /// The life of the data on a node's first disk.
+  /// The incarnation of the data on a node's first disk.
   static func incarnation(of id: NodeID) -> Incarnation { Incarnation(id.rawValue) }
 
   func configuration(of id: NodeID) -> Configuration {
@@ -58,7 +58,7 @@ struct ScriptedPlay {
 }
 
 extension Plan {
-  /// The plan of a world in which a transcript is played.
+  /// The plan of a world in which a transcript is run.
   init(_ play: ScriptedPlay) {
     self.nodeCount = play.nodeCount
     self.voterCount = play.nodeCount
@@ -89,7 +89,7 @@ extension Plan {
 }
 
 extension NodeProfile {
-  /// The profile of nodes with which a transcript is played.
+  /// The profile of nodes with which a transcript is run.
   init(_ play: ScriptedPlay) {
     self.init()
     self.nodeCount = play.nodeCount

@@ -1,9 +1,9 @@
 /// A scenario as text: commands at the left margin, what they lead to indented beneath, comments
 /// between.
 ///
-/// The same transcript is played on simulated engines and on simulated nodes, with every checker
+/// The same transcript is run on simulated engines and on simulated nodes, with every checker
 /// at work, and each must reply what is written. Times and numbers of steps differ between the two,
-/// so replies are facts: who leads, what logs hold, what clients were told.
+/// so replies are facts: who leads, what logs hold, what clients received.
 ///
 /// ```
 /// # S2: A voter that is alone leads at once.
@@ -69,7 +69,7 @@ public struct Transcript: Hashable, Sendable {
       .filter { $0.first == "S" && $0.dropFirst().allSatisfy(\.isNumber) && $0.count > 1 }
   }
 
-  /// On which simulators the transcript can be played: both, unless a comment `# only: engines` or
+  /// On which simulators the transcript can be run: both, unless a comment `# only: engines` or
   /// `# only: nodes` says otherwise.
   public var simulators: [TranscriptSimulator] {
     for case .prose(let line) in self.parts {
@@ -117,7 +117,7 @@ public struct Transcript: Hashable, Sendable {
   }
 }
 
-/// What a transcript is played on.
+/// What a transcript is run on.
 public enum TranscriptSimulator: String, Hashable, Sendable, CaseIterable {
   /// Engines in a simulated runtime.
   case engines

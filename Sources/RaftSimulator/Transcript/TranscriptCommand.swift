@@ -24,7 +24,7 @@ enum TranscriptCommand: Hashable {
     case role(NodeID, String)
   }
 
-  /// What a node is told in the name of a leader.
+  /// An append that is injected in the name of a leader.
   struct HandmadeAppend: Hashable {
     let to: NodeID
     let vote: Vote

@@ -1,4 +1,4 @@
-/// A line of a transcript that cannot be understood or played: where, what is wrong, and what is
+/// A line of a transcript that cannot be understood or run: where, what is wrong, and what is
 /// possible instead.
 public struct TranscriptError: Error, Hashable, Sendable {
   /// The transcript's name, as a rule its file.
@@ -17,7 +17,7 @@ extension TranscriptError: CustomStringConvertible {
 /// What is wrong with a command, wherever it stands.
 struct CommandFault: Error, Equatable {
   let problem: String
-  /// The line, if it is not that of the command that is being played.
+  /// The line, if it is not that of the command that is being run.
   var line: Int?
 
   init(_ problem: String, line: Int? = nil) {

@@ -1,6 +1,6 @@
 import Raft
 
-/// Commands that bring or end a trouble, or tell a node to do something.
+/// Commands that inject or end a fault, or trigger an action of a node.
 extension TranscriptPlayer {
   func trouble(_ command: TranscriptCommand) throws(CommandFault) {
     switch command {

@@ -1,8 +1,8 @@
 import Raft
 
-/// Plays the commands of a transcript, one after the other, and says what each led to.
+/// Runs the commands of a transcript, one after the other, and says what each led to.
 final class TranscriptPlayer {
-  /// Something that was asked and is answered at some time.
+  /// A request whose response may come later.
   private struct Call {
     let label: String
     /// How many calls the command made.
@@ -10,7 +10,7 @@ final class TranscriptPlayer {
     var answer: String?
     var isTold = false
 
-    /// The answer for a reply; of many writes nobody wants to know every place.
+    /// The text for a reply; a batch of writes omits their indexes.
     var text: String? {
       self.siblings > 1 && self.answer?.hasPrefix("done") == true ? "done" : self.answer
     }
@@ -38,7 +38,7 @@ final class TranscriptPlayer {
     self.stage.advance(by: ScriptedPlay.pause)
   }
 
-  /// Plays a command and lets its time pass; returns what it led to.
+  /// Runs a command and lets its time pass; returns what it led to.
   func play(_ command: TranscriptCommand, _ label: String) throws(CommandFault) -> [String] {
     let first = self.calls.count
     var reply: [String] = []
@@ -61,7 +61,7 @@ final class TranscriptPlayer {
     return reply + self.events()
   }
 
-  /// The end of the play.
+  /// The end of the run.
   func finish() throws(CommandFault) {
     self.stage.finish()
     if let violation = self.stage.violation { throw CommandFault(violation) }
@@ -69,7 +69,7 @@ final class TranscriptPlayer {
 
   // MARK: Replies
 
-  /// What the calls of this command were told; those that nobody answered yet wait.
+  /// The outcomes of this command's calls; those without a response yet wait.
   private func answers(_ own: Range<Int>) -> [String] {
     Self.counted(
       own.map { place in
@@ -78,7 +78,8 @@ final class TranscriptPlayer {
       })
   }
 
-  /// What happened beside: answers to earlier calls, nodes that stopped, leaders that came and went.
+  /// What happened beside: responses to earlier calls, nodes that stopped, leaders that came and
+  /// went.
   private func events() -> [String] {
     var late: [String] = []
     for place in self.calls.indices where !self.calls[place].isTold {

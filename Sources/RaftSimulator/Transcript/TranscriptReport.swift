@@ -1,4 +1,4 @@
-/// What came of playing a transcript.
+/// What came of running a transcript.
 public struct TranscriptReport: Hashable, Sendable {
   /// A command that led to something else than is written.
   public struct Mismatch: Hashable, Sendable {
@@ -14,11 +14,11 @@ public struct TranscriptReport: Hashable, Sendable {
 
   /// The transcript's name.
   public let name: String
-  /// What it was played on.
+  /// What it ran on.
   public let simulator: TranscriptSimulator
   /// The commands whose replies differ from what is written.
   public let mismatches: [Mismatch]
-  /// Why the play ended early: a command that cannot be played, or a rule that was broken.
+  /// Why the run ended early: a command that cannot be run, or a rule that was broken.
   public let failure: TranscriptError?
   /// The transcript with the replies that came.
   public let recorded: String
@@ -45,7 +45,7 @@ extension TranscriptReport: CustomStringConvertible {
 }
 
 extension Transcript {
-  /// Plays the transcript from its beginning, and compares what comes with what is written.
+  /// Runs the transcript from its beginning, and compares what comes with what is written.
   ///
   /// Blocks the calling thread. The same transcript gives the same replies in every process.
   ///

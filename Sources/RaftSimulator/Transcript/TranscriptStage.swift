@@ -1,12 +1,12 @@
 import Raft
 
-/// What a transcript is played on: a cluster whose time goes on only when it is told.
+/// The cluster on which a transcript runs; its time advances only on request.
 protocol TranscriptStage: AnyObject {
   /// The first rule that was broken.
   var violation: String? { get }
-  /// Told of the answers to calls.
+  /// Called with the responses to calls.
   var onAnswer: (_ call: Int, _ text: String) -> Void { get set }
-  /// Told of nodes that stop by themselves, and why.
+  /// Called with nodes that stop by themselves, and why.
   var onStop: (NodeID, String) -> Void { get set }
 
   func advance(by nanoseconds: Int64)
@@ -18,7 +18,7 @@ protocol TranscriptStage: AnyObject {
   func disk(of id: NodeID) -> DiskContent
   func register(_ register: Int, of id: NodeID) -> UInt64?
 
-  // Calls; their answers come later.
+  // Calls; their responses come later.
 
   func write(_ value: UInt64, to register: Int, at id: NodeID, call: Int)
   func read(_ register: Int, at id: NodeID, barrierFrom other: NodeID, call: Int)

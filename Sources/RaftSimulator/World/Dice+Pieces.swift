@@ -1,5 +1,5 @@
 extension Dice {
-  /// The dice of one piece of a run: they fall the same way whatever else happens.
+  /// The generator of one piece of a run; its output does not depend on any other piece.
   init(seed: UInt64, _ kind: Scenario.Piece, _ number: Int) {
     let place: UInt64 =
       switch kind {
@@ -15,11 +15,11 @@ extension Dice {
 }
 
 extension World {
-  /// Numbers a piece of the run, and does it with dice of its own unless the scenario leaves it
-  /// out.
+  /// Numbers a piece of the run, and does it with a generator of its own unless the scenario leaves
+  /// it out.
   ///
   /// - Parameters:
-  ///   - always: What is done in any case, with the same dice.
+  ///   - always: What is done in any case, with the same generator.
   func play(
     _ kind: Scenario.Piece, always: () -> Void = {}, _ body: () throws(Finding) -> Void
   ) throws(Finding) {

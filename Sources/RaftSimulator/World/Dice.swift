@@ -1,6 +1,6 @@
 import RaftEngine
 
-/// The one source of chance of a run; what it gives depends on the seed alone.
+/// The only random number generator of a run; its output depends on the seed alone.
 struct Dice {
   private var numbers: SeededGenerator
 

@@ -20,7 +20,7 @@ struct SimulatedClock {
     return Instant(nanoseconds: self.localAnchor + past + gain)
   }
 
-  /// The moment of the world at which the clock shows this; late by a few nanoseconds at most.
+  /// The time of the world at which the clock shows this; late by a few nanoseconds at most.
   func worldTime(at instant: Instant) -> Int64 {
     let past = instant.nanoseconds - self.localAnchor
     let rate = milliseconds + self.drift

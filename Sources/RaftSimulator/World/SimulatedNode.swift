@@ -2,7 +2,7 @@ import RaftEngine
 
 /// One simulated server: the engine, what it runs on, and what the run knows of it.
 final class SimulatedNode {
-  /// Who asked a question, and what its answer means.
+  /// Who sent a request, and what its response means.
   enum Question {
     case append(from: NodeID, life: Int, Sent)
     case vote(from: NodeID, life: Int, VoteRequest)
@@ -51,9 +51,9 @@ final class SimulatedNode {
   private(set) var standing: Standing
   var clock: SimulatedClock
   var disk = SimulatedDisk()
-  /// The life of the data on the disk.
+  /// The incarnation of the data on the disk.
   private(set) var incarnation: Incarnation
-  /// What the disks held that were lost, by the life of their data.
+  /// What the disks held that were lost, by the incarnation of their data.
   private var lostDisks: [Incarnation: SimulatedDisk] = [:]
   var machine: RegisterMachine
   /// How often the server was started.
@@ -63,13 +63,13 @@ final class SimulatedNode {
   var pausedUntil: Int64 = 0
   /// No write becomes durable before.
   var stalledUntil: Int64 = 0
-  /// Whether the next flush ends the server's life.
+  /// Whether the next flush ends the server's process.
   var failsNextFlush = false
-  /// The earliest moment, by the server's own clock, for which a timer is set.
+  /// The earliest time, by the server's own clock, for which a timer is set.
   var timer: Instant?
   var isFlushing = false
   var isMachineBusy = false
-  /// Unanswered questions, in the order of their tickets.
+  /// Pending requests, in the order of their tickets.
   private var questions: [(ticket: Ticket, question: Question)] = []
   /// Snapshots that came from peers.
   var received: [SimulatedSnapshot] = []
@@ -126,7 +126,7 @@ final class SimulatedNode {
     standing = Standing(&engine)
   }
 
-  /// A new life begins with this engine.
+  /// A new run begins with this engine.
   func start(_ engine: Engine) {
     self.engine = engine
     self.standing = Standing(&self.engine)
@@ -135,13 +135,13 @@ final class SimulatedNode {
   /// Takes over what the engine wants done.
   func drainCommands() { self.engine.instructions.drain(into: &self.batch) }
 
-  // MARK: Questions
+  // MARK: Requests
 
   func ask(_ question: Question, _ ticket: Ticket) {
     self.questions.append((ticket, question))
   }
 
-  /// Takes the question out; `nil` if it was answered before.
+  /// Takes the request out; `nil` if it has a response already.
   func answered(_ ticket: Ticket) -> Question? {
     guard let place = self.questions.firstIndex(where: { $0.ticket == ticket }) else { return nil }
     return self.questions.remove(at: place).question
@@ -197,14 +197,14 @@ final class SimulatedNode {
     }
   }
 
-  /// The disk with the data of this life, which may be lost since; what a later life has does not
-  /// count for an earlier one.
+  /// The disk with the data of this incarnation, which may be lost since; what a later incarnation
+  /// has does not count for an earlier one.
   func disk(of life: Incarnation?) -> SimulatedDisk? {
     guard let life, life != self.incarnation else { return self.disk }
     return self.lostDisks[life]
   }
 
-  /// The answer as it leaves this server.
+  /// The response as it leaves this server.
   func stating(_ answer: VoteResponse) -> VoteResponse {
     var answer = answer
     answer.incarnation = self.incarnation

@@ -144,8 +144,8 @@ extension World {
     self.send(self.packet(from: node, to: peer, .append(header, copy, sent)))
   }
 
-  /// Sends as many of the entries as the size of a message allows, and tells the engine, unless it
-  /// knows.
+  /// Sends as many of the entries as the size of a message allows, and notifies the engine, unless
+  /// it knows.
   private func sendAppend(
     _ header: AppendHeader, _ entries: ArraySlice<SimulatedEntry>, to peer: NodeID,
     _ message: UInt64, isSized: Bool, of node: SimulatedNode
@@ -268,7 +268,7 @@ extension World {
     return entries[...]
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
   private func respond(
     _ ticket: Ticket, _ response: Response, of node: SimulatedNode
@@ -327,7 +327,7 @@ extension World {
     }
   }
 
-  /// An operator hears that a change of the membership is done.
+  /// An operator is notified that a change of the membership is done.
   private func changed(
     _ membership: Membership, at logID: LogID, insteadOf expected: LogID?, by node: SimulatedNode
   ) throws(Finding) {

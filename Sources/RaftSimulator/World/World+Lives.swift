@@ -1,7 +1,7 @@
 import RaftCollections
 import RaftEngine
 
-/// How nodes come into the world, stop and start.
+/// Bootstraps, crashes and restarts nodes.
 extension World {
   /// One node founds the cluster, or several do so with the same membership.
   func found() throws(Finding) {
@@ -44,7 +44,7 @@ extension World {
 
   /// What of the writes that are not known to be durable survives a loss of power.
   enum Survivors {
-    /// Some of the oldest, as chance will have it.
+    /// A random number of the oldest.
     case someWrites
     case noWrite
     case allWrites

@@ -1,7 +1,7 @@
 import RaftCollections
 import RaftEngine
 
-/// The end of a run: the troubles are over, and the cluster must recover completely.
+/// The end of a run: the faults are over, and the cluster must recover completely.
 extension World {
   /// How long the cluster may take: for several elections, and for one round trip with each append
   /// that the longest log may need.
@@ -36,7 +36,7 @@ extension World {
     try self.checkLinearizability()
   }
 
-  /// There is an order of all calls that explains every answer.
+  /// There is an order of all calls that explains every response.
   private func checkLinearizability() throws(Finding) {
     switch LinearizabilityChecker(effortMax: 2_000_000).check(self.clientHistory) {
     case .linearizable: break
@@ -64,7 +64,7 @@ extension World {
     self.trace(.fault, "the faults end", mark: .troublesEnd)
   }
 
-  /// Everything that troubles the network, the nodes and the disks ends; who is down starts.
+  /// Ends all faults of the network, the nodes and the disks, and starts the nodes that are down.
   func liftTroubles() {
     self.network.heal()
     self.network.weather = .init()
@@ -135,7 +135,7 @@ extension World {
     }
   }
 
-  /// What a client was told is what is there in the end.
+  /// What a client received is what is there in the end.
   private func checkEnd(of call: ClientCall) throws(Finding) {
     switch call.outcome {
     case .written, .mismatched:

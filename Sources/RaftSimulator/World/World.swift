@@ -2,7 +2,7 @@ import RaftCollections
 import RaftEngine
 
 /// A whole cluster in virtual time: engines, clocks, disks, machines, a network, clients and
-/// troubles, all of it from one seed.
+/// faults, all of it from one seed.
 ///
 /// A step is one input that is given to one engine. After each step every checker looks at what
 /// the step changed.
@@ -27,7 +27,7 @@ final class World {
     case readAsked(NodeID, life: Int, call: Int, floor: LogIndex?)
   }
 
-  /// What the world is in: troubles, recovery, or the silence in which all must become equal.
+  /// The phase of a run: faults, recovery, or convergence without clients.
   enum Phase {
     case chaos
     case healing
@@ -40,7 +40,7 @@ final class World {
   var now: Int64 = 0
   var steps = 0
   var phase = Phase.chaos
-  /// Until when no fault comes, because a plot has the stage for itself.
+  /// Until when no fault is injected, because a fault sequence runs alone.
   var undisturbedUntil: Int64 = 0
   var agenda = TimerQueue<Event>()
   var nodes: [SimulatedNode] = []
@@ -53,11 +53,11 @@ final class World {
   var openCalls: [Int] = []
   /// How many clients wait.
   var waitingCount = 0
-  /// How many things clients have seen: calls and answers.
+  /// How many things clients have seen: calls and responses.
   var clientEvents = 0
-  /// How many faults, ambushes and requests have come before the troubles end.
+  /// How many faults, ambushes and requests have come before the faults end.
   var pieces = PieceCounts()
-  /// The fault, ambush or request that is being played.
+  /// The fault, ambush or request that is being run.
   var piece: (kind: Scenario.Piece, number: Int)?
   /// Is shown every fault that comes; a test plants its bug here.
   var spy: ((Fault, Int) throws(Finding) -> Void)?
@@ -75,9 +75,9 @@ final class World {
   let isTraced: Bool
   /// What a transcript does to messages.
   var rules = MessageRules<Packet>()
-  /// Told of every answer, where a transcript asked.
+  /// Called with every response, when a transcript runs.
   var onResponse: ((Ticket, Response) -> Void)?
-  /// Told of every node that stops by itself, where a transcript is played.
+  /// Called for every node that stops by itself, where a transcript is run.
   var onStop: ((NodeID, StopReason?) -> Void)?
 
   init(
@@ -154,7 +154,7 @@ final class World {
     }
   }
 
-  /// Lets everything happen that happens through this moment.
+  /// Lets everything happen that happens through this time.
   func run(through time: Int64) throws(Finding) {
     while let (time, event) = self.agenda.next(through: time) {
       self.now = max(self.now, time)
@@ -217,7 +217,7 @@ final class World {
     }
   }
 
-  /// The node, if it still lives that life; a node that stands still gets the event later.
+  /// The node, unless it has restarted since; a paused node gets the event later.
   private func awake(_ id: NodeID, _ life: Int, _ event: Event) -> SimulatedNode? {
     let node = self.node(id)
     guard node.isUp, node.life == life || life == 0 else { return nil }
@@ -372,13 +372,13 @@ final class World {
   /// How many disks took the place of others.
   private var disksReplaced: UInt64 = 0
 
-  /// The life of the data on a disk that nobody had before.
+  /// A new incarnation for an empty disk.
   func nextIncarnation() -> Incarnation {
     self.disksReplaced += 1
     return Incarnation(UInt64(self.plan.nodeCount) + self.disksReplaced)
   }
 
-  /// Lives after a loss of the disk that have got a vote.
+  /// The incarnations of replaced disks that have become voters.
   private var rebuilt: Set<Incarnation> = []
 
   /// Who wrote the joint membership that was committed last and not left yet.

@@ -3,9 +3,9 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("Checkers bite and let pass")
+@Suite("Checkers report violations and nothing else")
 struct CheckerTests {
-  @Test("Sound progress: what a leader takes for held is there, or was until a later leader")
+  @Test("Sound progress: a member has what its leader counts as matched")
   func soundProgress() {
     let checker = SoundProgress()
     let leader = vote(3, 1).leader
@@ -19,7 +19,7 @@ struct CheckerTests {
     }
   }
 
-  @Test("Sound progress: only who lost something durable is said to have")
+  @Test("Sound progress: only a member that lost data is reported to have")
   func falseLoss() {
     let checker = SoundProgress()
     let leader = vote(3, 1).leader
@@ -64,7 +64,7 @@ struct CheckerTests {
     }
   }
 
-  @Test("Candidacies: a leader stands anew for a member that its own round's candidate bars")
+  @Test("Candidacies: a leader campaigns again if a member voted for a rival of its term")
   func barredLeader() {
     let checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
     let leadership = Vote(leader: vote(3, 1).leader, isCommitted: true)
@@ -80,7 +80,7 @@ struct CheckerTests {
     }
   }
 
-  @Test("State machine safety: who does not lead applies what it cannot lose")
+  @Test("State machine safety: a follower applies only durable entries")
   func handsOver() {
     let checker = StateMachineSafety()
     expectFinding(.stateMachineSafety) {
@@ -89,7 +89,7 @@ struct CheckerTests {
     expectFinding(nil) { try checker.handsOver(id(1, 1, 4), isHeld: true, node: 2) }
   }
 
-  @Test("Election safety: one leader for a leadership, in one life")
+  @Test("Election safety: one leader for a leadership, in one run")
   func electionSafety() {
     var checker = ElectionSafety(rule: .manyPerTerm)
     expectFinding(nil) {
@@ -196,7 +196,7 @@ struct CheckerTests {
     }
     let named = three.binding(1, to: Incarnation(1)).binding(2, to: Incarnation(2))
     expectFinding(.committedNeverLost) {
-      // Node 2 has the entry in a later life than the one that is named.
+      // Node 2 has the entry in a later incarnation than the one that is named.
       try checker.committed(id(1, 1, 0), memberships: [named]) { id, life in
         id == 1 || id == 2 && life == Incarnation(3)
       }
@@ -214,7 +214,7 @@ struct CheckerTests {
     #expect(cut(vote(3, 2), snapshot: id(1, 1, 1)) == nil)
   }
 
-  @Test("Monotony: nothing goes back in one life")
+  @Test("Monotony: nothing goes back in one run")
   func monotony() {
     var checker = Monotony(rule: .onePerTerm, nodeCount: 2)
     func step(_ vote: Vote, _ committed: LogID?, _ applied: LogID?) -> Property? {

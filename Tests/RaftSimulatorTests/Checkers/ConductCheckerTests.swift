@@ -3,9 +3,9 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("Checkers of who stands, who leads and who waits")
+@Suite("Checkers of campaigns, quorum contact and leases")
 struct ConductCheckerTests {
-  @Test("Candidacies: who asks first stands with the consent of a quorum to its last question")
+  @Test("Candidacies: a node campaigns only after a quorum granted its last pre-vote request")
   func consent() throws {
     let three = try membership([[1, 2, 3]])
     func stands(
@@ -27,11 +27,11 @@ struct ConductCheckerTests {
     #expect(stands([], for: vote(2, 1), asked: try membership([[1]])) == nil)
     // It refused others meanwhile, so it stands above them.
     #expect(stands([(vote(2, 1), 3)], question: vote(2, 1), for: vote(3, 1), asked: three) == nil)
-    // Consent to an earlier question, from a learner, or to somebody else.
+    // Consent to an earlier request, from a learner, or to somebody else.
     #expect(stands([(vote(2, 1), 3)], for: vote(3, 1), asked: three) == .candidacies)
     #expect(stands([(vote(2, 1), 4)], for: vote(2, 1), asked: three) == .candidacies)
     #expect(stands([(vote(2, 3), 2)], for: vote(2, 1), asked: three) == .candidacies)
-    // Told twice by one of five.
+    // Granted twice by one of five.
     let five = try membership([[1, 2, 3, 4, 5]])
     let twice = [(vote(2, 1), 2), (vote(2, 1), 2)] as [(Vote, NodeID)]
     #expect(stands(twice, for: vote(2, 1), asked: five) == .candidacies)
@@ -53,7 +53,7 @@ struct ConductCheckerTests {
     #expect(stands(in: 4, restarted: true) == nil)
   }
 
-  @Test("Candidacies: who hears a leader over a connection that holds consents to no other")
+  @Test("Candidacies: a node that is connected to a live leader grants no pre-vote to another")
   func faithfulVoters() {
     let leader = vote(2, 1).committed
     func finds(
@@ -78,7 +78,7 @@ struct ConductCheckerTests {
     #expect(finds(3, at: 249, restarted: true) == nil)
   }
 
-  @Test("Candidacies: after three questions the next come an election timeout apart")
+  @Test("Candidacies: after three pre-vote rounds the next come an election timeout apart")
   func patientCandidates() {
     func finds(_ moments: [Int64], _ before: (inout Candidacies) -> Void = { _ in }) -> Property? {
       finding {
@@ -97,7 +97,7 @@ struct ConductCheckerTests {
     #expect(finds([0, 1, 2, 3]) { $0.started(1) } == nil)
   }
 
-  @Test("Quorum contact: no candidate deposes a leader that hears a quorum, except in its transfer")
+  @Test("Quorum contact: no candidate deposes a leader that has it, except in its transfer")
   func steadyLeader() {
     let leader = vote(3, 1).committed
     func finds(_ request: VoteRequest, hasContact: Bool?, after: Vote) -> Property? {

@@ -93,7 +93,7 @@ struct PromiseCheckerTests {
     #expect(finds(standing, from: leader.uncommitted, to: own) == .promisesKept)
   }
 
-  @Test("Promises kept: a promise under a vote that the disk lost was heard by nobody")
+  @Test("Promises kept: a promise under a vote that the disk lost was never sent")
   func unheard() {
     for (stored, property) in [(vote(3, 1).committed, .promisesKept), (vote(2, 3).committed, nil)]
       as [(Vote, Property?)]
@@ -108,7 +108,7 @@ struct PromiseCheckerTests {
     }
   }
 
-  @Test("Promises kept: who asks a node to take over lets it off its promise, nobody else")
+  @Test("Promises kept: only a transfer request releases a node from its promise")
   func letOff() {
     var checker = PromisesKept(rule: .manyPerTerm, nodeCount: 3)
     let leader = vote(3, 1).committed

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("Whole copies: the checker bites and lets pass")
+@Suite("Whole copies: the checker reports violations and nothing else")
 struct WholeCopiesTests {
   private static let checker = WholeCopies(witnesses: [3])
   private static let whole = log([id(1, 1, 0), id(1, 1, 1)])[...]

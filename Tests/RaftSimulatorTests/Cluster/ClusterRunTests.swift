@@ -39,7 +39,7 @@ struct ClusterRunTests {
     }
   }
 
-  @Test("A silent group on hosts escapes each trap", .exitsProcess)
+  @Test("A quiescent group on hosts escapes each trap", .exitsProcess)
   func hosted() async {
     await #expect(processExitsWith: .success) {
       var met = Coverage()

@@ -66,7 +66,7 @@ struct CoordinationCheckTests {
     #expect(throws: Finding.self) { try permits.workBegan(under: "lock/a") }
   }
 
-  @Test("Answers without an effect, and effects that nobody asked for, are found at the end")
+  @Test("Responses without an effect, and effects that nobody asked for, are found at the end")
   func answers() throws {
     let command = Coordination.Command.commit(.init([.put("k", [1])]))
     var log = Log()

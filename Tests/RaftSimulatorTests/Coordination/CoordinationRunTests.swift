@@ -10,7 +10,7 @@ struct CoordinationRunTests {
   /// A seed under which more changes than the servers remember.
   private static let crowded: UInt64 = 35
 
-  @Test("Some seeds break no rule, and see what they shall", .exitsProcess)
+  @Test("Some seeds break no rule, and reach the expected coverage", .exitsProcess)
   func seeds() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()

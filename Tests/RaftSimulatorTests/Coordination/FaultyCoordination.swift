@@ -9,9 +9,9 @@ struct FaultyCoordination: CoordinationMachine {
   enum Bug: CaseIterable {
     /// Some commands of sessions are applied each time they arrive.
     case repeats
-    /// They are, and the answer hides it.
+    /// They are, and the response hides it.
     case repeatsSecretly
-    /// Some transactions are answered and not made.
+    /// Some transactions are acknowledged and not applied.
     case loses
     /// A name has room for one holder more than it has permits.
     case crowds

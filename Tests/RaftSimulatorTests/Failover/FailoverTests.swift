@@ -7,7 +7,7 @@ import Testing
 @Suite("Time without a leader", .longRun)
 struct FailoverTests {
   @Test(
-    "Under every trouble a new leader comes in time, or none is made that nobody needs",
+    "Under every fault a new leader comes in time, or none is made that nobody needs",
     arguments: FailoverTrouble.allCases, [true, false])
   func isKept(_ trouble: FailoverTrouble, isPreVoteEnabled: Bool) throws {
     var configuration = Configuration()
@@ -27,7 +27,7 @@ struct FailoverTests {
     #expect(result.timeBound == .milliseconds(800) && result.changesMax == 1)
   }
 
-  @Test("A bound that was not kept is told")
+  @Test("A bound that was not kept is reported")
   func isNotKept() {
     var late = FailoverStudy.Result(
       trouble: .crash, bound: .newLeader(withinTimeouts: 2), timeBound: .milliseconds(900))

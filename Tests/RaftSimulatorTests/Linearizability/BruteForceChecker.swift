@@ -30,7 +30,7 @@ struct BruteForceChecker {
     return answer
   }
 
-  /// Whether one register gives these answers in this order, with some growing versions.
+  /// Whether one register gives these responses in this order, with some growing versions.
   private func isExplained(_ order: [Int]) -> Bool {
     var values: [UInt64?] = [nil]
     // What the version of each state must be; every list starts without a demand.

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The checker and the definition", .longRun)
 struct BruteForceComparisonTests {
-  /// Small random histories: a real register under random concurrency, with answers changed now
+  /// Small random histories: a real register under random concurrency, with responses changed now
   /// and then.
   struct Generator {
     var random: SeededGenerator

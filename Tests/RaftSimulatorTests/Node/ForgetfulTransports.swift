@@ -2,7 +2,7 @@ import Raft
 import RaftConcurrency
 import RaftSimulator
 
-/// Transports that ask a leader once for a read of a follower, and then give the same answer ten
+/// Transports that ask a leader once for a read of a follower, and then give the same response ten
 /// times.
 struct ForgetfulTransports: NodeInterposer {
   func transport(_ base: any Transport, of id: NodeID) -> any Transport {

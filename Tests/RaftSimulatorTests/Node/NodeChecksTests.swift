@@ -4,7 +4,7 @@ import Testing
 
 @testable import RaftSimulator
 
-@Suite("Checks of what clients were told", .longRun)
+@Suite("Checks of what clients received", .longRun)
 struct NodeChecksTests {
   private static let first = SimulatedCommand(value: 1, key: 0, expected: nil)
   private static let second = SimulatedCommand(value: 2, key: 0, expected: nil)
@@ -74,7 +74,7 @@ struct NodeChecksTests {
         "was never asked for") == true)
   }
 
-  @Test("A call that nobody answered is found")
+  @Test("A call without a response is found")
   func unanswered() {
     let checks = NodeChecks(
       lines: [], calls: [Self.call(.read(key: 0), .pending, from: 0, to: nil)])

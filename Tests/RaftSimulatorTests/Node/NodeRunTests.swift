@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Simulated runs of real nodes", .longRun, .serialized, .simulatesNodes)
 struct NodeRunTests {
-  @Test("Some seeds break no rule, and see what they shall", .exitsProcess)
+  @Test("Some seeds break no rule, and reach the expected coverage", .exitsProcess)
   func seeds() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()
@@ -24,7 +24,7 @@ struct NodeRunTests {
   }
 
   @Test(
-    "Whatever the profile, nothing is broken and calls are answered", .exitsProcess,
+    "Whatever the profile, nothing is broken and calls succeed", .exitsProcess,
     arguments: Profile.all.indices)
   func profiles(place: Int) async {
     await #expect(processExitsWith: .success) { [place] in
@@ -54,7 +54,7 @@ struct NodeRunTests {
   }
 
   @Test(
-    "A trace changes nothing, and shows nodes, messages, troubles, clients and timers",
+    "A trace changes nothing, and shows nodes, messages, faults, clients and timers",
     .exitsProcess)
   func trace() async {
     await #expect(processExitsWith: .success) {
@@ -75,7 +75,7 @@ struct NodeRunTests {
   }
 
   @Test(
-    "The calm profile knows no trouble, and faults that are left out do not come", .exitsProcess)
+    "The calm profile has no faults, and faults that are left out do not come", .exitsProcess)
   func leftOut() async {
     await #expect(processExitsWith: .success) {
       SimulatedExecutor.install()

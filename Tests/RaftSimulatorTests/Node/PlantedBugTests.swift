@@ -12,7 +12,7 @@ struct PlantedBugTests {
     }
   }
 
-  @Test("A transport that answers for peers that it did not reach is found", .exitsProcess)
+  @Test("A transport that responds for peers that it did not reach is found", .exitsProcess)
   func inventedAnswers() async {
     await #expect(processExitsWith: .success) {
       #expect(PlantedBugTests.firstFinding(InventiveTransports()) != nil)
@@ -20,7 +20,7 @@ struct PlantedBugTests {
   }
 
   @Test(
-    "A transport that answers a follower's read as it answered an earlier one is found",
+    "A transport that gives a follower's read the response to an earlier one is found",
     .exitsProcess)
   func staleReads() async {
     await #expect(processExitsWith: .success) {
@@ -35,7 +35,7 @@ struct PlantedBugTests {
       let scenario = Scenario(seed: seed, of: .nodes, steps: 30_000)
       var profile = NodeProfile(of: scenario)
       profile.isStreaming = false
-      // Many messages, each of which may be answered wrongly.
+      // Many messages, each of which may get a wrong response.
       profile.configuration.commitNoticeDelay = .zero
       // Slow disks, so that much is lost at a crash.
       profile.diskLatency = 1_000_000...60_000_000
@@ -68,7 +68,7 @@ private struct InventiveConnection: PassingConnection {
       return try await self.base.append(request, within: limit)
     } catch {
       guard let last = request.entries.last?.lastLogID else { throw error }
-      // As the peer would say it: an answer of nobody in particular counts for nothing.
+      // As the peer would say it: a response of nobody in particular counts for nothing.
       return AppendResponse(
         outcome: .matched(through: last), incarnation: request.contact.receiverIncarnation)
     }

@@ -19,7 +19,7 @@ struct SimulatedStoreConformanceTests {
     }
   }
 
-  @Test("All cases but those that cut the power or damage data suit them")
+  @Test("All cases but those that cut the power or corrupt data suit them")
   func suits() {
     let names = SimulatedStores.cases.map(\.name)
     #expect(names == (StoreTestSuite.cases + FailureSuite.cases).map(\.name))

@@ -60,7 +60,7 @@ struct OwnMachineTests {
       #expect(smallest.scenario.nodeCount == 1)
       let again = run(smallest.scenario)
       #expect(again.violation == smallest)
-      // No trouble is needed to count wrongly.
+      // No fault is needed to count wrongly.
       #expect(again.coverage.faultCounts.isEmpty)
     }
   }

@@ -4,14 +4,14 @@ import Testing
 
 @testable import raft_sim
 
-@Suite("The words of raft-sim")
+@Suite("The command line of raft-sim")
 struct InvocationTests {
   private static func words(_ line: String) -> [String] {
     line.split(separator: " ").map(String.init)
   }
 
   @Test(
-    "What cannot be understood is answered by a sentence",
+    "What cannot be understood is rejected with a sentence",
     arguments: [
       (
         "walk",
@@ -58,7 +58,7 @@ struct InvocationTests {
     #expect(throws: UsageError(problem, verb: verb)) { try Invocation(Self.words(line)) }
   }
 
-  @Test("An unknown option is answered by those that there are")
+  @Test("An unknown option is rejected with the valid ones")
   func unknownOption() throws {
     let error = #expect(throws: UsageError.self) { try Invocation(["soak", "--hours", "1"]) }
     #expect(
@@ -67,13 +67,13 @@ struct InvocationTests {
     #expect(error?.text(of: "raft-sim").hasSuffix("\nTry 'raft-sim soak --help'.") == true)
   }
 
-  @Test("An unknown profile is answered by those that there are")
+  @Test("An unknown profile is rejected with the valid ones")
   func unknownProfile() throws {
     let error = #expect(throws: UsageError.self) { try Invocation(["run", "--profile", "rain"]) }
     #expect(error?.problem.hasPrefix("there is no profile 'rain'; there are chaos, calm,") == true)
   }
 
-  @Test("Help is given for the asking", arguments: ["", "help", "run --help", "replay -h"])
+  @Test("Help is shown on request", arguments: ["", "help", "run --help", "replay -h"])
   func help(line: String) throws {
     #expect(throws: HelpRequest.self) { try Invocation(Self.words(line)) }
   }

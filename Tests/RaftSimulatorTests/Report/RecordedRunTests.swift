@@ -99,13 +99,13 @@ struct RecordedRunTests {
     #expect(text.contains("< append from n1"))
   }
 
-  @Test("What two recordings of one node both tell is told once")
+  @Test("A step in two recordings of one node appears once")
   func overlap() async throws {
     let recording = try await Self.recordings()[0]
     #expect(RecordedRun([recording, recording]).stepCount == recording.stepCount)
   }
 
-  @Test("The page of recordings is whole, and tells when its time begins")
+  @Test("The page of recordings is whole, and shows when its time begins")
   func page() async throws {
     let run = RecordedRun(try await Self.recordings())
     let page = ReportPage(run.timeline(command: "raft-sim replay a b c")).html
@@ -127,7 +127,7 @@ struct RecordedRunTests {
       error?.description == "this is no flight recording: it does not begin with RAFTFREC")
   }
 
-  @Test("What is damaged or missing in a recording is told")
+  @Test("What is damaged or missing in a recording is reported")
   func losses() async throws {
     var bytes = try await Self.recordedBytes(of: [1])[0]
     // The third record, and the end of the last one.

@@ -43,7 +43,7 @@ struct ReportPageTests {
     #expect(TagBalance(of: "<p>").complaint == "<p> stays open")
   }
 
-  @Test("The page tells of the violation and links to its step")
+  @Test("The page shows the violation and links to its step")
   func violation() {
     let script = TraceScript.election
     let page = ReportPage(script.timeline(script.violation("no quorum"))).html
@@ -54,7 +54,7 @@ struct ReportPageTests {
     #expect(!calm.contains("class=\"violation\""))
   }
 
-  @Test("The data holds every step, message, trouble and call")
+  @Test("The data holds every step, message, fault and call")
   func contents() throws {
     let script = TraceScript.election
     let data = try Self.data(of: ReportPage(script.timeline()).html)

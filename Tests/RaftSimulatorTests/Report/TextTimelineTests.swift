@@ -68,9 +68,9 @@ struct TextTimelineTests {
           5   0.152000s  12|3   C                       F  < vote request from  F
                                 |                       |    n1                 |
                                 |                       |  vote T1-N1           |
-                                |                       |  > answer to vote     |
+                                |                       |  > response to vote   |
                                 |                       |    request to n1      |
-          6   0.153000s  12|3   L  < answer to vote     F                       F
+          6   0.153000s  12|3   L  < response to vote   F                       F
                                 |    request from n2    |                       |
                                 |  candidate > leader   |                       |
                                 |  vote T1-N1*          |                       |

@@ -33,7 +33,7 @@ struct TimelineRecorderTests {
     #expect(timeline.steps[7].after == nil)
   }
 
-  @Test("A call keeps its question, its answer and its end")
+  @Test("A call keeps its request, its response and its end")
   func calls() {
     let call = TraceScript.election.timeline().calls[0]
     #expect(call.question == "call 7: write")
@@ -69,7 +69,7 @@ struct TimelineRecorderTests {
     #expect(Timeline.groups(of: [1, 2, 3, 4], without: links) == [[1, 2, 3, 4]])
   }
 
-  @Test("Only the last steps are kept, with the troubles that last into them")
+  @Test("Only the last steps are kept, with the faults that last into them")
   func bounded() {
     var script = TraceScript()
     script.fault("loses power", 3, .wentDown)

@@ -116,11 +116,11 @@ extension TraceScript {
     script.step(
       2, "voteRequested(RaftEngine.VoteRequest(vote: T1-N1, lastLogID: Optional(T1-N1.0)))",
       message: first, from: 1, .of(.follower, own))
-    let answer = script.send("answer to vote request", "granted", from: 2, to: 1)
+    let answer = script.send("response to vote request", "granted", from: 2, to: 1)
     script.done(2)
     script.wait(milliseconds: 1)
     script.step(
-      1, "voteAnswered", message: answer, from: 2, .of(.leader, own.committed, last: entry))
+      1, "voteResponded", message: answer, from: 2, .of(.leader, own.committed, last: entry))
     script.done(1)
     script.ask(7, "call 7: write", 1)
     script.step(1, "elapsed")

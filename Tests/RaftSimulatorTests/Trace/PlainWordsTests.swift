@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Plain words", .longRun)
 struct PlainWordsTests {
-  @Test("Inputs and commands are told without names of types")
+  @Test("Inputs and commands are printed without names of types")
   func words() {
     let vote = Vote(leader: LeaderID(term: 2, node: 1), isCommitted: false)
     #expect(PlainWords.of(Input.elapsed) == "elapsed")

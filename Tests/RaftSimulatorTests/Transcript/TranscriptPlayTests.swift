@@ -1,7 +1,7 @@
 import RaftSimulator
 import Testing
 
-@Suite("Playing a transcript")
+@Suite("Running a transcript")
 struct TranscriptPlayTests {
   private static func play(_ text: String) throws -> TranscriptReport {
     try Transcript(named: "f", text: text).play(on: .engines)
@@ -32,7 +32,7 @@ struct TranscriptPlayTests {
       try !Self.play("cluster 2 voters\nshow\n  2 follows\n  1 follows\n").isRight)
   }
 
-  @Test("Many calls with the same answer are one line, at once or later")
+  @Test("Many calls with the same response are one line, at once or later")
   func counts() throws {
     let report = try Self.play(
       """
@@ -77,7 +77,7 @@ struct TranscriptPlayTests {
   }
 
   @Test(
-    "A command that cannot be played ends the play and says why",
+    "A command that cannot be run ends the run and says why",
     arguments: [
       ("cluster 1 voter\nelect 2", "f:2: there is no node 2, only 1 to 1"),
       ("cluster 1 voter\nstart 1", "f:2: node 1 is running; 'crash 1' or 'stop 1' first"),

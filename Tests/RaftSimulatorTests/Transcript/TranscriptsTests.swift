@@ -28,7 +28,7 @@ struct TranscriptsTests {
     #expect(reports.contains("\(name): right"), "\(Self.excerpt(of: reports, name))")
   }
 
-  /// What one process says that plays all transcripts on nodes: its executor must be there before
+  /// What one process says that runs all transcripts on nodes: its executor must be there before
   /// any task is.
   private static let nodeReports = Task(executorPreference: ExitsProcess.executor) {
     await Self.playOnNodes()
@@ -54,7 +54,7 @@ struct TranscriptsTests {
     return text.split(separator: "\n").map(String.init)
   }
 
-  /// Says it at once: the process may end at any moment.
+  /// Says it at once: the process may end at any time.
   private static func say(_ text: String) {
     var line = text + "\n"
     line.withUTF8 { _ = RaftPlatform.write(STDOUT_FILENO, $0.baseAddress, $0.count) }

@@ -1,7 +1,7 @@
 import RaftCommandLine
 import RaftServing
 
-/// What all verbs are told.
+/// The options of all subcommands.
 struct ChaosOptions: Equatable, Sendable {
   /// What the ways between servers are made of.
   enum NetworkChoice: String, CaseIterable, Sendable {

@@ -18,7 +18,7 @@ enum Invocation: Command {
   ]
 }
 
-/// What `raft-chaos run` is told.
+/// The options of `raft-chaos run`.
 struct RunOptions: Equatable, Sendable {
   var rounds = 5
   var duration: Duration = .seconds(12)
@@ -71,7 +71,7 @@ struct RunOptions: Equatable, Sendable {
   }
 }
 
-/// What `raft-chaos flips` is told.
+/// The options of `raft-chaos flips`.
 struct FlipsOptions: Equatable, Sendable {
   var count = 60
   var shared = ChaosOptions()

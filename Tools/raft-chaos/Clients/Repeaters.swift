@@ -2,11 +2,11 @@ import Raft
 import RaftConcurrency
 import RaftHTTP
 
-/// Clients that repeat each command until it is answered, and at times after that.
+/// Clients that repeat each command until it gets a response, and at times after that.
 ///
 /// Each command takes effect once:
 /// - A command that is applied finds its key absent. One that is applied again would not.
-/// - All answers to it are the same.
+/// - All responses to it are the same.
 ///
 /// Some take a lock in this way, which ends by itself, and show its version as a fencing token to a
 /// resource. A token is greater than all that the resource had seen when the lock was asked for.
@@ -37,7 +37,7 @@ final class Repeaters: Sendable {
     self.forgetsSession = forgetsSession
   }
 
-  /// What must not be.
+  /// The violations.
   var findings: [String] { self.state.withLock { $0.findings } }
   /// What was done, by name.
   var counts: [(effect: String, count: Int)] {
@@ -100,7 +100,7 @@ final class Repeaters: Sendable {
     }
   }
 
-  /// Notes what must not be; the first ones say enough.
+  /// Notes the violations; the first ones say enough.
   private func find(_ what: String) {
     self.state.withLock { if $0.findings.count < 5 { $0.findings.append(what) } }
   }
@@ -148,7 +148,7 @@ final class Repeaters: Sendable {
       return answer
     }
 
-    /// Sends a command until it is answered, or the client is cancelled.
+    /// Sends a command until it gets a response, or the client is cancelled.
     private mutating func `repeat`(_ command: String) async -> ServerClient.Answer? {
       while !Task.isCancelled {
         let client = self.owner.client

@@ -5,7 +5,7 @@ import RaftJSON
 
 /// Requests that only servers with sessions know.
 extension ServerClient {
-  /// What a command with a session, or about one, was answered.
+  /// The response to a command with a session, or about one.
   struct Answer: Equatable, Sendable {
     /// The log position of the command; of a repeated one, that of the first time.
     let version: UInt64

@@ -39,7 +39,7 @@ final class ServerClient: Sendable {
   init(http: HTTPClient, writesAnywhere: Bool) {
     self.http = http
     self.writesAnywhere = writesAnywhere
-    // Longer than a server retries a forwarded write, so that its verdict is heard.
+    // Longer than a server retries a forwarded write, so that its outcome arrives.
     self.limit = .seconds(writesAnywhere ? 5 : 2)
   }
 
@@ -185,7 +185,7 @@ final class ServerClient: Sendable {
     return (try? await self.http.send(request, to: address, within: Self.lookLimit))?.status == .ok
   }
 
-  /// What a server tells of itself; `nil` if it does not answer.
+  /// A server's metrics; `nil` if it does not respond.
   func metrics(of address: SocketAddress) async -> MetricsReport? {
     guard
       let response = try? await self.http.send(

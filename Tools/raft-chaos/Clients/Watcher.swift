@@ -62,7 +62,7 @@ final class Watcher: Sendable {
     state.revision = page.revision
   }
 
-  /// Watches to the end, when nobody writes any more; returns what must not be.
+  /// Watches to the end, when nobody writes any more; returns the violations.
   func finish() async -> [String] {
     let end = ContinuousClock.now.advanced(by: .seconds(30))
     while ContinuousClock.now < end {

@@ -3,7 +3,7 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftHTTP
 
-/// Clients that read and write while faults come, and note everything they ask and are told.
+/// Clients that read and write during the faults, and record every request and outcome.
 struct Workload: Sendable {
   /// How many clients work on registers, and how many write keys of their own.
   var registerClients = 6

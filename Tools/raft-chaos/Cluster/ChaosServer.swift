@@ -5,7 +5,7 @@ import RaftHTTP
 import RaftPlatform
 import RaftServing
 
-/// One server: a process of the shipped program, its folder, and the library before it.
+/// One server: a process of the shipped program, its directory, and its preloaded fault library.
 final class ChaosServer: Sendable {
   /// Programs and options that all servers have in common.
   struct Launch: Sendable {
@@ -13,7 +13,7 @@ final class ChaosServer: Sendable {
     let program: String
     /// The library that is loaded before it.
     let library: String
-    /// What it is told beside who it is.
+    /// The arguments that do not depend on the server.
     var arguments: [String]
     /// Where the servers' certificates come from; `nil` for plain connections.
     var certificates: IssuedCertificates?
@@ -159,7 +159,7 @@ final class ChaosServer: Sendable {
     return count
   }
 
-  /// What it said of damage.
+  /// The lines of its log that report corruption.
   var wordsOnDamage: [String] {
     self.process.logLines.filter {
       $0.contains(" corruption found ") || $0.contains(" after corruption ")

@@ -1,8 +1,8 @@
 import RaftCommandLine
 import RaftPlatform
 
-/// The control file of one server: what the library that is loaded before the server makes of its
-/// disk, its clock, its lookups and its connections, and what that met.
+/// The control file of one server: the faults that the preloaded library injects into its disk,
+/// clock, lookups and connections, and how often each was hit.
 ///
 /// The words are those of `Tools/CRaftFaults/include/raft_faults.h`.
 final class FaultControl: Sendable {

@@ -4,7 +4,7 @@ import RaftFiles
 
 /// What a power cut leaves of the files of a killed server.
 ///
-/// Everything synced is there. Of the rest, each file keeps by chance nothing, all, a beginning,
+/// Everything synced is there. Of the rest, each file keeps at random nothing, all, a beginning,
 /// any sectors, or sectors of which one is torn; and the names that changed in a directory since
 /// its last sync are all there or none.
 struct PowerCut {
@@ -23,7 +23,7 @@ struct PowerCut {
   let data: String
   /// What the library before the server kept of it.
   let medium: String
-  /// Whether nothing that was not synced survives, instead of what chance leaves.
+  /// Whether nothing that was not synced survives, instead of a random part.
   var isTotal = false
   private let files = SystemFileSystem()
 

@@ -2,8 +2,8 @@ import Raft
 import RaftCommandLine
 import RaftConcurrency
 
-/// Faults of all kinds that come upon a cluster for a while, from three sides at once: servers and
-/// their disks, network and clocks, and changes of the membership.
+/// Injects faults into a cluster for a while, from three tasks at once: one for servers and their
+/// disks, one for the network and clocks, and one for the membership.
 ///
 /// The seed decides which faults come, upon whom and for how long; what they meet is decided by the
 /// processes' own pace.
@@ -15,7 +15,7 @@ struct Storm: Sendable {
   let duration: Duration
   let tally: Guarded<Tally>
   let tell: @Sendable (String) -> Void
-  /// The server whose data was damaged: one in a storm, since the others rebuild it.
+  /// The server whose data was corrupted: one in a round, since the others rebuild it.
   let damaged = Guarded<NodeID?>(nil)
   /// The servers whose disks were emptied, and that were not seen as voters since.
   let emptied = Guarded<Set<NodeID>>([])
@@ -100,7 +100,7 @@ struct Storm: Sendable {
 }
 
 extension FaultKind {
-  /// Which side of a storm it belongs to: servers, network, membership.
+  /// Which of the three tasks injects it: servers, network, membership.
   fileprivate var side: UInt64 {
     switch self.family {
     case "network", "clocks", "certificates": 1

@@ -2,7 +2,7 @@ import RaftConcurrency
 import RaftHTTP
 import RaftSimulator
 
-/// What the clients of registers asked and were told, in the order in which it happened.
+/// The requests to registers and their responses, in the order in which they happened.
 final class HistoryLog: Sendable {
   private struct State {
     var history = ClientHistory()
@@ -44,7 +44,7 @@ final class HistoryLog: Sendable {
     self.end(id, outcome) { $0.map { .written(version: $0) } }
   }
 
-  /// Reads a register; returns what was answered.
+  /// Reads a register; returns the outcome.
   func read(
     _ register: Int, _ reading: ServerClient.Reading, byClient client: Int,
     with servers: ServerClient, at address: SocketAddress

@@ -17,7 +17,7 @@ final class Ledger: Sendable {
     }
   }
 
-  /// A moment, as the numbers of writes that were begun and acknowledged before it.
+  /// A time, as the numbers of writes that were begun and acknowledged before it.
   struct Mark: Sendable {
     let begun: Int
     let acknowledged: Int
@@ -32,7 +32,7 @@ final class Ledger: Sendable {
 
   private let state = Guarded(State())
 
-  /// The present moment.
+  /// The present time.
   var mark: Mark {
     self.state.withLock { Mark(begun: $0.begun.count, acknowledged: $0.acknowledged.count) }
   }
@@ -57,7 +57,7 @@ final class Ledger: Sendable {
   /// How many may have taken effect.
   var unknownCount: Int { self.state.withLock { $0.unknown } }
 
-  /// What shows that these keys are not the cluster's state at one point between two moments.
+  /// What shows that these keys are not the cluster's state at one point between two times.
   func violations(in keys: [String: ServerClient.Found], from: Mark, to: Mark) -> [String] {
     let state = self.state.withLock { $0 }
     let newest = keys.values.map(\.version).max() ?? 0

@@ -77,7 +77,7 @@ final class NamespaceNetwork: Network {
             ["-n", Self.name(way.from), "neigh", words[0], receiver] + words.dropFirst()
               + ["dev", "eth0"])
         } catch {
-          // Its place may have been taken away meanwhile.
+          // Its namespace may have been removed meanwhile.
           if self.servers.withLock({ $0.contains(way.from) }) { throw error }
         }
       }

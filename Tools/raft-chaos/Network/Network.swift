@@ -7,13 +7,13 @@ protocol Network: Sendable {
   /// What it is made of, for reports.
   var explanation: String { get }
 
-  /// Gives a server its place; returns where it is to listen.
+  /// Attaches a server to the network; returns where it is to listen.
   func add(_ server: Int) async throws(Failure) -> NetworkPlace
 
-  /// Takes a server's place away.
+  /// Detaches a server.
   func remove(_ server: Int) async
 
-  /// How a program is started at a server's place.
+  /// The command that starts a program in a server's network.
   func command(_ program: String, _ arguments: [String], at server: Int) -> [String]
 
   /// Which ports of this machine a server must be led to instead of others'.

@@ -48,7 +48,7 @@ extension Deployment {
     return try await self.site.raftctl(words + [Site.name(of: address)] + options)
   }
 
-  /// Waits until `raftctl status` shows all servers as voters without trouble; returns the leader.
+  /// Waits until `raftctl status` shows all servers as voters without problems; returns the leader.
   @discardableResult
   func waitForLeader() async throws(Failure) -> Server {
     var leader: Server?
@@ -62,7 +62,8 @@ extension Deployment {
     return leader ?? self.servers[0]
   }
 
-  /// The address of the leader, if its members are voters without trouble at exactly these addresses.
+  /// The address of the leader, if its members are voters without problems at exactly these
+  /// addresses.
   static func healthyLeader(inStatus json: String, of addresses: [String]) throws -> String? {
     let root = try JSONDocument(Array(json.utf8)).root
     let leader = try root.optional("leader")?.uint64()

@@ -162,7 +162,7 @@ extension ServerProcess {
   /// Deletes the volume of a stopped server.
   func emptyVolume() { TemporaryFolder(existing: self.data).remove() }
 
-  /// Copies the volume as it is at one moment, as a snapshot of a disk does.
+  /// Copies the volume atomically, as a snapshot of a disk does.
   func copyVolume(to path: String) async throws(Failure) {
     defer { self.child?.signal(SIGCONT) }
     self.child?.signal(SIGSTOP)

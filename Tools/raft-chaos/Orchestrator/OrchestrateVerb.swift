@@ -3,11 +3,11 @@ import RaftConcurrency
 import RaftHTTP
 import RaftServing
 
-/// The verb that plays the rounds of an orchestrator.
+/// The verb that runs the rounds of an orchestrator.
 struct OrchestrateVerb: Sendable {
   let options: OrchestrateOptions
 
-  /// Plays all rounds, also after findings.
+  /// Runs all rounds, also after findings.
   func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let shared = self.options.shared
     let (programs, folder) = (try Site.Programs(shared), try Stage.folder(shared))
@@ -37,7 +37,7 @@ struct OrchestrateVerb: Sendable {
       code: stop.current ?? (report.findings.isEmpty ? .done : .failed))
   }
 
-  /// Plays rounds with one cluster, up to the first finding.
+  /// Runs rounds with one cluster, up to the first finding.
   private static func play(_ rounds: [PlannedRound], at site: Site) async throws(Failure)
     -> OrchestratorReport
   {

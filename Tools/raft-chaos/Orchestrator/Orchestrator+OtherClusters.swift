@@ -26,7 +26,7 @@ extension Orchestrator {
     return try Deployment(label, clusterName: name, at: self.site, reusing: addresses)
   }
 
-  /// Starts a deployment, which may refuse to run, and runs the body while its clients write.
+  /// Starts a deployment, which may decline to run, and runs the body while its clients write.
   private func run(_ other: Deployment, _ body: () async throws -> Void) async throws(Failure) {
     let stopped = other.servers.filter { !$0.isRunning }
     try await other.start(stopped)

@@ -13,10 +13,10 @@ struct Tally: Sendable {
   var acknowledged = 0
   /// How often one of those was looked for at a server.
   var lookups = 0
-  /// What must not be, each with the round's seed.
+  /// The violations, each with the round's seed.
   var findings: [Finding] = []
 
-  /// Something that must not be.
+  /// A violation.
   struct Finding: Equatable, Sendable {
     let seed: UInt64
     let what: String

@@ -7,7 +7,7 @@ import RaftServing
 import RaftSimulator
 
 /// What must hold when all faults have ended: the cluster is whole again, everything that was
-/// acknowledged is there, on every member, and what clients were told has one order.
+/// acknowledged is there, on every member, and the clients' history is linearizable.
 struct FinalCheck: Sendable {
   let cluster: ChaosCluster
   let history: HistoryLog
@@ -173,12 +173,12 @@ struct FinalCheck: Sendable {
     return (found.withLock { $0 }, failure)
   }
 
-  // MARK: What was told
+  // MARK: Linearizability
 
-  /// Looks for one order that explains all answers; returns what has none.
+  /// Looks for one order that explains all responses; returns what has none.
   func judge() -> [String] { Self.judge(self.history.history) }
 
-  /// Looks for one order that explains all answers of a history; returns what has none.
+  /// Looks for one order that explains all responses of a history; returns what has none.
   static func judge(_ history: ClientHistory) -> [String] {
     switch LinearizabilityChecker().check(history) {
     case .linearizable: []

@@ -5,7 +5,7 @@ import RaftFiles
 import RaftHTTPTransport
 import RaftServing
 
-/// One cluster of which one server's disk loses a bit again and again.
+/// Flips bits in one server's files, one at a time, and checks that the server is rebuilt.
 struct FlipRound: Sendable {
   /// How many voters the cluster has.
   private static let voters: Int = 3
@@ -20,7 +20,7 @@ struct FlipRound: Sendable {
   let timeline: Timeline
   let folder: String
 
-  /// Plays the round.
+  /// Runs the round.
   func play() async throws(Failure) -> Tally {
     let tally = Guarded(Tally())
     let (history, ledger) = (HistoryLog(), Ledger())

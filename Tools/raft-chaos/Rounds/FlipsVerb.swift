@@ -3,11 +3,11 @@ import RaftCommandLine
 import RaftConcurrency
 import RaftFiles
 
-/// The verb that damages one server's sealed data, one bit after the other.
+/// The subcommand that corrupts one server's sealed data, one bit after the other.
 struct FlipsVerb: Sendable {
   let options: FlipsOptions
 
-  /// Plays one round with as many flips as wanted.
+  /// Runs one round with as many flips as wanted.
   func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let stage = try Stage(self.options.shared)
     let (count, timeline) = (self.options.count, stage.timeline)

@@ -6,14 +6,14 @@ import RaftHTTPTransport
 import RaftJSON
 import RaftServing
 
-/// Five servers with many groups of three under one storm.
+/// Runs five servers with many groups of three under random faults.
 struct GroupsRound: Sendable {
   let round: Round
   let groups: Int
 
   private var cluster: ChaosCluster { self.round.cluster }
 
-  /// Plays the round; see ``Round/play()``.
+  /// Runs the round; see ``Round/play()``.
   func play() async throws(Failure) -> Tally {
     let (round, tally, history, ledger) = (self.round, Guarded(Tally()), HistoryLog(), Ledger())
     try await self.cluster.found(Round.voters)
@@ -23,7 +23,7 @@ struct GroupsRound: Sendable {
     for server in self.cluster.servers { server.beginToLie() }
     var load = Workload(
       client: self.cluster.client, history: history, ledger: ledger, seed: round.seed)
-    // Most groups are silent most of the time, and many requests wait for an election.
+    // Most groups are quiescent most of the time, and many requests wait for an election.
     (load.registerClients, load.registers, load.restMax) = (16, 12, 60)
     (load.readsAreStale, load.usesTransactions) = (round.options.readsAreStale, false)
     let loading = Task { [load] in await load.run() }
@@ -50,7 +50,7 @@ struct GroupsRound: Sendable {
       in: round.folder)
   }
 
-  /// Ends all faults, and waits until each group has three replicas, no problem, and is silent.
+  /// Ends all faults, and waits until each group has three replicas, no problem, and is quiescent.
   private func recover() async throws(Failure) {
     try await self.cluster.endFaults()
     let start = ContinuousClock.now
@@ -71,7 +71,7 @@ struct GroupsRound: Sendable {
     self.round.timeline.tell("all groups are well after \(start.duration(to: .now).forPeople)")
   }
 
-  /// Compares the replicas of each group, and their keys with what clients were told.
+  /// Compares the replicas of each group, and their keys with what clients received.
   private func compare(_ history: HistoryLog, _ ledger: Ledger, _ tally: Guarded<Tally>)
     async throws(Failure) -> [String]
   {

@@ -6,11 +6,11 @@ import RaftPlatform
 import RaftServing
 import RaftSimulator
 
-/// One cluster under one storm, and what it must be like afterwards.
+/// Runs one cluster under random faults, and checks it afterwards.
 struct Round: Sendable {
   /// How many voters a cluster begins with.
   static let voters = 5
-  /// How long the cluster is left in peace before the storm.
+  /// How long the cluster is left in peace before the faults.
   private static let prelude: Duration = .milliseconds(500)
 
   let cluster: ChaosCluster
@@ -22,10 +22,10 @@ struct Round: Sendable {
   /// Everything of this round.
   let folder: String
 
-  /// Plays the round.
+  /// Runs the round.
   ///
-  /// - Returns: What it met, with what must not be.
-  /// - Throws: ``Failure`` if it could not be played.
+  /// - Returns: What it met, with the violations.
+  /// - Throws: ``Failure`` if it could not be run.
   func play() async throws(Failure) -> Tally {
     let tally = Guarded(Tally())
     let history = HistoryLog()

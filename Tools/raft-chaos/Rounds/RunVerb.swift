@@ -1,11 +1,11 @@
 import RaftCommandLine
 import RaftConcurrency
 
-/// The verb that plays rounds of storms.
+/// The subcommand that runs rounds of random faults.
 struct RunVerb: Sendable {
   let options: RunOptions
 
-  /// Plays all rounds, also after findings.
+  /// Runs all rounds, also after findings.
   func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let stage = try Stage(self.options.shared)
     let first = self.options.shared.seed

@@ -4,9 +4,10 @@ import RaftHTTP
 import RaftPlatform
 import RaftServing
 
-/// Where rounds are played: a network, the programs, a folder; and what is tidied up afterwards.
+/// Sets up the network, the programs and a directory for rounds, and cleans up afterwards.
 struct Stage: Sendable {
-  /// What all servers are told: short timeouts, and files so small that much of the log is sealed.
+  /// The arguments of all servers: short timeouts, and files so small that much of the log is
+  /// sealed.
   private static let serverArguments = [
     "--heartbeat-interval", "100", "--election-timeout-min", "500",
     "--election-timeout-max", "900", "--snapshot-after", "400", "--entries-kept", "200",
@@ -103,12 +104,12 @@ struct Stage: Sendable {
     preconditionFailure("this program is another one now")
   }
 
-  /// Plays rounds one after the other, and reports.
+  /// Runs rounds one after the other, and reports.
   ///
   /// - Parameters:
   ///   - seeds: A seed for each round.
   ///   - stop: Kept when the rounds shall end before.
-  ///   - play: Plays one round with a cluster of its own in a folder.
+  ///   - play: Runs one round with a cluster of its own in a folder.
   func play(
     _ seeds: [UInt64], until stop: Promise<ExitCode>,
     _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally

@@ -19,7 +19,7 @@ enum ReportLine {
     return fields.joined(separator: "\t")
   }
 
-  /// The report that a line tells of; the scenario is the one that was asked for.
+  /// The report that a line encodes; the scenario is the one that was asked for.
   ///
   /// `nil` if it is no such line.
   static func report(_ line: String, of common: Scenario) -> SimulationReport? {

@@ -10,7 +10,7 @@ struct Runner {
   let scenario: Scenario
   let seeds: ClosedRange<UInt64>
   let jobs: Int
-  /// Is told of every run, in no certain order if there are several jobs; `false` ends the rest.
+  /// Is called for every run, in no certain order if there are several jobs; `false` ends the rest.
   let report: (SimulationReport) -> Bool
 
   /// Runs all; returns what went wrong with the processes, if something did.
@@ -65,7 +65,7 @@ struct Runner {
     return true
   }
 
-  /// A worker has closed its output: it told of everything, or was ended by a run.
+  /// A worker has closed its output: it reported everything, or was ended by a run.
   private func isWell(_ worker: Worker) -> Bool {
     let ending = worker.end()
     guard !worker.hasTold else { return true }

@@ -2,9 +2,9 @@ import RaftCommandLine
 import RaftPlatform
 import RaftSimulator
 
-/// A process of this program that runs some seeds and tells of each in one line.
+/// A child process that runs some seeds and reports each in one line.
 struct Worker {
-  /// Its seeds, the first one not told of yet in front.
+  /// Its seeds that are not reported yet.
   private(set) var seeds: ClosedRange<UInt64>
   private(set) var hasTold = false
   private let process: PipedProcess
@@ -39,7 +39,7 @@ struct Worker {
     return lines
   }
 
-  /// A seed was told of; whether all are now.
+  /// Notes that a seed was reported.
   mutating func told(of seed: UInt64) {
     self.hasTold = seed == self.seeds.upperBound
     if !self.hasTold { self.seeds = (seed + 1)...self.seeds.upperBound }

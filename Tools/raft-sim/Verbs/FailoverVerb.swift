@@ -2,7 +2,7 @@ import Raft
 import RaftCommandLine
 import RaftSimulator
 
-/// `failover`: how long a cluster is without a leader under each trouble, with and without pre-vote.
+/// `failover`: how long a cluster is without a leader under each fault, with and without pre-vote.
 struct FailoverVerb: Equatable {
   var seeds: ClosedRange<UInt64> = 1...20
   var configuration = Configuration()

@@ -2,11 +2,11 @@ import RaftCommandLine
 import RaftPlatform
 import RaftSimulator
 
-/// `transcript`: plays scenarios that are written down, and compares what comes with what is
+/// `transcript`: runs scenarios that are written down, and compares what comes with what is
 /// written.
 struct TranscriptVerb: Equatable {
   var files: [String] = []
-  /// What to play on; `nil` for everything that the file allows.
+  /// What to run on; `nil` for everything that the file allows.
   var simulator: TranscriptSimulator?
   /// Whether files get the replies that came.
   var isRecording = false
@@ -19,7 +19,7 @@ struct TranscriptVerb: Equatable {
     }
   }
 
-  /// Plays all files; returns the exit status.
+  /// Runs all files; returns the exit status.
   func run() -> Int32 {
     if isLinux { SimulatedExecutor.install() }
     var wrong = 0
@@ -40,7 +40,7 @@ struct TranscriptVerb: Equatable {
     return wrong == 0 ? 0 : 1
   }
 
-  /// Plays one transcript; whether all went as written.
+  /// Runs one transcript; whether all went as written.
   private func play(
     _ transcript: Transcript, _ text: String
   ) throws(TranscriptError) -> Bool {

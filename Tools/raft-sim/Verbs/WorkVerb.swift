@@ -1,7 +1,7 @@
 import RaftCommandLine
 import RaftSimulator
 
-/// Runs seeds for another process of this program, and tells of each in one line.
+/// Runs seeds for another process of this program, and reports each in one line.
 struct WorkVerb {
   let options: RunOptions
 

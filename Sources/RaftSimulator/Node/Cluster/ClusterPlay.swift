@@ -15,7 +15,7 @@ final class ClusterPlay: @unchecked Sendable {
   private let isReckless: Bool
   /// Whether most faults give way to rollbacks and replacements, which need a healthy cluster.
   private let hasOperator: Bool
-  /// For each server, the requests to remove it that were not told "no effect".
+  /// For each server, the requests to remove it that did not fail with "no effect".
   private var removals: [NodeID: Int] = [:]
   /// For each server, those that were down when its removal was first asked for, and their starts.
   private var downAtRemoval: [NodeID: [NodeID: Int]] = [:]

@@ -1,7 +1,7 @@
 import Raft
 import RaftCluster
 
-/// What a `RaftServer` runs beside its node, for one life of that node.
+/// What a `RaftServer` runs beside its node, for one run of that node.
 final class SimulatedServer: Sendable {
   let replica: ReplicaService<SimulatedMachine>
   let formation: Formation<SimulatedMachine>

@@ -2,14 +2,14 @@ import Raft
 import RaftCoordination
 import RaftSessions
 
-/// A client's way to the servers: requests and answers are late, lost, and doubled.
+/// A client's way to the servers: requests and responses are late, lost, and doubled.
 final class ClientRoute: @unchecked Sendable {
   private let client: NodeClient
   private let record: CoordinationRecord
   private let clock: ClientClock
   /// Whether the client's process is gone, or nothing of it arrives.
   var isCut = false
-  /// How many requests and copies of them are on their way, or not answered.
+  /// How many requests and copies of them are on their way, or without a response.
   private var copies = 0
 
   private var world: NodeWorld { self.client.play.world }
@@ -33,7 +33,7 @@ final class ClientRoute: @unchecked Sendable {
 
   // MARK: Writes
 
-  /// Writes a command at a server, and waits for the answer.
+  /// Writes a command at a server, and waits for the response.
   func write(
     _ command: SessionCommand<Coordination.Command>, to id: NodeID?
   ) async throws(WriteError) -> SessionResponse<Coordination.Response> {
@@ -78,12 +78,12 @@ final class ClientRoute: @unchecked Sendable {
       defer { self.copies -= 1 }
       await self.world.sleep(for: delay)
       guard let life = self.server(self.client.play.cluster.leader?.id) else { return }
-      // Nobody waits for its answer.
+      // Nobody waits for its response.
       _ = try? await self.client.write(bytes, at: life)
     }
   }
 
-  /// Waits in vain for an answer.
+  /// Waits in vain for a response.
   private func silence() async -> WriteError {
     await self.clock.sleep(for: .nanoseconds(self.world.draw(10_000_000...400_000_000)))
     return .outcomeUnknown

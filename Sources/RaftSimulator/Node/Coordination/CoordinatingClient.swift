@@ -135,7 +135,7 @@ final class CoordinatingClient: GuestClient, @unchecked Sendable {
     let limit = Duration.milliseconds(dice.pick([0, 300, 2000]))
     let seed = dice.next()
     let permits = name == "semaphore" ? Self.permits : 1
-    // Nobody gets an answer, and nobody is told that one left.
+    // The client disappears without releasing its lock, and gets no more responses.
     let leaves = dice.happens(perMille: 100)
     let client = self.client
     do {
@@ -204,7 +204,7 @@ final class CoordinatingClient: GuestClient, @unchecked Sendable {
     return isLetIn ?? false
   }
 
-  /// Tells the record something, and the run what is wrong with that.
+  /// Runs a check of the record, and fails the run if it finds something.
   @discardableResult
   private func judge<Result>(
     _ body: (CoordinationRecord) throws(Finding) -> Result

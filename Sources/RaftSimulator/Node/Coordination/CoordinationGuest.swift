@@ -49,7 +49,7 @@ struct CoordinationWorkload<Machine: CoordinationMachine>: GuestWorkload {
   }
 }
 
-/// What a client can ask of a node's guest without a write.
+/// What a client can ask of a node's user machine without a write.
 protocol CoordinationReplica: Guest {
   func answer(_ query: Coordination.Query) -> Coordination.Answer
 }

@@ -1,6 +1,6 @@
 /// What RaftSessions and RaftCoordination promise; a breach is one of ``Property/invariant``.
 enum CoordinationPromise: String {
-  /// Commands of client sessions take effect once, and every answer holds.
+  /// Commands of client sessions take effect once, and every response holds.
   case exactlyOnce = "exactly once"
   /// No name has more holders than permits.
   case heldPermits = "held permits"

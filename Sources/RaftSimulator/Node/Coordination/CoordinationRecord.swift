@@ -27,7 +27,7 @@ final class CoordinationRecord: @unchecked Sendable {
     self.once = ExactlyOnce(machine)
   }
 
-  /// What the machines answered to an entry.
+  /// The machines' response to an entry.
   func answer(at index: LogIndex) -> Response? { self.answers[index] }
 
   /// A machine applied an entry; the first one that does is checked, the others must be like it.
@@ -52,7 +52,7 @@ final class CoordinationRecord: @unchecked Sendable {
     self.changes.took(effect)
   }
 
-  /// The run is over, and all clients have their answers.
+  /// The run is over, and all clients have their responses.
   func ended(with state: Coordination) throws(Finding) {
     try self.once.ended(with: state)
   }

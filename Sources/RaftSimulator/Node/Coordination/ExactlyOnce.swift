@@ -5,16 +5,16 @@ import RaftSessions
 /// Commands of sessions take effect once.
 ///
 /// **Invariant:** a command of a session takes effect once at most, and once if its client was
-/// answered. A repetition is answered as the first time.
+/// acknowledged. A retry gets the same response as the first attempt.
 ///
 /// Another machine gets each command at its first success, without the session and never again. All
 /// must always agree with it. At the end, effects are counted against what the clients asked for and
-/// were told.
+/// received.
 struct ExactlyOnce {
   typealias Command = Coordination.Command
   typealias Response = Coordination.Response
 
-  /// What a client was told of a command.
+  /// The outcome that a client saw for a command.
   enum Outcome {
     case answered(Response)
     case unknown
@@ -79,12 +79,12 @@ struct ExactlyOnce {
     return effect
   }
 
-  /// A client has an answer, or has given up.
+  /// A client has a response, or has given up.
   mutating func told(_ outcome: Outcome, of command: Command) {
     self.calls.append((command, outcome))
   }
 
-  /// Compares with the state that the cluster ends with, and with what the clients were told.
+  /// Compares with the state that the cluster ends with, and with what the clients received.
   func ended(with state: Coordination) throws(Finding) {
     guard Self.bytes(of: state) == Self.bytes(of: self.expected.machine) else {
       throw Finding(.exactlyOnce, "the state is not that of all commands, each applied once")

@@ -8,14 +8,14 @@ import RaftCoordination
 /// While all clocks are right, no more clients than that work under it either, unless they stand still
 /// or do not stop when they are cancelled.
 ///
-/// Holders are those whom the state names, and all who were answered that they hold the name, for as
-/// long as that answer promised. So a lease that ends too early is found, too. Between two commands
-/// nobody becomes a holder; it is enough to count after each.
+/// Holders are the claims that the state names, and all that were granted the name, until the lease
+/// of that grant ends. So a lease that ends too early is found, too. Nobody becomes a holder
+/// between two commands, so it is enough to count after each.
 struct HeldPermits {
   private struct Name {
     let name: String
     var permits: Int
-    /// Until when each claim holds by what its owner was answered.
+    /// When the lease ends that each claim was granted.
     var promises: [UInt64: UInt64] = [:]
     /// How many clients work under the name.
     var works = 0

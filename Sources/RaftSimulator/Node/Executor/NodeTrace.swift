@@ -11,7 +11,7 @@ final class NodeTrace {
     self.sink = sink
   }
 
-  /// A job was run, the one at this place among those that were ready.
+  /// A job was run, the one at this index among those that were ready.
   func step(_ choice: Int, at now: Int64) {
     self.mix(UInt64(truncatingIfNeeded: choice))
     self.mix(UInt64(bitPattern: now))

@@ -35,7 +35,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
     case action(() -> Void)
   }
 
-  /// What lets a virtual moment pass for one job, in nanoseconds.
+  /// How much virtual time one job takes, in nanoseconds.
   private let jobCost: ClosedRange<Int64>
   private var random: SeededGenerator
   private var ready: [Ready] = []
@@ -107,7 +107,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
 
   /// Does something, and goes on for so many virtual nanoseconds.
   ///
-  /// For plays in which a body outside of the run decides what comes next.
+  /// For transcripts, whose next command comes from outside the run.
   func goOn(for nanoseconds: Int64, probe: () -> Void, after action: () -> Void = {}) {
     SimulatedThread.enter(self)
     defer { SimulatedThread.leave() }
@@ -167,7 +167,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
     self.escaped.withLock { $0.append(job) }
   }
 
-  /// Makes an action ready at a moment; returns what cancels it.
+  /// Makes an action ready at a virtual time; returns what cancels it.
   @discardableResult
   func at(_ moment: Int64, _ action: @escaping () -> Void) -> TimerKey {
     self.sleepers.add(.action(action), at: max(moment, self.now))
@@ -185,14 +185,14 @@ public final class SimulatedExecutor: @unchecked Sendable {
     self.sleepers.remove(key) != nil
   }
 
-  /// Waits until a moment, whether the task is cancelled or not.
+  /// Waits until a virtual time, whether the task is cancelled or not.
   func wait(until moment: Int64) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       _ = self.at(moment) { continuation.resume() }
     }
   }
 
-  /// Waits until a moment, or until the task is cancelled.
+  /// Waits until a virtual time, or until the task is cancelled.
   func sleep(until moment: Int64) async {
     let sleep = Sleep()
     await withTaskCancellationHandler {

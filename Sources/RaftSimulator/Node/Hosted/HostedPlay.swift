@@ -2,11 +2,13 @@ import Raft
 import RaftCluster
 import RaftConcurrency
 
-/// One run of a group on hosts: periods of faults and calls alternate with traps for a silent group.
+/// One run of a group on hosts: periods of faults and calls alternate with targeted faults for a
+/// quiescent group.
 ///
-/// During a trap no client calls, since a call would wake the group and so hide that nothing else does.
+/// No client calls during a targeted fault: a call would wake the group, and so hide that nothing
+/// else does.
 final class HostedPlay: @unchecked Sendable {
-  /// What happens to a silent group.
+  /// What happens to a quiescent group.
   private enum Trap: CaseIterable {
     case leaderDies, leaderRestarts, leadersNodeFails, leadersDiskHangs
     case offerIsLost, followerStaysDown, followerReturns, followerReturnsBehind, onlyOneCanLead
@@ -40,7 +42,7 @@ final class HostedPlay: @unchecked Sendable {
       self.play.enter("chaos")
       self.play.startClients()
       await faults.run(until: self.world.executor.steps + 3000)
-      // Faults go on while the group falls silent.
+      // Faults go on while the group becomes quiescent.
       self.play.clientsShallEnd = true
       await faults.run(until: self.world.executor.steps + 1000)
       await faults.heal()
@@ -146,7 +148,8 @@ final class HostedPlay: @unchecked Sendable {
     return await self.settle("the end of the trap")
   }
 
-  /// Cuts off a silent leader whose host goes on reporting all servers; its reads must not be stale.
+  /// Cuts off a quiescent leader whose host goes on reporting all servers; its reads must not be
+  /// stale.
   private func misleadHost(of leader: NodeStation) async -> Bool {
     guard let life = leader.life else { return true }
     leader.host?.watch(false)
@@ -168,7 +171,7 @@ final class HostedPlay: @unchecked Sendable {
     self.excused.insert(station.id)
   }
 
-  /// A leader that was silent takes a write at once.
+  /// A leader that was quiescent takes a write at once.
   private func write(expecting expected: WriteError? = nil) async {
     guard let life = self.cluster.leader?.life else { return }
     // Some values stand for commands that are too long.
@@ -191,7 +194,7 @@ final class HostedPlay: @unchecked Sendable {
     self.cluster.leader?.life?.node.metrics.effectiveMembership.membership
   }
 
-  /// Waits until the members follow one leader, have its log, and have been silent for a while.
+  /// Waits until the members follow one leader, have its log, and have been quiescent for a while.
   private func settle(_ cause: String) async -> Bool {
     var quiet = (messages: -1, since: self.world.now)
     return await self.play.wait(for: "silence after \(cause)", within: Self.patience) {

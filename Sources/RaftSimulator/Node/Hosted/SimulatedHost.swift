@@ -1,7 +1,7 @@
 import Raft
 import RaftCluster
 
-/// What a `RaftHost` runs for the silence of its groups, for one process with one group.
+/// What a `RaftHost` runs for the quiescence of its groups, for one process with one group.
 ///
 /// It stays when the node fails, and ends when the process does.
 final class SimulatedHost: ServiceCaller, @unchecked Sendable {
@@ -37,7 +37,7 @@ final class SimulatedHost: ServiceCaller, @unchecked Sendable {
     self.pulses = nil
   }
 
-  /// Pulses have the faults of the network, but do not count as the group's messages.
+  /// Host heartbeats have the faults of the network, but do not count as the group's messages.
   func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8] {

@@ -1,4 +1,4 @@
-/// The chance by which a workload of the caller's own decides: the same in every process.
+/// The random number generator of a user's workload; it gives the same numbers in every process.
 public struct Chance: Sendable, RandomNumberGenerator {
   private var dice: Dice
 

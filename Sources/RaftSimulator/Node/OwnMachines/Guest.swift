@@ -2,7 +2,7 @@ import Raft
 
 /// What a run must know of a workload, whatever its machine.
 protocol GuestWorkload: Sendable {
-  /// An encoded command, drawn by this chance.
+  /// An encoded command, drawn with this generator.
   func command(_ chance: Chance) -> [UInt8]
 
   /// The newest version of the machine.
@@ -15,7 +15,7 @@ protocol GuestWorkload: Sendable {
   func guest(of node: NodeID) -> any Guest
 
   /// The client with this number; `nil` for one that reads and writes registers, whose commands
-  /// carry one of the guest.
+  /// carry one of the user machine.
   func client(_ number: Int, of play: NodePlay) -> (any GuestClient)?
 }
 
@@ -27,9 +27,9 @@ extension GuestWorkload {
   func client(_ number: Int, of play: NodePlay) -> (any GuestClient)? { nil }
 }
 
-/// A client that knows what the guest can do.
+/// A client that knows what the user machine can do.
 protocol GuestClient {
-  /// Asks for something, as the dice fall.
+  /// Makes one random request.
   func turn(_ dice: inout Dice) async
 
   /// Ends what is under way, after the last turn.
@@ -57,7 +57,7 @@ protocol Guest: Sendable {
   func judgement(of commands: [SimulatedCommand]) -> Finding?
 }
 
-/// The guest that carries a machine of this type.
+/// The adapter that carries a machine of this type.
 struct MachineGuest<Machine: StateMachine>: Guest {
   let workload: MachineWorkload<Machine>
   var machine: Machine

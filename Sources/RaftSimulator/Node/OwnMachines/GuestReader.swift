@@ -1,6 +1,6 @@
 import Raft
 
-/// The guest's part of a snapshot: what follows the first bytes.
+/// The user machine's part of a snapshot: what follows the first bytes.
 final class GuestReader: SnapshotReader, @unchecked Sendable {
   private var first: [UInt8]?
   private let rest: any SnapshotReader

@@ -15,8 +15,8 @@ public import Raft
 /// ```
 ///
 /// The closures are called on the simulating thread. They, and the machine, may use no clock, no
-/// thread and no chance but the one that they are given: work that leaves the thread ends the run
-/// as a violation.
+/// thread and no random generator but the one that they are given: work that leaves the thread ends
+/// the run as a violation.
 public struct MachineWorkload<Machine: StateMachine>: Sendable {
   let machine: @Sendable (NodeID) -> Machine
   let command: @Sendable (inout Chance) -> Machine.Command

@@ -2,7 +2,7 @@ import Raft
 
 /// All calls of clients, with what they were promised.
 ///
-/// The place of a beginning or an end in the book is its place in time.
+/// Beginnings and ends are numbered in the order of their times.
 final class CallBook: @unchecked Sendable {
   /// What a client asked.
   enum Wish: Hashable {
@@ -11,7 +11,7 @@ final class CallBook: @unchecked Sendable {
     case other(String)
   }
 
-  /// What it was told.
+  /// The outcome of a call.
   enum Outcome: Hashable {
     case pending
     case written([SimulatedMachine.Response])
@@ -98,7 +98,7 @@ final class CallBook: @unchecked Sendable {
     }
   }
 
-  /// The calls that nobody answered.
+  /// The calls without a response.
   var unanswered: [Call] { self.calls.filter { $0.outcome == .pending } }
 }
 

@@ -118,7 +118,7 @@ struct NodeChecks {
     return nil
   }
 
-  /// The places of the first and the last command that a call made, or saw; twice the place, so
+  /// The indexes of the first and the last command that a call made, or saw; twice the index, so
   /// that a read stands behind what it saw and before what comes next.
   private func extent(of call: CallBook.Call) -> (Int, Int)? {
     switch (call.wish, call.outcome) {

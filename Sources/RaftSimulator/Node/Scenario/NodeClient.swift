@@ -8,9 +8,10 @@ struct NodeClient {
   private var world: NodeWorld { self.play.world }
   private var book: CallBook { self.play.book }
 
-  /// Calls until the play has had enough.
+  /// Calls until the run stops its clients.
   ///
-  /// Each turn has a number and dice of its own, so that leaving it out changes no other turn.
+  /// Each turn has a number and a generator of its own, so that leaving it out changes no other
+  /// turn.
   func run() async {
     let own = self.world.guests?.client(self.number, of: self.play)
     var turn = 0
@@ -91,7 +92,7 @@ struct NodeClient {
     case submitted
   }
 
-  /// Writes a command for the guest alone; returns its place.
+  /// Writes a command for the user machine alone; returns its index.
   func write(_ guest: [UInt8], at life: NodeLife) async throws(WriteError) -> LogIndex {
     self.play.lastValue += 1
     let command = SimulatedCommand(

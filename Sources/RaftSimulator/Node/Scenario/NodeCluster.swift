@@ -8,16 +8,16 @@ final class NodeCluster: @unchecked Sendable {
   let network: NodeNetwork
   let stations: [NodeStation]
   private let interposer: (any NodeInterposer)?
-  /// Every life that began.
+  /// Every process that was started.
   private(set) var lives: [NodeLife] = []
   private var stores: [ObjectIdentifier: (SimulatedLogStore, SimulatedSnapshotStore)] = [:]
   /// The leader seen last, to count changes.
   private var lastLeader: NodeID?
   /// Who led in which term, where a term may have one leader.
   private var leaders: [Term: NodeID] = [:]
-  /// Told of every node that ends, where a transcript is played.
+  /// Called for every node that ends, where a transcript is run.
   var onEnd: ((NodeStation, NodeFailure?) -> Void)?
-  /// Told of every new state of a node.
+  /// Called for every new state of a node.
   var onChange: ((NodeStation, Metrics) -> Void)?
 
   init(world: NodeWorld, interposer: (any NodeInterposer)?) {
@@ -32,7 +32,7 @@ final class NodeCluster: @unchecked Sendable {
   /// The description of a node where all are replicas.
   static func member(_ id: NodeID) -> Member { Member(id: id, address: "node-\(id)") }
 
-  // MARK: Lives
+  // MARK: Processes
 
   /// Starts a node over what its disk holds.
   func start(_ station: NodeStation) {
@@ -43,7 +43,7 @@ final class NodeCluster: @unchecked Sendable {
     let transport = SimulatedTransport(network: self.network, life: reference)
     let node: RaftNode<SimulatedMachine>
     var configuration = self.world.profile.configuration(of: station.id)
-    // A guest may want to wait.
+    // A user machine may want to wait.
     if self.world.guests != nil { configuration.inlineApplyEntriesMax = 0 }
     var version = self.world.guests?.version ?? 1
     if self.world.profile.mixesVersions {
@@ -100,7 +100,7 @@ final class NodeCluster: @unchecked Sendable {
     }
   }
 
-  /// Takes the power away: what was not flushed is lost, and nobody hears of the node again.
+  /// Takes the power away: what was not flushed is lost, and the node sends nothing more.
   func crash(
     _ station: NodeStation, _ survivors: SimulatedLogStore.Survivors = .someWrites,
     endingConnections: Bool = true
@@ -124,7 +124,7 @@ final class NodeCluster: @unchecked Sendable {
     self.endConnections(of: station)
   }
 
-  /// The connections of a node end, and the others hear of it.
+  /// The connections of a node end, and the others are notified.
   func endConnections(of station: NodeStation) {
     for other in self.running
     where other.id != station.id && !self.network[station.id, other.id].isCut {

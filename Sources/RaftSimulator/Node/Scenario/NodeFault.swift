@@ -1,4 +1,4 @@
-/// A trouble that comes over a cluster of real nodes.
+/// A fault that can be injected into a cluster of real nodes.
 enum NodeFault: Hashable, CaseIterable {
   case crash
   case crashLeader
@@ -25,7 +25,7 @@ enum NodeFault: Hashable, CaseIterable {
   case transfer
   case wallClock
 
-  /// The troubles of a profile, each as often as it comes compared with the others.
+  /// The faults of a profile, each as often as it comes compared with the others.
   ///
   /// The names are those of the profiles of engines; a profile without a table of its own here is
   /// as rough as ``Profile/chaos``.

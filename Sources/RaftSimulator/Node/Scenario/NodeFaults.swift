@@ -1,13 +1,13 @@
 import Raft
 
-/// What goes wrong in a run: one fault after the other, each undone after a while.
+/// Injects one fault after the other, and undoes each after a while.
 final class NodeFaults: @unchecked Sendable {
   private let play: NodePlay
   /// Causes a fault in its own way, or returns `false`.
   private let replacement: (NodeFault, NodeStation) -> Bool
   private var isHealing = false
   private var underWay = 0
-  /// How many calls for another membership are not answered.
+  /// How many calls for another membership are pending.
   private var changing = 0
   /// Who lost its disk and is no voter again yet.
   private var wiped: NodeID?
@@ -21,7 +21,7 @@ final class NodeFaults: @unchecked Sendable {
     self.replacement = replacing
   }
 
-  /// Makes trouble until the scenario's steps are used up, or until an earlier step.
+  /// Injects faults until the scenario's steps are used up, or until an earlier step.
   func run(until step: Int = .max) async {
     let kinds = NodeFault.all(of: self.world.scenario.profile)
     while self.world.executor.steps < min(step, self.world.scenario.steps) {
@@ -173,8 +173,8 @@ final class NodeFaults: @unchecked Sendable {
     Task { await self.rebuild(station.id) }
   }
 
-  /// Whether all run, agree on who belongs to the cluster, and know each voter's life; and enough
-  /// voters are left.
+  /// Whether all run, agree on who belongs to the cluster, and know each voter's incarnation; and
+  /// enough voters are left.
   private func canLoseDisk(_ station: NodeStation) -> Bool {
     guard let membership = self.cluster.leader?.life?.node.metrics.committedMembership.membership,
       !membership.isJoint, membership.isVoter(station.id),
@@ -200,7 +200,7 @@ final class NodeFaults: @unchecked Sendable {
   private func rebuild(_ id: NodeID) async {
     while self.world.violation == nil {
       if let leader = self.cluster.leader?.life?.node {
-        // On a host, the directory tells a silent leader of the loss.
+        // On a host, the registry wakes a quiescent leader after the loss.
         leader.hosting?.wake()
         do throws(MembershipChangeError) {
           try await leader.addVoter(self.world.profile.member(id), within: .seconds(2))

@@ -17,7 +17,7 @@ final class NodePlay: @unchecked Sendable {
     self.book = CallBook(world: world)
   }
 
-  /// Plays the whole scenario.
+  /// Runs the whole scenario.
   func run() async {
     let faults = NodeFaults(self)
     for station in self.cluster.stations { self.cluster.start(station) }
@@ -110,12 +110,12 @@ final class NodePlay: @unchecked Sendable {
     }
   }
 
-  /// How many calls were answered.
+  /// How many calls succeeded.
   private var succeeded: Int {
     self.world.coverage.writesAcknowledged + self.world.coverage.readsAnswered
   }
 
-  /// After the last fault writes succeed again, and every call is answered.
+  /// After the last fault writes succeed again, and every call gets a response.
   private func recover() async -> Bool {
     let before = self.succeeded
     let works = await self.wait(for: "a successful call after the last fault") {

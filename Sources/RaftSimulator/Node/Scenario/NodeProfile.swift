@@ -37,7 +37,7 @@ public struct NodeProfile: Sendable {
   var mixesVersions = false
   /// A machine that goes wrong, to see whether the nodes find out; `nil` for none.
   var stray: Stray?
-  /// What a transcript plays by; `nil` where chance brings the troubles.
+  /// The settings of a transcript; `nil` in runs with random faults.
   var script: ScriptedPlay?
 
   /// One command that one node's machine applies otherwise than all others do.

@@ -11,7 +11,7 @@ struct Deployments {
   /// The version for a start: mostly an upgrade, sometimes none, sometimes a rollback that comes too
   /// late.
   ///
-  /// Without a roll of the dice, from 0 to 9, it is one that never pauses.
+  /// Without a random number, from 0 to 9, it is a version that never pauses.
   mutating func version(for id: NodeID, rolling roll: Int?) -> Int {
     let version = roll.map { max(1, self.inForce + min($0 - 1, 1)) } ?? SimulatedMachine.version
     self.newest[id] = max(self.newest[id] ?? 1, version)

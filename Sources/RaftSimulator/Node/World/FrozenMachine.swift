@@ -1,6 +1,6 @@
 import Raft
 
-/// The state of a simulated machine at one moment; the user's own machine comes last.
+/// The state of a simulated machine at one time; the user's own machine comes last.
 struct FrozenMachine: FrozenState {
   let lines: [SimulatedMachine.Line]
   let lastTimestamp: Timestamp

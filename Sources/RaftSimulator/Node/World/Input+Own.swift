@@ -1,8 +1,8 @@
 import Raft
 
 extension Input {
-  /// Whether a node's trace tells of it where the engine is told: what the network and the disks
-  /// bring is told where it arrives.
+  /// Whether the trace records this input when the engine gets it; messages and disk events are
+  /// recorded where they arrive.
   var isOwnAffair: Bool {
     switch self {
     case .proposed, .barrierProposed, .bootstrapRequested, .membershipChangeRequested,

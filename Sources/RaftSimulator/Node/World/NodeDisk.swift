@@ -3,7 +3,7 @@ import RaftMemoryStore
 
 /// What a node's log store has made durable, and what is wrong with the device.
 ///
-/// Outlives the stores that are opened over it, one for each life of the node.
+/// Outlives the stores that are opened over it, one for each run of the node.
 final class NodeDisk: @unchecked Sendable {
   /// One write of the ordered sequence.
   enum Operation {
@@ -119,7 +119,7 @@ final class NodeDisk: @unchecked Sendable {
   }
 }
 
-/// The durable log and the snapshot of a station at one moment.
+/// The durable log and the snapshot of a station at one time.
 struct DiskCopy {
   let log: MemoryLogStore
   let snapshots = MemorySnapshotStore()

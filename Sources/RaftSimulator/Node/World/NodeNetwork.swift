@@ -77,7 +77,7 @@ final class NodeNetwork: @unchecked Sendable {
   }
 }
 
-/// How one life of a node reaches the others.
+/// How one run of a node reaches the others.
 struct SimulatedTransport: Transport {
   let network: NodeNetwork
   let life: NodeLifeReference
@@ -89,7 +89,7 @@ struct SimulatedTransport: Transport {
   }
 }
 
-/// The life that a transport belongs to; it is made after its transport.
+/// The run that a transport belongs to; it is made after its transport.
 final class NodeLifeReference: @unchecked Sendable {
   var life: NodeLife?
   var isDead: Bool { self.life?.isDead ?? false }

@@ -1,7 +1,7 @@
 import Raft
 import RaftMemoryStore
 
-/// A place where a node lives: its disk and its clock outlast the process that runs on it.
+/// A simulated server: its disk and its clock outlast the processes that run on it.
 final class NodeStation: @unchecked Sendable {
   let id: NodeID
   let world: NodeWorld

@@ -15,11 +15,11 @@ final class NodeWorld: @unchecked Sendable {
   /// Where choices come from that belong to no piece of the run.
   private var dice: Dice
   var coverage = Coverage()
-  /// How many faults and requests have come before the troubles end.
+  /// How many faults and requests have come before the faults end.
   var pieces = PieceCounts()
   /// The fault that is being caused.
   private var fault: Int?
-  /// Whether troubles come.
+  /// Whether faults come.
   var isChaotic = true
   var deployments = Deployments()
   /// Whether the profile's wrong clock was a minority of every configuration so far.
@@ -94,7 +94,7 @@ final class NodeWorld: @unchecked Sendable {
 
   // MARK: Choices
 
-  /// Numbers a fault, and causes it with dice of its own unless the scenario leaves it out.
+  /// Numbers a fault, and causes it with a generator of its own unless the scenario leaves it out.
   func play(_ number: Int, with dice: Dice, _ body: () -> Void) {
     guard self.scenario.faults.admits(number) else { return }
     let shared = self.dice
@@ -185,7 +185,7 @@ extension Dice {
   }
 }
 
-/// A command at its place in the log.
+/// A command at its index in the log.
 struct AppliedCommand: Hashable {
   let logID: LogID
   let command: SimulatedCommand

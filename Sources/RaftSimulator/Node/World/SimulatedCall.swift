@@ -1,7 +1,7 @@
 import Raft
 import RaftCollections
 
-/// One request on its way, until its sender has an answer or a failure.
+/// One request on its way, until its sender has a response or a failure.
 final class SimulatedCall<Response: Sendable>: @unchecked Sendable {
   private var reply: ((Result<Response, TransportError>) -> Void)?
   private let executor: SimulatedExecutor
@@ -19,7 +19,7 @@ final class SimulatedCall<Response: Sendable>: @unchecked Sendable {
     self.timeout = executor.after(limit) { self.end(.failure(.timedOut)) }
   }
 
-  /// Answers the sender, unless it was answered before.
+  /// Responds to the sender, unless it has a response already.
   func end(_ result: Result<Response, TransportError>) {
     guard let reply = self.reply else { return }
     self.reply = nil

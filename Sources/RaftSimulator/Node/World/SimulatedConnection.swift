@@ -1,6 +1,6 @@
 import Raft
 
-/// One node's way to one peer, with requests and answers that are slow, lost, late or doubled.
+/// One node's way to one peer, with requests and responses that are slow, lost, late or doubled.
 final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   /// Hands a request to the node that runs at the other end now.
   typealias Delivery<Response> =
@@ -146,7 +146,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     case asSent
   }
 
-  /// Sends a request; the answer, or the failure, goes to `reply`, once and later.
+  /// Sends a request; the response, or the failure, goes to `reply`, once and later.
   func send<Response: Sendable>(
     _ message: Message, limit: Int64, _ order: Order, _ delivery: @escaping Delivery<Response>,
     reply: @escaping (Result<Response, TransportError>) -> Void
@@ -186,7 +186,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     case .hold: break
     }
     if self.world.happens(way.duplicatesPerMille) {
-      // The second copy takes any time; nobody waits for its answer.
+      // The second copy takes any time; nobody waits for its response.
       self.world.coverage.messagesDuplicated += 1
       self.world.executor.after(delay + self.world.draw(0...400_000_000)) {
         arrive { _ in }
@@ -216,7 +216,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
       }
       note.arrived()
       delivery(life.node) { result in
-        // What a dead process says is not heard.
+        // The response of a dead process is lost.
         guard !life.isDead else {
           self.lose(call)
           return
@@ -231,7 +231,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) {
     let note = Note(
       Message(
-        message.kind.answer, "answer to \(message.name)", Self.line(result)), from: self.to,
+        message.kind.answer, "response to \(message.name)", Self.line(result)), from: self.to,
       to: self.from, self.world)
     note.sent()
     guard !self.network.loses(from: self.to, to: self.from) else {

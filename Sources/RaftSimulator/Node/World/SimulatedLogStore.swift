@@ -1,7 +1,7 @@
 import Raft
 import RaftMemoryStore
 
-/// A log store over a simulated disk, for one life of a node.
+/// A log store over a simulated disk, for one run of a node.
 ///
 /// What is written can be read at once, and becomes durable in flushes that take their time and
 /// cover everything written before they began. A crash loses what no flush covered, or keeps some

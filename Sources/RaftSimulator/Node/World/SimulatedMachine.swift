@@ -1,8 +1,8 @@
 import Raft
 
-/// A wish of a client: set a register to a value that nobody else sets it to.
+/// A client's command: set a register to a value that no other command writes.
 struct SimulatedCommand: Hashable, Sendable {
-  /// The number of the wish, and the value.
+  /// The number of the command, and the value.
   let value: UInt64
   /// Which register.
   let key: Int
@@ -17,14 +17,14 @@ struct SimulatedCommand: Hashable, Sendable {
 /// Some registers, and the list of all commands that ever reached them; beside them the user's own
 /// machine, if the run is there for one.
 struct SimulatedMachine: SynchronousStateMachine {
-  /// A command at its place, and whether it changed anything.
+  /// A command at its index, and whether it changed anything.
   struct Line: Hashable, Sendable {
     let index: LogIndex
     let command: SimulatedCommand
     let isEffective: Bool
   }
 
-  /// What the writer is told: where its command stands, and what the register held before.
+  /// The response: where its command stands, and what the register held before.
   struct Response: Hashable, Sendable, Codable {
     let index: LogIndex
     let isEffective: Bool
@@ -73,7 +73,7 @@ struct SimulatedMachine: SynchronousStateMachine {
     return response
   }
 
-  /// Applied at once: only where no guest wants to wait, and delays are not drawn.
+  /// Applied at once: only where no user machine wants to wait, and delays are not drawn.
   mutating func apply(_ command: SimulatedCommand, in context: ApplyContext) throws -> Response {
     precondition(self.guest == nil, "a guest is never applied at once")
     return try self.take(command, in: context)

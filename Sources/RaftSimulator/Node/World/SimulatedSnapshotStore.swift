@@ -1,7 +1,7 @@
 import Raft
 import RaftMemoryStore
 
-/// A snapshot store over a simulated disk, for one life of a node.
+/// A snapshot store over a simulated disk, for one run of a node.
 ///
 /// A snapshot that was committed is durable; a crash before loses it as a whole.
 final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {

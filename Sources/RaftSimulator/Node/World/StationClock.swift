@@ -1,7 +1,7 @@
 import Raft
 
-/// A node's clock in a simulated run: virtual time that starts anywhere, goes a little too fast or
-/// too slow, and stands still for nobody.
+/// A node's clock in a simulated run: virtual time with a random origin and drift, which keeps
+/// running while the node is paused.
 final class StationClock: NodeClock, @unchecked Sendable {
   private let world: NodeWorld
   private var origin: Int64
@@ -22,7 +22,7 @@ final class StationClock: NodeClock, @unchecked Sendable {
   /// How far a clock that is plainly wrong is ahead or behind: a day.
   static let grossError: Int64 = 86_400_000_000_000
 
-  /// The longest that a sleeper of a played transcript does not look at the clock, which may jump.
+  /// The longest that a sleeper of a transcript does not look at the clock, which may jump.
   private static let nap: Int64 = 10_000_000
 
   /// The clock jumps ahead.
