@@ -74,7 +74,8 @@ final class Outsider: Transport, ServiceCaller, PeerConnection, @unchecked Senda
     let target = self.cluster.running.first { self.world.profile.member($0.id).address == address }
     guard let server = target?.life?.server else { throw .unreachable("injected: no connection") }
     guard name == "hello" else { throw self.intrusion("the call '\(name)'") }
-    guard let response = try? await server.respond(to: ServiceRequest(name: name, body: body))
+    guard
+      let response = try? await server.replica.respond(to: ServiceRequest(name: name, body: body))
     else { throw .connectionLost("injected: lost") }
     return response
   }
