@@ -10,8 +10,7 @@ struct BootstrapTests {
   private static let first = LeaderID.led(0, by: 1)
 
   private func found(_ node: inout Fixture, _ membership: Membership) -> [Instruction] {
-    let ticket = node.ticket()
-    return node.step(.bootstrapRequested(membership, timestamp: .epoch, ticket))
+    node.step(.bootstrapRequested(membership, timestamp: .epoch, node.ticket()))
   }
 
   @Test("The membership becomes entry 0, written in round 0, and the founder stands in round 1")

@@ -34,10 +34,8 @@ struct ConnectionTests {
     #expect(follower.wait >= 1500)
     #expect(follower.step(.connectionEnded(with: 2)) == [])
     #expect((300..<400).contains(follower.wait))
-    follower.time += 299
-    #expect(follower.step(.elapsed) == [])
-    follower.time += 101
-    let commands = follower.step(.elapsed)
+    #expect(follower.advance(by: 299) == [])
+    let commands = follower.advance(by: 101)
     #expect(commands.count == 2)
     #expect(commands.allSatisfy { if case .requestPreVote = $0 { true } else { false } })
   }
@@ -54,8 +52,7 @@ struct ConnectionTests {
     bound.hear(promise: 300)
     _ = bound.step(.connectionEnded(with: 2))
     #expect((1500..<3000).contains(bound.wait))
-    bound.time += 1999
-    #expect(bound.step(.elapsed) == [])
+    #expect(bound.advance(by: 1999) == [])
   }
 
   @Test("The leader, heard again, voids the hint; a probe does not")
@@ -107,8 +104,7 @@ struct ConnectionTests {
   func splitVotes() {
     var follower = Self.follower()
     _ = follower.step(.connectionEnded(with: 2))
-    follower.time += 400
-    _ = follower.step(.elapsed)
+    follower.advance(by: 400)
     let asked = LeaderID.led(2, by: 1).standing
     let granted = VoteResponse(vote: Self.leader.chosen, isGranted: true, lastLogID: nil)
     _ = follower.step(.preVoteAnswered(granted, from: 3, under: asked))
@@ -165,8 +161,7 @@ struct ConnectionTests {
     ] as [(Membership, EngineConfiguration)] {
       var member = Self.follower(of: membership, configuration: configuration)
       #expect(member.step(.connectionEnded(with: 2)) == [])
-      member.time += 10_000
-      #expect(member.step(.elapsed) == [])
+      #expect(member.advance(by: 10_000) == [])
     }
   }
 
@@ -227,11 +222,7 @@ extension Fixture {
     let request = VoteRequest(
       vote: LeaderID.led(9, by: candidate).standing, lastLogID: self.engine.log.last)
     let sender = Sender(node: NodeID(candidate), cluster: .test)
-    let ticket = self.ticket()
-    guard
-      case .vote(let answer)? = self.step(.preVoteRequested(request, from: sender, ticket))
-        .responses.first
-    else { return false }
-    return answer.isGranted
+    let responses = self.step(.preVoteRequested(request, from: sender, self.ticket())).responses
+    return responses.firstVote?.isGranted ?? false
   }
 }

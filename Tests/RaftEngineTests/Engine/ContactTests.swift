@@ -21,8 +21,7 @@ struct ContactTests {
   func probesOnly() {
     var leader = Fixture.leader()
     _ = leader.propose()
-    leader.time += 2000
-    let commands = leader.step(.elapsed)
+    let commands = leader.advance(by: 2000)
     #expect(commands.appends == [] && commands.count == 2)
     for command in commands {
       guard case .sendHeartbeat(_, _, let header) = command else {
@@ -36,8 +35,7 @@ struct ContactTests {
   @Test("Contact counts from when the answered message left, not from when the answer came")
   func countsFromSending() {
     var leader = Fixture.leader()
-    leader.time += 60
-    _ = leader.step(.elapsed)
+    leader.advance(by: 60)
     leader.time += 250
     _ = leader.acknowledge(2)
     leader.time += 49
@@ -50,8 +48,7 @@ struct ContactTests {
   func resumes() {
     var leader = Fixture.leader()
     _ = leader.propose()
-    leader.time += 2000
-    _ = leader.step(.elapsed)
+    leader.advance(by: 2000)
     #expect(leader.acknowledge(2, through: Self.own.at(1)).appends.count == 2)
     #expect(leader.engine.hasQuorumContact)
   }
@@ -59,8 +56,7 @@ struct ContactTests {
   @Test("A learner's answers are no contact")
   func learnerIsNoContact() {
     var leader = Fixture.leader(of: .voters(1, 2, 3, learners: [4]))
-    leader.time += 280
-    _ = leader.step(.elapsed)
+    leader.advance(by: 280)
     _ = leader.acknowledge(4)
     leader.time += 30
     #expect(leader.propose() == [.refuseProposed(.noQuorum)])
@@ -129,8 +125,7 @@ struct ContactTests {
     #expect(follower.step(.electionRequested) == [])
     #expect(follower.engine.vote == LeaderID.led(1, by: 2).chosen)
     #expect(follower.engine.deadline == follower.now.advanced(byNanoseconds: 140_000_000))
-    follower.time += 140
-    _ = follower.step(.elapsed)
+    follower.advance(by: 140)
     #expect(follower.engine.vote == LeaderID.led(2, by: 1).standing)
   }
 
@@ -139,8 +134,7 @@ struct ContactTests {
     var only = Fixture.follower(of: .voters(1, learners: [2]), vote: LeaderID.led(3, by: 2).chosen)
     _ = only.append([], after: Self.zero.at(0), under: .led(3, by: 2), promise: 150_000_000)
     _ = only.flush()
-    only.time += 149
-    #expect(only.step(.elapsed) == [] && only.step(.electionRequested) == [])
+    #expect(only.advance(by: 149) == [] && only.step(.electionRequested) == [])
   }
 
   @Test("A voter that starts keeps the promise that it may have given before")
@@ -167,8 +161,7 @@ struct ContactTests {
         .append(.matched(through: Self.zero.at(0)))
       ])
     #expect(bridge.engine.deadline == deadline)
-    bridge.time += 200
-    _ = bridge.step(.elapsed)
+    bridge.advance(by: 200)
     #expect(bridge.engine.serverState == .candidate)
   }
 
@@ -176,11 +169,8 @@ struct ContactTests {
   func abandonsWriters() {
     var leader = Fixture.leader()
     _ = leader.propose()
-    leader.time += 2999
-    #expect(leader.step(.elapsed).count == 2)
-    leader.time += 51
-    #expect(leader.step(.elapsed).contains(.abandonWrites(after: Self.own.at(1))))
-    leader.time += 51
-    #expect(!leader.step(.elapsed).contains(.abandonWrites(after: Self.own.at(1))))
+    #expect(leader.advance(by: 2999).count == 2)
+    #expect(leader.advance(by: 51).contains(.abandonWrites(after: Self.own.at(1))))
+    #expect(!leader.advance(by: 51).contains(.abandonWrites(after: Self.own.at(1))))
   }
 }

@@ -103,8 +103,7 @@ struct DistanceTests {
     propose()
     var lengths = [leader.engine.appendBytesMax(to: 2)]
     for _ in 0..<4 {
-      leader.time += 1000
-      _ = leader.step(.elapsed)
+      leader.advance(by: 1000)
       lengths.append(leader.engine.appendBytesMax(to: 2))
       _ = leader.acknowledge(2, through: Self.own.at(1))
     }

@@ -3,8 +3,6 @@ import Testing
 
 @Suite("Elections")
 struct ElectionTests {
-  private static let votes: [NodeID] = [2, 3]
-
   @Test(
     "A voter that hears nothing stands in the next round; it asks once its vote is durable (S1)")
   func standsAndAsks() {
@@ -87,8 +85,7 @@ struct ElectionTests {
   func lateGrant() {
     var candidate = Fixture.candidate()
     let old = candidate.engine.vote
-    candidate.time += 300
-    _ = candidate.step(.elapsed)
+    candidate.advance(by: 300)
     _ = candidate.flush()
     let grant = VoteResponse(vote: old, isGranted: true, lastLogID: nil)
     #expect(candidate.step(.voteAnswered(grant, from: 2, under: old)) == [])
@@ -190,8 +187,7 @@ struct ElectionTests {
   func onlyVotersStand() {
     var learner = Fixture.follower(4, of: .voters(1, 2, 3, learners: [4]))
     #expect(learner.engine.deadline == .distantFuture)
-    learner.time += 10_000
-    #expect(learner.step(.elapsed) == [] && learner.step(.electionRequested) == [])
+    #expect(learner.advance(by: 10_000) == [] && learner.step(.electionRequested) == [])
     var fresh = Fixture.fresh()
     #expect(fresh.engine.deadline == .distantFuture)
     #expect(fresh.step(.elapsed) == [] && fresh.step(.electionRequested) == [])
@@ -225,14 +221,11 @@ struct ElectionTests {
     var leader = Fixture.leader(1, of: membership)
     _ = leader.change(.removeVoters([1]), retaining: true)
     // The joint membership still lists it; the one after it does not.
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 2, 3)
     #expect(leader.engine.effective == .joint([[2, 3]], learners: [1]))
     _ = leader.append([], after: nil, under: .led(2, by: 3))
     _ = leader.flush()
-    leader.time += 1000
-    #expect(leader.step(.elapsed).count == 1)
+    #expect(leader.advance(by: 1000).count == 1)
     #expect(leader.flush().count == 2)
     #expect(leader.grant(2) == [])
     _ = leader.grant(3)
@@ -259,8 +252,7 @@ struct ElectionTests {
     var voter = Fixture.follower(log: log)
     _ = voter.askVote(.led(40, by: 3), last: LeaderID.led(0, by: 1).at(0))
     #expect(voter.engine.vote == LeaderID.led(1, by: 1).standing)
-    voter.time += 1000
-    _ = voter.step(.elapsed)
+    voter.advance(by: 1000)
     #expect(voter.engine.vote == LeaderID.led(41, by: 1).standing)
   }
 }

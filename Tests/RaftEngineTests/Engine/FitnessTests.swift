@@ -16,8 +16,7 @@ struct FitnessTests {
   private func stalledLeader(heard peers: [NodeID] = [2, 3]) -> Fixture {
     var leader = Fixture.leader(configuration: Self.configuration)
     _ = leader.propose()
-    leader.time += Self.limit - 1
-    _ = leader.step(.elapsed)
+    leader.advance(by: Self.limit - 1)
     for peer in peers { _ = leader.acknowledge(peer) }
     return leader
   }
@@ -34,8 +33,7 @@ struct FitnessTests {
     #expect(leader.engine.committed == Self.own.at(2))
     let due = leader.now.advanced(byNanoseconds: milliseconds)
     #expect(leader.engine.deadline == due)
-    leader.time += 1
-    #expect(leader.step(.elapsed).contains(Self.request(to: 2)))
+    #expect(leader.advance(by: 1).contains(Self.request(to: 2)))
     let since = leader.now.advanced(byNanoseconds: -Self.limit * milliseconds)
     #expect(leader.engine.stalledSince == since)
     #expect(leader.propose() == [.refuseProposed(.transferring(to: 2))])
@@ -44,8 +42,7 @@ struct FitnessTests {
   @Test("If nobody can be asked, it steps down without a word to its disk")
   func stepsDown() {
     var leader = self.stalledLeader(heard: [])
-    leader.time += 1
-    let commands = leader.step(.elapsed)
+    let commands = leader.advance(by: 1)
     #expect(commands.contains(.abandonWrites(after: Self.own.at(1))))
     #expect(
       !commands.contains { command in
@@ -59,33 +56,27 @@ struct FitnessTests {
   @Test("Peers that do not take over are asked one after the other, and then it steps down")
   func oneAfterTheOther() {
     var leader = self.stalledLeader()
-    leader.time += 1
-    _ = leader.step(.elapsed)
+    leader.advance(by: 1)
     // The first one says no, or nothing; the second one accepts, and is never heard of again.
     #expect(
       leader.step(.transferAnswered(nil, from: 2, under: Self.own.chosen)) == [Self.request(to: 3)])
     #expect(leader.step(.transferAnswered(.accepted, from: 3, under: Self.own.chosen)) == [])
-    leader.time += 299
-    _ = leader.step(.elapsed)
+    leader.advance(by: 299)
     #expect(leader.engine.isLeader)
-    leader.time += 1
-    _ = leader.step(.elapsed)
+    leader.advance(by: 1)
     #expect(!leader.engine.isLeader && leader.engine.vote == Self.own.chosen)
   }
 
   @Test("An operator's transfer that is under way gets no more time than the leader has")
   func transferUnderWay() {
     var leader = self.stalledLeader()
-    let ticket = leader.ticket()
-    _ = leader.step(.transferWanted(to: 3, within: 60_000 * milliseconds, ticket))
-    leader.time += 1
-    _ = leader.step(.elapsed)
+    _ = leader.step(.transferWanted(to: 3, within: 60_000 * milliseconds, leader.ticket()))
+    leader.advance(by: 1)
     #expect(leader.engine.transferTarget == 3)
     var responses: [Response] = []
     for _ in 0..<6 {
       #expect(leader.engine.transferTarget == 3 && responses.isEmpty)
-      leader.time += 50
-      responses += leader.step(.elapsed).responses
+      responses += leader.advance(by: 50).responses
       for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }
     }
     #expect(responses == [.transferRefused(.outcomeUnknown)])
@@ -95,8 +86,7 @@ struct FitnessTests {
   @Test("While its disk hangs a node neither stands nor takes over; afterwards it may again")
   func doesNotStand() {
     var leader = self.stalledLeader(heard: [])
-    leader.time += 1
-    _ = leader.step(.elapsed)
+    leader.advance(by: 1)
     leader.time += 10_000
     #expect(leader.engine.deadline == .distantFuture)
     for input in [.elapsed, .electionRequested, .campaignRequested] as [Input] {
@@ -109,16 +99,14 @@ struct FitnessTests {
     #expect(answers.responses.count == 1)
     _ = leader.flush()
     #expect(leader.engine.stalledSince == nil && leader.engine.deadline > leader.now)
-    leader.time += 300
-    _ = leader.step(.elapsed)
+    leader.advance(by: 300)
     #expect(leader.engine.serverState == .candidate)
   }
 
   @Test("A higher vote is adopted while the disk hangs; nothing rests on it before it is durable")
   func laterVote() {
     var leader = self.stalledLeader(heard: [])
-    leader.time += 1
-    _ = leader.step(.elapsed)
+    leader.advance(by: 1)
     let later = LeaderID.led(2, by: 3)
     #expect(leader.askVote(later, last: Self.own.at(2)).responses == [])
     #expect(leader.engine.vote == later.standing)
@@ -131,8 +119,7 @@ struct FitnessTests {
     for _ in 0..<10 {
       _ = leader.propose()
       _ = leader.propose()
-      leader.time += Self.limit - 1
-      _ = leader.step(.elapsed)
+      leader.advance(by: Self.limit - 1)
       for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }
       _ = leader.flush(through: leader.engine.io.submitted - 1)
       #expect(leader.engine.stalledSince == nil && leader.engine.isLeader)
@@ -143,8 +130,7 @@ struct FitnessTests {
   func alone() {
     var leader = Fixture.leader(of: .voters(1, learners: [4]), configuration: Self.configuration)
     _ = leader.propose()
-    leader.time += 100 * Self.limit
-    _ = leader.step(.elapsed)
+    leader.advance(by: 100 * Self.limit)
     #expect(leader.engine.isLeader && leader.engine.stalledSince != nil)
     #expect(leader.engine.deadline > leader.now)
   }
@@ -183,8 +169,7 @@ struct FitnessTests {
     #expect(asked() == [] && asked() == [2])
     // Enough space: what is under way goes on, and nobody is asked any more.
     _ = leader.step(.shortageChanged(isShort: false))
-    leader.time += 300
-    _ = leader.step(.elapsed)
+    leader.advance(by: 300)
     #expect(leader.engine.isLeader && leader.engine.transferTarget == nil && asked() == [])
   }
 
@@ -198,10 +183,8 @@ struct FitnessTests {
     let request = TransferRequest(
       from: leader.chosen, to: 1, lastLogID: LeaderID.led(0, by: 1).at(0))
     #expect(follower.step(.transferRequested(request, Ticket(90))).responses == [.refused(.busy)])
-    follower.time += 449
-    #expect(follower.step(.elapsed) == [])
-    follower.time += 151
-    _ = follower.step(.elapsed)
+    #expect(follower.advance(by: 449) == [])
+    follower.advance(by: 151)
     #expect(follower.engine.serverState == .candidate)
   }
 }

@@ -52,10 +52,7 @@ extension Fixture {
   }
 
   /// The next round of heartbeats.
-  mutating func beat() -> [Instruction] {
-    self.time += 50
-    return self.step(.elapsed)
-  }
+  mutating func beat() -> [Instruction] { self.advance(by: 50) }
 
   var replaced: [NodeID] {
     guard let lead = self.engine.lead else { return [] }

@@ -109,6 +109,13 @@ struct Fixture {
     return self.drain()
   }
 
+  /// Lets this many milliseconds pass, and fires the timers that are due.
+  @discardableResult
+  mutating func advance(by duration: Int64) -> [Instruction] {
+    self.time += duration
+    return self.step(.elapsed)
+  }
+
   /// What left carries all that it might; if its size was not known, no bytes to speak of.
   private mutating func size(_ commands: [Instruction]) -> [Instruction] {
     guard self.sizesAppends else { return [] }
@@ -161,6 +168,12 @@ struct Fixture {
     return self.step(.appendAnswered(.matched(through: logID), sent))
   }
 
+  /// Makes the leader's log durable on itself, and then on each of these peers.
+  mutating func replicate(to peers: NodeID...) {
+    _ = self.flush()
+    for peer in peers { _ = self.acknowledge(peer) }
+  }
+
   mutating func grant(_ voter: NodeID) -> [Instruction] {
     self.step(
       .voteAnswered(
@@ -190,9 +203,8 @@ struct Fixture {
     let header = AppendHeader(
       vote: Vote(leader: leader, isCommitted: true), previous: previous, committed: committed,
       promise: promise, session: 1)
-    let ticket = self.ticket()
     return self.step(
-      .appendReceived(header, runs, from: Sender(node: leader.node, cluster: .test), ticket))
+      .appendReceived(header, runs, from: Sender(node: leader.node, cluster: .test), self.ticket()))
   }
 
   mutating func askVote(
@@ -201,16 +213,14 @@ struct Fixture {
     let request = VoteRequest(
       vote: Vote(leader: candidate, isCommitted: false), lastLogID: last,
       transferredFrom: transferredFrom)
-    let ticket = self.ticket()
     return self.step(
-      .voteRequested(request, from: Sender(node: candidate.node, cluster: .test), ticket))
+      .voteRequested(request, from: Sender(node: candidate.node, cluster: .test), self.ticket()))
   }
 
   mutating func change(_ change: MembershipChange, retaining: Bool = false) -> [Instruction] {
-    let ticket = self.ticket()
-    return self.step(
+    self.step(
       .membershipChangeRequested(
-        change, retainingRemoved: retaining, timestamp: .epoch, ticket))
+        change, retainingRemoved: retaining, timestamp: .epoch, self.ticket()))
   }
 }
 
@@ -293,6 +303,13 @@ extension [Instruction] {
       guard case .respond(_, let response) = command else { return nil }
       return response
     }
+  }
+}
+
+extension [Response] {
+  /// The first response, if it is one to a vote request.
+  var firstVote: VoteResponse? {
+    if case .vote(let response)? = self.first { response } else { nil }
   }
 }
 

@@ -98,8 +98,7 @@ struct FlushTests {
   @Test("A heartbeat waits for nothing")
   func heartbeat() {
     var leader = Fixture.elected()
-    leader.time += 60
-    #expect(leader.step(.elapsed).count == 2)
+    #expect(leader.advance(by: 60).count == 2)
   }
 
   @Test("A leader's refused append promises to wait as well: it waits for the vote it came under")

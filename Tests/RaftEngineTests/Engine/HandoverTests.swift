@@ -9,8 +9,7 @@ struct HandoverTests {
   private func wish(
     _ node: inout Fixture, to target: NodeID?, within limit: Int64? = nil
   ) -> [Instruction] {
-    let ticket = node.ticket()
-    return node.step(.transferWanted(to: target, within: limit, ticket))
+    node.step(.transferWanted(to: target, within: limit, node.ticket()))
   }
 
   private static func request(to target: NodeID, last: LogIndex) -> Instruction {
@@ -22,8 +21,7 @@ struct HandoverTests {
   private func leaderWithLaggard() -> Fixture {
     var leader = Fixture.leader()
     _ = leader.propose()
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     return leader
   }
 
@@ -58,8 +56,7 @@ struct HandoverTests {
   func snapshotFirst() {
     var leader = Fixture.elected(
       log: [.led(0, by: 1), .led(0, by: 1), .led(0, by: 1)], committed: 2, purged: 1)
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     let nothing = AppendOutcome.conflict(rejected: LeaderID.led(0, by: 1).at(2), hint: nil)
     _ = leader.step(.appendAnswered(nothing, leader.sentAppends[3]!))
     #expect(self.wish(&leader, to: 3) == [])
@@ -111,8 +108,7 @@ struct HandoverTests {
     #expect(leader.step(.transferAnswered(nil, from: 2, under: Self.own.chosen)) == [])
     leader.time += 49
     #expect(!leader.acknowledge(2).contains(Self.request(to: 2, last: 1)))
-    leader.time += 1
-    #expect(leader.step(.elapsed).contains(Self.request(to: 2, last: 1)))
+    #expect(leader.advance(by: 1).contains(Self.request(to: 2, last: 1)))
   }
 
   @Test("A target that has not flushed is asked again with the next answer")
@@ -178,12 +174,10 @@ struct HandoverTests {
   func givesUp() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
-    leader.time += 250
-    _ = leader.step(.elapsed)
+    leader.advance(by: 250)
     _ = leader.acknowledge(3)
     #expect(leader.engine.deadline == Instant(nanoseconds: 1300 * milliseconds))
-    leader.time += 50
-    #expect(leader.step(.elapsed).responses == [.transferRefused(.givenUp(2))])
+    #expect(leader.advance(by: 50).responses == [.transferRefused(.givenUp(2))])
     #expect(leader.engine.transferTarget == nil)
     #expect(leader.propose().appends.isEmpty == false)
     #expect(leader.change(.removeVoters([3])).responses == [])
@@ -198,9 +192,8 @@ struct HandoverTests {
     leader.time += 200
     #expect(self.wish(&leader, to: 2, within: 9_000_000_000).count == 1)
     _ = leader.step(.elapsed)
-    leader.time += 100
     #expect(
-      leader.step(.elapsed).responses == [
+      leader.advance(by: 100).responses == [
         .transferRefused(.givenUp(2)), .transferRefused(.givenUp(2)),
       ])
   }
@@ -214,10 +207,8 @@ struct HandoverTests {
       self.wish(&leader, to: 3) == [
         .respond(Ticket(1), .transferRefused(.replaced(by: 3))), Self.request(to: 3, last: 1),
       ])
-    leader.time += 299
-    #expect(!leader.step(.elapsed).responses.contains(.transferRefused(.givenUp(3))))
-    leader.time += 1
-    #expect(leader.step(.elapsed).responses == [.transferRefused(.givenUp(3))])
+    #expect(!leader.advance(by: 299).responses.contains(.transferRefused(.givenUp(3))))
+    #expect(leader.advance(by: 1).responses == [.transferRefused(.givenUp(3))])
   }
 
   @Test("A joint membership is left by whoever leads next, or by this leader afterwards (S80)")
@@ -230,8 +221,7 @@ struct HandoverTests {
     #expect(leader.acknowledge(2).contains(Self.request(to: 2, last: 2)))
     #expect(leader.engine.committed == Self.own.at(2))
     #expect(leader.engine.effective?.isJoint == true)
-    leader.time += Self.timeout
-    _ = leader.step(.elapsed)
+    leader.advance(by: Self.timeout)
     #expect(leader.engine.effective == .voters(1, 2))
   }
 
@@ -244,8 +234,7 @@ struct HandoverTests {
     _ = leader.acknowledge(2)
     #expect(leader.engine.committed == Self.own.at(1))
     #expect(leader.engine.effective == .voters(1, 2, 3))
-    leader.time += Self.timeout
-    _ = leader.step(.elapsed)
+    leader.advance(by: Self.timeout)
     #expect(leader.engine.effective?.isJoint == true)
   }
 }

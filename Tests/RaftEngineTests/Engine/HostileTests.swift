@@ -21,8 +21,7 @@ struct HostileTests {
     #expect(follower.askVote(last, last: nil).responses == Self.malformed)
     let meta = SnapshotMeta(lastLogID: Self.zero.at(Self.end), membership: .none)
     #expect(self.offer(meta, to: &follower).responses == Self.malformed)
-    follower.time += 5000
-    #expect(follower.step(.elapsed).count == 1)
+    #expect(follower.advance(by: 5000).count == 1)
   }
 
   @Test("A later vote of an impossible round is passed over by a candidate and a leader")
@@ -106,10 +105,9 @@ struct HostileTests {
   }
 
   private func offer(_ meta: SnapshotMeta, to node: inout Fixture) -> [Instruction] {
-    let ticket = node.ticket()
-    return node.step(
+    node.step(
       .snapshotOffered(
-        Self.leader.chosen, meta, from: Sender(node: 2, cluster: .test), ticket))
+        Self.leader.chosen, meta, from: Sender(node: 2, cluster: .test), node.ticket()))
   }
 
   @Test("Random messages to random states break nothing", arguments: 0..<40)

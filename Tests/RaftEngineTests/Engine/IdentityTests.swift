@@ -34,8 +34,7 @@ struct IdentityTests {
     var leader = Fixture.livingLeader(of: Self.three)
     _ = leader.propose()
     _ = leader.flush()
-    let ticket = leader.ticket()
-    _ = leader.step(.readRequested(.readIndex, ticket))
+    _ = leader.step(.readRequested(.readIndex, leader.ticket()))
     leader.time += 250
     #expect(leader.acknowledge(2, as: Self.other) == [])
     #expect(leader.engine.committed == Self.own.at(1))
@@ -175,8 +174,7 @@ struct IdentityTests {
     var recovered = Engine.Recovered()
     recovered.incarnation = .usual(of: 1)
     var founder = Fixture(1, recovered)
-    let ticket = founder.ticket()
-    _ = founder.step(.bootstrapRequested(.voters(1, 2, 3), timestamp: .epoch, ticket))
+    _ = founder.step(.bootstrapRequested(.voters(1, 2, 3), timestamp: .epoch, founder.ticket()))
     let agreed = Membership.Terms(cluster: .test, largestPromise: 150 * milliseconds)
     #expect(founder.engine.effective == .voters(1, 2, 3).naming(1).with(agreed))
   }
@@ -184,8 +182,7 @@ struct IdentityTests {
   @Test("A node whose membership names another life never stands for election")
   func wipedNeverStands() {
     var wiped = Fixture.living(2, of: Self.three, life: Self.other)
-    wiped.time += 10_000
-    #expect(wiped.step(.elapsed) == [])
+    #expect(wiped.advance(by: 10_000) == [])
     #expect(wiped.step(.electionRequested) == [])
   }
 

@@ -13,8 +13,7 @@ struct LeaseTests {
   }
 
   private func ask(_ leader: inout Fixture, _ wish: ReadWish = .lease) -> [Instruction] {
-    let ticket = leader.ticket()
-    return leader.step(.readRequested(wish, ticket))
+    leader.step(.readRequested(wish, leader.ticket()))
   }
 
   /// A leader to which nobody has answered since its election, 200 ms ago.
@@ -23,8 +22,7 @@ struct LeaseTests {
     configuration: EngineConfiguration = .withoutPreVote
   ) -> Fixture {
     var leader = Fixture.leader(of: membership, configuration: configuration)
-    leader.time += 200
-    _ = leader.step(.elapsed)
+    leader.advance(by: 200)
     return leader
   }
 
@@ -85,8 +83,7 @@ struct LeaseTests {
   @Test("A promise of another life of a voter's data counts for nothing")
   func otherLife() {
     var leader = Fixture.livingLeader(of: Self.voters(1, 2, 3).naming(1, 2, 3))
-    leader.time += 200
-    _ = leader.step(.elapsed)
+    leader.advance(by: 200)
     _ = leader.acknowledge(2, as: Incarnation(99))
     #expect(!leader.engine.holdsLease(at: leader.now))
     _ = leader.acknowledge(3, as: .usual(of: 3))
@@ -138,8 +135,7 @@ struct LeaseTests {
   @Test("A probe asks for no promise, and its answer makes no lease")
   func probe() {
     var leader = self.idleLeader()
-    leader.time += 300
-    _ = leader.step(.elapsed)
+    leader.advance(by: 300)
     let sent = leader.sent[2]!
     let probe = Sent(peer: 2, session: sent.session, message: sent.message, at: sent.at)
     _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), probe))
@@ -154,8 +150,7 @@ struct LeaseTests {
     _ = leader.acknowledge(2)
     #expect(leader.engine.holdsLease(at: leader.now))
     _ = leader.change(.replaceVoters([4, 5]))
-    leader.time += 1
-    _ = leader.step(.elapsed)
+    leader.advance(by: 1)
     for (peer, holds) in [(4, false), (5, true)] as [(NodeID, Bool)] {
       _ = leader.acknowledge(peer, through: Self.own.at(1))
       #expect(leader.engine.holdsLease(at: leader.now) == holds)
@@ -213,8 +208,7 @@ struct LeaseTests {
     _ = leader.flush()
     #expect(leader.sent[2]?.promise == 20 * milliseconds)
     #expect(leader.acknowledge(2).appends == [])
-    leader.time += 50
-    let commands = leader.step(.elapsed)
+    let commands = leader.advance(by: 50)
     let agreed = Self.voters(1, 2, 3)
     #expect(
       commands.contains { command in
@@ -222,10 +216,8 @@ struct LeaseTests {
         return run.membership == agreed
       })
     #expect(leader.sent[2]?.promise == 20 * milliseconds)
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
-    leader.time += 50
-    _ = leader.step(.elapsed)
+    leader.replicate(to: 2)
+    leader.advance(by: 50)
     #expect(leader.sent[2]?.promise == 150 * milliseconds)
     #expect(leader.engine.effective == agreed && leader.engine.membership.isSettled)
   }
@@ -236,8 +228,7 @@ struct LeaseTests {
     let heartbeat = leader.sent[3]!
     _ = leader.acknowledge(2)
     #expect(leader.engine.holdsLease(at: leader.now))
-    let ticket = leader.ticket()
-    let commands = leader.step(.transferWanted(to: 2, within: nil, ticket))
+    let commands = leader.step(.transferWanted(to: 2, within: nil, leader.ticket()))
     #expect(
       commands == [
         .sendTransfer(
@@ -249,8 +240,7 @@ struct LeaseTests {
     #expect(!leader.engine.holdsLease(at: leader.now))
     // The quorum answers a message that left after the question.
     #expect(leader.acknowledge(3).responses == [.readable(from: Self.own.at(1), while: nil)])
-    leader.time += 300
-    #expect(leader.step(.elapsed).responses == [.transferRefused(.givenUp(2))])
+    #expect(leader.advance(by: 300).responses == [.transferRefused(.givenUp(2))])
     _ = leader.acknowledge(2)
     #expect(!leader.engine.holdsLease(at: leader.now))
   }
@@ -259,12 +249,10 @@ struct LeaseTests {
   func agreesLater() {
     var leader = Fixture.elected(of: Self.voters(1, 2, 3, promise: 20 * milliseconds))
     _ = leader.flush()
-    let ticket = leader.ticket()
-    _ = leader.step(.transferWanted(to: 3, within: nil, ticket))
+    _ = leader.step(.transferWanted(to: 3, within: nil, leader.ticket()))
     _ = leader.acknowledge(2)
     #expect(leader.engine.committed == Self.own.at(1) && leader.engine.log.last == Self.own.at(1))
-    leader.time += 300
-    #expect(leader.step(.elapsed).responses == [.transferRefused(.givenUp(3))])
+    #expect(leader.advance(by: 300).responses == [.transferRefused(.givenUp(3))])
     _ = leader.acknowledge(2)
     _ = leader.beat()
     #expect(leader.engine.effective == Self.voters(1, 2, 3))

@@ -15,8 +15,7 @@ struct MaintenanceTests {
     var leader = Fixture.leader()
     let learners = ids.map { Member(id: $0, address: "node-\($0)", isPromotedWhenCaughtUp: true) }
     _ = leader.change(.addLearners(learners))
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     return leader
   }
 
@@ -90,16 +89,13 @@ struct MaintenanceTests {
     var leader = Self.leader(marking: 4)
     _ = leader.acknowledge(4)
     _ = leader.propose(101)
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
-    leader.time += 50
-    _ = leader.step(.elapsed)
+    leader.replicate(to: 2)
+    leader.advance(by: 50)
     #expect(leader.engine.effective?.isJoint == false)
     _ = leader.acknowledge(4)
     leader.time += 299
     _ = leader.acknowledge(2)
-    leader.time += 1
-    _ = leader.step(.elapsed)
+    leader.advance(by: 1)
     #expect(leader.engine.effective?.isJoint == false)
   }
 
@@ -183,8 +179,7 @@ struct MaintenanceTests {
     _ = busy.beat()
     #expect(busy.engine.effective?.terms == Self.agreed)
     #expect(busy.change(.addLearners([Member(id: 4, address: "node-4")])) == [])
-    _ = busy.flush()
-    _ = busy.acknowledge(2)
+    busy.replicate(to: 2)
     #expect(busy.engine.effective?.member(4) != nil)
   }
 
@@ -199,18 +194,11 @@ struct MaintenanceTests {
   // MARK: Removal
 
   @Test("A refusal to a node that is no member says which membership leaves it out")
-  func refusalNamesMembership() {
+  func refusalNamesMembership() throws {
     var voter = Fixture.follower(of: .voters(1, 2))
-    let refusal = voter.askVote(.led(1, by: 3), last: nil).responses
-    guard case .vote(let response)? = refusal.first else {
-      Issue.record("no answer: \(refusal)")
-      return
-    }
+    let response = try #require(voter.askVote(.led(1, by: 3), last: nil).responses.firstVote)
     #expect(!response.isGranted && response.excludedBy == Self.zero.at(0))
-    guard case .vote(let member)? = voter.askVote(.led(1, by: 2), last: nil).responses.first else {
-      Issue.record("no answer")
-      return
-    }
+    let member = try #require(voter.askVote(.led(1, by: 2), last: nil).responses.firstVote)
     #expect(!member.isGranted && member.excludedBy == nil)
   }
 
@@ -222,8 +210,7 @@ struct MaintenanceTests {
       vote: node.engine.vote, isGranted: false, lastLogID: nil, excludedBy: entry)
     _ = node.step(.voteAnswered(refusal, from: 2, under: node.engine.vote))
     #expect(node.engine.removedAt == entry && node.engine.serverState == .follower)
-    node.time += 100_000
-    #expect(node.step(.elapsed) == [])
+    #expect(node.advance(by: 100_000) == [])
     #expect(node.engine.deadline == .distantFuture)
     let leader = LeaderID.led(5, by: 2)
     _ = node.append([leader.run(1...8)], after: Self.zero.at(0), under: leader)

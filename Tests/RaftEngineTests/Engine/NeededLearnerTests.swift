@@ -52,8 +52,7 @@ struct NeededLearnerTests {
   func leads() {
     var learner = self.learner()
     _ = learner.askVote(.led(3, by: 2), last: Self.first.at(0))
-    learner.time += 1000
-    _ = learner.step(.elapsed)
+    learner.advance(by: 1000)
     _ = learner.flush()
     _ = learner.grant(1)
     #expect(!learner.engine.isLeader)

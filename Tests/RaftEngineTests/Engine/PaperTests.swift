@@ -85,8 +85,7 @@ struct PaperTests {
     #expect(restarted.engine.vote == LeaderID.led(1, by: 1).chosen)
     #expect(restarted.engine.serverState == .follower && restarted.engine.leader == nil)
     #expect(restarted.propose() == [.refuseProposed(.notLeader)])
-    restarted.time += 1000
-    _ = restarted.step(.elapsed)
+    restarted.advance(by: 1000)
     #expect(restarted.engine.vote == LeaderID.led(2, by: 1).standing)
   }
 

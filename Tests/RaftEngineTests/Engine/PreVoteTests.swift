@@ -104,7 +104,7 @@ struct PreVoteTests {
   }
 
   @Test("A leader with a quorum behind it consents to nobody; one without does")
-  func leader() {
+  func leader() throws {
     var leader = Fixture.leader()
     let sender = Sender(node: 3, cluster: .test)
     let request = VoteRequest(
@@ -112,10 +112,7 @@ struct PreVoteTests {
     for (wait, isGranted) in [(0, false), (300, true)] as [(Int64, Bool)] {
       leader.time += wait
       let responses = leader.step(.preVoteRequested(request, from: sender, Ticket(9))).responses
-      guard case .vote(let answer)? = responses.first else {
-        Issue.record("no answer: \(responses)")
-        continue
-      }
+      let answer = try #require(responses.firstVote)
       #expect(answer.isGranted == isGranted)
       #expect(leader.engine.isLeader)
     }
@@ -132,9 +129,8 @@ struct PreVoteTests {
       voter.step(.preVoteAnswered(Self.answer(later, false), from: 3, under: asked)) == [
         .saveVote(later.uncommitted, io)
       ])
-    voter.time += 300
     #expect(
-      voter.step(.elapsed) == [
+      voter.advance(by: 300) == [
         .requestPreVote(to: 2, Self.asked(8)), .requestPreVote(to: 3, Self.asked(8)),
       ])
   }
@@ -187,8 +183,7 @@ struct PreVoteTests {
     case .reluctant: #expect((450..<600).contains(wait))
     case .never:
       #expect(voter.engine.deadline == .distantFuture)
-      voter.time += 10_000
-      #expect(voter.step(.elapsed) == [])
+      #expect(voter.advance(by: 10_000) == [])
       #expect(voter.step(.electionRequested).count == 2)
     }
   }

@@ -23,8 +23,7 @@ struct PurgeTests {
   private static func behind(extra: Int) -> Fixture {
     var leader = Fixture.leader(configuration: Self.configuration(extra: extra))
     _ = leader.propose(10)
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     _ = leader.step(.applied(through: Self.own.at(11)))
     _ = leader.step(.snapshotRequested)
     return leader
@@ -41,8 +40,7 @@ struct PurgeTests {
     let kept = self.built(&leader, at: 11)
     #expect(kept == [.purge(through: Self.own.at(1))])
     _ = leader.acknowledge(2)
-    leader.time += 50
-    #expect(leader.step(.elapsed).first == .purge(through: Self.own.at(11)))
+    #expect(leader.advance(by: 50).first == .purge(through: Self.own.at(11)))
   }
 
   @Test("It keeps no more than so many entries")
@@ -55,8 +53,7 @@ struct PurgeTests {
   @Test("It keeps nothing for a peer that does not answer")
   func silent() {
     var leader = Self.behind(extra: 100)
-    leader.time += 400
-    _ = leader.step(.elapsed)
+    leader.advance(by: 400)
     _ = leader.acknowledge(3)
     let kept = self.built(&leader, at: 11)
     #expect(kept == [.purge(through: Self.own.at(11))])
@@ -65,22 +62,18 @@ struct PurgeTests {
   @Test("While a snapshot is under way it keeps what the peer needs after it")
   func afterSnapshot() {
     var leader = Self.behind(extra: 4)
-    leader.time += 400
-    _ = leader.step(.elapsed)
+    leader.advance(by: 400)
     _ = leader.acknowledge(3)
     _ = self.built(&leader, at: 11)
     _ = leader.step(.peerFailed(.lost, leader.sentAppends[2]!))
-    leader.time += 60
-    let commands = leader.step(.elapsed)
+    let commands = leader.advance(by: 60)
     #expect(self.receivers(commands) == [2])
     _ = leader.propose(3)
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     _ = leader.step(.applied(through: Self.own.at(14)))
     // Peer 2's heartbeats are answered while the snapshot is on its way.
     _ = leader.step(.elapsed)
-    leader.time += 60
-    _ = leader.step(.elapsed)
+    leader.advance(by: 60)
     _ = leader.acknowledge(2, through: Self.own.at(1))
     _ = leader.step(.snapshotRequested)
     let kept = self.built(&leader, at: 14)
@@ -109,16 +102,14 @@ struct PurgeTests {
   func silentReceiver() {
     var leader = Self.behind(extra: 4)
     leader.engine.noteMark(size: 5, stateSize: 1 << 30)
-    leader.time += 400
-    _ = leader.step(.elapsed)
+    leader.advance(by: 400)
     _ = leader.acknowledge(3)
     _ = self.built(&leader, at: 11)
     _ = leader.step(.peerFailed(.lost, leader.sentAppends[2]!))
     leader.time += 60
     #expect(self.receivers(leader.step(.elapsed)) == [2] && !leader.engine.isResponsive(2))
     _ = leader.propose(30)
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     _ = leader.step(.applied(through: Self.own.at(41)))
     _ = leader.step(.snapshotRequested)
     #expect(self.built(&leader, at: 41) == [] && leader.engine.log.first == 12)
@@ -130,8 +121,7 @@ struct PurgeTests {
   func askedMeanwhile() {
     var leader = Self.behind(extra: 0)
     _ = leader.propose()
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     _ = leader.step(.applied(through: Self.own.at(12)))
     #expect(leader.step(.snapshotRequested) == [])
     let commands = self.built(&leader, at: 11)
@@ -154,8 +144,7 @@ struct PurgeTests {
     configuration.snapshotAfter = 4
     var leader = Fixture.leader(configuration: configuration)
     _ = leader.propose(10)
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     #expect(leader.step(.applied(through: Self.own.at(5))) == [.buildSnapshot])
     _ = leader.step(.applied(through: Self.own.at(11)))
     let next = self.built(&leader, at: 0)

@@ -6,8 +6,7 @@ struct ReadTests {
   private static let own = LeaderID.led(1, by: 1)
 
   private func ask(_ leader: inout Fixture) -> [Instruction] {
-    let ticket = leader.ticket()
-    return leader.step(.readRequested(.readIndex, ticket))
+    leader.step(.readRequested(.readIndex, leader.ticket()))
   }
 
   @Test("A read waits for a quorum's answer to a message that left after the question (S50, S53)")
@@ -55,8 +54,7 @@ struct ReadTests {
   func lostRound() {
     var leader = Fixture.leader()
     _ = self.ask(&leader)
-    leader.time += 50
-    #expect(leader.step(.elapsed).count == 2)
+    #expect(leader.advance(by: 50).count == 2)
     #expect(self.ask(&leader) == [])
     #expect(leader.acknowledge(2).responses == [.readable(from: Self.own.at(1), while: nil)])
     #expect(leader.acknowledge(2).responses == [.readable(from: Self.own.at(1), while: nil)])
@@ -108,11 +106,9 @@ struct ReadTests {
     var leader = Fixture.leader(of: .voters(1, 2, 3, 4, 5))
     _ = self.ask(&leader)
     _ = leader.acknowledge(4)
-    leader.time += 299
-    #expect(leader.step(.elapsed).responses == [])
+    #expect(leader.advance(by: 299).responses == [])
     #expect(leader.engine.deadline <= leader.now.advanced(byNanoseconds: milliseconds))
-    leader.time += 1
-    #expect(leader.step(.elapsed).responses == [.readRefused(.noQuorum(heard: [1, 4]))])
+    #expect(leader.advance(by: 1).responses == [.readRefused(.noQuorum(heard: [1, 4]))])
   }
 
   @Test("A read that comes late finds those gone whose time ran out while the node stood still")

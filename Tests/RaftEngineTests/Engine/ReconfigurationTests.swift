@@ -72,14 +72,12 @@ struct ReconfigurationTests {
     let refusal = MembershipRefusal.inProgress(
       committed: LeaderID.led(0, by: 1).at(0), effective: Self.own.at(2))
     #expect(leader.change(.removeVoters([2])).responses == [.membershipRefused(refusal)])
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     #expect(
       leader.change(.removeVoters([2])).responses == [
         .membershipRefused(.inProgress(committed: Self.own.at(2), effective: Self.own.at(3)))
       ])
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     #expect(leader.change(.addLearners([Self.member(7)])).responses == [])
   }
 
@@ -87,8 +85,7 @@ struct ReconfigurationTests {
   func waitsForFirst() {
     var leader = Fixture.elected()
     #expect(leader.change(.removeVoters([3])) == [])
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     #expect(leader.engine.effective == .joint([[1, 2, 3], [1, 2]], leaving: .drop(except: [])))
   }
 
@@ -151,8 +148,7 @@ struct ReconfigurationTests {
     #expect(leader.engine.isLeader && leader.engine.transferTarget == 2)
     // It takes no more proposals, and is gone when its time is up, come what may.
     #expect(leader.propose() == [.refuseProposed(.transferring(to: 2))])
-    leader.time += 300
-    #expect(leader.step(.elapsed).last == .abandonWrites(after: removal))
+    #expect(leader.advance(by: 300).last == .abandonWrites(after: removal))
     #expect(!leader.engine.isLeader && leader.engine.deadline == .distantFuture)
   }
 
@@ -180,9 +176,7 @@ struct ReconfigurationTests {
   func removedLeaderAlone() {
     var leader = Fixture.leader()
     _ = leader.change(.removeVoters([1]))
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 2, 3)
     let late = [leader.sent[2]!, leader.sent[3]!]
     leader.time += 300
     for sent in late {
@@ -196,10 +190,8 @@ struct ReconfigurationTests {
     var leader = self.removed()
     _ = leader.acknowledge(3)
     leader.time += 200
-    let ticket = leader.ticket()
-    _ = leader.step(.transferWanted(to: 3, within: 9_000_000_000, ticket))
-    leader.time += 100
-    #expect(leader.step(.elapsed).responses == [.transferRefused(.outcomeUnknown)])
+    _ = leader.step(.transferWanted(to: 3, within: 9_000_000_000, leader.ticket()))
+    #expect(leader.advance(by: 100).responses == [.transferRefused(.outcomeUnknown)])
     #expect(!leader.engine.isLeader)
   }
 
@@ -208,8 +200,7 @@ struct ReconfigurationTests {
     var leader = self.removed(retaining: true)
     _ = leader.acknowledge(3)
     #expect(leader.engine.transferTarget == 2)
-    leader.time += 300
-    _ = leader.step(.elapsed)
+    leader.advance(by: 300)
     for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }
     #expect(leader.engine.isLeader && leader.engine.transferTarget == nil)
     #expect(leader.propose().appends.count == 2)
@@ -256,8 +247,7 @@ struct ReconfigurationTests {
     var leader = Fixture.leader(of: .voters(1, 2, learners: [3]))
     let before = leader.sent[3]!
     _ = leader.change(.removeMembers([3]))
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     _ = leader.change(.addLearners([Self.member(3)]))
     let change = leader.engine.log.last!
     #expect(leader.step(.appendAnswered(.matched(through: change), before)) == [])
@@ -272,10 +262,8 @@ struct ReconfigurationTests {
   func demotion() {
     var leader = Fixture.leader()
     _ = leader.change(.removeVoters([3]), retaining: true)
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
+    leader.replicate(to: 2)
     #expect(leader.engine.effective == .voters(1, 2, learners: [3]))
     _ = leader.acknowledge(3)
     #expect(leader.propose().appends.last == "3: after T1-N1.3 through 4")

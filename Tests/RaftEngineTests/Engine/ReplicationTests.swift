@@ -71,8 +71,7 @@ struct ReplicationTests {
   func commitNoticeForReaders() {
     var leader = Self.patientLeader()
     _ = leader.propose()
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     #expect(Self.notified(by: leader.step(.commitAwaited(at: 2, byWriters: false))) == [2])
     #expect(leader.step(.commitAwaited(at: 3, byWriters: false)) == [])
     #expect(Self.notified(by: leader.acknowledge(3)) == [3])
@@ -87,10 +86,8 @@ struct ReplicationTests {
       leader.acknowledge(2) == [.noteCommitted(Self.own.at(2)), .apply(through: Self.own.at(2))])
     _ = leader.acknowledge(3)
     #expect(leader.engine.deadline == leader.now.advanced(byNanoseconds: 2 * milliseconds))
-    leader.time += 1
-    #expect(leader.step(.elapsed) == [])
-    leader.time += 1
-    let commands = leader.step(.elapsed)
+    #expect(leader.advance(by: 1) == [])
+    let commands = leader.advance(by: 1)
     #expect(commands.count == 2)
     for command in commands {
       guard case .sendHeartbeat(_, _, let header) = command else {
@@ -107,13 +104,10 @@ struct ReplicationTests {
     var leader = Self.patientLeader()
     for _ in 0..<2 {
       _ = leader.propose()
-      _ = leader.flush()
-      _ = leader.acknowledge(2)
-      _ = leader.acknowledge(3)
+      leader.replicate(to: 2, 3)
     }
     _ = leader.propose()
-    leader.time += 2
-    #expect(leader.step(.elapsed) == [])
+    #expect(leader.advance(by: 2) == [])
     #expect(leader.engine.noticeDue == nil)
   }
 
@@ -121,8 +115,7 @@ struct ReplicationTests {
   func noNoticeAfterwards() {
     var leader = Self.patientLeader()
     _ = leader.propose()
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     #expect(leader.engine.noticeDue != nil)
     _ = leader.step(
       .appendAnswered(.higherVote(LeaderID.led(9, by: 2).chosen), leader.sent[3]!))
@@ -133,9 +126,7 @@ struct ReplicationTests {
   func learnersDoNotCount() {
     var leader = Fixture.leader(of: .voters(1, 2, 3, learners: [4, 5]))
     _ = leader.propose()
-    _ = leader.flush()
-    _ = leader.acknowledge(4)
-    _ = leader.acknowledge(5)
+    leader.replicate(to: 4, 5)
     #expect(leader.engine.committed == Self.own.at(1))
     _ = leader.acknowledge(3)
     #expect(leader.engine.committed == Self.own.at(2))
@@ -193,8 +184,7 @@ struct ReplicationTests {
     #expect(leader.propose().appends.count == 2)
     _ = leader.acknowledge(3)
     for _ in 0..<25 {
-      leader.time += 50
-      let commands = leader.step(.elapsed)
+      let commands = leader.advance(by: 50)
       _ = leader.acknowledge(3)
       if !commands.appends.isEmpty {
         #expect(commands.appends == ["2: after T1-N1.1 through 2"])

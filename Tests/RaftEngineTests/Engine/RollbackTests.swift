@@ -26,8 +26,7 @@ struct RollbackTests {
   }
 
   private static func nextRound(_ leader: inout Fixture) -> [Instruction] {
-    leader.time += 50
-    return leader.step(.elapsed)
+    leader.advance(by: 50)
   }
 
   @Test("A node that lacks the position of a heartbeat has no part in elections until it has it")

@@ -15,8 +15,7 @@ struct SnapshotPolicyTests {
   /// One more entry is applied, of so many bytes.
   private func apply(_ byteCount: Int, on leader: inout Fixture) -> [Instruction] {
     _ = leader.propose()
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     return leader.step(.applied(through: leader.engine.committed!, byteCount: byteCount))
   }
 

@@ -16,10 +16,9 @@ struct SnapshotTests {
   private func offer(
     _ meta: SnapshotMeta, to node: inout Fixture, under leader: LeaderID = Self.leader
   ) -> [Instruction] {
-    let ticket = node.ticket()
-    return node.step(
+    node.step(
       .snapshotOffered(
-        leader.chosen, meta, from: Sender(node: leader.node, cluster: .test), ticket))
+        leader.chosen, meta, from: Sender(node: leader.node, cluster: .test), node.ticket()))
   }
 
   private static func building(after count: Int, kept: Int) -> EngineConfiguration {
@@ -36,8 +35,7 @@ struct SnapshotTests {
   func builds() {
     var leader = Fixture.leader(configuration: Self.building(after: 3, kept: 0))
     #expect(leader.propose(2).count == 3)
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     let last = leader.engine.committed!
     #expect(leader.step(.applied(through: last)) == [.buildSnapshot])
     #expect(leader.step(.snapshotRequested) == [])
@@ -158,8 +156,7 @@ struct SnapshotTests {
     let meta = Self.meta(Self.one.at(9))
     _ = self.offer(meta, to: &follower)
     _ = follower.step(.snapshotReceived(meta, Ticket(1)))
-    follower.time += 5000
-    #expect(follower.step(.elapsed) == [] && follower.step(.electionRequested) == [])
+    #expect(follower.advance(by: 5000) == [] && follower.step(.electionRequested) == [])
     #expect(follower.engine.deadline == .distantFuture)
     _ = follower.step(.snapshotInstalled(through: Self.one.at(9)))
     #expect(follower.step(.elapsed).count == 1)
@@ -183,8 +180,7 @@ struct SnapshotTests {
   private func sending() -> Fixture {
     let log = [Self.zero] + Array(repeating: LeaderID.led(1, by: 1), count: 7)
     var leader = Fixture.elected(log: log, committed: 6, purged: 4)
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     let nothing = AppendOutcome.conflict(rejected: log[7].at(7), hint: nil)
     let commands = leader.step(.appendAnswered(nothing, leader.sentAppends[2]!))
     let sent = leader.sent[2]!
@@ -227,8 +223,7 @@ struct SnapshotTests {
   func sendsAgain() {
     var leader = self.sending()
     #expect(leader.step(.peerFailed(.unreachable, leader.sent[2]!)) == [])
-    leader.time += 60
-    let commands = leader.step(.elapsed)
+    let commands = leader.advance(by: 60)
     #expect(
       commands.contains {
         if case .sendSnapshot(to: 2, _, _, _) = $0 { return true }
@@ -241,8 +236,7 @@ struct SnapshotTests {
     var leader = self.sending()
     let first = leader.sent[2]!
     _ = leader.step(.peerFailed(.unreachable, first))
-    leader.time += 60
-    _ = leader.step(.elapsed)
+    leader.advance(by: 60)
     let vote = leader.engine.vote
     let last = LeaderID.led(1, by: 1).at(4)
     #expect(

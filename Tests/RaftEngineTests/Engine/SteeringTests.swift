@@ -51,8 +51,7 @@ struct SteeringTests {
     _ = voter.append([], after: Self.last, under: .led(1, by: 2), promise: 100 * milliseconds)
     voter.time = 1150
     #expect(voter.step(.elapsed) == [])
-    voter.time += 100_000
-    let requests = voter.step(.elapsed)
+    let requests = voter.advance(by: 100_000)
     #expect(requests.count == 2)
     guard case .requestPreVote? = requests.first else {
       Issue.record("\(requests)")
@@ -65,13 +64,11 @@ struct SteeringTests {
     var voter = Fixture.follower()
     #expect(voter.step(.switched([.tick, .heartbeat])) == [])
     #expect(voter.engine.deadline == .distantFuture)
-    voter.time += 100_000
-    #expect(voter.step(.elapsed) == [])
+    #expect(voter.advance(by: 100_000) == [])
     #expect(voter.step(.electionRequested) != [])
     #expect(voter.engine.serverState == .candidate)
     let vote = voter.engine.vote
-    voter.time += 100_000
-    #expect(voter.step(.elapsed) == [] && voter.engine.vote == vote)
+    #expect(voter.advance(by: 100_000) == [] && voter.engine.vote == vote)
   }
 
   @Test("A message of the leader does not switch elections on again")
@@ -90,8 +87,7 @@ struct SteeringTests {
     _ = voter.step(.switched([.tick, .heartbeat, .election]))
     let wait = voter.now.nanoseconds(to: voter.engine.deadline) / milliseconds
     #expect((150..<300).contains(wait), "\(wait) ms")
-    voter.time += wait + 1
-    #expect(voter.step(.elapsed) != [] && voter.engine.serverState == .candidate)
+    #expect(voter.advance(by: wait + 1) != [] && voter.engine.serverState == .candidate)
   }
 
   @Test("A node that starts with elections switched off does not stand, even if it is alone")
@@ -130,8 +126,7 @@ struct SteeringTests {
     var leader = Fixture.leader()
     _ = leader.step(.switched([.tick, .election, .preVote]))
     for _ in 0..<3 {
-      leader.time += 50
-      #expect(leader.step(.elapsed) == [])
+      #expect(leader.advance(by: 50) == [])
       #expect(leader.engine.deadline > leader.now)
     }
     #expect(self.heartbeats(leader.step(.heartbeatRequested)) == [2, 3])
@@ -165,12 +160,10 @@ struct SteeringTests {
   func withoutTime() {
     var leader = Fixture.leader()
     _ = leader.step(.switched([.heartbeat, .election]))
-    leader.time += 50
-    #expect(leader.step(.elapsed) == [])
+    #expect(leader.advance(by: 50) == [])
     var voter = Fixture.follower()
     _ = voter.step(.switched([.heartbeat, .election]))
-    voter.time += 100_000
-    #expect(voter.step(.elapsed) == [])
+    #expect(voter.advance(by: 100_000) == [])
   }
 
   // MARK: Purges

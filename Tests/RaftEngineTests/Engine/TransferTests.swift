@@ -18,9 +18,8 @@ struct TransferTests {
   private func transfer(
     _ node: inout Fixture, from vote: Vote, to: NodeID = 1, last: LogID? = leader.at(1)
   ) -> [Instruction] {
-    let ticket = node.ticket()
-    return node.step(
-      .transferRequested(TransferRequest(from: vote, to: to, lastLogID: last), ticket))
+    node.step(
+      .transferRequested(TransferRequest(from: vote, to: to, lastLogID: last), node.ticket()))
   }
 
   @Test("The node that is meant stands at once, past its promise (S85)")

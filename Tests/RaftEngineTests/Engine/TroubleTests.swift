@@ -31,8 +31,7 @@ struct TroubleTests {
       _ = leader.step(.peerFailed(failure, leader.sentAppends[2]!))
       let failed = leader.time
       while leader.time < failed + 2000 {
-        leader.time += 50
-        let commands = leader.step(.elapsed)
+        let commands = leader.advance(by: 50)
         _ = leader.acknowledge(3)
         if commands.appends.contains(where: { $0.hasPrefix("2:") }) { break }
       }
@@ -72,29 +71,25 @@ struct TroubleTests {
     _ = leader.propose()
     for _ in 0..<8 {
       _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[2]!))
-      leader.time += 1000
-      _ = leader.step(.elapsed)
+      leader.advance(by: 1000)
       _ = leader.acknowledge(3)
       _ = leader.step(.elapsed)
     }
     _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[2]!))
     #expect(self.trouble(leader) == .failing(.unreachable))
-    leader.time += 50
-    _ = leader.step(.elapsed)
+    leader.advance(by: 50)
     // The heartbeat gets through.
     #expect(leader.acknowledge(2, through: Self.own.at(1)).appends.count == 1)
     #expect(self.trouble(leader) == nil)
     // And the next failure is the first one again.
     _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[2]!))
-    leader.time += 50
-    #expect(leader.step(.elapsed).appends.contains { $0.hasPrefix("2:") })
+    #expect(leader.advance(by: 50).appends.contains { $0.hasPrefix("2:") })
   }
 
   @Test("A failed heartbeat is shown and changes nothing else; an old failure says nothing")
   func heartbeats() {
     var leader = Fixture.leader()
-    leader.time += 50
-    _ = leader.step(.elapsed)
+    leader.advance(by: 50)
     let heartbeat = leader.sent[2]!
     #expect(leader.step(.peerFailed(.refused, heartbeat)) == [])
     #expect(self.trouble(leader) == .failing(.refused))
@@ -125,8 +120,7 @@ struct TroubleTests {
     _ = leader.step(.readRequested(.readIndex, leader.ticket()))
     #expect(leader.acknowledge(2, through: Self.own.at(1)).appends == [])
     #expect(self.trouble(leader) == .entryTooLarge(2))
-    leader.time += 50
-    #expect(leader.step(.elapsed).appends.first == "2: after T1-N1.1 through 2")
+    #expect(leader.advance(by: 50).appends.first == "2: after T1-N1.1 through 2")
     // Somebody raised the limit.
     let sent = leader.sentAppends[2]!
     let commands = leader.step(.appendAnswered(.matched(through: Self.own.at(2)), sent))
@@ -138,8 +132,7 @@ struct TroubleTests {
 
   /// A heartbeat reaches peer 2, which has nothing any more.
   private func forget(_ leader: inout Fixture) -> [Instruction] {
-    leader.time += 50
-    _ = leader.step(.elapsed)
+    leader.advance(by: 50)
     let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
     return leader.step(.appendAnswered(refusal, leader.sent[2]!))
   }
@@ -151,12 +144,10 @@ struct TroubleTests {
     #expect(forgotten.appends == [])
     #expect(self.trouble(leader) == .lostData(confirmed: 1))
     #expect(leader.propose().appends == ["3: after T1-N1.1 through 2"])
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
+    leader.replicate(to: 2)
     #expect(leader.engine.committed == Self.own.at(1))
     // Nor does it keep the leader in office.
-    leader.time += 400
-    _ = leader.step(.elapsed)
+    leader.advance(by: 400)
     _ = leader.acknowledge(2)
     #expect(!leader.engine.hasQuorumContact)
     _ = leader.acknowledge(3)
@@ -206,11 +197,9 @@ struct TroubleTests {
   @Test("A refusal that is older than the confirmation is no loss (openraft#1500)")
   func delayedConflict() {
     var leader = Fixture.elected()
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 3)
     let append = leader.sentAppends[2]!
-    leader.time += 50
-    _ = leader.step(.elapsed)
+    leader.advance(by: 50)
     // A heartbeat that was sent before peer 2 confirmed anything is refused late.
     let heartbeat = leader.sent[2]!
     _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), append))

@@ -42,8 +42,7 @@ struct WindowTests {
     #expect(leader.step(.appendSent(through: 3, byteCount: 600, second)).appends == [])
     #expect(leader.engine.load.inflightBytesMax == 1200)
     // Heartbeats go on, and one answer makes room.
-    leader.time += 50
-    #expect(leader.step(.elapsed).contains { if case .sendHeartbeat = $0 { true } else { false } })
+    #expect(leader.advance(by: 50).contains { if case .sendHeartbeat = $0 { true } else { false } })
     #expect(
       leader.step(.appendAnswered(.matched(through: Self.own.at(2)), first)).appends == [
         "2: after T1-N1.3 through 4"

@@ -28,8 +28,7 @@ struct WitnessMeetingTests {
 
   /// A heartbeat reaches the witness, which has nothing any more.
   private func forget(_ leader: inout Fixture, as life: Incarnation? = nil) -> [Instruction] {
-    leader.time += 50
-    _ = leader.step(.elapsed)
+    leader.advance(by: 50)
     let refusal = AppendOutcome.conflict(rejected: leader.engine.committed, hint: nil)
     return leader.step(.appendAnswered(refusal, leader.sent[3]!, by: life))
   }
@@ -66,8 +65,7 @@ struct WitnessMeetingTests {
     _ = leader.flush()
     _ = leader.propose()
     _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[3]!))
-    leader.time += 50
-    #expect(leader.step(.elapsed).appends.contains("3: after T1-N1.1 through 2"))
+    #expect(leader.advance(by: 50).appends.contains("3: after T1-N1.1 through 2"))
     #expect(leader.flush().appends == [])
     let answer = AppendOutcome.matched(through: Self.own.at(2))
     #expect(
@@ -194,8 +192,7 @@ struct WitnessMeetingTests {
         witness.step(.transferRequested(request, ticket)) == [
           .respond(ticket, .refused(.malformed))
         ])
-      witness.time += 100_000
-      #expect(witness.step(.elapsed) == [])
+      #expect(witness.advance(by: 100_000) == [])
     }
   }
 
@@ -205,25 +202,20 @@ struct WitnessMeetingTests {
   func lease() {
     let terms = Membership.Terms(cluster: .test, largestPromise: 150 * milliseconds)
     var leader = Fixture.leader(of: Self.members.with(terms))
-    leader.time += 200
-    _ = leader.step(.elapsed)
+    leader.advance(by: 200)
     #expect(!leader.engine.holdsLease(at: leader.now))
     _ = leader.acknowledge(3)
     #expect(leader.engine.holdsLease(at: leader.now))
   }
 
   @Test("A witness that starts again keeps the promise that it may have given")
-  func promiseAfterStart() {
+  func promiseAfterStart() throws {
     let terms = Membership.Terms(cluster: .test, largestPromise: 150 * milliseconds)
     var witness = Fixture.follower(
       3, of: Self.members.with(terms), configuration: Self.configuration { $0.role = .witness })
     witness.time = 149
     let last = witness.engine.log.last
-    guard case .vote(let early)? = witness.askVote(.led(1, by: 2), last: last).responses.first
-    else {
-      Issue.record("no answer")
-      return
-    }
+    let early = try #require(witness.askVote(.led(1, by: 2), last: last).responses.firstVote)
     #expect(!early.isGranted)
     witness.time = 150
     _ = witness.askVote(.led(2, by: 2), last: last)
@@ -253,8 +245,7 @@ struct WitnessMeetingTests {
         SnapshotMeta(lastLogID: Self.own.at(6), membership: leader.engine.membership.effective)))
     #expect(leader.engine.log.purged == Self.own.at(6))
     _ = leader.propose()
-    leader.time += 60
-    let commands = leader.step(.elapsed)
+    let commands = leader.advance(by: 60)
     #expect(
       commands.contains {
         if case .sendSnapshot(to: 3, _, _, _) = $0 { true } else { false }

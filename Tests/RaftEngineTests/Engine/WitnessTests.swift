@@ -23,8 +23,7 @@ struct WitnessTests {
   func neverStands() {
     var witness = Self.witness()
     #expect(witness.engine.deadline == .distantFuture)
-    witness.time += 100_000
-    #expect(witness.step(.elapsed) == [])
+    #expect(witness.advance(by: 100_000) == [])
     #expect(witness.step(.electionRequested) == [])
     #expect(witness.engine.serverState == .follower)
   }
@@ -36,21 +35,14 @@ struct WitnessTests {
   }
 
   @Test("A witness votes for a log that is as long as its own, and for no shorter one")
-  func votes() {
+  func votes() throws {
     let log: [LeaderID] = [.led(0, by: 1), .led(1, by: 1)]
     var witness = Self.witness(log: log)
     let refused = witness.askVote(.led(2, by: 2), last: LeaderID.led(0, by: 1).at(0)).responses
-    guard case .vote(let no)? = refused.first else {
-      Issue.record("\(refused)")
-      return
-    }
+    let no = try #require(refused.firstVote)
     #expect(!no.isGranted)
     #expect(witness.askVote(.led(3, by: 2), last: LeaderID.led(1, by: 1).at(1)).responses == [])
-    let granted = witness.flush().responses
-    guard case .vote(let yes)? = granted.first else {
-      Issue.record("\(granted)")
-      return
-    }
+    let yes = try #require(witness.flush().responses.firstVote)
     #expect(yes.isGranted && yes.vote == LeaderID.led(3, by: 2).standing)
   }
 
@@ -82,10 +74,8 @@ struct WitnessTests {
   func bestSuccessor() {
     var leader = Fixture.leader(of: Self.members)
     _ = leader.propose()
-    _ = leader.flush()
-    _ = leader.acknowledge(3)
-    let ticket = leader.ticket()
-    _ = leader.step(.transferWanted(to: nil, within: nil, ticket))
+    leader.replicate(to: 3)
+    _ = leader.step(.transferWanted(to: nil, within: nil, leader.ticket()))
     #expect(leader.engine.transferTarget == 2)
   }
 
@@ -111,9 +101,7 @@ struct WitnessTests {
   func leaderWithoutVote() {
     var leader = Fixture.leader(of: .withWitness(3, voters: [1, 2, 3]))
     _ = leader.change(.removeVoters([1]), retaining: true)
-    _ = leader.flush()
-    _ = leader.acknowledge(2)
-    _ = leader.acknowledge(3)
+    leader.replicate(to: 2, 3)
     // The joint membership is committed; the one without this node's vote is on its way.
     #expect(leader.engine.effective?.configurations == [[2, 3]])
     #expect(!leader.flush().appends.contains { $0.hasPrefix("3:") })

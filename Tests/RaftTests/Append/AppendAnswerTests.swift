@@ -21,11 +21,9 @@ struct AppendAnswerTests {
 
   @Test("Each answer says how far the logs agree, with entries and without")
   func answers() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
-      let first = ScriptedLeader.append([ScriptedLeader.entries(from: 0, count: 3)], after: nil)
-      let distant = ScriptedLeader.append(
-        [ScriptedLeader.entries(from: 10, count: 1)], after: 9)
+    try await withSoloFollower(SoloNode()) { solo, _ in
+      let first = ScriptedLeader.append(from: 0, count: 3)
+      let distant = ScriptedLeader.append(from: 10, count: 1)
       let end = ScriptedLeader.logID(2)
       let steps: [(AppendRequest, AppendOutcome)] = [
         (
@@ -48,10 +46,8 @@ struct AppendAnswerTests {
 
   @Test("An append of a later leader is taken, and durable together with its vote")
   func laterLeader() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
-      _ = try await solo.node.respond(
-        to: ScriptedLeader.append([ScriptedLeader.entries(from: 0, count: 5)], after: nil))
+    try await withSoloFollower(SoloNode()) { solo, _ in
+      _ = try await solo.node.respond(to: ScriptedLeader.append(from: 0, count: 5))
       let later = Self.vote(7, 3)
       let run = EntryRun(
         leader: later.leader, first: 2, count: 1, byteCount: 1, kind: .command, timestamp: .epoch)
@@ -89,13 +85,8 @@ struct AppendAnswerTests {
 
   @Test("Appends that are handed over without waiting are answered in the order in which they came")
   func stream() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
-      let requests = (0..<20).map { number in
-        ScriptedLeader.append(
-          [ScriptedLeader.entries(from: LogIndex(UInt64(number)), count: 1)],
-          after: number == 0 ? nil : LogIndex(UInt64(number - 1)))
-      }
+    try await withSoloFollower(SoloNode()) { solo, _ in
+      let requests = (0..<20).map { ScriptedLeader.append(from: $0, count: 1) }
       let outcomes = await Self.stream(requests, to: solo.node)
       #expect(
         outcomes
@@ -105,12 +96,11 @@ struct AppendAnswerTests {
 
   @Test("In a stream a gap is a conflict, and an earlier leader's append is refused by the vote")
   func brokenStream() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       let outcomes = await Self.stream(
         [
-          ScriptedLeader.append([ScriptedLeader.entries(from: 0, count: 1)], after: nil),
-          ScriptedLeader.append([ScriptedLeader.entries(from: 5, count: 1)], after: 4),
+          ScriptedLeader.append(from: 0, count: 1),
+          ScriptedLeader.append(from: 5, count: 1),
           Self.append(under: Self.vote(4, 3)),
         ], to: solo.node)
       let end = ScriptedLeader.logID(0)

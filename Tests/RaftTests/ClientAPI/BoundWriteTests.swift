@@ -8,8 +8,7 @@ struct BoundWriteTests {
 
   @Test("Under the named leadership they are taken, under any other one refused with the leader")
   func bound() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { (solo, _) throws in
       #expect(try await solo.node.write([1], as: Self.first) == 2)
       let other = LeaderID(term: 2, node: 1)
       let itself = LeaderHint(id: 1, member: solo.node.member(1))
@@ -22,8 +21,7 @@ struct BoundWriteTests {
 
   @Test("Among many, those bound to another leadership are refused; the rest keep their order")
   func mixed() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let ear = Hearing<GatedLedger>()
       for number in 0..<6 as Range<UInt8> {
         let leadership =
@@ -73,8 +71,7 @@ struct BoundWriteTests {
 
   @Test("A leader's handle serves while the leadership lasts, and never the next one of its node")
   func handle() async throws {
-    try await withCluster { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, old in
       let leadership = try old.asLeader()
       #expect(leadership.leaderID == old.metrics.vote.leader && leadership.isCurrent)
       #expect(leadership.lastQuorumContact != nil)
@@ -86,9 +83,9 @@ struct BoundWriteTests {
       #expect(try await leadership.read { $0.lines.count } == 3)
       try await leadership.changeMembership(.addLearners([TestCluster.member(4)]))
       let successor = cluster.node(try await leadership.transferLeadership())
-      try await successor.wait(for: .servingLeader, within: TestCluster.limit)
+      try await successor.until(.servingLeader)
       try await successor.transferLeadership(to: old.id)
-      try await old.wait(for: .servingLeader, within: TestCluster.limit)
+      try await old.until(.servingLeader)
       try await Self.isOver(leadership, on: old)
     }
   }
@@ -116,10 +113,9 @@ struct BoundWriteTests {
 
   @Test("A node that does not lead gives no handle, and says who does")
   func noHandle() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let follower = cluster.node(others(than: leader.id)[0])
-      try await follower.wait(for: .leader(leader.id), within: TestCluster.limit)
+      try await follower.until(.leader(leader.id))
       #expect(leader.isLeader && !follower.isLeader)
       let hint = LeaderHint(id: leader.id, member: leader.member(leader.id))
       #expect(follower.leader == hint && hint.member != nil)

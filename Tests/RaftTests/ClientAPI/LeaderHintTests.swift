@@ -27,16 +27,14 @@ struct LeaderHintTests {
 
   @Test("A leader that has lost its quorum leads, and accepts no writes")
   func withoutQuorum() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
-      try await leader.wait(for: .servingLeader, within: TestCluster.limit)
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
+      try await leader.until(.servingLeader)
       #expect(leader.isLeader)
       #expect(leader.acceptsWrites)
       let followers = [1, 2, 3].filter { $0 != leader.id }
       #expect(followers.allSatisfy { !cluster.node($0).acceptsWrites })
       for id in followers { await cluster.stop(id) }
-      try await leader.wait(
-        for: WaitCondition("no quorum") { !$0.hasQuorumContact }, within: TestCluster.limit)
+      try await leader.until("no quorum") { !$0.hasQuorumContact }
       #expect(!leader.acceptsWrites)
     }
   }

@@ -11,8 +11,7 @@ struct SubmittingTests {
 
   @Test("A responder hears that its command is committed before the machine applies it, then how")
   func progress() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let ear = Ear()
       solo.gate.close()
       try solo.node.submit([7], responder: ear.responder())
@@ -26,8 +25,7 @@ struct SubmittingTests {
 
   @Test("Commands of one caller are taken in the order of the calls, also those nobody listens to")
   func order() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let ear = Ear()
       for number in 0..<20 as Range<UInt8> {
         try solo.node.submit([number], responder: number % 2 == 0 ? ear.responder() : nil)
@@ -41,8 +39,7 @@ struct SubmittingTests {
 
   @Test("A node that does not lead says so to the responder, once")
   func notLeader() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       let ear = Ear()
       try solo.node.submit([1], responder: ear.responder())
       try solo.node.submit([2])
@@ -56,10 +53,9 @@ struct SubmittingTests {
   func outcomeUnknown() async throws {
     let solo = try SoloNode(transport: ScriptedTransport.obedient(through: 1))
     let ear = Ear()
-    try await withSoloNode(solo) { solo, _ in
-      try await solo.lead(with: [2, 3])
+    try await withSoloLeader(solo, peers: [2, 3]) { solo, _ in
       try solo.node.submit([1], responder: ear.responder())
-      try await solo.node.wait(for: .logIndex(atLeast: 2), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: 2))
       #expect(ear.words == [])
     }
     // The run has ended, so everything was heard.
@@ -70,8 +66,7 @@ struct SubmittingTests {
   func machineFails() async throws {
     let solo = try SoloNode(poison: [6])
     let ear = Ear()
-    try await withSoloNode(solo) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(solo) { solo, run in
       try solo.node.submit([6], responder: ear.responder())
       guard case .failure(.stateMachine) = await run.value else {
         Issue.record("the node went on")
@@ -99,8 +94,7 @@ struct SubmittingTests {
   func tooLarge() async throws {
     var configuration = SoloNode.configuration
     configuration.writeBytesMax = 10
-    try await withSoloNode(SoloNode(configuration)) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(configuration)) { solo, _ in
       let ear = Ear()
       #expect(throws: WriteError.tooLarge(bytes: 11, limit: 10)) {
         try solo.node.submit([UInt8](repeating: 0, count: 11), responder: ear.responder())
@@ -117,8 +111,7 @@ struct SubmittingTests {
     // The peers confirm two commands and never the third.
     let solo = try SoloNode(configuration, transport: ScriptedTransport.obedient(through: 3))
     let ear = Ear()
-    try await withSoloNode(solo) { solo, _ in
-      try await solo.lead(with: [2, 3])
+    try await withSoloLeader(solo, peers: [2, 3]) { solo, _ in
       solo.log.hold()
       for name in ["a", "b", "c"] {
         try solo.node.submit([1], responder: ear.responder(name))
@@ -135,8 +128,7 @@ struct SubmittingTests {
     var configuration = SoloNode.configuration
     configuration.writeBytesMax = 500
     configuration.pendingBytesMax = 600
-    try await withSoloNode(SoloNode(configuration)) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(configuration)) { solo, _ in
       let door = Door()
       defer { door.open() }
       // Two words for each, 256 bytes each, and none of them leaves; the node may learn a little
@@ -155,7 +147,7 @@ struct SubmittingTests {
   ) async throws -> Int {
     try node.submit([1]) { _ in door.pass() }
     let last = try await node.withState { $0.lastLogID?.index ?? 0 }
-    try await node.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+    try await node.until(.applied(atLeast: last))
     return 1
   }
 }

@@ -6,8 +6,7 @@ import Testing
 struct FailureTests {
   @Test("The others elect a new leader when the leader stops, and nothing acknowledged is lost")
   func leaderStops() async throws {
-    try await withCluster { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, old in
       for number in 0..<10 { _ = try await old.write([UInt8(number)]) }
       let term = old.metrics.term
       await cluster.stop(old.id)
@@ -17,7 +16,7 @@ struct FailureTests {
       let last = try await leader.write([10])
       // The old leader comes back from its own stores and catches up.
       let again = try cluster.start(old.id)
-      try await again.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await again.until(.applied(atLeast: last))
       #expect(try await again.lines().map(\.command) == (0...10).map { [UInt8($0)] })
     }
   }
@@ -26,8 +25,7 @@ struct FailureTests {
   func isolatedLeader() async throws {
     var configuration = TestCluster.configuration
     configuration.abandonWritesAfter = .milliseconds(300)
-    try await withCluster(configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, old in
       _ = try await old.write([1])
       cluster.network.isolate(old.id)
       await #expect(throws: WriteError.outcomeUnknown) { try await old.write([66]) }
@@ -36,8 +34,8 @@ struct FailureTests {
       let leader = try await cluster.leader(among: rest)
       let last = try await leader.write([2])
       cluster.network.heal()
-      try await old.wait(for: .leader(leader.id), within: TestCluster.limit)
-      try await old.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await old.until(.leader(leader.id))
+      try await old.until(.applied(atLeast: last))
       #expect(try await old.lines().map(\.command) == [[1], [2]])
     }
   }
@@ -46,8 +44,7 @@ struct FailureTests {
   func staleRead() async throws {
     var configuration = TestCluster.configuration
     configuration.readTimeout = .milliseconds(200)
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       cluster.network.isolate(leader.id)
       await #expect(throws: ReadError.noQuorum(heard: [leader.id])) {
         try await leader.linearizableRead()
@@ -59,21 +56,17 @@ struct FailureTests {
   func oneWayIsolation() async throws {
     var configuration = TestCluster.configuration
     configuration.isPreVoteEnabled = false
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       let deaf = others(than: leader.id)[0]
       // Before it knows that it has a vote it would not campaign.
-      try await cluster.node(deaf).wait(
-        for: .applied(atLeast: leader.readBarrier().index), within: TestCluster.limit)
+      try await cluster.node(deaf).until(.applied(atLeast: leader.readBarrier().index))
       for other: NodeID in [1, 2, 3] where other != deaf {
         cluster.network.cut(from: other, to: deaf)
       }
       // It campaigns again and again; its requests arrive, the answers do not.
-      try await cluster.node(deaf).wait(
-        for: WaitCondition("several campaigns") {
-          $0.term.rawValue > leader.metrics.term.rawValue + 2
-        },
-        within: TestCluster.limit)
+      try await cluster.node(deaf).until("several campaigns") {
+        $0.term.rawValue > leader.metrics.term.rawValue + 2
+      }
       #expect(leader.metrics.state == .leader)
       _ = try await leader.write([1])
     }
@@ -81,8 +74,7 @@ struct FailureTests {
 
   @Test("All nodes restart from their stores and keep what was acknowledged")
   func allRestart() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       for number in 0..<20 { _ = try await leader.write([UInt8(number)]) }
       await cluster.stopAll()
       for id: NodeID in [1, 2, 3] { try cluster.start(id) }
@@ -94,8 +86,7 @@ struct FailureTests {
 
   @Test("A single node leads again at once after a restart, in a new round")
   func singleRestart() async throws {
-    try await withCluster { cluster in
-      let node = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, node in
       _ = try await node.write([1])
       let term = node.metrics.term
       await cluster.stop(1)
@@ -125,15 +116,14 @@ struct FailureTests {
       await #expect(throws: ReadError.self) { try await cluster.node(3).read { $0.lines } }
       // With a machine that takes the command, a restart goes on.
       let again = try cluster.start(3)
-      try await again.wait(for: .applied(atLeast: index), within: TestCluster.limit)
+      try await again.until(.applied(atLeast: index))
       #expect(try await again.lines().map(\.command) == [[1], [66]])
     }
   }
 
   @Test("A stopped node refuses everything with the reason")
   func stopped() async throws {
-    try await withCluster { cluster in
-      let node = try await cluster.form([1])
+    try await withLeader(of: [1]) { _, node in
       await node.shutdown()
       await #expect(throws: WriteError.stopped(.shutdown)) { try await node.write([1]) }
       await #expect(throws: ReadError.stopped(.shutdown)) { try await node.linearizableRead() }
@@ -142,7 +132,7 @@ struct FailureTests {
       }
       let last = node.metrics
       await #expect(throws: WaitError.stopped(.shutdown, awaited: "state Leader", last)) {
-        try await node.wait(for: .state(.leader), within: TestCluster.limit)
+        try await node.until(.state(.leader))
       }
       #expect(node.metrics.state == .shutdown)
     }

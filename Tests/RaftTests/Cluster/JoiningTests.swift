@@ -7,8 +7,7 @@ import Testing
 struct JoiningTests {
   @Test("A server joins in one call, and joining it again changes nothing")
   func join() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       _ = try await leader.write([1])
       for id: NodeID in [2, 3] {
         try cluster.start(id)
@@ -19,7 +18,7 @@ struct JoiningTests {
       let before = leader.metrics.effectiveMembership
       let again = try await leader.addVoter(TestCluster.member(3))
       #expect(again.logID == before.logID && leader.metrics.effectiveMembership == before)
-      try await cluster.node(3).wait(for: .voters([1, 2, 3]), within: TestCluster.limit)
+      try await cluster.node(3).until(.voters([1, 2, 3]))
     }
   }
 
@@ -51,14 +50,13 @@ struct JoiningTests {
 
   @Test("A call with the right address takes the place of one with a wrong address")
   func corrected() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       let right = TestCluster.member(2)
       let wrong = Member(id: 2, address: "mistyped")
       let first = outcome { () async throws(MembershipChangeError) in
         try await leader.addVoter(wrong, within: TestCluster.limit)
       }
-      try await leader.wait(for: .members([1, 2]), within: TestCluster.limit)
+      try await leader.until(.members([1, 2]))
       try cluster.start(2)
       let receipt = try await leader.addVoter(right, within: TestCluster.limit)
       #expect(receipt.membership.member(2)?.address == right.address)
@@ -73,8 +71,7 @@ struct JoiningTests {
 
   @Test("A voter that joins again with other metadata is described anew")
   func describedAnew() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       try cluster.start(2)
       var member = TestCluster.member(2)
       member.metadata = ["api": "old", "raft.record": "kept"]
@@ -95,8 +92,7 @@ struct JoiningTests {
 
   @Test("A server joins if the membership is the one that is expected")
   func conditional() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       let before = try #require(leader.metrics.effectiveMembership.logID)
       try cluster.start(2)
       try await leader.addVoter(TestCluster.member(2), if: before)
@@ -110,52 +106,47 @@ struct JoiningTests {
 
   @Test("A server that does not answer becomes a learner, and a voter when it comes")
   func joinLater() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       let failure = await #expect(throws: MembershipChangeError.self) {
         try await leader.addVoter(TestCluster.member(2), within: .milliseconds(200))
       }
       #expect(failure == .notCaughtUp(2))
       try cluster.start(2)
-      try await leader.wait(for: .voters([1, 2]), within: TestCluster.limit)
+      try await leader.until(.voters([1, 2]))
     }
   }
 
   @Test("A server that lost entries, was refused and comes back empty is brought back by one call")
   func rebuildAfterReversion() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
-      try await leader.wait(for: Self.allNamed, within: TestCluster.limit)
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
+      try await leader.until(.allMembersRecorded)
       _ = try await leader.write([1])
       let lost = others(than: leader.id)[0]
       try await cluster.startEmpty(lost)
-      let refused = WaitCondition("node \(lost) lost what it had confirmed") { metrics in
+      try await leader.until("node \(lost) lost what it had confirmed") { metrics in
         metrics.replication.contains { peer in
           if case .lostData? = peer.trouble { peer.id == lost } else { false }
         }
       }
-      try await leader.wait(for: refused, within: TestCluster.limit)
       await cluster.stop(lost)
       try cluster.startAnew(lost)
       let receipt = try await leader.addVoter(TestCluster.member(lost), within: TestCluster.limit)
       #expect(receipt.membership.isVoter(lost))
       let end = try await leader.write([2])
-      try await cluster.node(lost).wait(for: .applied(atLeast: end), within: TestCluster.limit)
+      try await cluster.node(lost).until(.applied(atLeast: end))
       #expect(leader.metrics.replication.allSatisfy { $0.trouble == nil && $0.replacedBy == nil })
     }
   }
 
   @Test("A server that lost its data is refused, shown, and brought back by one call (S95)")
   func rebuild() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
-      try await leader.wait(for: Self.allNamed, within: TestCluster.limit)
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
+      try await leader.until(.allMembersRecorded)
       _ = try await leader.write([1])
       let lost = others(than: leader.id)[0]
       await cluster.stop(lost)
       try cluster.startAnew(lost)
-      let metrics = try await leader.wait(
-        for: WaitCondition("replaced") { $0.replaced == [lost] }, within: TestCluster.limit)
+      let metrics = try await leader.until("replaced") { $0.replaced == [lost] }
       #expect("\(metrics)".contains("remove the member and add it again"))
       #expect(cluster.node(lost).metrics.lastLogID == nil)
       let life = metrics.replication.first { $0.id == lost }?.replacedBy
@@ -170,22 +161,19 @@ struct JoiningTests {
       // With the other one gone, the rebuilt server's vote and copy are needed.
       await cluster.stop(others(than: leader.id)[1])
       let index = try await leader.write([2])
-      try await cluster.node(lost).wait(
-        for: .applied(atLeast: index), within: TestCluster.limit)
+      try await cluster.node(lost).until(.applied(atLeast: index))
       #expect(try await cluster.node(lost).lines().map(\.command) == [[1], [2]])
     }
   }
 
   @Test("Servers leave in one call: a follower, one that is gone already, and the leader itself")
   func leave() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let gone = others(than: leader.id)[0]
       let receipt = try await leader.removeMember(gone)
       #expect(receipt.membership.member(gone) == nil)
       #expect(try await leader.removeMember(gone).membership == receipt.membership)
-      try await cluster.node(gone).wait(
-        for: WaitCondition("removed") { $0.removedAt != nil }, within: TestCluster.limit)
+      try await cluster.node(gone).until("removed") { $0.removedAt != nil }
       try await leader.removeMember(leader.id)
       let next = try await cluster.leader(among: [others(than: leader.id)[1]])
       _ = try await next.write([1])
@@ -194,8 +182,7 @@ struct JoiningTests {
 
   @Test("A change meant for another membership is refused with both entries")
   func precondition() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { _, leader in
       let entry = try #require(leader.metrics.effectiveMembership.logID)
       let learner = TestCluster.member(2)
       let first = try await leader.changeMembership(.addLearners([learner]), if: entry)
@@ -208,11 +195,5 @@ struct JoiningTests {
       }
       #expect(actual.map { $0.index >= first.logID.index } == true)
     }
-  }
-
-  private static let allNamed = WaitCondition("all members are named") { metrics in
-    metrics.committedMembership == metrics.effectiveMembership
-      && metrics.committedMembership.membership?.members
-        .allSatisfy { $0.incarnation != nil } ?? false
   }
 }

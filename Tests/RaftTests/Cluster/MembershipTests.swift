@@ -6,8 +6,7 @@ import Testing
 struct MembershipTests {
   @Test("One node grows to three by way of learners")
   func grow() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       _ = try await leader.write([1])
       for id: NodeID in [2, 3] {
         try cluster.start(id)
@@ -16,9 +15,7 @@ struct MembershipTests {
       }
       let receipt = try await leader.changeMembership(.addVoters([2, 3]))
       #expect(receipt.membership.configurations == [[1, 2, 3]])
-      for id: NodeID in [1, 2, 3] {
-        try await cluster.node(id).wait(for: .voters([1, 2, 3]), within: TestCluster.limit)
-      }
+      for id: NodeID in [1, 2, 3] { try await cluster.node(id).until(.voters([1, 2, 3])) }
       // A quorum of the new set serves without the first node.
       await cluster.stop(1)
       let next = try await cluster.leader(among: [2, 3])
@@ -29,14 +26,13 @@ struct MembershipTests {
 
   @Test("Three nodes shrink to two, and the removed one is told")
   func shrink() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let gone = others(than: leader.id)[0]
       let rest = others(than: gone)
       let receipt = try await leader.changeMembership(.removeVoters([gone]))
       #expect(receipt.membership.configurations == [rest])
       #expect(receipt.membership.member(gone) == nil)
-      try await cluster.node(gone).wait(for: .voters(rest), within: TestCluster.limit)
+      try await cluster.node(gone).until(.voters(rest))
       #expect(cluster.node(gone).metrics.state == .learner)
       _ = try await leader.write([1])
     }
@@ -44,11 +40,10 @@ struct MembershipTests {
 
   @Test("A removed leader steps down after the change is committed, and the others go on")
   func removeLeader() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let rest = others(than: leader.id)
       try await leader.changeMembership(.removeVoters([leader.id]))
-      try await leader.wait(for: .state(.learner), within: TestCluster.limit)
+      try await leader.until(.state(.learner))
       let next = try await cluster.leader(among: rest)
       _ = try await next.write([1])
     }
@@ -56,21 +51,19 @@ struct MembershipTests {
 
   @Test("Voters that lose their vote may stay as learners")
   func retain() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let demoted = others(than: leader.id)[0]
       let receipt = try await leader.changeMembership(
         .removeVoters([demoted]), removedVoters: .becomeLearners)
       #expect(receipt.membership.learners == [demoted])
       let last = try await leader.write([1])
-      try await cluster.node(demoted).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(demoted).until(.applied(atLeast: last))
     }
   }
 
   @Test("Wishes that make no membership are refused with the reason")
   func refusals() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { _, leader in
       await #expect(throws: MembershipChangeError.invalid(.unknownVoter(9))) {
         try await leader.changeMembership(.addVoters([9]))
       }
@@ -91,7 +84,7 @@ struct MembershipTests {
       let node = try cluster.start(1)
       try await node.bootstrap(with: [TestCluster.member(1)])
       #expect(node.metrics.cluster != nil && node.metrics.lastLogID != nil)
-      try await node.wait(for: .servingLeader, within: TestCluster.limit)
+      try await node.until(.servingLeader)
       for id: NodeID in [2, 3, 4, 5] {
         let receipt = try await node.addLearner(TestCluster.member(id), admission: .atOnce)
         #expect(node.metrics.committedMembership.logID == receipt.logID)
@@ -158,8 +151,7 @@ struct MembershipTests {
 
   @Test("Nodes of different clusters refuse each other")
   func otherCluster() async throws {
-    try await withCluster { cluster in
-      let one = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, one in
       let two = try await cluster.form([2])
       await #expect(throws: MembershipChangeError.notCaughtUp(2)) {
         try await one.addLearner(

@@ -93,8 +93,7 @@ struct RelocationTests {
 
   @Test("A relocation does nothing once the membership has other addresses")
   func isOver() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { _, leader in
       let relocation = Relocation([.init(from: "elsewhere", to: Self.moved(1, to: "new"))])
       try await relocation.settle(in: leader)
       #expect(leader.metrics.effectiveMembership.membership?.member(1)?.address == "node-1")
@@ -118,8 +117,7 @@ struct RelocationTests {
 
   @Test("A member may return to its old address after a relocation")
   func back() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       let relocation = Relocation([.init(from: "node-1", to: Self.moved(1, to: "new"))])
       let book = AddressBook(cluster.network.transport(for: 1))
       let transport = relocation.transport(over: book)
@@ -133,12 +131,11 @@ struct RelocationTests {
 
   @Test("A witness is told the new addresses, too")
   func witness() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       try cluster.start(2, as: .witness)
       try await leader.addLearner(TestCluster.witness(2))
       let last = try await leader.write([1])
-      try await cluster.node(2).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(2).until(.applied(atLeast: last))
       await cluster.stop(2)
       let relocation = try await Self.plan(2, [Self.moved(1, to: "new")], in: cluster)
       #expect(relocation.moves.map(\.from) == ["node-1"])
@@ -147,8 +144,7 @@ struct RelocationTests {
 
   @Test("Who is no member, and a node without a cluster, is told apart")
   func refused() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       let membership = try #require(leader.metrics.effectiveMembership.membership)
       await cluster.stop(1)
       await #expect(throws: RelocationError.notMember(7, membership)) {

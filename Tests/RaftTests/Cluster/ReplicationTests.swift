@@ -5,8 +5,7 @@ import Testing
 struct ReplicationTests {
   @Test("A single node elects itself, writes and reads")
   func singleNode() async throws {
-    try await withCluster { cluster in
-      let node = try await cluster.form([1])
+    try await withLeader(of: [1]) { _, node in
       #expect(try await node.write([7]) == 2)
       try await node.linearizableRead()
       #expect(try await node.lines() == [.init(index: 2, command: [7])])
@@ -15,8 +14,7 @@ struct ReplicationTests {
 
   @Test("Three nodes apply the same commands in the same order")
   func threeNodes() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       var indices: [LogIndex] = []
       for number in 0..<50 { indices.append(try await leader.write([UInt8(number)])) }
       #expect(indices == indices.sorted() && Set(indices).count == 50)
@@ -24,7 +22,7 @@ struct ReplicationTests {
       let lines = try await leader.lines()
       #expect(lines.map(\.command) == (0..<50).map { [UInt8($0)] })
       for id: NodeID in [1, 2, 3] {
-        try await cluster.node(id).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+        try await cluster.node(id).until(.applied(atLeast: last))
         #expect(try await cluster.node(id).lines() == lines)
       }
     }
@@ -32,8 +30,7 @@ struct ReplicationTests {
 
   @Test("Many writers at once each get the answer to their own command")
   func manyWriters() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { _, leader in
       let answers = try await withThrowingTaskGroup(of: (UInt8, LogIndex).self) { group in
         for writer in 0..<64 {
           group.addTask { (UInt8(writer), try await leader.write([UInt8(writer)])) }
@@ -50,8 +47,7 @@ struct ReplicationTests {
 
   @Test("A batch of commands is applied in order without others between, and answered in order")
   func batches() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { _, leader in
       async let other = leader.write([99])
       let answers = try await leader.write(contentsOf: (0..<10).map { [UInt8($0)] })
       _ = try await other
@@ -63,15 +59,13 @@ struct ReplicationTests {
 
   @Test("A follower names the leader to those who ask it")
   func followersRefuse() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let follower = others(than: leader.id)[0]
       let node = cluster.node(follower)
-      try await node.wait(for: .leader(leader.id), within: TestCluster.limit)
-      try await node.wait(
-        for: WaitCondition("a settled membership") {
-          $0.effectiveMembership == leader.metrics.effectiveMembership
-        }, within: TestCluster.limit)
+      try await node.until(.leader(leader.id))
+      try await node.until("a settled membership") {
+        $0.effectiveMembership == leader.metrics.effectiveMembership
+      }
       let membership = try #require(node.metrics.effectiveMembership.membership)
       let member = try #require(membership.member(leader.id))
       #expect(member.address == "node-\(leader.id)" && member.incarnation != nil)
@@ -86,8 +80,7 @@ struct ReplicationTests {
 
   @Test("A follower reads linearizably behind the leader's barrier")
   func followerReads() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let follower = cluster.node(others(than: leader.id)[0])
       for number in 0..<20 {
         _ = try await leader.write([UInt8(number)])
@@ -101,8 +94,7 @@ struct ReplicationTests {
   func tooLarge() async throws {
     var configuration = TestCluster.configuration
     configuration.writeBytesMax = 10
-    try await withCluster(configuration) { cluster in
-      let node = try await cluster.form([1])
+    try await withLeader(of: [1], configuration) { _, node in
       let long = [UInt8](repeating: 1, count: 11)
       await #expect(throws: WriteError.tooLarge(bytes: 11, limit: 10)) {
         try await node.write(long)
@@ -120,12 +112,11 @@ struct ReplicationTests {
     var configuration = TestCluster.configuration
     configuration.appendBytesMax = 100
     configuration.appendEntriesMax = 7
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       let commands = (0..<40).map { [UInt8](repeating: UInt8($0), count: 30) }
       let last = try #require(try await leader.write(contentsOf: commands).last)
       for id: NodeID in [1, 2, 3] {
-        try await cluster.node(id).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+        try await cluster.node(id).until(.applied(atLeast: last))
         #expect(try await cluster.node(id).lines().map(\.command) == commands)
       }
     }

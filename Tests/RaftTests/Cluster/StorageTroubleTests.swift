@@ -19,8 +19,7 @@ struct StorageTroubleTests {
 
   @Test("A leader whose disk hangs is followed by another; nothing acknowledged is lost")
   func stall() async throws {
-    try await withCluster(Self.configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], Self.configuration) { cluster, old in
       for number in 0..<5 { _ = try await old.write([UInt8(number)]) }
       cluster.disk(of: old.id).hold()
       let heldFrom = cluster.now
@@ -30,16 +29,15 @@ struct StorageTroubleTests {
       let took = heldFrom.nanoseconds(to: cluster.now)
       #expect(took < 500_000_000 + 2_000_000_000, "took \(took) ns")
       _ = try await new.write([6])
-      let metrics = try await old.wait(for: Self.stalled, within: TestCluster.limit)
+      let metrics = try await old.until(Self.stalled)
       #expect(metrics.failure == nil && metrics.state != .leader)
       #expect(metrics.description.contains("the log store reports no write since"))
       #expect(new.metrics.storageTrouble == nil)
 
       cluster.disk(of: old.id).release()
-      let back = try await old.wait(
-        for: .applied(atLeast: new.metrics.lastLogID!.index), within: TestCluster.limit)
+      let back = try await old.until(.applied(atLeast: new.metrics.lastLogID!.index))
       #expect(back.leader == new.id)
-      try await old.wait(for: Self.healthy, within: TestCluster.limit)
+      try await old.until(Self.healthy)
       #expect(try await old.lines().map(\.command) == (0...6).map { [UInt8($0)] })
       #expect(try await new.transferLeadership(to: old.id) == old.id)
     }
@@ -47,21 +45,19 @@ struct StorageTroubleTests {
 
   @Test("Two of three disks hang: the third cannot lead without them, and does when one is back")
   func twoStalls() async throws {
-    try await withCluster(Self.configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], Self.configuration) { cluster, old in
       _ = try await old.write([0])
       let rest = others(than: old.id)
       for id in [old.id, rest[0]] { cluster.disk(of: id).hold() }
       let write = outcome { () async throws(WriteError) in try await old.write([1]) }
-      try await old.wait(for: Self.stalled, within: TestCluster.limit)
+      try await old.until(Self.stalled)
       #expect(await write.value == .failure(.outcomeUnknown))
       cluster.disk(of: rest[0]).release()
       let new = try await cluster.leader(among: rest)
       _ = try await new.write([2])
       #expect(old.metrics.state != .leader)
       cluster.disk(of: old.id).release()
-      try await old.wait(
-        for: .applied(atLeast: new.metrics.lastLogID!.index), within: TestCluster.limit)
+      try await old.until(.applied(atLeast: new.metrics.lastLogID!.index))
       #expect(try await old.lines().first?.command == [0])
       #expect(try await old.lines().last?.command == [2])
     }
@@ -71,8 +67,7 @@ struct StorageTroubleTests {
   func events() async throws {
     var configuration = SoloNode.configuration
     configuration.diskStallLimit = .milliseconds(100)
-    try await withSoloNode(SoloNode(configuration)) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(configuration)) { solo, _ in
       let before = solo.node.core.timestamp(of: solo.node.core.clock.now())
       let stream = solo.node.events()
       solo.log.hold()
@@ -98,19 +93,18 @@ struct StorageTroubleTests {
 
   @Test("A leader without space hands over to one that has some, and not to one that has none")
   func shortage() async throws {
-    try await withCluster { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, old in
       _ = try await old.write([0])
       let rest = others(than: old.id)
       let error = StorageError(.full, "nearly full")
       for id in [old.id, rest[0]] { cluster.disk(of: id).setShortage(error) }
       let new = try await cluster.leader(among: [rest[1]])
-      _ = try await cluster.node(rest[1]).wait(for: .servingLeader, within: TestCluster.limit)
+      _ = try await cluster.node(rest[1]).until(.servingLeader)
       #expect(old.metrics.storageTrouble == .short(error))
       #expect(old.metrics.description.hasSuffix("; nearly full"))
       cluster.disk(of: old.id).setShortage(nil)
       _ = try await new.write([1])
-      try await old.wait(for: Self.healthy, within: TestCluster.limit)
+      try await old.until(Self.healthy)
       await #expect(throws: TransferError.self) { try await new.transferLeadership(to: rest[0]) }
       #expect(try await new.transferLeadership(to: old.id) == old.id)
     }
@@ -118,8 +112,7 @@ struct StorageTroubleTests {
 
   @Test("When all disks are nearly full somebody leads all the same, and reads go on")
   func allShort() async throws {
-    try await withCluster { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, old in
       _ = try await old.write([0])
       for id in [1, 2, 3] as [NodeID] {
         cluster.disk(of: id).setShortage(StorageError(.full, "nearly full"))

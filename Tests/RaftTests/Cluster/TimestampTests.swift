@@ -22,11 +22,10 @@ struct TimestampTests {
   func builtSnapshot() async throws {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = nil
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1], configuration) { cluster, leader in
       let last = try await leader.write([1])
       leader.triggers.buildSnapshot()
-      try await leader.wait(for: .snapshot(atLeast: last), within: TestCluster.limit)
+      try await leader.until(.snapshot(atLeast: last))
       let meta = try #require(try await cluster.snapshots(of: 1).latest()).meta
       let stamps = try await leader.read { $0.stamps }
       #expect(meta.timestamp == stamps.last)

@@ -6,14 +6,13 @@ import Testing
 struct TransferTests {
   @Test("The target leads when the call returns, and nothing acknowledged is lost (S85)")
   func named() async throws {
-    try await withCluster { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, old in
       for number in 0..<10 { _ = try await old.write([UInt8(number)]) }
       let target = others(than: old.id)[1]
       #expect(try await old.transferLeadership(to: target) == target)
       #expect(old.metrics.state == .follower && old.metrics.leader == target)
       let leader = cluster.node(target)
-      try await leader.wait(for: .servingLeader, within: TestCluster.limit)
+      try await leader.until(.servingLeader)
       _ = try await leader.write([10])
       #expect(try await leader.lines().map(\.command) == (0...10).map { [UInt8($0)] })
       await #expect(throws: TransferError.notLeader(old.hint(at: target))) {
@@ -24,14 +23,13 @@ struct TransferTests {
 
   @Test("Without a name another voter leads, also under load")
   func anybody() async throws {
-    try await withCluster { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, old in
       async let writes = Self.write(20, at: old)
       let leader = try await old.transferLeadership()
       let acknowledged = await writes
       #expect(leader != old.id)
       let new = cluster.node(leader)
-      try await new.wait(for: .servingLeader, within: TestCluster.limit)
+      try await new.until(.servingLeader)
       try await new.linearizableRead()
       let lines = try await new.lines().map(\.command)
       #expect(acknowledged.allSatisfy { lines.contains($0) })
@@ -49,8 +47,7 @@ struct TransferTests {
 
   @Test("Whoever cannot take over is refused with the reason (S87)")
   func refusals() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       await #expect(throws: TransferError.alreadyLeads) {
         try await leader.transferLeadership(to: 1)
       }
@@ -68,8 +65,7 @@ struct TransferTests {
 
   @Test("A target that cannot be reached is given up, and the leader serves again (S86)")
   func givenUp() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let target = others(than: leader.id)[0]
       cluster.network.isolate(target)
       _ = try await leader.write([1])
@@ -84,16 +80,14 @@ struct TransferTests {
 
   @Test("Meanwhile writes and changes are refused, until another target replaces it (S87, S88)")
   func replaced() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let (first, second) = (others(than: leader.id)[0], others(than: leader.id)[1])
       cluster.network.isolate(first)
       _ = try await leader.write([1])
       let transfer = outcome { () async throws(TransferError) in
         try await leader.transferLeadership(to: first, within: .seconds(10))
       }
-      let isUnderWay = WaitCondition("transfers") { $0.transferTarget == first }
-      try await leader.wait(for: isUnderWay, within: TestCluster.limit)
+      try await leader.until("transfers") { $0.transferTarget == first }
       let hint = leader.hint(at: first)
       await #expect(throws: WriteError.transferring(to: hint)) { try await leader.write([2]) }
       await #expect(throws: MembershipChangeError.transferring(to: hint)) {
@@ -110,8 +104,7 @@ struct TransferTests {
     var configuration = TestCluster.configuration
     configuration.electionTimeoutMin = .seconds(5)
     configuration.electionTimeoutMax = .seconds(10)
-    try await withCluster(configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, old in
       _ = try await old.write([1])
       let start = cluster.now
       await old.shutdown()
@@ -139,8 +132,7 @@ struct TransferTests {
       var configuration = TestCluster.configuration
       configuration.isHandoverAtShutdownEnabled = isEnabled
       configuration.electionTimeoutMax = .seconds(10)
-      try await withCluster(configuration) { cluster in
-        let leader = try await cluster.form(ids)
+      try await withLeader(of: ids, configuration) { cluster, leader in
         let term = leader.metrics.term
         let start = cluster.now
         await leader.shutdown()
@@ -155,14 +147,12 @@ struct TransferTests {
     var configuration = TestCluster.configuration
     configuration.electionTimeoutMin = .seconds(5)
     configuration.electionTimeoutMax = .seconds(10)
-    try await withCluster(configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, old in
       let start = cluster.now
       try await old.changeMembership(.removeVoters([old.id]))
       _ = try await cluster.leader(among: others(than: old.id)).write([1])
       #expect(start.nanoseconds(to: cluster.now) < 2_000_000_000)
-      let isGone = WaitCondition("leads no more") { $0.state != .leader }
-      try await old.wait(for: isGone, within: TestCluster.limit)
+      try await old.until("leads no more") { $0.state != .leader }
     }
   }
 }

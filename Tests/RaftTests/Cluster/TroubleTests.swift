@@ -7,16 +7,14 @@ struct TroubleTests {
   private func wait(
     for trouble: PeerTrouble?, of peer: NodeID, at leader: TestCluster.Node
   ) async throws {
-    try await leader.wait(
-      for: WaitCondition("trouble of \(peer)") { metrics in
-        metrics.replication.contains { $0.id == peer && $0.trouble == trouble }
-      }, within: TestCluster.limit)
+    try await leader.until("trouble of \(peer)") { metrics in
+      metrics.replication.contains { $0.id == peer && $0.trouble == trouble }
+    }
   }
 
   @Test("A peer that cannot be reached is in trouble until it is back")
   func unreachable() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let peer = others(than: leader.id)[0]
       await cluster.stop(peer)
       _ = try await leader.write([1])
@@ -29,15 +27,13 @@ struct TroubleTests {
 
   @Test("A peer that lost its data is left alone until it is let start over, once")
   func lostData() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let peer = others(than: leader.id)[0]
       let index = try await leader.write([1])
-      try await cluster.node(peer).wait(for: .applied(atLeast: index), within: TestCluster.limit)
-      try await leader.wait(
-        for: WaitCondition("confirmed by \(peer)") { metrics in
-          metrics.replication.contains { $0.id == peer && $0.matched?.index == index }
-        }, within: TestCluster.limit)
+      try await cluster.node(peer).until(.applied(atLeast: index))
+      try await leader.until("confirmed by \(peer)") { metrics in
+        metrics.replication.contains { $0.id == peer && $0.matched?.index == index }
+      }
       await #expect(throws: LogReversionError.nothingLost(peer)) {
         try await leader.allowLogReversion(of: peer)
       }
@@ -45,7 +41,7 @@ struct TroubleTests {
       try await self.wait(for: .lostData(confirmed: index), of: peer, at: leader)
       #expect(cluster.node(peer).metrics.lastLogID == nil)
       try await leader.allowLogReversion(of: peer)
-      try await cluster.node(peer).wait(for: .applied(atLeast: index), within: TestCluster.limit)
+      try await cluster.node(peer).until(.applied(atLeast: index))
       try await self.wait(for: nil, of: peer, at: leader)
     }
   }

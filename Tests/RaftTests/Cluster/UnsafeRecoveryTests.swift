@@ -35,11 +35,10 @@ struct UnsafeRecoveryTests {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = 20
     configuration.entriesKept = 0
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       try await Self.write(0..<30, to: leader)
       let last = try #require(leader.metrics.applied)
-      try await cluster.node(1).wait(for: .applied(atLeast: last.index), within: TestCluster.limit)
+      try await cluster.node(1).until(.applied(atLeast: last.index))
       let before = try #require(cluster.node(1).metrics.cluster)
       await cluster.stopAll()
 
@@ -61,8 +60,7 @@ struct UnsafeRecoveryTests {
       }
       let end = try await alone.write([60])
       for id in [2, 3] as [NodeID] {
-        let metrics = try await cluster.node(id).wait(
-          for: .applied(atLeast: end), within: TestCluster.limit)
+        let metrics = try await cluster.node(id).until(.applied(atLeast: end))
         #expect(metrics.cluster == alone.metrics.cluster)
         #expect(metrics.unsafeRecovery == record)
         #expect(try await cluster.node(id).lines().map(\.command) == (0...60).map { [$0] })
@@ -76,13 +74,12 @@ struct UnsafeRecoveryTests {
 
   @Test("Those who were left behind go on among themselves, refused, and disturb nobody")
   func leftBehind() async throws {
-    try await withCluster { cluster in
-      let first = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, first in
       if first.id == 1 { try await first.transferLeadership(to: 2) }
       let old = try await cluster.leader(among: [2, 3])
       try await Self.write(0..<5, to: old)
       let last = try #require(old.metrics.applied)
-      try await cluster.node(1).wait(for: .applied(atLeast: last.index), within: TestCluster.limit)
+      try await cluster.node(1).until(.applied(atLeast: last.index))
       let former = try #require(old.metrics.cluster)
       await cluster.stop(1)
       // What nobody knows who recovers: the others are alive, and go on.
@@ -98,7 +95,7 @@ struct UnsafeRecoveryTests {
           && metrics.refusals == [1: refusal]
       }
       try await Self.write(105..<110, to: old)
-      try await old.wait(for: refused, within: TestCluster.limit)
+      try await old.until(refused)
       try await Self.write(5..<10, to: alone)
       #expect(alone.metrics.vote == vote)
       #expect(try await alone.lines().map(\.command) == (0..<10).map { [$0] })
@@ -115,10 +112,9 @@ struct UnsafeRecoveryTests {
 
       // Nor does one come back with its data by being added.
       try await alone.addLearner(TestCluster.member(old.id), admission: .atOnce)
-      let back = WaitCondition("refused by node \(old.id)") { metrics in
+      try await alone.until("refused by node \(old.id)") { metrics in
         metrics.replication.first { $0.id == old.id }?.trouble == .failing(.refused)
       }
-      try await alone.wait(for: back, within: TestCluster.limit)
       #expect(old.metrics.cluster == former)
       #expect(alone.metrics.vote == vote)
     }
@@ -126,12 +122,11 @@ struct UnsafeRecoveryTests {
 
   @Test("A learner's data can be gone on with, and what it does not know to be committed counts")
   func learner() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2])
+    try await withLeader(of: [1, 2]) { cluster, leader in
       try cluster.start(3)
       try await leader.addLearner(TestCluster.member(3))
       let last = try await leader.write([7])
-      try await cluster.node(3).wait(for: .logIndex(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(3).until(.logIndex(atLeast: last))
       await cluster.stopAll()
       try await Self.recover(3, in: cluster)
       let alone = try await cluster.leader(among: [3])
@@ -141,10 +136,9 @@ struct UnsafeRecoveryTests {
 
   @Test("A recovery that broke off behind its first write is repeated, with another generation")
   func brokenOff() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let last = try await leader.write([1])
-      try await cluster.node(1).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(1).until(.applied(atLeast: last))
       await cluster.stopAll()
       let log = cluster.log(of: 1)
       let begun = try await Self.examine(1, in: cluster)
@@ -160,8 +154,7 @@ struct UnsafeRecoveryTests {
 
   @Test("Without the right acknowledgement and a reason nothing is changed")
   func unacknowledged() async throws {
-    try await withCluster { cluster in
-      _ = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, _ in
       await cluster.stopAll()
       let recovery = try await Self.examine(1, in: cluster)
       let wrong = UnsafeRecovery.Acknowledgement.everythingAfterMayBeLost(nil)
@@ -189,12 +182,11 @@ struct UnsafeRecoveryTests {
       try await UnsafeRecovery.examine(
         1, logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore())
     }
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1]) { cluster, leader in
       try cluster.start(2, as: .witness)
       try await leader.addLearner(TestCluster.witness(2))
       let last = try await leader.write([1])
-      try await cluster.node(2).wait(for: .logIndex(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(2).until(.logIndex(atLeast: last))
       await cluster.stopAll()
       await #expect(throws: UnsafeRecoveryError.notNeeded(1)) {
         try await Self.examine(1, in: cluster)

@@ -31,8 +31,7 @@ struct WitnessJoiningTests {
       let leader = try await Self.form(cluster)
       await cluster.stop(3)
       try cluster.startAnew(3, as: .witness)
-      try await leader.wait(
-        for: WaitCondition("replaced") { $0.replaced == [3] }, within: TestCluster.limit)
+      try await leader.until("replaced") { $0.replaced == [3] }
       let life = leader.metrics.replication.first { $0.id == 3 }?.replacedBy
       let receipt = try await leader.addVoter(TestCluster.witness(3))
       #expect(receipt.membership.member(3)?.incarnation == life)
@@ -44,21 +43,18 @@ struct WitnessJoiningTests {
 
   @Test("A replica that lost its disk comes back as a witness, and a witness as a replica")
   func otherRole() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let lost = others(than: leader.id)[0]
-      try await leader.wait(for: Self.allNamed, within: TestCluster.limit)
+      try await leader.until(.allMembersRecorded)
       for role in [Member.Role.witness, .replica] {
         let last = try await leader.write([1])
         await cluster.stop(lost)
         try cluster.startAnew(lost, as: role)
-        try await leader.wait(
-          for: WaitCondition("replaced") { $0.replaced == [lost] }, within: TestCluster.limit)
+        try await leader.until("replaced") { $0.replaced == [lost] }
         let receipt = try await leader.addVoter(
           Member(id: lost, address: "node-\(lost)", role: role))
         #expect(receipt.membership.member(lost)?.role == role)
-        try await cluster.node(lost).wait(
-          for: .applied(atLeast: last), within: TestCluster.limit)
+        try await cluster.node(lost).until(.applied(atLeast: last))
       }
       #expect(try await cluster.node(lost).lines().map(\.command) == [[1], [1]])
     }
@@ -66,8 +62,7 @@ struct WitnessJoiningTests {
 
   @Test("A member that runs keeps its role, and one witness too many is refused at once")
   func refusals() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2])
+    try await withLeader(of: [1, 2]) { cluster, leader in
       let other: NodeID = leader.id == 1 ? 2 : 1
       await #expect(throws: MembershipChangeError.invalid(.exchangedRole(other))) {
         try await leader.addVoter(TestCluster.witness(other))
@@ -91,9 +86,9 @@ struct WitnessJoiningTests {
       let term = leader.metrics.term
       await cluster.stop(leader.id)
       let successor = cluster.node(other)
-      let metrics = try await successor.wait(for: .servingLeader, within: TestCluster.limit)
+      let metrics = try await successor.until(.servingLeader)
       #expect(metrics.term == Term(term.rawValue + 1))
-      try await successor.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await successor.until(.applied(atLeast: last))
       #expect(cluster.node(3).metrics.state == .follower)
       let clock = ContinuousClock()
       let before = clock.now
@@ -101,11 +96,5 @@ struct WitnessJoiningTests {
       #expect(clock.now - before < .seconds(5))
       #expect(cluster.node(3).metrics.state == .follower)
     }
-  }
-
-  private static let allNamed = WaitCondition("all members are named") { metrics in
-    metrics.committedMembership == metrics.effectiveMembership
-      && metrics.committedMembership.membership?.members
-        .allSatisfy { $0.incarnation != nil } ?? false
   }
 }

@@ -39,9 +39,9 @@ struct WitnessTests {
     try await withCluster(configuration) { cluster in
       let (leader, other) = try await Self.form(cluster)
       let last = try await leader.write([1])
-      try await other.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await other.until(.applied(atLeast: last))
       await cluster.stop(leader.id)
-      try await other.wait(for: .servingLeader, within: TestCluster.limit)
+      try await other.until(.servingLeader)
       _ = try await other.write([2])
       #expect(try await other.lines().map(\.command) == [[1], [2]])
     }
@@ -54,10 +54,10 @@ struct WitnessTests {
     try await withCluster(configuration) { cluster in
       let (leader, other) = try await Self.form(cluster)
       let first = try await leader.write([1])
-      try await other.wait(for: .applied(atLeast: first), within: TestCluster.limit)
+      try await other.until(.applied(atLeast: first))
       await cluster.stop(other.id)
       let last = try await leader.write([2])
-      try await cluster.node(3).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(3).until(.applied(atLeast: last))
       await cluster.stop(leader.id)
       let back = try cluster.start(other.id)
       let isElected = WaitCondition("leads") { $0.state == .leader }
@@ -67,7 +67,7 @@ struct WitnessTests {
       // With the log that it lacks, it is another matter.
       try cluster.start(leader.id)
       _ = try await cluster.leader(among: [1, 2])
-      try await back.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await back.until(.applied(atLeast: last))
       #expect(try await back.lines().map(\.command) == [[1], [2]])
     }
   }
@@ -78,11 +78,10 @@ struct WitnessTests {
       let (leader, other) = try await Self.form(cluster)
       _ = try await leader.write([1])
       let witness = cluster.node(3)
-      let isFollowing = WaitCondition("knows the leader as the membership names it") {
+      let known = try await witness.until("knows the leader as the membership names it") {
         $0.leader == leader.id
           && $0.effectiveMembership.membership?.member(leader.id)?.incarnation != nil
       }
-      let known = try await witness.wait(for: isFollowing, within: TestCluster.limit)
       let member = try #require(known.effectiveMembership.membership?.member(leader.id))
       let hint = LeaderHint(id: leader.id, member: member)
       await #expect(throws: ReadError.witness) { try await witness.read { $0.lines } }
@@ -124,7 +123,7 @@ struct WitnessTests {
       try cluster.start(2, as: place == 1 ? .witness : .replica)
       try cluster.start(3, as: place == 1 ? .witness : .replica)
       try await cluster.node(1).bootstrap(with: Self.members)
-      _ = try await cluster.node(1).wait(for: .servingLeader, within: TestCluster.limit)
+      _ = try await cluster.node(1).until(.servingLeader)
       _ = try await cluster.node(1).write([1])
       let role = place == 1 ? Member.Role.witness : .replica
       let end = await cluster.end(of: place == 1 ? 2 : 3)
@@ -137,8 +136,8 @@ struct WitnessTests {
     try await withCluster { cluster in
       let (leader, other) = try await Self.form(cluster)
       let last = try await leader.write([1])
-      try await other.wait(for: .applied(atLeast: last), within: TestCluster.limit)
-      try await cluster.node(3).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await other.until(.applied(atLeast: last))
+      try await cluster.node(3).until(.applied(atLeast: last))
       await cluster.stop(3)
       await cluster.stop(other.id)
       try cluster.start(3, as: .replica)
@@ -164,25 +163,23 @@ struct WitnessTests {
       try await cluster.node(1).bootstrap(with: Self.members)
       let leader = try await cluster.leader(among: [1, 2])
       for number in 0..<20 { _ = try await leader.write([UInt8(number)]) }
-      let isPurged = WaitCondition("has purged") { $0.purged != nil }
-      try await leader.wait(for: isPurged, within: TestCluster.limit)
+      try await leader.until("has purged") { $0.purged != nil }
       let witness = try cluster.start(3, as: .witness)
       var last = try await leader.write([20])
-      try await witness.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await witness.until(.applied(atLeast: last))
       let received = try #require(try await cluster.snapshots(of: 3).latest())
       #expect(received.meta.form == .withheld && received.meta.byteCount == 0)
       for number in 21..<40 { last = try await leader.write([UInt8(number)]) }
-      let hasBuilt = WaitCondition("has built a snapshot") {
+      try await witness.until("has built a snapshot") {
         ($0.snapshot?.index ?? 0) > received.meta.lastLogID.index
       }
-      try await witness.wait(for: hasBuilt, within: TestCluster.limit)
       let built = try #require(try await cluster.snapshots(of: 3).latest())
       #expect(built.meta.form == .withheld && built.meta.byteCount == 0)
       // It starts from that, too.
       await cluster.stop(3)
       let back = try cluster.start(3, as: .witness)
       last = try await leader.write([40])
-      try await back.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await back.until(.applied(atLeast: last))
     }
   }
 
@@ -207,7 +204,7 @@ struct WitnessTests {
       cluster.network.attach(witness)
       let run = Task { try await witness.run() }
       let last = try await leader.write(secret)
-      try await witness.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await witness.until(.applied(atLeast: last))
       cluster.network.detach(3)
       await witness.shutdown()
       try await run.value

@@ -140,8 +140,7 @@ struct MachineRecordingTests {
       leader = node
       _ = try await node.write(contentsOf: (0..<10).map(Self.command))
       node.triggers.buildSnapshot()
-      try await node.wait(
-        for: .init("a snapshot") { $0.snapshot != nil }, within: TestCluster.limit)
+      try await node.until(.init("a snapshot") { $0.snapshot != nil })
       _ = try await node.write(contentsOf: (10..<20).map(Self.command))
     }
     return try #require(leader?.metrics.snapshot)

@@ -69,7 +69,7 @@ private struct PowerCut {
     let servers = try await self.start(network, clock)
     let members = Self.ids.map(TestCluster.member)
     try await servers[0].node.bootstrap(with: members)
-    try await servers[0].node.wait(for: .servingLeader, within: TestCluster.limit)
+    try await servers[0].node.until(.servingLeader)
     let cutAfter = Int(5 + self.seed * 7 % 90)
     await withTaskGroup(of: Void.self) { group in
       for writer in 0..<6 {
@@ -147,7 +147,7 @@ private struct PowerCut {
       }
     }
     for server in servers {
-      try await server.node.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await server.node.until(.applied(atLeast: last))
       let own = try await server.node.read { $0.lines.map(\.command) }
       guard own == lines + [[255]] else {
         throw Lost(description: "seed \(self.seed): node \(server.node.id) differs")

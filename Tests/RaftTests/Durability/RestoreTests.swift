@@ -48,7 +48,7 @@ struct RestoreTests {
       group.addTask { try await node.run() }
       defer { group.cancelAll() }
       try await node.bootstrapOnce(with: [TestCluster.member(1)])
-      try await node.wait(for: .servingLeader, within: TestCluster.limit)
+      try await node.until(.servingLeader)
       return try await node.write(command)
     }
   }

@@ -30,11 +30,11 @@ struct SnapshotFallbackTests {
     let disk = SimulatedFileSystem(journal: .nothing)
     _ = try await self.withNode(on: disk, entriesKept: entriesKept) { node in
       try await node.bootstrap(with: [TestCluster.member(1)])
-      try await node.wait(for: .servingLeader, within: TestCluster.limit)
+      try await node.until(.servingLeader)
       for number in 1...2 as ClosedRange<UInt8> {
         let index = try await node.write([number, number])
         node.triggers.buildSnapshot()
-        try await node.wait(for: .snapshot(atLeast: index), within: TestCluster.limit)
+        try await node.until(.snapshot(atLeast: index))
       }
       _ = try await node.write([3])
     }
@@ -51,13 +51,13 @@ struct SnapshotFallbackTests {
     let disk = try await Self.damagedDisk(entriesKept: 1000)
     #expect(try disk.names(in: Self.snapshots).count == 2)
     let ending = try await Self.withNode(on: disk, entriesKept: 1000) { node in
-      try await node.wait(for: .servingLeader, within: TestCluster.limit)
+      try await node.until(.servingLeader)
       let lines = try await node.read { $0.lines.map(\.command) }
       #expect(lines == [[1, 1], [2, 2], [3]])
       let index = try await node.write([4])
       #expect(try disk.names(in: Self.snapshots).count == 2)
       node.triggers.buildSnapshot()
-      try await node.wait(for: .snapshot(atLeast: index), within: TestCluster.limit)
+      try await node.until(.snapshot(atLeast: index))
     }
     #expect(ending.failure == .shutdown || ending.failure == nil)
     // There are two sound ones again, so the damaged one is gone.
@@ -72,13 +72,10 @@ struct SnapshotFallbackTests {
     let newest = try #require(try disk.names(in: Self.snapshots).last)
     let ending = try await Self.withNode(on: disk, entriesKept: 0) { node in
       await #expect(throws: WaitError.self) {
-        try await node.wait(for: .servingLeader, within: TestCluster.limit)
+        try await node.until(.servingLeader)
       }
     }
-    guard case .storage(let error) = ending.failure else {
-      Issue.record("\(ending)")
-      return
-    }
+    let error = try #require(ending.failure?.storageError)
     #expect(error.kind == .corrupted && error.message.contains(newest), "\(error)")
   }
 }

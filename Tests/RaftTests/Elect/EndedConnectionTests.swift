@@ -14,13 +14,10 @@ struct EndedConnectionTests {
 
   @Test("Followers whose connections to the leader ended elect another before their timeout")
   func replaced() async throws {
-    try await withCluster(Self.patient) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], Self.patient) { cluster, leader in
       let last = try await leader.write([1])
       let followers = others(than: leader.id)
-      for id in followers {
-        try await cluster.node(id).wait(for: .applied(atLeast: last), within: TestCluster.limit)
-      }
+      for id in followers { try await cluster.node(id).until(.applied(atLeast: last)) }
       cluster.network.isolate(leader.id)
       let begin = cluster.now
       for id in followers { cluster.node(id).connectionEnded(with: leader.id) }
@@ -32,14 +29,13 @@ struct EndedConnectionTests {
 
   @Test("A leader that lives stays, whatever connections end")
   func stays() async throws {
-    try await withCluster(Self.patient) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], Self.patient) { cluster, leader in
       let term = leader.metrics.term
       for value in 1...20 as ClosedRange<UInt8> {
         let last = try await leader.write([value])
         for id in others(than: leader.id) {
           cluster.node(id).connectionEnded(with: leader.id)
-          try await cluster.node(id).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+          try await cluster.node(id).until(.applied(atLeast: last))
         }
       }
       #expect(leader.metrics.state == .leader && leader.metrics.term == term)

@@ -32,8 +32,7 @@ struct IsolationTests {
     var configuration = TestCluster.configuration
     configuration.isPreVoteEnabled = isOn
     var rounds: (Term, Term)?
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       let before = leader.metrics.term
       let follower = cluster.node(others(than: leader.id)[0])
       let askings = Askings()
@@ -48,12 +47,11 @@ struct IsolationTests {
       cluster.network.heal()
       if isOn {
         let last = try await leader.write([1])
-        try await follower.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+        try await follower.until(.applied(atLeast: last))
         #expect(leader.metrics.state == .leader && leader.metrics.term == before)
       } else {
         // It makes the others elect anew.
-        try await leader.wait(
-          for: .term(atLeast: follower.metrics.term), within: TestCluster.limit)
+        try await leader.until(.term(atLeast: follower.metrics.term))
       }
     }
     return try #require(rounds)

@@ -6,8 +6,7 @@ import Testing
 struct LogRuleTests {
   @Test("Only who has all that was acknowledged is elected")
   func longerLog() async throws {
-    try await withCluster { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, old in
       let behind = others(than: old.id)[0]
       let ahead = others(than: old.id)[1]
       cluster.network.isolate(behind)
@@ -19,7 +18,7 @@ struct LogRuleTests {
       let next = try await cluster.leader(among: [behind, ahead])
       #expect(next.id == ahead)
       let last = try await next.write([10])
-      try await cluster.node(behind).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(behind).until(.applied(atLeast: last))
       #expect(
         try await cluster.node(behind).lines().map(\.command) == (0...10).map { [UInt8($0)] })
     }
@@ -29,19 +28,18 @@ struct LogRuleTests {
   func manyConflicts() async throws {
     var configuration = TestCluster.configuration
     configuration.abandonWritesAfter = .milliseconds(200)
-    try await withCluster(configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, old in
       let first = try await old.write([1])
       cluster.network.isolate(old.id)
       let lost = outcome { () async throws(WriteError) in
         try await old.write(contentsOf: (0..<100).map { [66, UInt8($0)] })
       }
-      try await old.wait(for: .logIndex(atLeast: first + 100), within: TestCluster.limit)
+      try await old.until(.logIndex(atLeast: first + 100))
       let next = try await cluster.leader(among: others(than: old.id))
       let last = try await next.write([2])
       #expect(await lost.value.failure == .outcomeUnknown)
       cluster.network.heal()
-      try await old.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await old.until(.applied(atLeast: last))
       #expect(try await old.lines().map(\.command) == [[1], [2]])
       #expect(old.metrics.lastLogID == next.metrics.lastLogID)
     }
@@ -51,8 +49,7 @@ struct LogRuleTests {
   func unheardConfirmation() async throws {
     var configuration = TestCluster.configuration
     configuration.abandonWritesAfter = .milliseconds(200)
-    try await withCluster(configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, old in
       _ = try await old.write([1])
       let rest = others(than: old.id)
       for id in rest { cluster.network.cut(from: id, to: old.id) }
@@ -62,7 +59,7 @@ struct LogRuleTests {
       let last = try await next.write([3])
       for id: NodeID in [1, 2, 3] {
         let node = cluster.node(id)
-        try await node.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+        try await node.until(.applied(atLeast: last))
         #expect(try await node.lines().map(\.command) == [[1], [2], [3]])
       }
     }

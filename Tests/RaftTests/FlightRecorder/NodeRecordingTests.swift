@@ -20,8 +20,7 @@ struct NodeRecordingTests {
   @Test("A recording that is written while the node works has no gap and no damage")
   func underLoad() async throws {
     let file = TemporaryFile()
-    try await withSoloNode(SoloNode(Self.configuration(records: 300))) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(Self.configuration(records: 300))) { solo, _ in
       let node = solo.node
       let load = Task {
         for number in 0..<400 { _ = try? await node.write([UInt8(number % 250)]) }
@@ -56,8 +55,7 @@ struct NodeRecordingTests {
 
   @Test("A node without a recorder says so")
   func switchedOff() async throws {
-    try await withSoloNode(SoloNode(Self.configuration(records: 0))) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(Self.configuration(records: 0))) { solo, _ in
       #expect(throws: FlightRecorderError.switchedOff) { try solo.node.flightRecording() }
     }
   }
@@ -65,8 +63,7 @@ struct NodeRecordingTests {
   @Test("A recording cannot be written where there is no folder, or over the node's own file")
   func unwritable() async throws {
     let file = TemporaryFile()
-    try await withSoloNode(SoloNode(Self.configuration(file: file))) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(Self.configuration(file: file))) { solo, _ in
       let nowhere = "/no/such/folder/recording"
       #expect(
         throws: FlightRecorderError.unwritable(path: nowhere, reason: "No such file or directory")
@@ -81,8 +78,7 @@ struct NodeRecordingTests {
   func nextLife() async throws {
     let file = TemporaryFile()
     for life in 1...2 {
-      try await withSoloNode(SoloNode(Self.configuration(file: file))) { solo, _ in
-        try await solo.lead()
+      try await withSoloLeader(SoloNode(Self.configuration(file: file))) { solo, _ in
       }
       let recording = try FlightRecording(try #require(file.content))
       #expect(recording.kinds.filter { $0 == .started }.count == life)
@@ -95,8 +91,7 @@ struct NodeRecordingTests {
     let file = TemporaryFile()
     let former = try SoloNode(Self.configuration(file: file))
     try await withSoloNode(former) { solo, _ in try await solo.lead() }
-    try await withSoloNode(SoloNode(Self.configuration(file: file))) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(Self.configuration(file: file))) { solo, _ in
     }
     let own = try FlightRecording(try former.node.flightRecording())
     #expect(own.entries.first?.record.told.kind == .started)
@@ -121,8 +116,7 @@ struct NodeRecordingTests {
     var bytes = try RecordedEngine(capacity: 2000).bytes
     for place in [8, 2048 + 8] { bytes[place] = 1 }
     file.write(bytes)
-    try await withSoloNode(SoloNode(Self.configuration(file: file))) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(Self.configuration(file: file))) { solo, _ in
     }
     #expect(try FlightRecording(try #require(file.content)).kinds.first == .started)
     #expect(file.previousContent == bytes)
@@ -146,22 +140,15 @@ struct NodeRecordingTests {
       (foreign, .foreign, "is the flight recording of node 9, this is node 1"),
     ] {
       let solo = try SoloNode(Self.configuration(file: file))
-      guard case .storage(let error)? = await solo.run().value.failure else {
-        Issue.record("the node ran")
-        continue
-      }
+      let error = try #require(await solo.run().value.failure?.storageError)
       #expect(error.kind == kind)
       #expect(error.message.contains(part))
     }
     #expect(text.content == Array("not a recording, but somebody's notes".utf8))
     let shared = TemporaryFile()
-    try await withSoloNode(SoloNode(Self.configuration(file: shared))) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(Self.configuration(file: shared))) { solo, _ in
       let second = try SoloNode(Self.configuration(file: shared))
-      guard case .storage(let error)? = await second.run().value.failure else {
-        Issue.record("two nodes record in one file")
-        return
-      }
+      let error = try #require(await second.run().value.failure?.storageError)
       #expect(error.kind == .locked)
     }
   }
@@ -189,8 +176,7 @@ struct NodeRecordingTests {
       processExitsWith: .failure, observing: [\.standardErrorContent]
     ) {
       let solo = try SoloNode()
-      try await withSoloNode(solo) { solo, _ in
-        try await solo.lead()
+      try await withSoloLeader(solo) { solo, _ in
         solo.node.core.halt(InvariantBreach("the moon is square"))
       }
     }

@@ -23,15 +23,14 @@ struct RestartTests {
 
   @Test("A follower that restarts deposes nobody, and gets what it missed")
   func follower() async throws {
-    try await withCluster(TestCluster.steady) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], TestCluster.steady) { cluster, leader in
       let term = leader.metrics.term
       let id = others(than: leader.id)[0]
       _ = try await leader.write([1])
       await cluster.stop(id)
       let last = try await leader.write([2])
       let again = try cluster.start(id)
-      try await again.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await again.until(.applied(atLeast: last))
       #expect(again.metrics.leader == leader.id)
       #expect(try await again.lines().map(\.command) == [[1], [2]])
       #expect(leader.metrics.state == .leader && leader.metrics.term == term)
@@ -40,15 +39,14 @@ struct RestartTests {
 
   @Test("A learner that restarts is a learner still, and learns on")
   func learner() async throws {
-    try await withCluster(TestCluster.steady) { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1], TestCluster.steady) { cluster, leader in
       try cluster.start(2)
       try await leader.addLearner(TestCluster.member(2))
       _ = try await leader.write([1])
       await cluster.stop(2)
       let last = try await leader.write([2])
       let again = try cluster.start(2)
-      try await again.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await again.until(.applied(atLeast: last))
       #expect(again.metrics.state == .learner)
       #expect(again.learnerIDs == [2])
       #expect(try await again.lines().map(\.command) == [[1], [2]])

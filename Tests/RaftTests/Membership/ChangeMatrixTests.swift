@@ -51,8 +51,7 @@ struct ChangeMatrixTests {
     "The new voters decide from then on, and have all that was written",
     arguments: cases + further)
   func change(_ step: Case) async throws {
-    try await withCluster(TestCluster.steady) { cluster in
-      let leader = try await cluster.form(step.from)
+    try await withLeader(of: step.from, TestCluster.steady) { cluster, leader in
       _ = try await leader.write([1])
       let added = Set(step.to).subtracting(step.from).sorted()
       for id in added { try cluster.start(id) }
@@ -66,7 +65,7 @@ struct ChangeMatrixTests {
       let last = try await next.write([2])
       for id in step.to {
         let node = cluster.node(id)
-        try await node.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+        try await node.until(.applied(atLeast: last))
         #expect(node.voterIDs == step.to)
         #expect(try await node.lines().map(\.command) == [[1], [2]])
       }

@@ -9,7 +9,7 @@ struct KeptMachineTests {
 
   /// Waits until the node leads and all that was in the log is applied.
   private static func settle(_ node: RaftNode<KeptLedger>) async throws {
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
+    try await node.until(.servingLeader)
   }
 
   @Test("It is given no command twice over restarts, and every later one")
@@ -47,7 +47,7 @@ struct KeptMachineTests {
     stores.log.note(committed: Stores.logID(5))
     let disk = LedgerDisk(last: Stores.logID(2), lines: Stores.lines(1...2))
     try await stores.live(KeptLedger(disk: disk)) { node in
-      try await node.wait(for: .applied(atLeast: 5), within: TestCluster.limit)
+      try await node.until(.applied(atLeast: 5))
     }
     #expect(disk.now.lines == Stores.lines(1...5))
   }
@@ -82,10 +82,7 @@ struct KeptMachineTests {
     stores.log.purge(through: Stores.logID(4))
     let disk = LedgerDisk(last: Stores.logID(2), lines: Stores.lines(1...2))
     let failure = try await stores.failure(KeptLedger(disk: disk))
-    guard case .storage(let error) = failure else {
-      Issue.record("the node ended with \(String(describing: failure))")
-      return
-    }
+    let error = try #require(failure?.storageError)
     #expect(error.kind == .corrupted)
     #expect(
       error.message == """
@@ -103,10 +100,7 @@ struct KeptMachineTests {
       if let snapshot { try await stores.snapshot(through: snapshot) }
       let disk = LedgerDisk(last: LogID(leader: other, index: index))
       let failure = try await stores.failure(KeptLedger(disk: disk))
-      guard case .storage(let error) = failure else {
-        Issue.record("the node ended with \(String(describing: failure))")
-        continue
-      }
+      let error = try #require(failure?.storageError)
       #expect(error.kind == .corrupted)
       #expect(error.message.contains("the machine's own data is of another node"))
       #expect(disk.now.lines == [])

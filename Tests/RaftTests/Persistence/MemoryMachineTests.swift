@@ -11,7 +11,7 @@ struct MemoryMachineTests {
     let stores = try Stores(through: 6, members: [1, 2, 3])
     stores.log.note(committed: Stores.logID(4))
     try await stores.live(Ledger()) { node in
-      try await node.wait(for: .applied(atLeast: 4), within: TestCluster.limit)
+      try await node.until(.applied(atLeast: 4))
       #expect(try await node.lines() == Stores.lines(1...4))
     }
   }
@@ -21,7 +21,7 @@ struct MemoryMachineTests {
     let stores = try Stores(through: 6)
     try await stores.snapshot(through: 3)
     try await stores.live(Ledger()) { node in
-      try await node.wait(for: .servingLeader, within: TestCluster.limit)
+      try await node.until(.servingLeader)
       #expect(try await node.lines() == Stores.lines(1...6))
       #expect(try await node.read { $0.stamps.count } == 3)
     }
@@ -32,10 +32,7 @@ struct MemoryMachineTests {
     let stores = try Stores(through: 6)
     stores.log.purge(through: Stores.logID(3))
     let failure = try await stores.failure(Ledger())
-    guard case .storage(let error) = failure else {
-      Issue.record("the node ended with \(String(describing: failure))")
-      return
-    }
+    let error = try #require(failure?.storageError)
     #expect(error.kind == .corrupted)
     #expect(error.message.contains("needs a snapshot store on disk"))
   }

@@ -22,8 +22,7 @@ struct FollowerReadTests {
 
   @Test("Leader, follower and learner show each write as soon as it is acknowledged")
   func everywhere() async throws {
-    try await withCluster(TestCluster.steady) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], TestCluster.steady) { cluster, leader in
       let learner = try cluster.start(4)
       try await leader.addLearner(TestCluster.member(4))
       let nodes = [leader, learner] + others(than: leader.id).map(cluster.node)
@@ -63,8 +62,7 @@ struct FollowerReadTests {
       await gate.reached()
       // This node has everything until here, and nothing of what follows.
       let seen = leader.metrics.lastLogID
-      try await follower.wait(
-        for: .applied(atLeast: try #require(seen).index), within: TestCluster.limit)
+      try await follower.until(.applied(atLeast: try #require(seen).index))
       cluster.disk(of: follower.id).hold()
       _ = try await leader.write([2])
       let later = (0..<20).map { _ in
@@ -99,8 +97,7 @@ struct FollowerReadTests {
   func deposed() async throws {
     var configuration = TestCluster.configuration
     configuration.readTimeout = .milliseconds(500)
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3, 4, 5])
+    try await withLeader(of: [1, 2, 3, 4, 5], configuration) { cluster, leader in
       _ = try await leader.write([1])
       let rest = (1...5).map { NodeID($0) }.filter { $0 != leader.id }
       let follower = cluster.node(rest[0])
@@ -118,7 +115,7 @@ struct FollowerReadTests {
       }
       #expect(try await Self.commands(follower, .local) == [[1]])
       cluster.network.heal()
-      try await follower.wait(for: .leader(next.id), within: TestCluster.limit)
+      try await follower.until(.leader(next.id))
       #expect(try await Self.commands(follower) == [[1], [2]])
     }
   }
@@ -136,7 +133,7 @@ struct FollowerReadTests {
       _ = try await leader.write([1])
       for id in others(than: leader.id) {
         let node = cluster.node(id)
-        try await node.wait(for: .leader(leader.id), within: TestCluster.limit)
+        try await node.until(.leader(leader.id))
         let hint = LeaderHint(
           id: leader.id, member: node.metrics.effectiveMembership.membership?.member(leader.id))
         await #expect(throws: ReadError.notLeader(hint)) { try await Self.commands(node) }
@@ -149,13 +146,10 @@ struct FollowerReadTests {
   func outOfTime() async throws {
     var configuration = TestCluster.steady
     configuration.readTimeout = .milliseconds(200)
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       let last = try await leader.write([1])
       let rest = others(than: leader.id).map(cluster.node)
-      for node in rest {
-        try await node.wait(for: .applied(atLeast: last), within: TestCluster.limit)
-      }
+      for node in rest { try await node.until(.applied(atLeast: last)) }
       func expectHint(_ node: RaftNode<Ledger>, _ consistency: ReadConsistency) async {
         let start = cluster.now
         await #expect {
@@ -182,8 +176,7 @@ struct FollowerReadTests {
   @available(macOS 26, *)
   @Test("A witness has nothing to read, and a stopped node says that it has stopped")
   func noState() async throws {
-    try await withCluster(Self.patient(TestCluster.configuration)) { cluster in
-      let leader = try await cluster.form([1, 2])
+    try await withLeader(of: [1, 2], Self.patient(TestCluster.configuration)) { cluster, leader in
       let witness = try cluster.start(3, as: .witness)
       try await leader.addLearner(TestCluster.witness(3))
       for consistency in [ReadConsistency.linearizable, .linearizable(.lease), .local] {
@@ -200,11 +193,10 @@ struct FollowerReadTests {
 
   @Test("A leader tells only nodes of its cluster how far they must be, and others who leads")
   func answers() async throws {
-    try await withCluster(TestCluster.steady) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], TestCluster.steady) { cluster, leader in
       let last = try await leader.write([1])
       let follower = cluster.node(others(than: leader.id)[0])
-      try await follower.wait(for: .leader(leader.id), within: TestCluster.limit)
+      try await follower.until(.leader(leader.id))
       func contact(_ receiver: NodeID, _ cluster: ClusterID?) -> Contact {
         Contact(cluster: cluster, sender: 9, receiver: receiver)
       }

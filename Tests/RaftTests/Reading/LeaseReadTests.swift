@@ -17,12 +17,9 @@ struct LeaseReadTests {
 
   @Test("A lease answers without a message, and a read index asks the quorum")
   func messages() async throws {
-    try await withCluster(Self.configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], Self.configuration) { cluster, leader in
       let last = try await leader.write([1])
-      for id: NodeID in [1, 2, 3] {
-        try await cluster.node(id).wait(for: .applied(atLeast: last), within: TestCluster.limit)
-      }
+      for id: NodeID in [1, 2, 3] { try await cluster.node(id).until(.applied(atLeast: last)) }
       let notebook = MeasuringTests.Notebook()
       leader.setMetricsRecorder(notebook)
       _ = try await leader.withState { $0 }
@@ -36,8 +33,7 @@ struct LeaseReadTests {
 
   @Test("Without its quorum a leader reads by a lease that holds, and in no other way")
   func isolated() async throws {
-    try await withCluster(Self.configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], Self.configuration) { cluster, leader in
       let last = try await leader.write([1])
       cluster.network.isolate(leader.id)
       try await leader.linearizableRead(.lease)
@@ -53,20 +49,17 @@ struct LeaseReadTests {
 
   @Test("The last word of a quorum is newer after each round, and stands still without one")
   func acknowledgement() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       var times: [Timestamp] = []
       for _ in 0..<3 {
         let since = leader.metrics.quorumAcknowledgedAt ?? .epoch
         try await leader.linearizableRead()
-        let metrics = try await leader.wait(
-          for: .quorumAcknowledged(since: since), within: TestCluster.limit)
+        let metrics = try await leader.until(.quorumAcknowledged(since: since))
         times.append(try #require(metrics.quorumAcknowledgedAt))
       }
       #expect(times == times.sorted())
       cluster.network.isolate(leader.id)
-      let metrics = try await leader.wait(
-        for: WaitCondition("no quorum") { !$0.hasQuorumContact }, within: TestCluster.limit)
+      let metrics = try await leader.until("no quorum") { !$0.hasQuorumContact }
       let later = try await leader.withState { $0.quorumAcknowledgedAt }
       #expect(later == metrics.quorumAcknowledgedAt)
     }

@@ -19,16 +19,15 @@ struct RecoveryWaitTests {
 
   @Test("A follower is not taken for recovered by what its own disk says, before it hears a leader")
   func follower() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let last = try await leader.write([1])
       let id = others(than: leader.id)[0]
-      try await cluster.node(id).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(id).until(.applied(atLeast: last))
       await cluster.stop(id)
       cluster.network.isolate(id)
       let again = try cluster.start(id)
       // All of it is committed by its own notes.
-      try await again.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await again.until(.applied(atLeast: last))
       await #expect(throws: WaitError.self) {
         try await again.waitForRecovery(within: .milliseconds(300))
       }
@@ -40,20 +39,15 @@ struct RecoveryWaitTests {
 
   @Test("A follower waits for what the first leader that it hears has committed")
   func catchesUp() async throws {
-    try await withSoloNode(try SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(try SoloNode()) { solo, _ in
       let wait = outcome { () async throws(WaitError) in
         try await solo.node.waitForRecovery(within: TestCluster.limit)
       }
       // The leader looks for the place where the logs part, and has committed far more.
       _ = try await solo.node.respond(to: ScriptedLeader.append([], after: 20, committed: 50))
-      _ = try await solo.node.respond(
-        to: ScriptedLeader.append(
-          [ScriptedLeader.entries(from: 0, count: 30)], after: nil, committed: 50))
-      try await solo.node.wait(for: .applied(atLeast: 29), within: TestCluster.limit)
-      _ = try await solo.node.respond(
-        to: ScriptedLeader.append(
-          [ScriptedLeader.entries(from: 30, count: 21)], after: 29, committed: 50))
+      _ = try await solo.node.respond(to: ScriptedLeader.append(from: 0, count: 30, committed: 50))
+      try await solo.node.until(.applied(atLeast: 29))
+      _ = try await solo.node.respond(to: ScriptedLeader.append(from: 30, count: 21, committed: 50))
       #expect(try #require(try await wait.value.get().applied).index == 50)
     }
   }
@@ -62,8 +56,7 @@ struct RecoveryWaitTests {
   func replacedTail() async throws {
     var configuration = TestCluster.configuration
     configuration.abandonWritesAfter = .milliseconds(300)
-    try await withCluster(configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, old in
       cluster.network.isolate(old.id)
       await #expect(throws: WriteError.outcomeUnknown) {
         try await old.write(contentsOf: (0..<20).map { [$0] })

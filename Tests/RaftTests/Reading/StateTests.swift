@@ -5,8 +5,7 @@ import Testing
 struct StateTests {
   @Test("What a look shows contains everything that was asked of the node before")
   func looks() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       for number in 1...20 as ClosedRange<UInt8> {
         try solo.node.submit([number])
         let last = try await solo.node.withState { $0.lastLogID?.index }
@@ -38,11 +37,11 @@ struct StateTests {
     await gate.reached()
     try node.submit([2])
     let index = try await node.withState { $0.lastLogID?.index ?? 0 }
-    try await node.wait(for: .committed(atLeast: index), within: TestCluster.limit)
+    try await node.until(.committed(atLeast: index))
     #expect(node.metrics.applied?.index != index)
     gate.open()
     #expect(try await loan.value == 1)
-    try await node.wait(for: .applied(atLeast: index), within: TestCluster.limit)
+    try await node.until(.applied(atLeast: index))
     await #expect(throws: WriteError.outcomeUnknown) { try await node.write([66]) }
     await cluster.stopAll()
   }
@@ -78,7 +77,7 @@ struct StateTests {
       var member = TestCluster.member(1)
       member.name = "first"
       try await node.bootstrap(with: [member])
-      try await node.wait(for: .servingLeader, within: TestCluster.limit)
+      try await node.until(.servingLeader)
       member = TestCluster.member(2)
       member.name = "second"
       try await node.addLearner(member, admission: .atOnce)
@@ -90,12 +89,11 @@ struct StateTests {
 
   @Test("The newest snapshot can be read, with what it stands for")
   func snapshot() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       #expect(try await solo.node.latestSnapshot() == nil)
       let index = try await solo.node.write([5])
       solo.node.triggers.buildSnapshot()
-      try await solo.node.wait(for: .snapshot(atLeast: index), within: TestCluster.limit)
+      try await solo.node.until(.snapshot(atLeast: index))
       let snapshot = try #require(try await solo.node.latestSnapshot())
       #expect(snapshot.meta.lastLogID.index == index)
       var bytes: [UInt8] = []

@@ -17,8 +17,7 @@ struct ReadFailureTests {
     var configuration = SoloNode.configuration
     configuration.tailBytesMax = 0
     let solo = try SoloNode(configuration, transport: Self.empty)
-    try await withSoloNode(solo) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(solo) { solo, run in
       for number in 0..<10 { _ = try await solo.node.write([UInt8(number)]) }
       try await solo.turn()
       let error = StorageError(.corrupted, "a torn page")

@@ -10,13 +10,12 @@ struct SlowPeerTests {
     configuration.electionTimeoutMin = .seconds(50)
     configuration.electionTimeoutMax = .seconds(60)
     configuration.isHandoverAtShutdownEnabled = false
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       for number in 0..<10 { _ = try await leader.write([UInt8(number)]) }
       let last = try await leader.write([10])
       for id: NodeID in [1, 2, 3] {
         // Also the commit of the last entry, which no further entry carries.
-        try await cluster.node(id).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+        try await cluster.node(id).until(.applied(atLeast: last))
       }
       #expect(leader.metrics.term == 1)
     }
@@ -35,13 +34,13 @@ struct SlowPeerTests {
       for id: NodeID in [1, 2, 3] { try cluster.start(id) }
       let leader = cluster.node(1)
       try await leader.bootstrap(with: [1, 2, 3].map(TestCluster.member))
-      try await leader.wait(for: .servingLeader, within: TestCluster.limit)
+      try await leader.until(.servingLeader)
       gate.close()
       for number in 0..<10 { _ = try await leader.write([UInt8(number)]) }
       let receipt = try await leader.changeMembership(.removeVoters([3]))
       #expect(receipt.membership.configurations == [[1, 2]])
       let last = try await leader.write([10])
-      try await cluster.node(2).wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await cluster.node(2).until(.applied(atLeast: last))
     }
   }
 }

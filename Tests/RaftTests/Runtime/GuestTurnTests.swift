@@ -87,7 +87,7 @@ struct GuestTurnTests {
       return outcome { () async throws(NodeFailure) in try await node.run() }
     }
     try await nodes[0].bootstrap(with: (1...count).map { TestCluster.member(NodeID($0)) })
-    try await nodes[0].wait(for: .servingLeader, within: TestCluster.limit)
+    try await nodes[0].until(.servingLeader)
     do {
       try await body(nodes[0], machines, clock)
     } catch {

@@ -81,8 +81,7 @@ struct HeldWritesTests {
     let peers = Peers()
     var configuration = SoloNode.configuration
     configuration.appendTimeout = .seconds(60)
-    try await withSoloNode(SoloNode(configuration, transport: peers)) { solo, _ in
-      try await solo.lead(with: [2, 3])
+    try await withSoloLeader(SoloNode(configuration, transport: peers), peers: [2, 3]) { solo, _ in
       let start = try #require(solo.node.metrics.lastLogID).index
       peers.state.withLock { $0.isHolding = true }
       Self.write(solo.node)
@@ -92,7 +91,7 @@ struct HeldWritesTests {
       #expect(peers.state.withLock { $0.counts } == [1, 1])
       #expect(solo.node.metrics.lastLogID?.index == start + 1)
       peers.release()
-      _ = try await solo.node.wait(for: .applied(atLeast: start + 6), within: TestCluster.limit)
+      _ = try await solo.node.until(.applied(atLeast: start + 6))
       #expect(peers.state.withLock { $0.counts } == [1, 1, 5, 5])
     }
   }
@@ -102,8 +101,7 @@ struct HeldWritesTests {
     let peers = Peers()
     var configuration = SoloNode.configuration
     configuration.appendTimeout = .seconds(60)
-    try await withSoloNode(SoloNode(configuration, transport: peers)) { solo, _ in
-      try await solo.lead(with: [])
+    try await withSoloLeader(SoloNode(configuration, transport: peers), peers: []) { solo, _ in
       let start = try await solo.node.addLearner(
         TestCluster.member(2), admission: .whenCaughtUp(lag: 0, within: TestCluster.limit)
       ).logID.index
@@ -112,7 +110,7 @@ struct HeldWritesTests {
         Self.write(solo.node)
         try await solo.turn()
       }
-      try await solo.node.wait(for: .applied(atLeast: start + 5), within: TestCluster.limit)
+      try await solo.node.until(.applied(atLeast: start + 5))
       #expect(peers.state.withLock { $0.counts.count } == 1)
       peers.release()
     }

@@ -74,7 +74,7 @@ struct InlineApplyTests {
     clock.hold()
     let run = outcome { () async throws(NodeFailure) in try await node.run() }
     try await node.bootstrap(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
+    try await node.until(.servingLeader)
     await Self.waitForIdleWorker(of: node)
     try await body(node)
     await node.shutdown()
@@ -132,7 +132,7 @@ struct InlineApplyTests {
       }
       _ = await isLent.wait()
       let write = outcome { () async throws(WriteError) in try await node.write([1]) }
-      try await node.wait(for: .logIndex(atLeast: 2), within: TestCluster.limit)
+      try await node.until(.logIndex(atLeast: 2))
       isBack.keep(true)
       let count = try await counted
       #expect(count == 0)
@@ -151,7 +151,7 @@ struct InlineApplyTests {
       let later = try await node.write([2])
       #expect(later == .worker)
       // The writer has its answer before the core hears that the worker is done.
-      try await node.wait(for: .applied(atLeast: 3), within: TestCluster.limit)
+      try await node.until(.applied(atLeast: 3))
       await Self.waitForIdleWorker(of: node)
       clock.advance(by: 200_000_000)
       let last = try await node.write([3])
@@ -212,7 +212,7 @@ struct InlineApplyTests {
       configuration: configuration)
     let run = outcome { () async throws(NodeFailure) in try await node.run() }
     try await node.bootstrap(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
+    try await node.until(.servingLeader)
     let counts = [1, 700, 2, 33, 1, 512, 5]
     try await withThrowingTaskGroup(of: Void.self) { group in
       for (writer, count) in counts.enumerated() {

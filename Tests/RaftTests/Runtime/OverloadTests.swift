@@ -15,8 +15,7 @@ struct OverloadTests {
 
   @Test("A stuck disk refuses writes beyond the limit, and takes them again afterwards")
   func disk() async throws {
-    try await withSoloNode(SoloNode(Self.configuration)) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(Self.configuration)) { solo, _ in
       solo.log.hold()
       let writes = try await self.fill(solo)
       await #expect(throws: WriteError.overloaded) { try await solo.node.write(Self.command) }
@@ -29,8 +28,7 @@ struct OverloadTests {
 
   @Test("A stuck machine refuses writes beyond the limit, and takes them again afterwards")
   func machine() async throws {
-    try await withSoloNode(SoloNode(Self.configuration)) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(Self.configuration)) { solo, _ in
       solo.gate.close()
       let writes = try await self.fill(solo)
       await #expect(throws: WriteError.overloaded) { try await solo.node.write(Self.command) }
@@ -43,8 +41,7 @@ struct OverloadTests {
 
   @Test("A leader whose disk is nearly full refuses writes, goes on leading, and takes them again")
   func leaderWithFullDisk() async throws {
-    try await withSoloNode(SoloNode(Self.configuration)) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(Self.configuration)) { (solo, _) throws in
       #expect(try await solo.node.write(Self.command) == 2)
       solo.log.setShortage(StorageError(.full, "nearly"))
       await #expect(throws: WriteError.storageFull) { try await solo.node.write(Self.command) }
@@ -56,16 +53,15 @@ struct OverloadTests {
 
   @Test("A follower whose disk is nearly full hears its leader, but takes no entries until later")
   func followerWithFullDisk() async throws {
-    try await withSoloNode(SoloNode(Self.configuration)) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(Self.configuration)) { solo, _ in
       solo.log.setShortage(StorageError(.full, "nearly"))
       _ = try await solo.node.respond(to: ScriptedLeader.append([], after: nil))
-      let append = ScriptedLeader.append([ScriptedLeader.entries(from: 0, count: 2)], after: nil)
+      let append = ScriptedLeader.append(from: 0, count: 2)
       await #expect(throws: RequestError.busy) { try await solo.node.respond(to: append) }
       #expect(solo.node.metrics.lastLogID == nil)
       solo.log.setShortage(nil)
       _ = try await solo.node.respond(to: append)
-      try await solo.node.wait(for: .logIndex(atLeast: 1), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: 1))
     }
   }
 
@@ -75,7 +71,7 @@ struct OverloadTests {
     for index in [2, 3, 4] as [LogIndex] {
       writes.append(
         outcome { () async throws(WriteError) in try await solo.node.write(Self.command) })
-      try await solo.node.wait(for: .logIndex(atLeast: index), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: index))
     }
     return writes
   }
@@ -83,8 +79,7 @@ struct OverloadTests {
   @Test("A leader that commits without its own disk does not take writes for ever")
   func ownDisk() async throws {
     let solo = try SoloNode(Self.configuration, transport: ScriptedTransport.obedient)
-    try await withSoloNode(solo) { solo, _ in
-      try await solo.lead(with: [2, 3])
+    try await withSoloLeader(solo, peers: [2, 3]) { solo, _ in
       solo.log.hold()
       for index in [2, 3, 4] as [LogIndex] {
         #expect(try await solo.node.write(Self.command) == index)
@@ -130,8 +125,7 @@ struct OverloadTests {
 
   @Test("A follower whose machine is stuck keeps a bounded part of what it lags in memory")
   func follower() async throws {
-    try await withSoloNode(SoloNode(Self.configuration)) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(Self.configuration)) { solo, _ in
       solo.gate.close()
       for number in 0..<20 {
         let index = LogIndex(UInt64(number))
@@ -144,7 +138,7 @@ struct OverloadTests {
       await solo.gate.reached()
       #expect(solo.node.core.worker.backlogBytes <= 1400)
       solo.gate.open()
-      try await solo.node.wait(for: .applied(atLeast: 19), within: TestCluster.limit)
+      try await solo.node.until(.applied(atLeast: 19))
       #expect(try await solo.lines().map(\.index) == (0..<20).map { LogIndex($0) })
       #expect(solo.node.core.worker.backlogBytes == 0)
     }
@@ -160,10 +154,9 @@ struct OverloadTests {
       await solo.gate.reached()
       let before = solo.node.metrics
       let later = try #require(before.quorumAcknowledgedAt).nanoseconds + 600_000_000
-      let after = try await solo.node.wait(
-        for: WaitCondition("two election timeouts on") { metrics in
-          metrics.quorumAcknowledgedAt.map { $0.nanoseconds > later } ?? true
-        }, within: TestCluster.limit)
+      let after = try await solo.node.until("two election timeouts on") { metrics in
+        metrics.quorumAcknowledgedAt.map { $0.nanoseconds > later } ?? true
+      }
       #expect(after.state == .leader && after.hasQuorumContact && after.term == before.term)
       solo.gate.open()
       #expect(await write.value == .success(2))

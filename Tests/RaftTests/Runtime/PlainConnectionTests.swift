@@ -23,7 +23,7 @@ struct PlainConnectionTests {
       }
       let again = try cluster.start(away)
       let last = try await leader.write([60])
-      try await again.wait(for: .applied(atLeast: last), within: TestCluster.limit)
+      try await again.until(.applied(atLeast: last))
       #expect(try await again.lines() == leader.lines())
       // A member that is gone for good can be removed.
       await cluster.stop(away)
@@ -40,11 +40,10 @@ struct PlainConnectionTests {
       let leader = try await cluster.form([1, 2, 3])
       let rest = others(than: leader.id)
       for id in rest {
-        try await cluster.node(id).wait(
-          for: WaitCondition("members are named") { metrics in
-            metrics.committedMembership.membership?.members
-              .allSatisfy { $0.incarnation != nil } ?? false
-          }, within: TestCluster.limit)
+        try await cluster.node(id).until("members are named") { metrics in
+          metrics.committedMembership.membership?.members
+            .allSatisfy { $0.incarnation != nil } ?? false
+        }
       }
       await cluster.stop(leader.id)
       #expect(rest.contains(try await cluster.leader(among: rest).id))

@@ -7,14 +7,13 @@ import Testing
 struct StopTests {
   @Test("Writers that wait for the disk hear that the outcome is unknown")
   func writersBeforeTheDisk() async throws {
-    try await withSoloNode(SoloNode()) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, run in
       solo.log.hold()
       let one = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
       let batch = outcome { () async throws(WriteError) in
         try await solo.node.write(contentsOf: [[2], [3]])
       }
-      try await solo.node.wait(for: .logIndex(atLeast: 4), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: 4))
       await solo.node.shutdown()
       #expect(await one.value == .failure(.outcomeUnknown))
       #expect(await batch.value == .failure(.outcomeUnknown))
@@ -39,8 +38,7 @@ struct StopTests {
 
   @Test("A wait for a position that never comes ends with the node")
   func position() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let barrier = LogID(term: 9, node: 1, index: 99)
       let wait = outcome { () async throws(ReadError) in
         try await solo.node.waitUntilApplied(through: barrier)
@@ -53,12 +51,11 @@ struct StopTests {
   @Test("The fate of a membership change under way is unknown")
   func membershipChange() async throws {
     let transport = ScriptedTransport.obedient(through: 1)
-    try await withSoloNode(SoloNode(transport: transport)) { solo, _ in
-      try await solo.lead(with: [2, 3])
+    try await withSoloLeader(SoloNode(transport: transport), peers: [2, 3]) { solo, _ in
       let change = outcome { () async throws(MembershipChangeError) in
         try await solo.node.changeMembership(.addLearners([TestCluster.member(4)]))
       }
-      try await solo.node.wait(for: .logIndex(atLeast: 2), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: 2))
       await solo.node.shutdown()
       #expect(await change.value.failure == .outcomeUnknown)
     }
@@ -71,7 +68,7 @@ struct StopTests {
       let bootstrap = outcome { () async throws(BootstrapError) in
         try await solo.node.bootstrap(with: [TestCluster.member(1)])
       }
-      try await solo.node.wait(for: .logIndex(atLeast: 0), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: 0))
       await solo.node.shutdown()
       #expect(await bootstrap.value.failure == .stopped(.shutdown))
     }
@@ -79,22 +76,19 @@ struct StopTests {
 
   @Test("Peers whose messages wait for the disk are told that the node stops")
   func messages() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       solo.log.hold()
       let append = outcome { () async throws(RequestError) in
-        try await solo.node.respond(
-          to: ScriptedLeader.append([ScriptedLeader.entries(from: 0, count: 2)], after: nil))
+        try await solo.node.respond(to: ScriptedLeader.append(from: 0, count: 2))
       }
-      try await solo.node.wait(for: .logIndex(atLeast: 1), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: 1))
       let vote = outcome { () async throws(RequestError) in
         try await solo.node.respond(
           to: VoteRequest(
             vote: Vote(leader: LeaderID(term: 7, node: 2), isCommitted: false),
             lastLogID: ScriptedLeader.logID(1)), contact: ScriptedLeader.contact)
       }
-      try await solo.node.wait(
-        for: WaitCondition("round 7") { $0.term == 7 }, within: TestCluster.limit)
+      try await solo.node.until("round 7") { $0.term == 7 }
       await solo.node.shutdown()
       #expect(await append.value.failure == .stopped(.shutdown))
       #expect(await vote.value.failure == .stopped(.shutdown))
@@ -149,8 +143,7 @@ struct StopTests {
 
   @Test("A shutdown by a cancelled task waits like any other")
   func cancelledShutdown() async throws {
-    try await withSoloNode(SoloNode()) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, run in
       let stop = Task {
         await solo.node.shutdown()
         return solo.node.metrics.failure
@@ -163,11 +156,10 @@ struct StopTests {
 
   @Test("A failing disk ends the node, and its writers do not know the outcome")
   func diskFails() async throws {
-    try await withSoloNode(SoloNode()) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, run in
       solo.log.hold()
       let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
-      try await solo.node.wait(for: .logIndex(atLeast: 2), within: TestCluster.limit)
+      try await solo.node.until(.logIndex(atLeast: 2))
       let error = StorageError(.full, "no space left")
       solo.log.fail(error)
       #expect(await write.value == .failure(.outcomeUnknown))

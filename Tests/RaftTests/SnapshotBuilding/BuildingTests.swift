@@ -20,7 +20,7 @@ struct BuildingTests {
       #expect(try await node.read { $0.ledger.lines.count } == 19)
       #expect(node.metrics.snapshot == nil)
       gate.open()
-      let metrics = try await node.wait(for: .snapshot(atLeast: first), within: TestCluster.limit)
+      let metrics = try await node.until(.snapshot(atLeast: first))
       #expect(metrics.snapshot?.index == first)
       #expect(try await snapshots.latest()?.meta.lastLogID.index == first)
     }
@@ -33,9 +33,9 @@ struct BuildingTests {
     try await withLoneLeader(GatedLedger(deferrals: 2), configuration) { node in
       for number in 0..<60 as Range<UInt8> {
         let index = try await node.write([number])
-        try await node.wait(for: .applied(atLeast: index), within: TestCluster.limit)
+        try await node.until(.applied(atLeast: index))
       }
-      let metrics = try await node.wait(for: .snapshot(atLeast: 1), within: TestCluster.limit)
+      let metrics = try await node.until(.snapshot(atLeast: 1))
       // Two attempts of ten entries each came to nothing.
       #expect(try #require(metrics.snapshot).index >= 29)
     }
@@ -45,13 +45,11 @@ struct BuildingTests {
   func never() async throws {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = nil
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1], configuration) { cluster, leader in
       for number in 0..<50 {
         _ = try await leader.write(contentsOf: Array(repeating: [UInt8(number)], count: 100))
       }
-      let metrics = try await leader.wait(
-        for: .applied(atLeast: 5001), within: TestCluster.limit)
+      let metrics = try await leader.until(.applied(atLeast: 5001))
       #expect(metrics.applied?.index == 5001)
       #expect(metrics.snapshot == nil)
       let latest = try await cluster.snapshots(of: 1).latest()

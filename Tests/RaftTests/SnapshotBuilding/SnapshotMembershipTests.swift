@@ -9,19 +9,18 @@ struct SnapshotMembershipTests {
     var configuration = TestCluster.steady
     configuration.snapshotAfter = nil
     configuration.entriesKept = 0
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       let away = others(than: leader.id)[0]
       await cluster.stop(away)
       try cluster.start(4)
       try await leader.addLearner(TestCluster.member(4))
       let last = try await leader.write([1])
       leader.triggers.buildSnapshot()
-      try await leader.wait(for: .snapshot(atLeast: last), within: TestCluster.limit)
+      try await leader.until(.snapshot(atLeast: last))
       leader.triggers.purgeLog(through: last)
-      try await leader.wait(for: .purged(atLeast: last), within: TestCluster.limit)
+      try await leader.until(.purged(atLeast: last))
       let again = try cluster.start(away)
-      try await again.wait(for: .snapshot(atLeast: last), within: TestCluster.limit)
+      try await again.until(.snapshot(atLeast: last))
       #expect(again.learnerIDs == [4])
       #expect(again.voterIDs == [1, 2, 3])
       #expect(try await again.lines().map(\.command) == [[1]])
@@ -33,14 +32,13 @@ struct SnapshotMembershipTests {
     var configuration = TestCluster.steady
     configuration.snapshotAfter = nil
     configuration.entriesKept = 0
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1])
+    try await withLeader(of: [1], configuration) { cluster, leader in
       var memberships: [LoggedMembership] = []
       for number in 0..<2 {
         let last = try await leader.write([UInt8(number)])
         leader.triggers.buildSnapshot()
-        try await leader.wait(for: .snapshot(atLeast: last), within: TestCluster.limit)
-        try await leader.wait(for: .purged(atLeast: last), within: TestCluster.limit)
+        try await leader.until(.snapshot(atLeast: last))
+        try await leader.until(.purged(atLeast: last))
         let snapshot = try await cluster.snapshots(of: 1).latest()
         memberships.append(try #require(snapshot).meta.membership)
       }

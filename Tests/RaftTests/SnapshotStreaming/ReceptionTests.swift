@@ -13,23 +13,19 @@ struct ReceptionTests {
 
   @Test("A whole snapshot is installed, and the log goes on behind it")
   func whole() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       let answer = await Self.offer(ScriptedLeader.snapshot(at: 6), to: solo).value
       #expect(try answer.get().vote == ScriptedLeader.vote)
       #expect(solo.node.metrics.applied?.index == 6)
-      _ = try await solo.node.respond(
-        to: ScriptedLeader.append(
-          [ScriptedLeader.entries(from: 7, count: 2)], after: 6, committed: 8))
-      try await solo.node.wait(for: .applied(atLeast: 8), within: TestCluster.limit)
+      _ = try await solo.node.respond(to: ScriptedLeader.append(from: 7, count: 2, committed: 8))
+      try await solo.node.until(.applied(atLeast: 8))
       #expect(try await solo.lines().map(\.index) == [6, 7, 8])
     }
   }
 
   @Test("Content of another length than announced changes nothing", arguments: [16, 18])
   func length(announced: UInt64) async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       let request = ScriptedLeader.snapshot(at: 6, announcing: announced)
       guard
         case .interrupted(let error) = await Self.offer(request, to: solo).value.failure,
@@ -49,8 +45,7 @@ struct ReceptionTests {
 
   @Test("Content with another hash than announced changes nothing")
   func hash() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       var request = ScriptedLeader.snapshot(at: 6)
       request.snapshot.contentHash = 12345
       guard
@@ -70,8 +65,7 @@ struct ReceptionTests {
 
   @Test("A sender that stalls is given up, and another one gets its turn")
   func stall() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       let gate = Gate()
       let stalled = Self.offer(ScriptedLeader.snapshot(at: 6, stalledAt: gate), to: solo)
       await gate.reached()
@@ -93,8 +87,7 @@ struct ReceptionTests {
   func slowly() async throws {
     var configuration = SoloNode.configuration
     configuration.snapshotPauseMax = .seconds(30)
-    try await withSoloNode(SoloNode(configuration)) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(configuration)) { solo, _ in
       let gate = Gate()
       let answer = Self.offer(ScriptedLeader.snapshot(at: 6, stalledAt: gate), to: solo)
       await gate.reached()
@@ -107,8 +100,7 @@ struct ReceptionTests {
   func stopped() async throws {
     var configuration = SoloNode.configuration
     configuration.snapshotPauseMax = .seconds(60)
-    try await withSoloNode(SoloNode(configuration)) { solo, run in
-      await solo.serve()
+    try await withSoloFollower(SoloNode(configuration)) { solo, run in
       let gate = Gate()
       let answer = Self.offer(ScriptedLeader.snapshot(at: 6, stalledAt: gate), to: solo)
       await gate.reached()
@@ -144,7 +136,7 @@ struct ReceptionTests {
     try await withSoloNode(solo) { solo, _ in
       await solo.gate.reached()
       let answer = Self.offer(ScriptedLeader.snapshot(at: 10), to: solo)
-      try await solo.node.wait(for: .purged(atLeast: 10), within: TestCluster.limit)
+      try await solo.node.until(.purged(atLeast: 10))
       solo.gate.open()
       #expect(await answer.value.failure == nil)
       #expect(solo.node.metrics.applied?.index == 10)
@@ -154,18 +146,15 @@ struct ReceptionTests {
 
   @Test("The received snapshot is installed, also if the store holds one that reaches further")
   func olderThanStored() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       // As a reception leaves it that the node had no use for when it was complete.
       let stored = ScriptedLeader.snapshot(at: 100)
       let writer = try await solo.snapshots.begin(stored.snapshot)
       while let piece = try await stored.content.next() { try await writer.write(piece) }
       _ = try await writer.commit()
       #expect(await Self.offer(ScriptedLeader.snapshot(at: 50), to: solo).value.failure == nil)
-      _ = try await solo.node.respond(
-        to: ScriptedLeader.append(
-          [ScriptedLeader.entries(from: 51, count: 2)], after: 50, committed: 52))
-      try await solo.node.wait(for: .applied(atLeast: 52), within: TestCluster.limit)
+      _ = try await solo.node.respond(to: ScriptedLeader.append(from: 51, count: 2, committed: 52))
+      try await solo.node.until(.applied(atLeast: 52))
       #expect(try await solo.lines().map(\.index) == [50, 51, 52])
     }
   }

@@ -46,7 +46,7 @@ struct DivergenceTests {
       try await Self.write(0..<20, to: chosen)
       let wrong = try await chosen.write([20])
       try await Self.write(21..<45, to: chosen)
-      let metrics = try await chosen.wait(for: Self.finds(3), within: TestCluster.limit)
+      let metrics = try await chosen.until(Self.finds(3))
       let found = try #require(metrics.divergences.first)
       // Only the newest digest travels, so under load an aligned entry may be passed over.
       #expect(found.index >= wrong && found.index < wrong + 32)
@@ -70,7 +70,7 @@ struct DivergenceTests {
       if first.id != 1 { try await first.transferLeadership(to: 1) }
       let leader = try await cluster.leader(among: [1])
       try await Self.write(0..<40, to: leader)
-      let metrics = try await leader.wait(for: Self.finds(1), within: TestCluster.limit)
+      let metrics = try await leader.until(Self.finds(1))
       #expect(metrics.divergences.map(\.verdict) == [.outvoted(by: [2, 3])])
     }
   }
@@ -82,15 +82,14 @@ struct DivergenceTests {
       if first.id == 3 { try await first.transferLeadership(to: 1) }
       let leader = try await cluster.leader(among: [1, 2])
       try await Self.write(0..<30, to: leader)
-      try await leader.wait(for: Self.finds(3), within: TestCluster.limit)
+      try await leader.until(Self.finds(3))
       await cluster.stop(3)
       try cluster.startAnew(3)
       try await leader.addVoter(TestCluster.member(3), within: TestCluster.limit)
       try await Self.write(30..<60, to: leader)
       let last = try #require(leader.metrics.applied)
-      try await cluster.node(3).wait(for: .applied(atLeast: last.index), within: TestCluster.limit)
-      try await leader.wait(
-        for: WaitCondition("no divergence") { $0.divergences.isEmpty }, within: TestCluster.limit)
+      try await cluster.node(3).until(.applied(atLeast: last.index))
+      try await leader.until("no divergence") { $0.divergences.isEmpty }
     }
   }
 
@@ -109,8 +108,7 @@ struct DivergenceTests {
         try cluster.start(away)
         let last = try #require(leader.metrics.lastLogID)
         for id in [1, 2, 3] as [NodeID] {
-          let metrics = try await cluster.node(id).wait(
-            for: .applied(atLeast: last.index), within: TestCluster.limit)
+          let metrics = try await cluster.node(id).until(.applied(atLeast: last.index))
           #expect(metrics.divergences == [])
         }
         try await leader.transferLeadership(to: away)

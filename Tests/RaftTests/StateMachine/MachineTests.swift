@@ -7,15 +7,13 @@ import Testing
 struct MachineTests {
   @Test("A machine that throws leaves no writer of the batches behind without an answer")
   func throwing() async throws {
-    try await withSoloNode(SoloNode(poison: [66])) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(poison: [66])) { solo, run in
       solo.log.hold()
       // Three batches that one report commits, and one job applies.
       var writes: [Task<Result<LogIndex, WriteError>, Never>] = []
       for (number, command) in ([[1], [66], [2]] as [[UInt8]]).enumerated() {
         writes.append(outcome { () async throws(WriteError) in try await solo.node.write(command) })
-        try await solo.node.wait(
-          for: .logIndex(atLeast: LogIndex(UInt64(2 + number))), within: TestCluster.limit)
+        try await solo.node.until(.logIndex(atLeast: LogIndex(UInt64(2 + number))))
       }
       solo.log.release()
       #expect(await writes[0].value == .success(2))
@@ -30,15 +28,14 @@ struct MachineTests {
 
   @Test("A stuck machine does not hold up the end, and its writers do not know the outcome")
   func stuck() async throws {
-    try await withSoloNode(SoloNode()) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, run in
       solo.gate.close()
       let write = outcome { () async throws(WriteError) in
         try await solo.node.write(contentsOf: [[1], [2]])
       }
       await solo.gate.reached()
       let next = outcome { () async throws(WriteError) in try await solo.node.write([3]) }
-      try await solo.node.wait(for: .committed(atLeast: 4), within: TestCluster.limit)
+      try await solo.node.until(.committed(atLeast: 4))
       let isRefused = Promise<Bool>()
       solo.node.core.worker.add(
         .lend(.init(lend: { isRefused.keep(false) }, refuse: { isRefused.keep(true) })))
@@ -55,8 +52,7 @@ struct MachineTests {
   func slow() async throws {
     var configuration = SoloNode.configuration
     configuration.shutdownTimeout = .seconds(60)
-    try await withSoloNode(SoloNode(configuration)) { solo, run in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(configuration)) { solo, run in
       solo.gate.close()
       let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
       await solo.gate.reached()

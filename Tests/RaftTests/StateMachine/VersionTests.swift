@@ -144,7 +144,7 @@ struct VersionTests {
       let behind = try await cluster.deploy(2, New())
       cluster.configuration = TestCluster.configuration
       try await cluster.deploy(3, Old())
-      try await behind.wait(for: .servingLeader, within: TestCluster.limit)
+      try await behind.until(.servingLeader)
       #expect(try await behind.read(.linearizable) { $0.sold } == 2)
     }
   }
@@ -181,7 +181,7 @@ struct VersionTests {
     func snapshot<Machine>(_ node: RaftNode<Machine>) async throws {
       let index = try await node.writeBarrier().index
       node.triggers.buildSnapshot()
-      try await node.wait(for: .snapshot(atLeast: index), within: TestCluster.limit)
+      try await node.until(.snapshot(atLeast: index))
     }
     try await TestCluster.withManualElections { cluster in
       let old = try await cluster.deploy(1, Old())

@@ -22,14 +22,12 @@ struct SwitchTests {
   }
 
   private static func contact(_ holds: Bool, of node: RaftNode<GatedLedger>) async throws {
-    let condition = WaitCondition("contact \(holds)") { $0.hasQuorumContact == holds }
-    try await node.wait(for: condition, within: TestCluster.limit)
+    try await node.until("contact \(holds)") { $0.hasQuorumContact == holds }
   }
 
   @Test("Where elections are off, nobody leads after the leader until somebody is told to stand")
   func elections() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let rest = others(than: leader.id)
       for id in rest { cluster.node(id).switches.isElectionEnabled = false }
       for id in rest { _ = try await cluster.node(id).withState { _ in } }
@@ -40,7 +38,7 @@ struct SwitchTests {
           for: WaitCondition("a new round") { $0.term > term }, within: .milliseconds(800))
       }
       cluster.node(rest[1]).triggers.startElection()
-      try await cluster.node(rest[1]).wait(for: .servingLeader, within: TestCluster.limit)
+      try await cluster.node(rest[1]).until(.servingLeader)
     }
   }
 

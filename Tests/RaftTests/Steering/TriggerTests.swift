@@ -8,22 +8,20 @@ struct TriggerTests {
     var configuration = TestCluster.configuration
     configuration.electionPriority = .never
     configuration.isHandoverAtShutdownEnabled = false
-    try await withCluster(configuration) { cluster in
-      let old = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, old in
       await cluster.stop(old.id)
       let node = cluster.node(others(than: old.id)[0])
       await #expect(throws: WaitError.self) {
         try await node.wait(for: .servingLeader, within: .milliseconds(600))
       }
       node.triggers.startElection(.atOnce)
-      try await node.wait(for: .servingLeader, within: TestCluster.limit)
+      try await node.until(.servingLeader)
     }
   }
 
   @Test("A follower told to stand at once waits for the end of its promise to a leader that speaks")
   func promised() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let follower = cluster.node(others(than: leader.id)[0])
       let term = leader.metrics.term
       follower.triggers.startElection(.atOnce)
@@ -38,8 +36,7 @@ struct TriggerTests {
   func purges() async throws {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = nil
-    try await withCluster(configuration) { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
       let away = others(than: leader.id)[0]
       await cluster.stop(away)
       for number in 0..<10 as Range<UInt8> { _ = try await leader.write([number]) }
@@ -47,12 +44,12 @@ struct TriggerTests {
       leader.triggers.purgeLog(through: end)
       #expect(try await leader.withState { $0.purged } == nil)
       leader.triggers.buildSnapshot()
-      try await leader.wait(for: .snapshot(atLeast: end), within: TestCluster.limit)
+      try await leader.until(.snapshot(atLeast: end))
       #expect(leader.metrics.purged == nil)
       leader.triggers.purgeLog(through: end)
       #expect(try await leader.withState { $0.purged?.index } == end)
       let again = try cluster.start(away)
-      try await again.wait(for: .snapshot(atLeast: end), within: TestCluster.limit)
+      try await again.until(.snapshot(atLeast: end))
       #expect(try await again.lines().count == 10)
     }
   }

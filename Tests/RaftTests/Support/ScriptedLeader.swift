@@ -29,6 +29,13 @@ struct ScriptedLeader {
         promise: 0, session: 1), entries: entries)
   }
 
+  /// An append of commands from this index on, which follow the entry before it.
+  static func append(from first: UInt64, count: Int, committed: LogIndex? = nil) -> AppendRequest {
+    self.append(
+      [self.entries(from: LogIndex(first), count: count)],
+      after: first == 0 ? nil : LogIndex(first - 1), committed: committed)
+  }
+
   /// A snapshot of a ledger with one line, of the entry where it ends.
   static func snapshot(
     at index: LogIndex, announcing byteCount: UInt64? = nil, stalledAt gate: Gate? = nil

@@ -4,6 +4,8 @@ import RaftStoreTesting
 
 /// One node over a log store, a machine and peers that the test controls.
 final class SoloNode: Sendable {
+  typealias Run = Task<Result<Void, NodeFailure>, Never>
+
   let node: RaftNode<GatedLedger>
   let log: GatedLogStore
   let snapshots = MemorySnapshotStore()
@@ -39,7 +41,7 @@ final class SoloNode: Sendable {
   }
 
   /// Runs the node in a task of its own.
-  func run() -> Task<Result<Void, NodeFailure>, Never> {
+  func run() -> Run {
     let node = self.node
     return outcome { () async throws(NodeFailure) in try await node.run() }
   }
@@ -48,7 +50,7 @@ final class SoloNode: Sendable {
   func lead(with peers: [NodeID] = [], until condition: WaitCondition = .servingLeader) async throws
   {
     try await self.node.bootstrap(with: ([1] + peers).map(TestCluster.member))
-    try await self.node.wait(for: condition, within: TestCluster.limit)
+    try await self.node.until(condition)
   }
 
   /// Waits until the core takes messages.
@@ -68,7 +70,7 @@ final class SoloNode: Sendable {
 
 /// Runs a node that the body controls, and stops it whatever comes of it.
 func withSoloNode(
-  _ solo: SoloNode, _ body: (SoloNode, Task<Result<Void, NodeFailure>, Never>) async throws -> Void
+  _ solo: SoloNode, _ body: (SoloNode, SoloNode.Run) async throws -> Void
 ) async throws {
   let run = solo.run()
   try await withCleanup {
@@ -77,6 +79,26 @@ func withSoloNode(
     solo.gate.open()
     await solo.node.shutdown()
     _ = await run.value
+  }
+}
+
+/// Runs the body when the node leads a new cluster with these peers.
+func withSoloLeader(
+  _ solo: SoloNode, peers: [NodeID] = [], _ body: (SoloNode, SoloNode.Run) async throws -> Void
+) async throws {
+  try await withSoloNode(solo) { solo, run in
+    try await solo.lead(with: peers)
+    try await body(solo, run)
+  }
+}
+
+/// Runs the body when the node takes messages.
+func withSoloFollower(
+  _ solo: SoloNode, _ body: (SoloNode, SoloNode.Run) async throws -> Void
+) async throws {
+  try await withSoloNode(solo) { solo, run in
+    await solo.serve()
+    try await body(solo, run)
   }
 }
 
@@ -111,9 +133,15 @@ func withLoneLeader<Machine: StateMachine>(
 ) async throws {
   try await withLoneNode(machine, configuration, log: log, snapshots: snapshots) { node in
     try await node.bootstrapIfNew(with: [TestCluster.member(1)])
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
+    try await node.until(.servingLeader)
     try await body(node)
   }.get()
+}
+
+extension NodeFailure {
+  var storageError: StorageError? {
+    if case .storage(let error) = self { error } else { nil }
+  }
 }
 
 extension Result {

@@ -122,7 +122,7 @@ extension TestCluster {
     where (try? await node.wait(for: .servingLeader, within: .milliseconds(100))) == nil {
       node.triggers.startElection()
     }
-    try await node.wait(for: .servingLeader, within: TestCluster.limit)
+    try await node.until(.servingLeader)
   }
 }
 
@@ -137,7 +137,27 @@ extension RaftNode {
   func until(line: Int = #line, _ isMet: @escaping @Sendable (Metrics) -> Bool) async throws
     -> Metrics
   {
-    try await self.wait(for: WaitCondition("line \(line)", isMet), within: TestCluster.limit)
+    try await self.until("line \(line)", isMet)
+  }
+
+  @discardableResult
+  func until(_ name: String, _ isMet: @escaping @Sendable (Metrics) -> Bool) async throws -> Metrics
+  {
+    try await self.until(WaitCondition(name, isMet))
+  }
+
+  @discardableResult
+  func until(_ condition: WaitCondition) async throws(WaitError) -> Metrics {
+    try await self.wait(for: condition, within: TestCluster.limit)
+  }
+}
+
+extension WaitCondition {
+  /// The membership is committed, and records the incarnation of each member.
+  static let allMembersRecorded = WaitCondition("all members are recorded") { metrics in
+    metrics.committedMembership == metrics.effectiveMembership
+      && metrics.committedMembership.membership?.members
+        .allSatisfy { $0.incarnation != nil } ?? false
   }
 }
 
@@ -153,4 +173,13 @@ func withCluster(
 ) async throws {
   let cluster = TestCluster(configuration, through: wrap)
   try await cluster.run { try await body(cluster) }
+}
+
+/// Runs the body with a bootstrapped cluster of these nodes and its leader.
+func withLeader(
+  of ids: [NodeID], _ configuration: Configuration = TestCluster.configuration,
+  through wrap: @escaping @Sendable (any Transport) -> any Transport = { $0 },
+  _ body: (TestCluster, TestCluster.Node) async throws -> Void
+) async throws {
+  try await withCluster(configuration, through: wrap) { try await body($0, $0.form(ids)) }
 }

@@ -115,8 +115,7 @@ struct EventTests {
   func snapshot() async throws {
     var configuration = SoloNode.configuration
     configuration.entriesKept = 0
-    try await withSoloNode(SoloNode(configuration)) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode(configuration)) { solo, _ in
       _ = try await solo.node.write([1])
       var events = solo.node.events().makeAsyncIterator()
       _ = await events.next()
@@ -134,8 +133,7 @@ struct EventTests {
 
   @Test("A follower tells of its leaders, and of entries that a new one cuts off")
   func truncation() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       var events = solo.node.events().makeAsyncIterator()
       _ = await events.next()
       let entries = ScriptedLeader.entries(from: 0, count: 3)
@@ -171,8 +169,7 @@ struct EventTests {
 
   @Test("A leader tells of a peer that went away, and of its own handing over")
   func cluster() async throws {
-    try await withCluster { cluster in
-      let leader = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, leader in
       var events = leader.events().makeAsyncIterator()
       _ = await events.next()
       let others = others(than: leader.id)

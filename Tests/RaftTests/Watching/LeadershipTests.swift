@@ -126,8 +126,7 @@ struct LeadershipTests {
 
   @Test("In a cluster, leadership that wanders starts and stops the work in turn")
   func cluster() async throws {
-    try await withCluster { cluster in
-      let first = try await cluster.form([1, 2, 3])
+    try await withLeader(of: [1, 2, 3]) { cluster, first in
       let journal = Journal()
       let (started, again) = (Gate(), Gate())
       let earlier = first.metrics.leadership
@@ -142,7 +141,7 @@ struct LeadershipTests {
       await started.reached()
       let second = try await first.transferLeadership()
       started.open()
-      try await cluster.node(second).wait(for: .servingLeader, within: TestCluster.limit)
+      try await cluster.node(second).until(.servingLeader)
       try await cluster.node(second).transferLeadership(to: first.id)
       await again.reached()
       again.open()

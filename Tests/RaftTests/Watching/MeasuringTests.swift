@@ -39,7 +39,7 @@ struct MeasuringTests {
       try await solo.lead()
       _ = try await solo.node.write(contentsOf: [[1], [2], [3]])
       solo.node.triggers.buildSnapshot()
-      try await solo.node.wait(for: .snapshot(atLeast: 4), within: TestCluster.limit)
+      try await solo.node.until(.snapshot(atLeast: 4))
       try await solo.turn()
       let notes = notebook.notes
       #expect(notes.counters == [.elections: 1, .snapshotsBuilt: 1])
@@ -73,8 +73,7 @@ struct MeasuringTests {
 
   @Test("A recorder that comes late is told all gauges, one that left hears nothing more")
   func lateRecorder() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let notebook = Notebook()
       solo.node.setMetricsRecorder(notebook)
       try await solo.turn()
@@ -107,12 +106,11 @@ struct MeasuringTests {
 
   @Test("Statistics time each batch once in every stage, and stop when told")
   func statistics() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       #expect(solo.node.statistics == nil)
       _ = try await solo.node.write([0])
       // The report about it comes after its answer.
-      try await solo.node.wait(for: .applied(exactly: 2), within: TestCluster.limit)
+      try await solo.node.until(.applied(exactly: 2))
       solo.node.startMeasuring()
       try await solo.turn()
       for number in 1...10 as ClosedRange<UInt8> { _ = try await solo.node.write([number]) }

@@ -87,8 +87,7 @@ struct WaitTests {
 
   @Test("A wait that fails tells what was waited for, and the last metrics seen")
   func timeout() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let wait = outcome { () async throws(WaitError) in
         try await solo.node.wait(for: .applied(exactly: 99), within: .milliseconds(50))
       }
@@ -120,8 +119,7 @@ struct WaitTests {
 
   @Test("A wait for what a stopped node shows succeeds, any other one ends with the node")
   func stopped() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let shutdown = outcome { () async throws(WaitError) in
         try await solo.node.wait(for: .state(.shutdown), within: TestCluster.limit)
       }
@@ -140,8 +138,7 @@ struct WaitTests {
 
   @Test("A watch waits for its own value: positions, indices, terms, and whatever one likes")
   func values() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let node = solo.node
       _ = try await node.write(contentsOf: [[1], [2]])
       let applied = try await node.watch(\.applied)

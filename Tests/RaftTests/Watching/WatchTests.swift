@@ -7,12 +7,11 @@ import Testing
 struct WatchTests {
   @Test("A reader that comes late gets the newest value and none of those in between")
   func newest() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       var reader = solo.node.watch(\.applied).makeAsyncIterator()
       let first = await reader.next()
       for number in 0..<20 as Range<UInt8> { _ = try await solo.node.write([number]) }
-      let end = try await solo.node.wait(for: .applied(exactly: 21), within: TestCluster.limit)
+      let end = try await solo.node.until(.applied(exactly: 21))
       #expect(first??.index == 1)
       #expect(await reader.next() == end.applied)
     }
@@ -40,8 +39,7 @@ struct WatchTests {
 
   @Test("The server view does not change while commands are written")
   func server() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       var reader = solo.node.watch(\.server).makeAsyncIterator()
       #expect(await reader.next()?.state == .leader)
       for number in 0..<20 as Range<UInt8> { _ = try await solo.node.write([number]) }
@@ -102,12 +100,11 @@ struct WatchTests {
 
   @Test("What is durable lags behind what is written while the disk is slow")
   func flushed() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      try await solo.lead()
+    try await withSoloLeader(SoloNode()) { solo, _ in
       let flushed = solo.node.watch(\.flushed.logID)
       solo.log.hold()
       let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
-      let written = try await solo.node.wait(for: .logIndex(exactly: 2), within: TestCluster.limit)
+      let written = try await solo.node.until(.logIndex(exactly: 2))
       #expect(written.flushed.logID?.index == 1)
       solo.log.release()
       try await flushed.wait(untilAtLeast: 2, within: TestCluster.limit)
@@ -123,8 +120,7 @@ struct WatchTests {
       let bootstrap = outcome { () async throws(BootstrapError) in
         try await solo.node.bootstrap(with: [TestCluster.member(1)])
       }
-      let standing = try await solo.node.wait(
-        for: .metric(\.term, isAtLeast: 1), within: TestCluster.limit)
+      let standing = try await solo.node.until(.metric(\.term, isAtLeast: 1))
       #expect(standing.flushed.vote == .initial)
       solo.log.release()
       try await solo.node.watch(\.flushed.vote.leader)
@@ -135,13 +131,11 @@ struct WatchTests {
 
   @Test("A follower knows how far the cluster is committed before it has the entries")
   func clusterCommitted() async throws {
-    try await withSoloNode(SoloNode()) { solo, _ in
-      await solo.serve()
+    try await withSoloFollower(SoloNode()) { solo, _ in
       let entries = ScriptedLeader.entries(from: 0, count: 3)
       _ = try await solo.node.respond(
         to: ScriptedLeader.append([entries], after: nil, committed: 9))
-      let metrics = try await solo.node.wait(
-        for: .metric(\.clusterCommitted, isAtLeast: 9), within: TestCluster.limit)
+      let metrics = try await solo.node.until(.metric(\.clusterCommitted, isAtLeast: 9))
       #expect(metrics.committed?.index == 2)
       #expect(metrics.knownLeadership == ScriptedLeader.vote.leader)
     }
@@ -155,10 +149,9 @@ struct WatchTests {
     }
     try await withSoloNode(SoloNode(transport: ScriptedTransport.obedient(through: 9))) { solo, _ in
       try await solo.lead(with: [2, 3])
-      _ = try await solo.node.wait(
-        for: WaitCondition("two peers that keep up") {
-          $0.replication.map(\.phase) == [.replicating, .replicating]
-        }, within: TestCluster.limit)
+      _ = try await solo.node.until("two peers that keep up") {
+        $0.replication.map(\.phase) == [.replicating, .replicating]
+      }
     }
   }
 }
