@@ -169,9 +169,6 @@ public struct Membership: Hashable, Sendable {
 
   // Accessors for the engine's hot path, which avoid copying the members' strings.
 
-  /// How many members there are.
-  package var memberCount: Int { self.storage.members.count }
-
   /// Whether this node is a member.
   package func isMember(_ id: NodeID) -> Bool { self.place(of: id) != nil }
 

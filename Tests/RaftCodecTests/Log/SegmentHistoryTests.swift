@@ -92,17 +92,11 @@ struct SegmentHistoryTests {
     let end = segment.encoder.position
     let scan = segment.scan()
     #expect(scan.records == [Self.vote(1), Self.vote(9)])
-    guard case .torn(end, _) = scan.verdict else {
-      Issue.record("\(scan.verdict)")
-      return
-    }
+    #expect(scan.verdict.tornAt == end)
     // The first record is vouched for by the new one, the new one by nobody.
     var file = segment.file
     file[cut.offset + 70] ^= 1
-    guard case .torn(cut, _) = segment.scan(file).verdict else {
-      Issue.record("\(segment.scan(file).verdict)")
-      return
-    }
+    #expect(segment.scan(file).verdict.tornAt == cut)
   }
 
   @Test("A segment with a successor must reach the end that the successor states")
@@ -126,10 +120,7 @@ struct SegmentHistoryTests {
     }
 
     let short = Array(segment.file[..<(end.offset - 8)])
-    guard case .damaged(_, _, .nextSegment) = segment.scan(short, sealedEnd: end).verdict else {
-      Issue.record("\(segment.scan(short, sealedEnd: end).verdict)")
-      return
-    }
+    #expect(segment.scan(short, sealedEnd: end).verdict.evidence == .nextSegment)
   }
 
   @Test("A successor that follows another record, or states a place inside one, shows damage")
@@ -148,10 +139,7 @@ struct SegmentHistoryTests {
           evidence: .nextSegment))
     var inside = segment.encoder.position
     inside.offset -= 8
-    guard case .damaged(_, _, .nextSegment) = segment.scan(sealedEnd: inside).verdict else {
-      Issue.record("\(segment.scan(sealedEnd: inside).verdict)")
-      return
-    }
+    #expect(segment.scan(sealedEnd: inside).verdict.evidence == .nextSegment)
   }
 
   @Test("A whole record of a newer build stops the scan, and is no damage")

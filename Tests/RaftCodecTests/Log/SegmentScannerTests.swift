@@ -140,16 +140,10 @@ struct SegmentScannerTests {
     segment.write([Self.vote(1)])
     var file = segment.file
     file[SegmentHeader.size + 70] ^= 1
-    guard case .torn = segment.scan(file).verdict else {
-      Issue.record("without a seal: \(segment.scan(file).verdict)")
-      return
-    }
+    #expect(segment.scan(file).verdict.tornAt != nil)
     segment.write([.seal])
     file = segment.file
     file[SegmentHeader.size + 70] ^= 1
-    guard case .damaged = segment.scan(file).verdict else {
-      Issue.record("with a seal: \(segment.scan(file).verdict)")
-      return
-    }
+    #expect(segment.scan(file).verdict.evidence != nil)
   }
 }

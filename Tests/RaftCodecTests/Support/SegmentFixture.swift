@@ -81,3 +81,15 @@ struct Scan: Equatable {
     }
   }
 }
+
+extension SegmentVerdict {
+  /// Where the records end, if a torn write follows them.
+  var tornAt: SegmentPosition? {
+    if case .torn(let end, _) = self { end } else { nil }
+  }
+
+  /// The evidence of corruption, if the segment is corrupt.
+  var evidence: Evidence? {
+    if case .damaged(_, _, let evidence) = self { evidence } else { nil }
+  }
+}

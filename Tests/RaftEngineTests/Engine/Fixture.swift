@@ -207,6 +207,11 @@ struct Fixture {
       .appendReceived(header, runs, from: Sender(node: leader.node, cluster: .test), self.ticket()))
   }
 
+  mutating func offer(_ meta: SnapshotMeta, under leader: LeaderID) -> [Instruction] {
+    let sender = Sender(node: leader.node, cluster: .test)
+    return self.step(.snapshotOffered(leader.chosen, meta, from: sender, self.ticket()))
+  }
+
   mutating func askVote(
     _ candidate: LeaderID, last: LogID?, transferredFrom: Vote? = nil
   ) -> [Instruction] {
@@ -298,6 +303,11 @@ extension [Instruction] {
     }
   }
 
+  /// The receivers of the heartbeats among the commands.
+  var heartbeats: [NodeID] {
+    self.compactMap { if case .sendHeartbeat(let peer, _, _) = $0 { peer } else { nil } }
+  }
+
   var responses: [Response] {
     self.compactMap { command in
       guard case .respond(_, let response) = command else { return nil }
@@ -315,11 +325,15 @@ extension [Response] {
 
 extension EngineConfiguration {
   /// The defaults, but that a node stands at once; pre-votes have tests of their own.
-  static let withoutPreVote: EngineConfiguration = {
+  static let withoutPreVote = EngineConfiguration.with { _ in }
+
+  /// ``withoutPreVote`` with some settings changed.
+  static func with(_ change: (inout EngineConfiguration) -> Void) -> EngineConfiguration {
     var configuration = EngineConfiguration()
     configuration.isPreVoteEnabled = false
+    change(&configuration)
     return configuration
-  }()
+  }
 }
 
 extension ReadWish {

@@ -20,7 +20,7 @@ struct HostileTests {
     #expect(follower.append([], after: nil, under: last).responses == Self.malformed)
     #expect(follower.askVote(last, last: nil).responses == Self.malformed)
     let meta = SnapshotMeta(lastLogID: Self.zero.at(Self.end), membership: .none)
-    #expect(self.offer(meta, to: &follower).responses == Self.malformed)
+    #expect(follower.offer(meta, under: Self.leader).responses == Self.malformed)
     #expect(follower.advance(by: 5000).count == 1)
   }
 
@@ -70,7 +70,8 @@ struct HostileTests {
     var follower = Fixture.follower(log: log, committed: 4)
     let meta = SnapshotMeta(lastLogID: LeaderID.led(1, by: 1).at(20), membership: .none)
     #expect(
-      self.offer(meta, to: &follower).last == .stop(.diverged(at: LeaderID.led(1, by: 1).at(20))))
+      follower.offer(meta, under: Self.leader).last
+        == .stop(.diverged(at: LeaderID.led(1, by: 1).at(20))))
     #expect(follower.engine.log.last == log[4].at(4))
   }
 
@@ -80,7 +81,7 @@ struct HostileTests {
     let meta = SnapshotMeta(
       lastLogID: Self.zero.at(5),
       membership: LoggedMembership(logID: Self.zero.at(6), membership: .voters(1)))
-    #expect(self.offer(meta, to: &follower).responses == Self.malformed)
+    #expect(follower.offer(meta, under: Self.leader).responses == Self.malformed)
   }
 
   @Test("A leader cannot speak in another's name, nor under a vote that nobody chose")
@@ -102,12 +103,6 @@ struct HostileTests {
     #expect(
       follower.step(.voteRequested(request, from: stranger, Ticket(3))).responses
         == Self.malformed)
-  }
-
-  private func offer(_ meta: SnapshotMeta, to node: inout Fixture) -> [Instruction] {
-    node.step(
-      .snapshotOffered(
-        Self.leader.chosen, meta, from: Sender(node: 2, cluster: .test), node.ticket()))
   }
 
   @Test("Random messages to random states break nothing", arguments: 0..<40)

@@ -28,9 +28,7 @@ struct LeaseTests {
 
   @Test("A quorum's promises are enough to read, from when the message left, less the drift")
   func lasts() {
-    var configuration = EngineConfiguration.withoutPreVote
-    configuration.clockDriftPerMillion = 100_000
-    var leader = self.idleLeader(configuration: configuration)
+    var leader = self.idleLeader(configuration: .with { $0.clockDriftPerMillion = 100_000 })
     let end = leader.now.advanced(byNanoseconds: 150 * milliseconds / 1_100_000 * 900_000)
     leader.time += 10
     _ = leader.acknowledge(2)
@@ -93,9 +91,7 @@ struct LeaseTests {
   @Test("A peer that lost what it had confirmed may have forgotten its promise: it counts no more")
   func lostData() {
     for policy in LogReversionPolicy.allCases {
-      var configuration = EngineConfiguration.withoutPreVote
-      configuration.logReversion = policy
-      var leader = self.idleLeader(configuration: configuration)
+      var leader = self.idleLeader(configuration: .with { $0.logReversion = policy })
       _ = leader.acknowledge(2)
       _ = leader.beat()
       #expect(leader.engine.holdsLease(at: leader.now))

@@ -106,10 +106,8 @@ struct MaintenanceTests {
     _ = leader.acknowledge(6)
     _ = leader.beat()
     #expect(leader.engine.effective?.configurations == [[1, 2, 3], [1, 2, 3, 5]])
-    _ = leader.flush()
-    for peer in [2, 3, 5] as [NodeID] { _ = leader.acknowledge(peer) }
-    _ = leader.flush()
-    for peer in [2, 3, 5] as [NodeID] { _ = leader.acknowledge(peer) }
+    leader.replicate(to: 2, 3, 5)
+    leader.replicate(to: 2, 3, 5)
     _ = leader.acknowledge(6)
     _ = leader.beat()
     #expect(leader.engine.effective?.configurations == [[1, 2, 3, 5], [1, 2, 3, 5, 6]])

@@ -92,8 +92,7 @@ struct ReadTests {
   func notVoter() {
     var leader = Fixture.leader()
     _ = leader.change(.removeVoters([1]), retaining: true)
-    _ = leader.flush()
-    for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }
+    leader.replicate(to: 2, 3)
     for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }
     #expect(leader.engine.effective == .joint([[2, 3]], learners: [1]) && leader.engine.isLeader)
     _ = self.ask(&leader)

@@ -58,8 +58,7 @@ struct ReconfigurationTests {
   func jointMajority() {
     var leader = Fixture.leader(of: .voters(1, 2, 3, learners: [4, 5, 6]))
     _ = leader.change(.replaceVoters([4, 5, 6]))
-    _ = leader.flush()
-    for peer in [2, 3, 4] as [NodeID] { _ = leader.acknowledge(peer) }
+    leader.replicate(to: 2, 3, 4)
     #expect(leader.engine.committed == Self.own.at(1))
     _ = leader.acknowledge(5)
     #expect(leader.engine.committed == Self.own.at(2))
@@ -133,8 +132,7 @@ struct ReconfigurationTests {
   func removedLeader() {
     var leader = Fixture.leader()
     _ = leader.change(.removeVoters([1]))
-    _ = leader.flush()
-    for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }
+    leader.replicate(to: 2, 3)
     #expect(leader.engine.effective == .voters(2, 3) && leader.engine.isLeader)
     // It takes writes; they wait behind the removal that is under way.
     #expect(leader.propose().count == 1)
@@ -156,8 +154,7 @@ struct ReconfigurationTests {
   private func removed(retaining: Bool = false) -> Fixture {
     var leader = Fixture.leader()
     _ = leader.change(.removeVoters([1]), retaining: retaining)
-    _ = leader.flush()
-    for peer in [2, 3, 2] as [NodeID] { _ = leader.acknowledge(peer) }
+    leader.replicate(to: 2, 3, 2)
     return leader
   }
 

@@ -47,13 +47,7 @@ struct ReplicationTests {
   }
 
   private static func patientLeader() -> Fixture {
-    var configuration = EngineConfiguration.withoutPreVote
-    configuration.commitNoticeDelay = 2 * milliseconds
-    return Fixture.leader(configuration: configuration)
-  }
-
-  private static func notified(by instructions: [Instruction]) -> [NodeID] {
-    instructions.compactMap { if case .sendHeartbeat(let peer, _, _) = $0 { peer } else { nil } }
+    Fixture.leader(configuration: .with { $0.commitNoticeDelay = 2 * milliseconds })
   }
 
   @Test("News of a commit leaves at once for the follower that forwarded the write, and only then")
@@ -63,7 +57,7 @@ struct ReplicationTests {
     for expected in [[2], []] as [[NodeID]] {
       _ = leader.propose()
       _ = leader.flush()
-      #expect(Self.notified(by: leader.acknowledge(3) + leader.acknowledge(2)) == expected)
+      #expect((leader.acknowledge(3) + leader.acknowledge(2)).heartbeats == expected)
     }
   }
 
@@ -72,9 +66,9 @@ struct ReplicationTests {
     var leader = Self.patientLeader()
     _ = leader.propose()
     leader.replicate(to: 2)
-    #expect(Self.notified(by: leader.step(.commitAwaited(at: 2, byWriters: false))) == [2])
+    #expect(leader.step(.commitAwaited(at: 2, byWriters: false)).heartbeats == [2])
     #expect(leader.step(.commitAwaited(at: 3, byWriters: false)) == [])
-    #expect(Self.notified(by: leader.acknowledge(3)) == [3])
+    #expect(leader.acknowledge(3).heartbeats == [3])
   }
 
   @Test("News of a commit waits for the next append, and leaves alone when none comes (S35)")

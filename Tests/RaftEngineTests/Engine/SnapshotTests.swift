@@ -16,9 +16,7 @@ struct SnapshotTests {
   private func offer(
     _ meta: SnapshotMeta, to node: inout Fixture, under leader: LeaderID = Self.leader
   ) -> [Instruction] {
-    node.step(
-      .snapshotOffered(
-        leader.chosen, meta, from: Sender(node: leader.node, cluster: .test), node.ticket()))
+    node.offer(meta, under: leader)
   }
 
   private static func building(after count: Int, kept: Int) -> EngineConfiguration {

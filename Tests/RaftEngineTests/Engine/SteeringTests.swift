@@ -7,13 +7,6 @@ struct SteeringTests {
   private static let last = LeaderID.led(0, by: 1).at(0)
   private static let own = LeaderID.led(1, by: 1)
 
-  private func heartbeats(_ commands: [Instruction]) -> [NodeID] {
-    commands.compactMap { command in
-      guard case .sendHeartbeat(let peer, _, _) = command else { return nil }
-      return peer
-    }
-  }
-
   // MARK: Elections
 
   @Test(
@@ -116,7 +109,7 @@ struct SteeringTests {
   @Test("A leader that is told to makes itself heard at once; others say nothing")
   func heartbeatNow() {
     var leader = Fixture.leader()
-    #expect(self.heartbeats(leader.step(.heartbeatRequested)) == [2, 3])
+    #expect(leader.step(.heartbeatRequested).heartbeats == [2, 3])
     var follower = Fixture.follower()
     #expect(follower.step(.heartbeatRequested) == [])
   }
@@ -129,10 +122,10 @@ struct SteeringTests {
       #expect(leader.advance(by: 50) == [])
       #expect(leader.engine.deadline > leader.now)
     }
-    #expect(self.heartbeats(leader.step(.heartbeatRequested)) == [2, 3])
+    #expect(leader.step(.heartbeatRequested).heartbeats == [2, 3])
     _ = leader.step(.switched(.all))
     leader.time += 50
-    #expect(self.heartbeats(leader.step(.elapsed)) == [2, 3])
+    #expect(leader.step(.elapsed).heartbeats == [2, 3])
   }
 
   @Test("Who answered lately gets no heartbeat that is merely due, but those for reads and by hand")
@@ -143,13 +136,13 @@ struct SteeringTests {
     leader.time += 50
     // Both have answered what left 50 ms ago.
     #expect(leader.step(.elapsed) == [])
-    #expect(self.heartbeats(leader.step(.heartbeatRequested)) == [2, 3])
+    #expect(leader.step(.heartbeatRequested).heartbeats == [2, 3])
     _ = leader.acknowledge(3)
     leader.time += 50
-    #expect(self.heartbeats(leader.step(.elapsed)) == [2])
+    #expect(leader.step(.elapsed).heartbeats == [2])
     _ = leader.acknowledge(2)
     let ticket = leader.ticket()
-    #expect(self.heartbeats(leader.step(.readRequested(.readIndex, ticket))) == [2, 3])
+    #expect(leader.step(.readRequested(.readIndex, ticket)).heartbeats == [2, 3])
     leader.time += 50
     _ = leader.acknowledge(3)
     // The read is confirmed, and nobody waits.

@@ -6,14 +6,6 @@ import Testing
 struct TroubleTests {
   private static let own = LeaderID.led(1, by: 1)
 
-  private static func configuration(
-    _ change: (inout EngineConfiguration) -> Void
-  ) -> EngineConfiguration {
-    var configuration = EngineConfiguration.withoutPreVote
-    change(&configuration)
-    return configuration
-  }
-
   private func trouble(_ leader: Fixture, _ peer: NodeID = 2) -> PeerTrouble? {
     guard let lead = leader.engine.lead else { return nil }
     return lead.progress(of: peer)?.trouble
@@ -50,7 +42,7 @@ struct TroubleTests {
 
   @Test("The first pauses may be given one by one; the last of them is doubled then")
   func steps() {
-    let configuration = Self.configuration {
+    let configuration = EngineConfiguration.with {
       $0.backoffSteps = [100, 150, 150, 300].map { $0 * milliseconds }
     }
     #expect(
@@ -157,7 +149,7 @@ struct TroubleTests {
 
   @Test("If that is allowed the peer starts over; its earlier answers mean nothing any more")
   func startsOver() {
-    var leader = Fixture.leader(configuration: Self.configuration { $0.logReversion = .allowed })
+    var leader = Fixture.leader(configuration: .with { $0.logReversion = .allowed })
     let before = leader.sent[2]!
     let forgotten = self.forget(&leader)
     #expect(forgotten.appends == ["2: after T0-N1.0 through 1"])

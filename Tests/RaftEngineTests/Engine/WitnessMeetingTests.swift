@@ -7,21 +7,8 @@ struct WitnessMeetingTests {
   private static let own = LeaderID.led(1, by: 1)
   private static let members = Membership.withWitness(3, voters: [1, 2, 3])
 
-  private static func configuration(
-    _ change: (inout EngineConfiguration) -> Void
-  ) -> EngineConfiguration {
-    var configuration = EngineConfiguration.withoutPreVote
-    change(&configuration)
-    return configuration
-  }
-
   private static func witness(_ id: NodeID, isMarked: Bool = false) -> Member {
     Member(id: id, address: "node-\(id)", role: .witness, isPromotedWhenCaughtUp: isMarked)
-  }
-
-  private func confirmations(_ leader: inout Fixture, _ peers: [NodeID]) {
-    _ = leader.flush()
-    for peer in peers { _ = leader.acknowledge(peer) }
   }
 
   // MARK: Lost data
@@ -36,7 +23,7 @@ struct WitnessMeetingTests {
   @Test("A witness that lost data and may start over is a witness still")
   func startsOver() {
     var leader = Fixture.leader(
-      of: Self.members, configuration: Self.configuration { $0.logReversion = .allowed })
+      of: Self.members, configuration: .with { $0.logReversion = .allowed })
     #expect(self.forget(&leader).appends == ["3: after T0-N1.0 through 1"])
     _ = leader.acknowledge(3)
     #expect(leader.engine.role(of: 3) == .witness)
@@ -97,7 +84,7 @@ struct WitnessMeetingTests {
   func otherRole() {
     var leader = Fixture.leader(of: .withWitness(3, voters: [1, 2], learners: [3]))
     _ = leader.change(.removeMembers([3]))
-    self.confirmations(&leader, [2])
+    leader.replicate(to: 2)
     #expect(leader.engine.effective?.member(3) == nil && leader.engine.role(of: 3) == .witness)
     let appends = leader.change(.addLearners([Member(id: 3, address: "node-3")])).appends
     #expect(leader.engine.role(of: 3) == .replica)
@@ -109,7 +96,7 @@ struct WitnessMeetingTests {
   func becomesWitness() {
     var leader = Fixture.leader(of: .voters(1, 2, learners: [3]))
     _ = leader.change(.removeMembers([3]))
-    self.confirmations(&leader, [2])
+    leader.replicate(to: 2)
     #expect(leader.change(.addLearners([Self.witness(3)])).appends.count == 1)
     #expect(leader.flush().appends == ["3: after T1-N1.2 through 3"])
     #expect(leader.engine.role(of: 3) == .witness)
@@ -142,8 +129,8 @@ struct WitnessMeetingTests {
     var leader = Fixture.leader(of: membership)
     _ = leader.beat()
     #expect(leader.engine.effective?.configurations == [[1, 2], [1, 2, 4]])
-    self.confirmations(&leader, [2, 3, 4])
-    self.confirmations(&leader, [2, 3, 4])
+    leader.replicate(to: 2, 3, 4)
+    leader.replicate(to: 2, 3, 4)
     _ = leader.beat()
     #expect(leader.engine.effective?.configurations == [[1, 2, 4], [1, 2, 3, 4]])
     #expect(leader.engine.effective?.isWitness(3) == true)
@@ -153,7 +140,7 @@ struct WitnessMeetingTests {
   func tooMany() {
     var leader = Fixture.leader(of: .withWitness(2, voters: [1, 2]))
     _ = leader.change(.addLearners([Self.witness(3)]))
-    self.confirmations(&leader, [2])
+    leader.replicate(to: 2)
     let ticket = leader.ticket()
     let expected = leader.engine.membership.effective.logID
     #expect(
@@ -169,7 +156,7 @@ struct WitnessMeetingTests {
   func handsOver() {
     var leader = Fixture.leader(of: .withWitness(4, voters: [1, 2, 3, 4]))
     _ = leader.change(.removeVoters([1]), retaining: true)
-    self.confirmations(&leader, [2, 3, 4])
+    leader.replicate(to: 2, 3, 4)
     _ = leader.flush()
     // Node 2 is far behind; it and node 4 commit what takes the vote, and node 3 is silent.
     _ = leader.acknowledge(2)
@@ -180,7 +167,7 @@ struct WitnessMeetingTests {
   @Test("A witness that is asked to take over does not, whoever asks and whatever it holds")
   func takesNothingOver() {
     for prevote in [true, false] {
-      let configuration = Self.configuration {
+      let configuration = EngineConfiguration.with {
         $0.role = .witness
         $0.isPreVoteEnabled = prevote
       }
@@ -212,7 +199,7 @@ struct WitnessMeetingTests {
   func promiseAfterStart() throws {
     let terms = Membership.Terms(cluster: .test, largestPromise: 150 * milliseconds)
     var witness = Fixture.follower(
-      3, of: Self.members.with(terms), configuration: Self.configuration { $0.role = .witness })
+      3, of: Self.members.with(terms), configuration: .with { $0.role = .witness })
     witness.time = 149
     let last = witness.engine.log.last
     let early = try #require(witness.askVote(.led(1, by: 2), last: last).responses.firstVote)
@@ -228,7 +215,7 @@ struct WitnessMeetingTests {
   func snapshot() {
     var leader = Fixture.leader(
       of: Self.members,
-      configuration: Self.configuration {
+      configuration: .with {
         $0.snapshotAfter = nil
         $0.entriesKept = 0
         $0.entriesKeptForPeers = 0

@@ -182,9 +182,7 @@ struct WitnessTests {
     for (id, role, form) in [
       (2, Member.Role.replica, SnapshotMeta.Form.withheld), (3, .witness, .data),
     ] as [(NodeID, Member.Role, SnapshotMeta.Form)] {
-      var configuration = EngineConfiguration.withoutPreVote
-      configuration.role = role
-      var node = Fixture.follower(id, of: Self.members, configuration: configuration)
+      var node = Fixture.follower(id, of: Self.members, configuration: .with { $0.role = role })
       let meta = SnapshotMeta(lastLogID: leader.at(9), membership: .none, form: form)
       let ticket = node.ticket()
       let commands = node.step(

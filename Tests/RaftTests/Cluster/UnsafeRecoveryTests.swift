@@ -26,17 +26,13 @@ struct UnsafeRecoveryTests {
     return record
   }
 
-  private static func write(_ range: Range<UInt8>, to node: TestCluster.Node) async throws {
-    for number in range { _ = try await node.write([number]) }
-  }
-
   @Test("The survivor keeps all that it had, serves, tells what was done, and takes new members")
   func survivor() async throws {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = 20
     configuration.entriesKept = 0
     try await withLeader(of: [1, 2, 3], configuration) { cluster, leader in
-      try await Self.write(0..<30, to: leader)
+      try await leader.write(each: 0..<30)
       let last = try #require(leader.metrics.applied)
       try await cluster.node(1).until(.applied(atLeast: last.index))
       let before = try #require(cluster.node(1).metrics.cluster)
@@ -52,7 +48,7 @@ struct UnsafeRecoveryTests {
       #expect(alone.metrics.effectiveMembership.membership?.configurations == [[1]])
       #expect(alone.metrics.unsafeRecovery == record)
       #expect(try await alone.lines().map(\.command) == (0..<30).map { [$0] })
-      try await Self.write(30..<60, to: alone)
+      try await alone.write(each: 30..<60)
 
       for id in [2, 3] as [NodeID] {
         try cluster.startAnew(id)
@@ -77,13 +73,13 @@ struct UnsafeRecoveryTests {
     try await withLeader(of: [1, 2, 3]) { cluster, first in
       if first.id == 1 { try await first.transferLeadership(to: 2) }
       let old = try await cluster.leader(among: [2, 3])
-      try await Self.write(0..<5, to: old)
+      try await old.write(each: 0..<5)
       let last = try #require(old.metrics.applied)
       try await cluster.node(1).until(.applied(atLeast: last.index))
       let former = try #require(old.metrics.cluster)
       await cluster.stop(1)
       // What nobody knows who recovers: the others are alive, and go on.
-      try await Self.write(100..<105, to: old)
+      try await old.write(each: 100..<105)
 
       try await Self.recover(1, in: cluster)
       let alone = try await cluster.leader(among: [1])
@@ -94,9 +90,9 @@ struct UnsafeRecoveryTests {
         metrics.replication.first { $0.id == 1 }?.trouble == .failing(.refused)
           && metrics.refusals == [1: refusal]
       }
-      try await Self.write(105..<110, to: old)
+      try await old.write(each: 105..<110)
       try await old.until(refused)
-      try await Self.write(5..<10, to: alone)
+      try await alone.write(each: 5..<10)
       #expect(alone.metrics.vote == vote)
       #expect(try await alone.lines().map(\.command) == (0..<10).map { [$0] })
 
@@ -216,10 +212,7 @@ struct UnsafeRecoveryTests {
     let leader = LeaderID(term: 0, node: 1)
     _ = copy.adopt(ClusterID(high: 1, low: 2), completion: none)
     _ = copy.save(Vote(leader: leader, isCommitted: true), completion: none)
-    let run = EntryRun(
-      leader: leader, first: 0, count: 1, byteCount: 0, kind: .membership, timestamp: .epoch,
-      membership: try self.alone())
-    _ = copy.append(EntrySlice(EntryChunk(emptyPayloads: run)), completion: none)
+    _ = copy.append(.bootstrap(try self.alone(), by: leader), completion: none)
     return copy
   }
 

@@ -25,10 +25,7 @@ struct RecoveryCrashTests {
       voters: ([1, 2, 3] as [NodeID]).map(TestCluster.member), terms: .init(cluster: self.cluster))
     _ = store.adopt(self.cluster, completion: none)
     _ = store.save(Vote(leader: leader, isCommitted: true), completion: none)
-    let founding = EntryRun(
-      leader: founder, first: 0, count: 1, byteCount: 0, kind: .membership, timestamp: .epoch,
-      membership: membership)
-    _ = store.append(EntrySlice(EntryChunk(emptyPayloads: founding)), completion: none)
+    _ = store.append(.bootstrap(membership, by: founder), completion: none)
     let commands = EntryRun(
       leader: leader, first: 1, count: 3, byteCount: 3, kind: .command, timestamp: .epoch)
     _ = store.append(

@@ -26,13 +26,7 @@ struct LedgerStores: Sendable {
     let membership = try Membership(voters: members.map(TestCluster.member))
     _ = self.log.adopt(ClusterID(high: 1, low: 2), completion: ignored)
     _ = self.log.save(Vote(leader: Self.leader, isCommitted: true), completion: ignored)
-    _ = self.log.append(
-      EntrySlice(
-        EntryChunk(
-          emptyPayloads: EntryRun(
-            leader: Self.leader, first: 0, count: 1, byteCount: 0, kind: .membership,
-            timestamp: .epoch, membership: membership))),
-      completion: ignored)
+    _ = self.log.append(.bootstrap(membership, by: Self.leader), completion: ignored)
     for index in LogIndex(1)...last {
       _ = self.log.append(
         EntrySlice(

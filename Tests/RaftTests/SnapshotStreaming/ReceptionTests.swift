@@ -121,10 +121,7 @@ struct ReceptionTests {
     // Who holds a leader's entries stood behind it, and the first says who the members are.
     _ = base.save(ScriptedLeader.vote, completion: Self.unread)
     let membership = try Membership(voters: ([1, 2, 3] as [NodeID]).map(TestCluster.member))
-    let founding = EntryRun(
-      leader: ScriptedLeader.vote.leader, first: 0, count: 1, byteCount: 0, kind: .membership,
-      timestamp: .epoch, membership: membership)
-    _ = base.append(EntrySlice(EntryChunk(emptyPayloads: founding)), completion: Self.unread)
+    _ = base.append(.bootstrap(membership, by: ScriptedLeader.vote.leader), completion: Self.unread)
     for index in [1, 2, 3] as [LogIndex] {
       // One read does not reach all of them.
       let entries = ScriptedLeader.entries(from: index, count: 1, bytes: 700_000)

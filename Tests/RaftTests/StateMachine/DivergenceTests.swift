@@ -19,10 +19,6 @@ struct DivergenceTests {
     }
   }
 
-  private static func write(_ range: Range<UInt8>, to node: TestCluster.Node) async throws {
-    for number in range { _ = try await node.write([number]) }
-  }
-
   /// Founds a cluster in which the machine of one node misreads this command.
   private static func form(
     _ cluster: TestCluster, misreading command: [UInt8], on wrong: NodeID
@@ -43,9 +39,9 @@ struct DivergenceTests {
       if leader.id == 3 { try await leader.transferLeadership(to: 1) }
       let chosen = try await cluster.leader(among: [1, 2])
       var events = chosen.events().makeAsyncIterator()
-      try await Self.write(0..<20, to: chosen)
+      try await chosen.write(each: 0..<20)
       let wrong = try await chosen.write([20])
-      try await Self.write(21..<45, to: chosen)
+      try await chosen.write(each: 21..<45)
       let metrics = try await chosen.until(Self.finds(3))
       let found = try #require(metrics.divergences.first)
       // Only the newest digest travels, so under load an aligned entry may be passed over.
@@ -69,7 +65,7 @@ struct DivergenceTests {
       let first = try await Self.form(cluster, misreading: [10], on: 1)
       if first.id != 1 { try await first.transferLeadership(to: 1) }
       let leader = try await cluster.leader(among: [1])
-      try await Self.write(0..<40, to: leader)
+      try await leader.write(each: 0..<40)
       let metrics = try await leader.until(Self.finds(1))
       #expect(metrics.divergences.map(\.verdict) == [.outvoted(by: [2, 3])])
     }
@@ -81,12 +77,12 @@ struct DivergenceTests {
       let first = try await Self.form(cluster, misreading: [10], on: 3)
       if first.id == 3 { try await first.transferLeadership(to: 1) }
       let leader = try await cluster.leader(among: [1, 2])
-      try await Self.write(0..<30, to: leader)
+      try await leader.write(each: 0..<30)
       try await leader.until(Self.finds(3))
       await cluster.stop(3)
       try cluster.startAnew(3)
       try await leader.addVoter(TestCluster.member(3), within: TestCluster.limit)
-      try await Self.write(30..<60, to: leader)
+      try await leader.write(each: 30..<60)
       let last = try #require(leader.metrics.applied)
       try await cluster.node(3).until(.applied(atLeast: last.index))
       try await leader.until("no divergence") { $0.divergences.isEmpty }
@@ -104,7 +100,7 @@ struct DivergenceTests {
       for round in 0..<3 as Range<UInt8> {
         let away = others(than: leader.id)[0]
         await cluster.stop(away)
-        try await Self.write(40 * round..<40 * (round + 1), to: leader)
+        try await leader.write(each: 40 * round..<40 * (round + 1))
         try cluster.start(away)
         let last = try #require(leader.metrics.lastLogID)
         for id in [1, 2, 3] as [NodeID] {
@@ -114,7 +110,7 @@ struct DivergenceTests {
         try await leader.transferLeadership(to: away)
         leader = try await cluster.leader(among: [away])
       }
-      try await Self.write(120..<140, to: leader)
+      try await leader.write(each: 120..<140)
       #expect(leader.metrics.divergences == [])
     }
   }
@@ -125,7 +121,7 @@ struct DivergenceTests {
     configuration.digestInterval = 0
     try await withCluster(configuration) { cluster in
       let leader = try await Self.form(cluster, misreading: [1], on: 2)
-      try await Self.write(0..<20, to: leader)
+      try await leader.write(each: 0..<20)
       #expect(leader.metrics.divergences == [])
     }
   }

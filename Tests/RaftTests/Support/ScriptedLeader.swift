@@ -54,6 +54,16 @@ struct ScriptedLeader {
   }
 }
 
+extension EntrySlice {
+  /// Entry 0 of a log, which holds this membership.
+  static func bootstrap(_ membership: Membership, by leader: LeaderID) -> EntrySlice {
+    let run = EntryRun(
+      leader: leader, first: 0, count: 1, byteCount: 0, kind: .membership, timestamp: .epoch,
+      membership: membership)
+    return EntrySlice(EntryChunk(emptyPayloads: run))
+  }
+}
+
 /// Gives one byte at a time; waits before the gate, if there is one, after the first byte.
 private actor PiecemealReader: SnapshotReader {
   private var rest: ArraySlice<UInt8>

@@ -163,6 +163,11 @@ extension WaitCondition {
 
 extension RaftNode<Ledger> {
   func lines() async throws -> [Ledger.Line] { try await self.read { $0.lines } }
+
+  /// Writes each number as a command, one after the other.
+  func write(each numbers: Range<UInt8>) async throws {
+    for number in numbers { _ = try await self.write([number]) }
+  }
 }
 
 /// Runs the body with a cluster, and stops all nodes whatever comes of it.
