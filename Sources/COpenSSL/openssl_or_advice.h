@@ -20,7 +20,7 @@ static inline int raft_tls_count_names(void *names) {
   return sk_GENERAL_NAME_num((GENERAL_NAMES *)names);
 }
 
-// The alternative name at this place if it is of this kind, such as GEN_DNS; otherwise NULL.
+// The alternative name at this index if it is of this kind, such as GEN_DNS; otherwise NULL.
 static inline const unsigned char *raft_tls_name(void *names, int place, int kind, int *length) {
   const GENERAL_NAME *name = sk_GENERAL_NAME_value((GENERAL_NAMES *)names, place);
   if (name->type != kind) {

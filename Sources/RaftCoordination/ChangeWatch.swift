@@ -9,8 +9,8 @@ import RaftSessions
 /// which continues from that revision. So does a reader that has seen changes which were lost when the
 /// cluster was restored from a backup.
 ///
-/// Silence means that nothing has changed: if no server confirms that for 5 seconds, because it is cut
-/// off, removed, or without a leader, the watch throws.
+/// No event means that nothing has changed: if no server confirms that for 5 seconds, because it is
+/// cut off, removed, or without a leader, the watch throws.
 ///
 /// It ends if the task is cancelled. After an error, watch again from the last revision.
 public struct ChangeWatch: AsyncSequence, Sendable {

@@ -104,7 +104,7 @@ extension Coordination {
     static var treeBytes: Int { 1 << 26 }
     static var historyChanges: Int { 10_000 }
     static var historyBytes: Int { 1 << 24 }
-    /// What an answer to a query has.
+    /// The fields of a response to a query.
     static var pageEntries: Int { 1000 }
     static var pageBytes: Int { 1 << 20 }
 

@@ -14,7 +14,7 @@ extension CoordinationClient {
   ///   - name: The lock or semaphore.
   ///   - owner: What others see as the holder.
   ///   - permits: How many may hold the name at once.
-  ///   - lease: After how long a holder that is not heard of loses the name.
+  ///   - lease: After how long a holder that does not renew loses the name.
   ///   - limit: How long to wait for the name; with `.zero` it is taken only if it is free now.
   ///   - body: The work; it gets the fencing token.
   /// - Throws: The body's error; ``CoordinationError``; `CancellationError` if the task is cancelled while
@@ -110,7 +110,7 @@ extension CoordinationClient {
           let hold = Hold(
             request: request, claim: number, token: token,
             end: Self.end(of: request.lease, from: sent))
-          // An answer that took too long is good for another request only.
+          // If the lease ended before the response came, the request is repeated.
           if self.clock.now() < hold.end { return hold }
         case .waits(let number):
           claim = number
@@ -136,7 +136,7 @@ extension CoordinationClient {
     while self.clock.now() < end {
       await self.clock.sleep(until: min(self.clock.now() + self.pause, end))
       try Task.checkCancellation()
-      // If no server answers, the renewal will tell.
+      // If no server responds, the next renewal finds out.
       let holders = await self.clock.result(before: end) {
         (try? await self.holders(of: name)) ?? []
       }

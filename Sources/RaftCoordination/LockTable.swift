@@ -2,7 +2,7 @@ import Raft
 import RaftCollections
 import RaftSessions
 
-/// Who holds and awaits what, and until when.
+/// The holders and waiters of all locks, with their leases.
 struct LockTable: Sendable, Codable {
   struct Claim: Sendable, Codable {
     let number: UInt64
@@ -25,7 +25,7 @@ struct LockTable: Sendable, Codable {
 
     func bytes(of claim: Claim) -> Int { self.name.utf8.count + claim.owner.utf8.count }
 
-    /// What the owner of the claim at this place is told.
+    /// The response for the owner of the claim at this index.
     func answer(at place: Int) -> Coordination.Response {
       let claim = self.claims[place]
       return claim.token.map { .holds(claim: claim.number, token: $0) }

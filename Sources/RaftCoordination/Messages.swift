@@ -17,7 +17,7 @@ extension Coordination {
     case commit(Transaction)
   }
 
-  /// The wish to hold a name.
+  /// A request to hold a name.
   ///
   /// A lock has one permit, a semaphore several.
   public struct Acquisition: Hashable, Sendable, Codable {
@@ -199,7 +199,7 @@ extension Coordination {
     case tooFarBehind(revision: UInt64)
   }
 
-  /// A question of a client.
+  /// A client's query.
   @nonexhaustive
   public enum Query: Hashable, Sendable, Codable {
     /// Who holds a name.
@@ -220,7 +220,7 @@ extension Coordination {
     }
   }
 
-  /// The response to a question of the same name.
+  /// The response to the query of the same name.
   @nonexhaustive
   public enum Answer: Hashable, Sendable, Codable {
     /// Who holds the name.

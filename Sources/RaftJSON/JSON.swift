@@ -1,7 +1,7 @@
 /// A JSON value as a tree, to build, compare and print.
 ///
 /// To *read* values out of a text, ``JSONDocument`` is the better start: it makes no tree and
-/// its errors know the place. To *write* a known shape fast, use ``JSONWriter``.
+/// its errors have a path. To *write* a known shape fast, use ``JSONWriter``.
 /// ```swift
 /// let status: JSON = ["id": 1, "leader": `nil`, "peers": ["a", "b"]]
 /// print(status.text(.indented))

@@ -1,4 +1,4 @@
-/// A JSON text that was checked once, and tells of each value what it is and where its bytes lie.
+/// A JSON text that was checked once, with the type and byte range of each value.
 ///
 /// Reading starts at the root, by names and positions, and ends in a Swift value or an error
 /// that says where:

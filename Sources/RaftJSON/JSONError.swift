@@ -28,11 +28,11 @@ public struct JSONError: Error, Hashable, Sendable {
   /// The family of the error.
   public let reason: Reason
 
-  /// The place in the document: `$` is the outermost value, `$.a[2]` the third element of its
+  /// The path in the document: `$` is the outermost value, `$.a[2]` the third element of its
   /// member `a`.
   public let path: String
 
-  /// The place in the text, counted in bytes from 0.
+  /// The offset in the text, counted in bytes from 0.
   public let offset: Int
 
   /// What should have been there.

@@ -1,4 +1,4 @@
-/// What is wrong at one byte, small enough to travel in registers.
+/// A syntax error at one byte, small enough to be passed in registers.
 ///
 /// The hot loops throw it; `JSONDocument` turns it into a `JSONError` with a path and a text.
 struct JSONFault: Error {

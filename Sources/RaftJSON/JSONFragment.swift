@@ -3,7 +3,7 @@
 /// A fragment goes into another text and comes back out byte by byte: no number is rounded, no
 /// escape rewritten, no member moved.
 /// ```swift
-/// let payload = try JSONFragment(bytes)                // checked once, at the door
+/// let payload = try JSONFragment(bytes)                // checked once, on arrival
 /// writer.member("Normal", payload)                     // embedded as it is
 /// let same = try node["Normal"].fragment.bytes         // and taken back
 /// ```

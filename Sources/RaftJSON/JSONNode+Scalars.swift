@@ -115,7 +115,7 @@ extension JSONNode {
     return count
   }
 
-  /// Reads the numbers up to the closing bracket that ends `body`; gives the place of the first
+  /// Reads the numbers up to the closing bracket that ends `body`; gives the index of the first
   /// that is no byte.
   private static func readBytes(
     _ body: UnsafeBufferPointer<UInt8>, into output: UnsafeMutableBufferPointer<UInt8>,

@@ -1,6 +1,6 @@
 /// One value of a document: what it is, where it lies, and how to read it.
 ///
-/// A node is a place, cheap to make and to pass on; it keeps the document alive. Every accessor
+/// A node is a position, cheap to make and to pass on; it keeps the document alive. Every accessor
 /// throws a ``JSONError`` with the path of the value when it is not what was asked for.
 public struct JSONNode: Sendable {
   let document: JSONDocument

@@ -1,4 +1,4 @@
-/// Names a place in a document for people, as in `$.entries[3].log_id`.
+/// The readable path of a value in a document, as in `$.entries[3].log_id`.
 struct JSONPath {
   enum Step {
     /// The member whose name is the entry with this index.
@@ -51,7 +51,7 @@ struct JSONPath {
 }
 
 extension JSONNode {
-  /// The value's place for people, as in `$.entries[3].log_id`.
+  /// The value's readable path, as in `$.entries[3].log_id`.
   ///
   /// Its cost depends on the depth alone, so a reader can afford an error for each element.
   public var path: String {

@@ -100,7 +100,7 @@ extension JSONScanner {
 
   /// Moves to the next quote, backslash, control character or byte outside ASCII.
   ///
-  /// Eight bytes at a time: in each byte of `stops` the high bit tells that the scan ends there.
+  /// Eight bytes at a time: in each byte of `stops` the high bit marks the end of the scan.
   /// A borrow may set bits above the lowest one by mistake, never below it, so the lowest holds.
   @inline(__always)
   private mutating func skipPlainCharacters() {

@@ -1,4 +1,4 @@
-/// The grammar of RFC 8259: goes once over the bytes and reports what it meets.
+/// The grammar of RFC 8259: scans the bytes once and reports each token.
 ///
 /// It neither recurses nor allocates: which of the open containers are objects is a row of bits.
 struct JSONScanner {
@@ -58,7 +58,7 @@ struct JSONScanner {
   }
 
   /// After a complete value (or an opening bracket whose closing one follows): closes what
-  /// closes here and moves on to the next value's first byte, or tells that there is none.
+  /// closes here and moves on to the next value's first byte, or reports that there is none.
   private mutating func next<Sink: JSONSink>(
     _ sink: inout Sink, kinds: inout Kinds, depth: inout Int
   ) throws(JSONFault) -> Bool {

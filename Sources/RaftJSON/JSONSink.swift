@@ -1,4 +1,4 @@
-/// Whoever listens to what a scanner meets.
+/// Receives the tokens that a scanner finds.
 protocol JSONSink {
   /// Whether numbers that come right now need not be reported.
   var ignoresNumbers: Bool { get }
@@ -15,14 +15,14 @@ protocol JSONSink {
   /// The closing of the innermost array or object, whose last byte is before `end`.
   mutating func close(at end: Int) throws(JSONFault)
 
-  /// The name of a member, quotes included; the answer says how to go through its value.
+  /// The name of a member, quotes included; the result says how to go through its value.
   mutating func name(_ kind: JSONEntry.Kind, _ range: Range<Int>) -> JSONMemberReading
 
   /// An array or object that was only checked, not reported in parts.
   mutating func sealed(_ kind: JSONEntry.Kind, _ range: Range<Int>)
 }
 
-/// How the value of a member is gone through.
+/// How the value of a member is scanned.
 enum JSONMemberReading {
   /// Every part is reported.
   case inParts
@@ -31,7 +31,7 @@ enum JSONMemberReading {
   case sealed
 }
 
-/// The sink for which being well-formed is all that counts.
+/// A sink that ignores all tokens, for checking the syntax only.
 struct JSONSilence: JSONSink {
   var ignoresNumbers: Bool { true }
   var isFull: Bool { false }

@@ -1,4 +1,4 @@
-/// What the bytes of a checked string or integer stand for.
+/// Decodes the bytes of a checked string or integer.
 enum JSONText {
   /// The characters of a string that the scanner has accepted, given without its quotes.
   static func characters(of body: ArraySlice<UInt8>, escaped: Bool) -> String {

@@ -1,4 +1,4 @@
-/// A type whose values know how they are written as JSON.
+/// A type that can be written as JSON.
 public protocol JSONWritable {
   /// Writes exactly one value.
   func write(to writer: inout JSONWriter)

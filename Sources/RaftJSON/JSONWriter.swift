@@ -168,7 +168,7 @@ public struct JSONWriter: Sendable {
     self.close(UInt8(ascii: "]"), around, ifAt: .firstElement, or: .nextElement)
   }
 
-  /// The place of a container in what is around it.
+  /// The position of a container in its parent.
   @usableFromInline
   struct Around {
     fileprivate let position: Position

@@ -184,7 +184,7 @@ where Machine.Response: Codable {
     }
   }
 
-  /// Sends a command until there is an answer; also says whether an earlier attempt may have taken
+  /// Sends a command until there is a response; also says whether an earlier attempt may have taken
   /// effect.
   private func ask(
     before deadline: Instant,

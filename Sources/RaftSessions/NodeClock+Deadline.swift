@@ -5,7 +5,7 @@ extension NodeClock {
   /// The result of the body; `nil` at the deadline, even if the body ignores cancellation.
   ///
   /// The body is cancelled at the deadline, or together with the caller. It has at least `grace`
-  /// from the moment at which it starts.
+  /// from the time at which it starts.
   package func result<Value: Sendable>(
     before deadline: Instant, grace: Duration = .zero,
     of body: @escaping @Sendable () async -> Value

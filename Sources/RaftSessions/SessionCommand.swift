@@ -25,7 +25,7 @@ public enum SessionCommand<Command: Sendable>: Sendable {
   /// Ends a session.
   case close(SessionID)
 
-  /// A command's place in a session.
+  /// A command's position in a session.
   public struct Place: Hashable, Sendable {
     /// The session.
     public var session: SessionID
@@ -42,7 +42,7 @@ public enum SessionCommand<Command: Sendable>: Sendable {
     /// A hash of the encoded command, by which two clients of one session are found out.
     @usableFromInline var fingerprint: UInt64 = 0
 
-    /// Creates a place.
+    /// Creates a position.
     public init(_ session: SessionID, serial: UInt64, settled: UInt64) {
       self.session = session
       self.serial = serial
@@ -110,7 +110,7 @@ extension SessionCommand.Place: Codable {
     case isLookup
   }
 
-  /// Reads a place.
+  /// Reads a position.
   public init(from decoder: any Decoder) throws {
     let values = try decoder.container(keyedBy: CodingKeys.self)
     self.init(
@@ -120,7 +120,7 @@ extension SessionCommand.Place: Codable {
     self.isLookup = try values.decodeIfPresent(Bool.self, forKey: .isLookup) ?? false
   }
 
-  /// Writes a place; ``isLookup`` only if it is set.
+  /// Writes a position; ``isLookup`` only if it is set.
   public func encode(to encoder: any Encoder) throws {
     var values = encoder.container(keyedBy: CodingKeys.self)
     try values.encode(self.session, forKey: .session)

@@ -1,4 +1,4 @@
-// Discarding a response keeps its serial, so it changes what a retry is told but never what is
+// Discarding a response keeps its serial, so it changes the response to a retry but never what is
 // applied. Replicas therefore need not agree on sizes, which depend on the build and the platform.
 extension SessionTable {
   /// The bytes of large responses in one session.

@@ -109,7 +109,7 @@ extension SessionTable {
 }
 
 extension SessionTable.Session {
-  /// Whether commands can have led to it, which tells it from bytes that were misread.
+  /// Whether commands can have led to it, which distinguishes it from misread bytes.
   fileprivate var isPlausible: Bool {
     self.answers.isEmpty
       ? self.settled == 0

@@ -30,7 +30,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     }
   }
 
-  /// The sums over all answers.
+  /// The sums over all stored responses.
   @usableFromInline
   struct Usage: Sendable {
     @usableFromInline var answers = 0
@@ -79,7 +79,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   static var sessionsMax: Int { 1_000_000 }
   /// How many commands of a session may be under way.
   @inlinable static var window: UInt64 { 64 }
-  /// With so many more answers than sessions, each session may have only one command under way.
+  /// With so many more responses than sessions, each session may have only one command under way.
   @inlinable static var extraAnswersMax: Int { 1 << 17 }
   /// How many sessions are looked at when another one is opened.
   private static var looks: Int { 64 }
@@ -96,7 +96,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   @usableFromInline var usage = Usage()
   /// The large responses, the oldest first; some may be gone.
   var large: ArraySlice<(session: UInt64, serial: UInt64)> = []
-  /// Whether all members know the limits on answers, and read snapshots with discarded responses.
+  /// Whether all members know the limits on responses, and read snapshots with discarded responses.
   @usableFromInline var isLimited = false
   @usableFromInline let measure = ByteCounter.measure(Response.self, upTo: Self.bytesMax + 1)
 
@@ -189,7 +189,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
       bytes: bytes > Self.smallBytesMax ? bytes : 0)
   }
 
-  /// Counts an answer that was added to a session.
+  /// Counts a response that was added to a session.
   @inlinable
   mutating func note(_ answer: Answer, of id: UInt64) {
     self.usage.count(answer, times: 1)

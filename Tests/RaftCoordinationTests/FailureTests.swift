@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Locks and watches say when they fail", .realTime, .timeLimit(.minutes(5)))
 struct FailureTests {
-  /// Moves only when it is told to, and wakes its sleepers only if it is not suspended.
+  /// Advances only on request, and wakes its sleepers only if it is not suspended.
   private final class ManualClock: NodeClock {
     private let time = Guarded(Instant(nanoseconds: 0))
     let isSuspended: Bool
@@ -80,7 +80,7 @@ struct FailureTests {
     await #expect(throws: CoordinationError.watchTimedOut) { try await watch.next() }
   }
 
-  @Test("After a restore tokens grow, and a watcher of lost changes is told")
+  @Test("After a restore tokens grow, and a watcher of lost changes is notified")
   func restore() throws {
     var live = Trial()
     try live.apply(.commit(.init([.put("k", [0])])))

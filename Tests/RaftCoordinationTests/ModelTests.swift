@@ -5,7 +5,7 @@ import Testing
 
 @testable import RaftCoordination
 
-/// The same rules in their plainest form: everything is looked at with every command.
+/// A reference model of the same rules, which scans its whole state for each command.
 private struct Model {
   struct Claim {
     let name: String

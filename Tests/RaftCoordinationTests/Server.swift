@@ -29,7 +29,7 @@ final class Server: Sendable {
     }
   }
 
-  /// A client whose writes get no answer while it is cut off, and a late one before.
+  /// A client whose writes get no response while it is cut off, and a late one before.
   func client(
     isCutOff: Guarded<Bool> = Guarded(false), answeringAfter delay: Duration = .zero
   ) -> CoordinationClient {

@@ -78,7 +78,7 @@ struct TreeTests {
     #expect(found == (0..<2500).map { "n/\($0)" }.sorted())
   }
 
-  @Test("One who is too far behind is told so, and misses nothing from then on")
+  @Test("A watcher that is too far behind is notified, and misses nothing from then on")
   func gap() throws {
     var trial = Trial()
     for number in 0..<10_050 { try trial.apply(.commit(.init([.put("k", [UInt8(number & 255)])]))) }

@@ -1,7 +1,7 @@
 import Raft
 import RaftCoordination
 
-/// A state to which commands come as from a log, at chosen times.
+/// Applies commands to a state as a log would, at chosen times.
 struct Trial {
   var coordination = Coordination()
   var index: UInt64 = 0

@@ -21,7 +21,7 @@ struct JSONDocumentTests {
   }
 
   @Test(
-    "A text that breaks the grammar is refused, with the place and what is wrong",
+    "A text that breaks the grammar is rejected, with the offset and what is wrong",
     arguments: [
       ("", "at $ (byte 0): expected a value, found the end of the text"),
       ("  ", "at $ (byte 2): expected a value, found the end of the text"),
@@ -102,7 +102,7 @@ struct JSONDocumentTests {
   }
 
   @Test(
-    "Bytes that are no UTF-8 are refused",
+    "Bytes that are no UTF-8 are rejected",
     arguments: [
       [0x80], [0xC0, 0x80], [0xC1, 0xBF], [0xC2], [0xC2, 0x41], [0xE0, 0x9F, 0x80],
       [0xE2, 0x82], [0xE2, 0x82, 0x41], [0xED, 0xA0, 0x80], [0xF0, 0x8F, 0x80, 0x80],
@@ -133,7 +133,7 @@ struct JSONDocumentTests {
   }
 
   @Test(
-    "A text with more names and values than are wanted is refused",
+    "A text with more names and values than are wanted is rejected",
     arguments: [
       ("[1,2,3,4,5]", true), ("[1,null]", true), ("[1,2,null]", false), ("[1,2,3,4,[]]", false),
       (#"{"a":{}}"#, true), (#"{"a":1,"b":2}"#, false), (#"{"s":[null,null]}"#, true),
@@ -150,7 +150,7 @@ struct JSONDocumentTests {
   }
 
   @Test(
-    "A name that appears twice in one object is refused",
+    "A name that appears twice in one object is rejected",
     arguments: [
       (#"{"a":1,"b":2,"a":3}"#, 13), (#"{"a":1,"\u0061":2}"#, 7), (#"{"\n":1,"\u000A":2}"#, 8),
       (#"{"x":{"":1,"":2}}"#, 11),

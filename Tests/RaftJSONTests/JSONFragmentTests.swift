@@ -72,7 +72,7 @@ struct JSONFragmentTests {
     #expect(error?.reason == .tooDeep)
   }
 
-  @Test("A sealed value must keep to the grammar, and the error tells whose it is")
+  @Test("A sealed value must keep to the grammar, and the error names its member")
   func malformedSealed() {
     let error = #expect(throws: JSONError.self) {
       try JSONDocument(Array(#"{"a":[{"Normal":[1,}]}"#.utf8), sealing: ["Normal"])

@@ -75,7 +75,7 @@ struct JSONNodeTests {
         == "at $ (byte 0): expected a number that fits into a double, found number 1e999")
   }
 
-  @Test("An error names the path, the place, what was expected and what was found")
+  @Test("An error names the path, the offset, what was expected and what was found")
   func mismatches() throws {
     let root = try self.node(
       #"{"vote":{"leader_id":{"term":"x"}},"entries":[1,{"a b":null}],"n":[4,5.5]}"#)
@@ -118,7 +118,7 @@ struct JSONNodeTests {
     )
   }
 
-  @Test("A reader tells in the same words that a value has no meaning for it")
+  @Test("A reader reports a value that it cannot use in the same form")
   func meaning() throws {
     let node = try self.node(#"{"payload":"Blnk"}"#)["payload"]
     #expect(
@@ -134,7 +134,7 @@ struct JSONNodeTests {
         == "at $.a.a.a.a.a.a.a.a…[1][1][1][1][1][1][1][1] (byte 100): expected a value, found 'x'")
   }
 
-  @Test("A member that may be absent or null is told from one that must be there")
+  @Test("A member that may be absent or null is distinguished from one that must be there")
   func optionals() throws {
     let root = try self.node(#"{"a":null,"b":1}"#)
     #expect(try root.optional("a") == nil)
@@ -167,7 +167,7 @@ struct JSONNodeTests {
   }
 
   @Test(
-    "An array that holds other than bytes is refused at the first such element",
+    "An array that holds other than bytes is rejected at the first such element",
     arguments: [
       ("[1,256]", "at $[1] (byte 3): expected an integer from 0 to 255, found number 256"),
       (

@@ -37,7 +37,7 @@ struct SystemCallTests {
     #expect(raft_reserve(-1, 1) == EBADF)
   }
 
-  @Test("Syncs answer for their descriptor")
+  @Test("A sync reports the result for its descriptor")
   func syncing() throws {
     try withFile { file in
       #expect(pwrite(file, "raft", 4, 0) == 4)

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Clients that repeat their writes", .realTime, .timeLimit(.minutes(5)))
 struct ClientSessionTests {
-  @Test("Requests and answers are lost and doubled, leaders cut off: each write takes effect once")
+  @Test("Messages are lost and doubled, leaders cut off: each write takes effect once")
   func exactlyOnce() async throws {
     try await InProcessCluster.with(SessionMachine(Sum())) { cluster in
       let count = try await withThrowingTaskGroup(of: Int.self) { clients in
@@ -39,7 +39,8 @@ struct ClientSessionTests {
     }
   }
 
-  /// Writes over a network that loses a fifth of the requests and of the answers, and doubles others.
+  /// Writes over a network that loses a fifth of the requests and of the responses, and doubles
+  /// others.
   private static func write(
     _ count: Int, to cluster: InProcessCluster<SessionMachine<Sum>>
   ) async throws -> Int {

@@ -71,7 +71,7 @@ struct SessionMachineTests {
     #expect(desk.machine.machine.value == 13)
   }
 
-  @Test("What cannot be answered truly is refused, and not applied")
+  @Test("A command that cannot get a correct response is rejected, and not applied")
   func refusals() throws {
     var desk = Desk()
     let session = try desk.open()

@@ -1,6 +1,6 @@
 import RaftConcurrency
 
-/// A door that a test closes and opens: whoever comes while it is closed waits before it.
+/// A gate that a test closes and opens; tasks that arrive while it is closed wait.
 package final class Gate: Sendable {
   private struct State {
     var isOpen: Bool
@@ -14,7 +14,7 @@ package final class Gate: Sendable {
     self.state = Guarded(State(isOpen: isOpen))
   }
 
-  /// Waits until the door is open; cancellation does not help.
+  /// Waits until the gate is open; cancellation does not help.
   package func pass() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let resumed = self.state.withLock { state -> [UnsafeContinuation<Void, Never>] in
@@ -29,7 +29,7 @@ package final class Gate: Sendable {
     }
   }
 
-  /// Waits until somebody, or so many, stand before the closed door.
+  /// Waits until this many tasks are waiting at the closed gate.
   package func reached(by count: Int = 1) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let isReached = self.state.withLock { state in

@@ -1,19 +1,19 @@
 internal import RaftConcurrency
 public import Testing
 
-/// Suites of servers and clients that live by the clock begin when the crowd of tests that all
-/// start together has left them room, or after some minutes; and few run at once.
+/// Suites of servers and clients that depend on real time begin when the other tests no longer
+/// delay the thread pool, or after some minutes; and few run at once.
 ///
-/// Swift's own pool has a thread a core, and takes turns: while hundreds of tests want it, an answer
-/// that needs ten turns may take a minute. Such suites also crowd each other, most of all those that
-/// start processes.
+/// Swift's own pool has a thread a core, and takes turns: while hundreds of tests want it, a
+/// response that needs ten turns may take a minute. Such suites also crowd each other, most of all
+/// those that start processes.
 public struct RealTime: SuiteTrait, TestScoping {
   /// How long a turn takes at most where there is room.
   private static let turnMax: Duration = .milliseconds(20)
   private static let waitMax: Duration = .seconds(120).patient
   private static let places = Places(4)
 
-  /// Waits for a place and for room, then runs the suite.
+  /// Waits for a free slot and for a responsive thread pool, then runs the suite.
   public func provideScope(
     for test: Test, testCase: Test.Case?,
     performing function: @concurrent @Sendable () async throws -> Void

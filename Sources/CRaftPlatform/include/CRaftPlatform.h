@@ -34,7 +34,7 @@ static inline uint64_t raft_time(clockid_t clock) {
   return (uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec;
 }
 
-/// The time since some moment, without the time that the computer was suspended.
+/// The time since an arbitrary start, without the time that the computer was suspended.
 static inline uint64_t raft_monotonic_time(void) { return raft_time(RAFT_MONOTONIC_CLOCK); }
 
 /// The time since the computer started, with the time that it was suspended.
@@ -68,7 +68,7 @@ int raft_sync_directory(int directory);
 
 /// Has the system begin to write these bytes of a file to its device, and does not wait for that.
 ///
-/// Makes nothing durable. Returns 0 where the file system knows no such wish. macOS: does nothing.
+/// Makes nothing durable. Returns 0 where the file system lacks support. macOS: does nothing.
 int raft_begin_writeback(int file, int64_t offset, int64_t count);
 
 /// Extends a file to at least this size and reserves the space; returns an error number, or 0.
@@ -112,7 +112,7 @@ int raft_open_socket(int family);
 /// Accepts one connection, as a socket like those of `raft_open_socket`.
 int raft_accept(int listener);
 
-/// Lets the system end a connection whose peer does not answer.
+/// Lets the system end a connection whose peer does not respond.
 ///
 /// After `idle` seconds without a byte it asks the peer `probes` times, every `interval` seconds,
 /// and it waits `unanswered` seconds for the confirmation of sent bytes.
@@ -176,7 +176,7 @@ int raft_prepare_mutex(pthread_mutex_t *mutex);
 /// Prepares a condition for `raft_wait_until`; returns an error number, or 0.
 int raft_prepare_condition(pthread_cond_t *condition);
 
-/// Waits like pthread_cond_timedwait, until a moment of `raft_monotonic_time`.
+/// Waits like pthread_cond_timedwait, until a time of `raft_monotonic_time`.
 int raft_wait_until(pthread_cond_t *condition, pthread_mutex_t *mutex, uint64_t deadline);
 
 // MARK: Processes

@@ -1,4 +1,4 @@
-// RocksDB's own log of what troubles it, on a disk that may be full.
+// RocksDB's own log of its problems, on a disk that may be full.
 #pragma once
 
 #ifdef __cplusplus

@@ -2,7 +2,7 @@
 struct HashingEncoder: Encoder {
   let hasher: StateHasher
   let frame: HashFrame
-  /// A hash of the keys from the value to this place in it.
+  /// A hash of the keys from the value to this position in it.
   let path: UInt64
 
   var codingPath: [any CodingKey] { [] }

@@ -5,7 +5,7 @@
 /// in a *slot* until the `encode(to:)` that wrote it returns, and the pieces are rearranged then if
 /// necessary. What has no meaning as an item is a *fault*, and the value is rejected.
 final class ItemWriter {
-  /// The place of one value, or of consecutive finished elements of an array.
+  /// The slot of one value, or of consecutive finished elements of an array.
   struct Slot {
     enum Content { case nothing, map, array, scalar, finished }
 
@@ -118,7 +118,7 @@ final class ItemWriter {
     if let fault = self.fault { throw fault }
   }
 
-  // MARK: Places
+  // MARK: Slots
 
   @inline(__always)
   private func exists(_ place: Place) -> Bool {
@@ -246,7 +246,7 @@ final class ItemWriter {
 
   // MARK: Deferred collections
 
-  /// Whether the value at this place has no bytes yet, so that a placeholder can stand for it.
+  /// Whether the value in this slot has no bytes yet, so that a placeholder can stand for it.
   func canDefer(at place: Place) -> Bool {
     guard self.exists(place), place.slot == self.innermost, place.slot == self.slots.count - 1,
       place.slot >= self.frame.base, self.frame.isInOrder
@@ -255,7 +255,7 @@ final class ItemWriter {
       && self.slots[place.slot].depth <= DeferredParts.depthMax
   }
 
-  /// Removes the container that was begun at `start`, in a place that ``canDefer(at:)`` allowed.
+  /// Removes the container that was begun at `start`, in a slot that ``canDefer(at:)`` allowed.
   func removeContainer(at place: Place, from start: Int) {
     self.bytes.removeLast(self.bytes.count - start)
     self.slots.removeLast(self.slots.count - place.slot - 1)

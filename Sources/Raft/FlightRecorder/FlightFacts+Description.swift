@@ -100,12 +100,12 @@ extension FlightFacts: CustomStringConvertible {
     case .preVoteRequested: "pre-vote request"
     case .transferRequested: "transfer request"
     case .snapshotOffered: "snapshot"
-    case .appendAnswered: "answer to append"
-    case .voteAnswered: "answer to vote request"
-    case .preVoteAnswered: "answer to pre-vote request"
-    case .snapshotAnswered: "answer to snapshot"
-    case .contactRefused: "refusal"
-    case .transferAnswered: self.isAnswered ? "answer to transfer request" : nil
+    case .appendAnswered: "response to append"
+    case .voteAnswered: "response to vote request"
+    case .preVoteAnswered: "response to pre-vote request"
+    case .snapshotAnswered: "response to snapshot"
+    case .contactRefused: "rejection"
+    case .transferAnswered: self.isAnswered ? "response to transfer request" : nil
     default: nil
     }
   }

@@ -3,7 +3,7 @@ extension RaftNode {
   /// leader.
   ///
   /// The leader reports such a peer as `PeerTrouble.lostData`. Find out first what happened to its
-  /// disk: until the peer has caught up, one copy fewer exists than writers were told. Committed
+  /// disk: until the peer has caught up, one copy fewer exists than writers expect. Committed
   /// entries stay committed.
   ///
   /// - Throws: ``LogReversionError`` if another node leads, or the peer lost nothing.

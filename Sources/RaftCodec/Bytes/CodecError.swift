@@ -50,7 +50,7 @@ public struct CodecError: Error, Hashable, Sendable {
 }
 
 extension CodecError: CustomStringConvertible {
-  /// The value, its place, the reason, and advice.
+  /// The value, its offset, the reason, and advice.
   public var description: String {
     let place = "\(self.what) at byte \(self.offset)"
     switch self.reason {

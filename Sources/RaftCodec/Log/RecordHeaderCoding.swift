@@ -39,7 +39,7 @@ extension RecordHeader {
   ///
   /// Does not check whether this build can read the record: see ``kind()``.
   ///
-  /// - Throws: ``CodecError`` if the bytes are no header, are corrupt, or belong to another place
+  /// - Throws: ``CodecError`` if the bytes are no header, are corrupt, or belong to another offset
   ///   or an earlier use of the file.
   public init(
     at index: Int, of bytes: [UInt8], offset: Int, salt: UInt64

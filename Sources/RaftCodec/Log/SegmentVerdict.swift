@@ -29,7 +29,7 @@ public enum SegmentVerdict: Hashable, Sendable {
 }
 
 extension SegmentVerdict: CustomStringConvertible {
-  /// The result, its place, and the evidence.
+  /// The result, its position, and the evidence.
   public var description: String {
     switch self {
     case .clean(let end):

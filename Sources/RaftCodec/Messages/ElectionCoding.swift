@@ -1,6 +1,6 @@
 internal import RaftEngine
 
-/// The numbers of the answers to a transfer request.
+/// The numbers of the responses to a transfer request.
 private enum TransferAnswer: UInt8 {
   case accepted = 0
   case voteChanged = 1

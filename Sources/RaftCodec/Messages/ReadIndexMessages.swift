@@ -30,7 +30,7 @@ public enum ReadIndexReply: Hashable, Sendable {
   case unconfirmed
 }
 
-/// The numbers of the answers.
+/// The numbers of the responses.
 private enum ReadIndexAnswer: UInt8 {
   case granted = 0
   case notLeader = 1

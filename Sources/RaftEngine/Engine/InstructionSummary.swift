@@ -31,7 +31,7 @@ package struct InstructionSummary: OptionSet, Hashable, Sendable {
     (.saveVote, "save vote"), (.appendEntries, "store entries"), (.truncate, "cut log"),
     (.purge, "purge log"), (.sendAppend, "send append"), (.sendHeartbeat, "send heartbeat"),
     (.requestVote, "request vote"), (.sendSnapshot, "send snapshot"), (.apply, "apply"),
-    (.snapshotWork, "snapshot"), (.respond, "answer"), (.refuseWrites, "refuse writes"),
+    (.snapshotWork, "snapshot"), (.respond, "respond"), (.refuseWrites, "reject writes"),
     (.requestPreVote, "request pre-vote"), (.sendTransfer, "ask to take over"), (.stop, "stop"),
     (.other, "note"),
   ]

@@ -17,7 +17,7 @@ struct ByteReaderTests {
       writer.bytes == Array(1...15) + [0xFE, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF])
   }
 
-  @Test("What was written is read, at odd places too")
+  @Test("What was written is read, at unaligned offsets too")
   func roundTrip() throws {
     var writer = ByteWriter()
     writer.write(UInt8(9))

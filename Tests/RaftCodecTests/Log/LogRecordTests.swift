@@ -165,7 +165,7 @@ struct LogRecordTests {
         == CodecError(.invalid("a record of entries is expected"), in: "a record", at: 128))
   }
 
-  @Test("A record of another place or of another use of the file is none")
+  @Test("A record from another offset or an earlier use of the file is invalid")
   func misplaced() {
     let bytes = self.encode(.seal)
     let salt = SegmentFixture().header.salt

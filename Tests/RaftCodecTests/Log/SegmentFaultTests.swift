@@ -30,12 +30,12 @@ struct SegmentFaultTests {
       self.random = vocabulary.random
     }
 
-    /// Changes a byte at this place to another value.
+    /// Changes the byte at this offset to another value.
     mutating func disturb(_ file: inout [UInt8], at index: Int) {
       file[index] ^= UInt8.random(in: 1...255, using: &self.random)
     }
 
-    /// The records that end before this place.
+    /// The records that end before this offset.
     func records(before place: Int) -> [LogRecord] {
       self.segment.placed.prefix { $0.range.upperBound <= place }.map(\.record)
     }
@@ -49,7 +49,7 @@ struct SegmentFaultTests {
     #expect(scan.verdict == .clean(story.segment.encoder.position))
   }
 
-  @Test("A fault in what is vouched for is found as damage", arguments: 0..<60 as Range<UInt64>)
+  @Test("A fault in synced records is reported as corruption", arguments: 0..<60 as Range<UInt64>)
   func damage(seed: UInt64) {
     var story = Story(seed: seed)
     guard story.vouched > SegmentHeader.size else { return }
@@ -68,7 +68,7 @@ struct SegmentFaultTests {
   }
 
   @Test(
-    "A power loss in the last batch loses nothing before it and is no damage",
+    "A power loss in the last batch loses nothing before it and is not corruption",
     arguments: 0..<120 as Range<UInt64>)
   func powerLoss(seed: UInt64) {
     var story = Story(seed: seed)

@@ -27,7 +27,7 @@ struct SegmentHeaderTests {
     #expect(try SegmentHeader(decoding: bytes(golden)) == Self.header)
   }
 
-  // Version 1 had no place for the index of the segment before.
+  // Version 1 had no field for the index of the segment before.
   @Test("A header of version 1 is read, and keeps its version")
   func versionOne() throws {
     let golden = """
@@ -68,7 +68,7 @@ struct SegmentHeaderTests {
     #expect(Self.first.firstPosition.nextSequence == 0)
   }
 
-  @Test("A file of something else, and one of a newer build, are told apart from a damaged one")
+  @Test("A foreign file and one of a newer build are distinguished from a corrupt one")
   func foreign() {
     var other = Self.header.encoded
     other.replaceSubrange(0..<4, with: Array("NOPE".utf8))

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftCodec
 
-@Suite("Segments with a past and with successors")
+@Suite("Reused, truncated and sealed segments")
 struct SegmentHistoryTests {
   private static func vote(_ term: UInt64) -> LogRecord {
     .vote(Vote(leader: LeaderID(term: Term(term), node: 1), isCommitted: false))
@@ -44,7 +44,7 @@ struct SegmentHistoryTests {
           leftoverUpTo: segment.encoder.position.offset))
   }
 
-  @Test("Should two salts be as good as equal, the numbers still tell a former use apart")
+  @Test("Should two salts be as good as equal, the numbers still identify an earlier use")
   func sameSalt() {
     var former = SegmentFixture()
     for term in 1...20 { former.write([Self.vote(UInt64(term))]) }
@@ -80,7 +80,7 @@ struct SegmentHistoryTests {
         == .torn(at: end, leftoverUpTo: segment.encoder.position.offset))
   }
 
-  @Test("What a cut left behind neither comes back nor proves damage")
+  @Test("What a cut left behind neither comes back nor proves corruption")
   func leftover() {
     var segment = SegmentFixture()
     segment.write([Self.vote(1)])
@@ -123,7 +123,7 @@ struct SegmentHistoryTests {
     #expect(segment.scan(short, sealedEnd: end).verdict.evidence == .nextSegment)
   }
 
-  @Test("A successor that follows another record, or states a place inside one, shows damage")
+  @Test("A successor that states another record, or an offset inside one, shows corruption")
   func wrongSuccessor() {
     var segment = SegmentFixture()
     for term in 1...3 { segment.write([Self.vote(UInt64(term))]) }
@@ -142,7 +142,7 @@ struct SegmentHistoryTests {
     #expect(segment.scan(sealedEnd: inside).verdict.evidence == .nextSegment)
   }
 
-  @Test("A whole record of a newer build stops the scan, and is no damage")
+  @Test("A whole record of a newer build stops the scan, and is not corruption")
   func newer() {
     var segment = SegmentFixture()
     segment.write([Self.vote(1)])
@@ -161,7 +161,7 @@ struct SegmentHistoryTests {
     }
   }
 
-  @Test("A record that vouches for a place or a checksum that never was is not taken")
+  @Test("A record that vouches for a wrong offset or checksum is not accepted")
   func falseVoucher() {
     var segment = SegmentFixture()
     segment.write([Self.vote(1), Self.vote(2)])
@@ -169,7 +169,7 @@ struct SegmentHistoryTests {
     let place = segment.placed[2].range.lowerBound
     #expect(segment.scan(segment.forged(at: place, [:])).records.count == 3)
     #expect(segment.file[place + 32] == 0x30 && segment.file[place + 33] == 0x01)
-    // A place inside a record, a boundary with another checksum, the right place with another.
+    // An offset inside a record, a boundary with another checksum, the right offset with another.
     let forgeries: [[Int: UInt8]] = [
       [32: 0x28], [32: 0xD8, 33: 0], [40: segment.file[place + 40] ^ 1],
     ]
@@ -181,7 +181,7 @@ struct SegmentHistoryTests {
 }
 
 extension SegmentFixture {
-  /// The file with some bytes of the header at this place replaced and its checksum made right.
+  /// The file with some bytes of the header at this offset replaced and its checksum made right.
   fileprivate func forged(at place: Int, _ changes: [Int: UInt8]) -> [UInt8] {
     var file = self.file
     for (index, byte) in changes { file[place + index] = byte }

@@ -57,7 +57,7 @@ struct SegmentScannerTests {
     #expect(verdict == .clean(segment.encoder.position))
   }
 
-  @Test("Any bit flipped in what a later record vouches for is damage, right where it is")
+  @Test("Any bit flipped in what a later record vouches for is corruption at that offset")
   func damage() {
     let segment = Self.sealed()
     let vouched = segment.placed.dropLast()
@@ -93,7 +93,7 @@ struct SegmentScannerTests {
         #expect(place.offset == start)
         #expect(leftover > start)
       case .clean(let place):
-        // Of the last record, a broken mark, number or place leaves no trace of a record.
+        // Of the last record, a broken mark, number or offset leaves no trace of a record.
         #expect(place.offset == start)
         #expect(hit == 2)
         #expect([0..<4, 8..<16, 24..<32].contains { $0.contains(index - start) })
@@ -117,7 +117,7 @@ struct SegmentScannerTests {
       scan.verdict == .torn(at: synced, leftoverUpTo: segment.encoder.position.offset))
   }
 
-  @Test("A hole of zeros in what was synced is damage")
+  @Test("A hole of zeros in what was synced is corruption")
   func lostWrite() {
     let segment = Self.sealed()
     var file = segment.file
@@ -134,7 +134,7 @@ struct SegmentScannerTests {
     #expect(evidence == .laterRecord(at: witness))
   }
 
-  @Test("The last batch is damage as soon as a seal confirms it, and a torn tail before")
+  @Test("The last batch is corruption as soon as a seal confirms it, and a torn tail before")
   func seal() {
     var segment = SegmentFixture()
     segment.write([Self.vote(1)])

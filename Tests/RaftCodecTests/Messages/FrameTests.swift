@@ -48,7 +48,7 @@ struct FrameTests {
   }
 
   @Test(
-    "Bodies that are wrong though their checksums are right are read or refused",
+    "Bodies that are wrong though their checksums are right are read or rejected",
     arguments: WireMessage.Kind.allCases)
   func disturbedBodies(kind: WireMessage.Kind) throws {
     var vocabulary = RandomVocabulary(seed: UInt64(kind.rawValue) + 100)
@@ -85,7 +85,7 @@ struct FrameTests {
           .tooLong(length: UInt64(length), maximum: UInt64(length - 1)), in: "a frame", at: 16))
   }
 
-  @Test("Another protocol on the connection is told by its first bytes")
+  @Test("Another protocol on the connection is recognized by its first bytes")
   func otherProtocol() {
     let request = Array("GET / HTTP/1.1\r\nHost: example.org\r\n\r\n".utf8)
     #expect(

@@ -105,7 +105,7 @@ struct SnapshotFileTests {
     expectEveryPrefixRefused(of: file) { _ = try self.decode($0) }
   }
 
-  @Test("Pieces that miss, stand twice, change places or come from another file are refused")
+  @Test("Pieces that are missing, repeated, swapped or from another file are refused")
   func pieces() throws {
     let (file, _) = self.encode(try Self.description(), [[1, 2], [3, 4]])
     let (other, _) = self.encode(

@@ -14,7 +14,7 @@ func refusal<Value>(_ body: () throws -> Value) -> CodecError? {
   }
 }
 
-/// Checks that the decoder refuses the bytes as soon as any one bit of them is another.
+/// Checks that the decoder refuses the bytes if any single bit is flipped.
 func expectEveryFlipRefused(
   of bytes: [UInt8], sourceLocation: SourceLocation = #_sourceLocation,
   _ decode: ([UInt8]) throws -> Void
@@ -32,7 +32,7 @@ func expectEveryFlipRefused(
   }
 }
 
-/// Checks that the decoder refuses every beginning of the bytes that is not all of them.
+/// Checks that the decoder refuses every proper prefix of the bytes.
 func expectEveryPrefixRefused(
   of bytes: [UInt8], sourceLocation: SourceLocation = #_sourceLocation,
   _ decode: ([UInt8]) throws -> Void
@@ -45,7 +45,7 @@ func expectEveryPrefixRefused(
   }
 }
 
-/// Gives the decoder changed and random bytes; it may read or refuse them, but must come back.
+/// Gives the decoder changed and random bytes; it may reject them, but must not trap.
 func disturb(
   _ bytes: [UInt8], seed: UInt64, rounds: Int = 300,
   _ decode: ([UInt8]) throws -> Void

@@ -55,7 +55,7 @@ struct ConnectionTests {
     #expect(bound.advance(by: 1999) == [])
   }
 
-  @Test("The leader, heard again, voids the hint; a probe does not")
+  @Test("A message from the leader voids the hint; a probe does not")
   func voided() {
     var follower = Self.follower()
     _ = follower.step(.connectionEnded(with: 2))
@@ -212,7 +212,7 @@ extension Fixture {
     self.now.nanoseconds(to: self.engine.deadline) / milliseconds
   }
 
-  /// Node 2, the leader, makes itself heard.
+  /// Receives a heartbeat from node 2, the leader.
   fileprivate mutating func hear(promise: Int64 = 300) {
     _ = self.append([], after: nil, under: .led(1, by: 2), promise: promise * milliseconds)
   }

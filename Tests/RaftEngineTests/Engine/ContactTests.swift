@@ -32,7 +32,7 @@ struct ContactTests {
     }
   }
 
-  @Test("Contact counts from when the answered message left, not from when the answer came")
+  @Test("Contact counts from when the request was sent, not from when its response came")
   func countsFromSending() {
     var leader = Fixture.leader()
     leader.advance(by: 60)
@@ -44,7 +44,7 @@ struct ContactTests {
     #expect(leader.propose() == [.refuseProposed(.noQuorum)])
   }
 
-  @Test("When a quorum answers a probe, ordinary sending resumes at once")
+  @Test("When a quorum responds to a probe, ordinary sending resumes at once")
   func resumes() {
     var leader = Fixture.leader()
     _ = leader.propose()
@@ -53,7 +53,7 @@ struct ContactTests {
     #expect(leader.engine.hasQuorumContact)
   }
 
-  @Test("A learner's answers are no contact")
+  @Test("A learner's responses are no contact")
   func learnerIsNoContact() {
     var leader = Fixture.leader(of: .voters(1, 2, 3, learners: [4]))
     leader.advance(by: 280)
@@ -117,7 +117,7 @@ struct ContactTests {
     #expect(follower.engine.vote == LeaderID.led(1, by: 2).chosen)
   }
 
-  @Test("A node that promised does not stand itself, also when told to; it does so afterwards")
+  @Test("A node that promised does not stand itself, even on request; it does so afterwards")
   func promiseBindsItself() {
     var follower = Fixture.follower()
     _ = follower.append([], after: Self.zero.at(0), under: .led(1, by: 2), promise: 140_000_000)
@@ -149,7 +149,7 @@ struct ContactTests {
     #expect(voter.engine.vote == LeaderID.led(4, by: 3).standing)
   }
 
-  @Test("A probe renews nothing: who hears nothing else stands when its time has come (#2080)")
+  @Test("A probe resets no timer: a voter that gets only probes campaigns on time (#2080)")
   func probeRenewsNothing() {
     var bridge = Fixture.follower()
     _ = bridge.append([], after: Self.zero.at(0), under: .led(1, by: 2), promise: 150_000_000)

@@ -4,7 +4,7 @@ import Testing
 @Suite("Elections")
 struct ElectionTests {
   @Test(
-    "A voter that hears nothing stands in the next round; it asks once its vote is durable (S1)")
+    "A voter that receives nothing stands in the next round; it asks once its vote is durable (S1)")
   func standsAndAsks() {
     var voter = Fixture.follower()
     let vote = LeaderID.led(1, by: 1).standing
@@ -71,7 +71,7 @@ struct ElectionTests {
     #expect(candidate.engine.serverState == .candidate)
   }
 
-  @Test("A candidate that is left without answers stands again, in the round after (S4)")
+  @Test("A candidate that is left without responses stands again, in the round after (S4)")
   func standsAgain() {
     var candidate = Fixture.candidate()
     candidate.time += 300
@@ -193,7 +193,7 @@ struct ElectionTests {
     #expect(fresh.step(.elapsed) == [] && fresh.step(.electionRequested) == [])
   }
 
-  @Test("A learner answers a candidate that counts it as a voter (S17, S81)")
+  @Test("A learner responds to a candidate that counts it as a voter (S17, S81)")
   func learnerGrants() {
     var fresh = Fixture.fresh(4)
     _ = fresh.askVote(.led(3, by: 2), last: nil)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftEngine
 
-@Suite("A leader's farewell to a removed peer")
+@Suite("Notifying a removed peer")
 struct FarewellTests {
   private static let start = Instant(nanoseconds: 0)
 
@@ -19,7 +19,7 @@ struct FarewellTests {
     Sent(peer: 3, session: 1, message: message, at: Self.start)
   }
 
-  @Test("A commit that a message carries and does not prove is not told")
+  @Test("A commit that a message carries and does not prove does not count as sent")
   func unproven() {
     var progress = Self.removedPeer()
     progress.told(committed: 3, proving: 2, message: 2)
@@ -30,7 +30,7 @@ struct FarewellTests {
     #expect(!progress.isForgotten(at: Self.start))
   }
 
-  @Test("An append that carries less than it might tells a commit only as far as it goes")
+  @Test("An append that carries less than it might reports a commit only as far as it goes")
   func shortened() {
     var progress = Self.removedPeer()
     progress.sent(through: 5, byteCount: nil, committed: 5, message: 2, at: Self.start)
@@ -39,7 +39,7 @@ struct FarewellTests {
     #expect(progress.committedSent == 3)
   }
 
-  @Test("Once a message has proven its removal, and is answered, the peer is forgotten")
+  @Test("Once a message that proves its removal is acknowledged, the peer is forgotten")
   func proven() {
     var progress = Self.removedPeer()
     progress.sent(through: 3, byteCount: nil, committed: 3, message: 2, at: Self.start)
@@ -50,7 +50,7 @@ struct FarewellTests {
     #expect(progress.isForgotten(at: Self.start))
   }
 
-  @Test("A peer that cannot be told is forgotten when the time is over")
+  @Test("A peer that cannot be notified is forgotten after the timeout")
   func silent() {
     let progress = Self.removedPeer()
     #expect(!progress.isForgotten(at: Instant(nanoseconds: 999_999_999)))

@@ -1,7 +1,7 @@
 import RaftEngine
 import Testing
 
-@Suite("Storage that is unfit to lead by")
+@Suite("Leaders whose disk is stalled or full")
 struct FitnessTests {
   private static let own = LeaderID.led(1, by: 1)
   private static let limit: Int64 = 1000
@@ -57,7 +57,7 @@ struct FitnessTests {
   func oneAfterTheOther() {
     var leader = self.stalledLeader()
     leader.advance(by: 1)
-    // The first one says no, or nothing; the second one accepts, and is never heard of again.
+    // The first one says no, or nothing; the second one accepts, and then sends nothing.
     #expect(
       leader.step(.transferAnswered(nil, from: 2, under: Self.own.chosen)) == [Self.request(to: 3)])
     #expect(leader.step(.transferAnswered(.accepted, from: 3, under: Self.own.chosen)) == [])
@@ -92,7 +92,7 @@ struct FitnessTests {
     for input in [.elapsed, .electionRequested, .campaignRequested] as [Input] {
       #expect(leader.step(input) == [])
     }
-    // Messages that need no disk are answered meanwhile.
+    // Messages that need no disk get their responses meanwhile.
     let question = VoteRequest(vote: LeaderID.led(2, by: 3).standing, lastLogID: Self.own.at(2))
     let answers = leader.step(
       .preVoteRequested(question, from: Sender(node: 3, cluster: .test), Ticket(80)))

@@ -1,8 +1,8 @@
 import RaftEngine
 
-/// Fixtures in which nodes state the lives of their data: node 1 runs as life 10, node 2 as 20.
+/// Fixtures in which nodes state their incarnations: node 1 has incarnation 10, node 2 has 20.
 extension Fixture {
-  /// A follower that states its life.
+  /// A follower that states its incarnation.
   static func living(
     _ id: NodeID = 1, of membership: Membership, life: Incarnation? = nil,
     committed: LogIndex? = 0
@@ -21,7 +21,7 @@ extension Fixture {
     return Fixture(id, recovered)
   }
 
-  /// A leader whose first entry everybody but the silent has, each in its usual life.
+  /// A leader whose first entry all but the silent have, each with its usual incarnation.
   static func livingLeader(of membership: Membership, silent: [NodeID] = []) -> Fixture {
     var fixture = Fixture.living(of: membership)
     _ = fixture.step(.electionRequested)
@@ -65,7 +65,7 @@ extension Incarnation {
 }
 
 extension Membership {
-  /// The same with the usual lives of these members named.
+  /// The same with the usual incarnations of these members named.
   func naming(_ ids: NodeID...) -> Membership {
     ids.reduce(self) { $0.binding($1, to: .usual(of: $1)) }
   }

@@ -10,7 +10,7 @@ struct Fixture {
   /// The newest append to each peer.
   var sentAppends: [NodeID: Sent] = [:]
   private(set) var tickets: UInt64 = 0
-  /// Whether the engine is told at once how much its appends carry.
+  /// Whether the engine is notified at once of how much its appends carry.
   var sizesAppends = true
 
   /// A node with this log; its first entry is the membership, and everything is durable.
@@ -158,7 +158,7 @@ struct Fixture {
           logID: logID ?? self.engine.log.last)))
   }
 
-  /// The peer has everything, durably, and says so in answer to the newest message to it.
+  /// The peer has everything, durably, and says so in response to the newest message to it.
   mutating func acknowledge(_ peer: NodeID) -> [Instruction] {
     self.acknowledge(peer, through: self.engine.log.last)
   }
@@ -254,7 +254,7 @@ extension LeaderID {
 }
 
 extension LogIDList {
-  /// The log in which each entry was written by the leadership at its place.
+  /// The log in which each entry was written by the leadership at its index.
   init(_ leaders: [LeaderID]) {
     self.init()
     for (index, leader) in leaders.enumerated() {

@@ -51,7 +51,7 @@ struct FlushTests {
     #expect(follower.flush(through: 2).responses == [.append(.matched(through: Self.one.at(1)))])
   }
 
-  @Test("A confirmation that waits when a later vote comes tells of that vote")
+  @Test("A confirmation that waits when a later vote comes reports that vote")
   func overtakenAppend() {
     var follower = Fixture.follower()
     _ = follower.append([Self.one.run(1...1)], after: Self.zero.at(0), under: Self.one)
@@ -122,12 +122,12 @@ struct FlushTests {
     let vote = follower.engine.io.submitted
     #expect(
       follower.append([leader.run(1...3)], after: Self.zero.at(0), under: leader).responses == [])
-    // The vote's write ends: the first heartbeat's answer leaves, the entries' does not.
+    // The vote's write ends: the first heartbeat's response leaves, the entries' does not.
     #expect(
       follower.flush(through: vote, logID: Self.zero.at(0)).responses == [
         .append(.matched(through: Self.zero.at(0)))
       ])
-    // A later heartbeat about what is durable is answered at once, before the entries are.
+    // A later heartbeat about what is durable gets its response at once, before the entries do.
     #expect(
       follower.append([], after: Self.zero.at(0), under: leader).responses == [
         .append(.matched(through: Self.zero.at(0)))

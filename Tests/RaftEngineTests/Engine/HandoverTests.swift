@@ -66,7 +66,7 @@ struct HandoverTests {
     #expect(leader.acknowledge(3).contains(Self.request(to: 3, last: 3)))
   }
 
-  @Test("Without a name the voter with the most complete log takes over, if it was heard")
+  @Test("Without a name the voter with the most complete log takes over, if it has responded")
   func picksTheBest() {
     var leader = self.leaderWithLaggard()
     #expect(self.wish(&leader, to: nil) == [Self.request(to: 3, last: 2)])
@@ -111,7 +111,7 @@ struct HandoverTests {
     #expect(leader.advance(by: 1).contains(Self.request(to: 2, last: 1)))
   }
 
-  @Test("A target that has not flushed is asked again with the next answer")
+  @Test("A target that has not flushed is asked again with the next response")
   func notFlushed() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
@@ -144,7 +144,7 @@ struct HandoverTests {
     let answer = TransferResponse.voteChanged(expected: Self.own.chosen, actual: earlier)
     #expect(
       leader.step(.transferAnswered(answer, from: 2, under: earlier)) == [],
-      "an answer to an earlier leadership means nothing")
+      "a response to an earlier leadership means nothing")
     #expect(
       leader.step(.transferAnswered(answer, from: 2, under: Self.own.chosen)).responses == [
         .transferRefused(.givenUp(2))
@@ -152,7 +152,7 @@ struct HandoverTests {
     #expect(leader.engine.isLeader && leader.propose().appends.count == 2)
   }
 
-  @Test("Whoever waits hears of it when the target's vote is taken (S85)")
+  @Test("The caller is notified when the target's vote is taken (S85)")
   func succeeds() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
@@ -185,7 +185,7 @@ struct HandoverTests {
     #expect(lead.isLeaseEnded, "the target may still be elected")
   }
 
-  @Test("A second wish for the same target joins the first and does not prolong it (S88)")
+  @Test("A second request for the same target joins the first and does not prolong it (S88)")
   func joins() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
@@ -198,7 +198,7 @@ struct HandoverTests {
       ])
   }
 
-  @Test("A wish for another target replaces the first, in its own time (S88)")
+  @Test("A request for another target replaces the first, in its own time (S88)")
   func replaces() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)

@@ -1,7 +1,7 @@
 import RaftEngine
 import Testing
 
-/// What a peer can send, it may send: it is refused or stops the node, but never ends the process.
+/// An invalid message is rejected or stops the node, but never ends the process.
 @Suite("Hostile messages")
 struct HostileTests {
   private static let zero = LeaderID.led(0, by: 1)

@@ -1,14 +1,14 @@
 import RaftEngine
 import Testing
 
-@Suite("Lives of a node's data")
+@Suite("Incarnations of a node's data")
 struct IdentityTests {
   private static let own = LeaderID.led(1, by: 1)
   private static let three = Membership.voters(1, 2, 3).naming(1, 2, 3)
   /// What a node comes back as that lost its data.
   private static let other = Incarnation(99)
 
-  @Test("A vote counts only from the life that the membership names")
+  @Test("A vote counts only from the incarnation that the membership names")
   func votes() {
     var candidate = Fixture.living(of: Self.three)
     _ = candidate.step(.electionRequested)
@@ -29,7 +29,7 @@ struct IdentityTests {
     #expect(founder.engine.isLeader)
   }
 
-  @Test("A confirmation from another life commits nothing, is no contact and confirms no read")
+  @Test("A confirmation from another incarnation counts for no commit, contact or read")
   func confirmations() {
     var leader = Fixture.livingLeader(of: Self.three)
     _ = leader.propose()
@@ -43,7 +43,7 @@ struct IdentityTests {
     #expect(leader.propose() == [.refuseProposed(.noQuorum)])
   }
 
-  @Test("The life that counts is heard again when its data comes back")
+  @Test("The recorded incarnation counts again when its data comes back")
   func comesBack() {
     var leader = Fixture.livingLeader(of: Self.three)
     _ = leader.step(.contactRefused(by: 2, reached: Self.other))
@@ -53,14 +53,14 @@ struct IdentityTests {
     #expect(leader.replaced == [])
   }
 
-  @Test("A late refusal that names the life that counts marks nobody")
+  @Test("A late refusal that names the recorded incarnation marks nobody")
   func lateRefusal() {
     var leader = Fixture.livingLeader(of: Self.three)
     _ = leader.step(.contactRefused(by: 2, reached: .usual(of: 2)))
     #expect(leader.replaced == [])
   }
 
-  @Test("When the last unnamed member has answered, the leader has all named in one entry")
+  @Test("When the last unnamed member has responded, the leader has all named in one entry")
   func bindingOfAll() {
     let leader = Fixture.livingLeader(of: .voters(1, 2, 3, learners: [4]).naming(1))
     #expect(leader.engine.log.last == Self.own.at(2))
@@ -99,7 +99,7 @@ struct IdentityTests {
     #expect(leader.engine.log.last == Self.own.at(1))
   }
 
-  @Test("Of an unnamed member only the life counts that answered first")
+  @Test("Of an unnamed member, only the incarnation that responded first counts")
   func firstCounts() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3).naming(1, 3))
     _ = leader.propose()
@@ -120,7 +120,7 @@ struct IdentityTests {
     #expect(leader.engine.effective?.learners == [4])
   }
 
-  @Test("A member that is removed and added again is another life, known by what it states")
+  @Test("A member that is removed and added again is another incarnation, known by what it states")
   func addedAgain() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3, learners: [4]).naming(1, 2, 3, 4))
     _ = leader.step(.contactRefused(by: 4, reached: Self.other))
@@ -156,7 +156,7 @@ struct IdentityTests {
     #expect(leader.engine.effective?.member(2)?.incarnation == .usual(of: 2))
   }
 
-  @Test("A voter's life is never exchanged, not even the leader's own")
+  @Test("A voter's incarnation is never exchanged, not even the leader's own")
   func neverExchanged() {
     for id in [1, 2] as [NodeID] {
       var leader = Fixture.livingLeader(
@@ -179,7 +179,7 @@ struct IdentityTests {
     #expect(founder.engine.effective == .voters(1, 2, 3).naming(1).with(agreed))
   }
 
-  @Test("A node whose membership names another life never stands for election")
+  @Test("A node whose membership names another incarnation never stands for election")
   func wipedNeverStands() {
     var wiped = Fixture.living(2, of: Self.three, life: Self.other)
     #expect(wiped.advance(by: 10_000) == [])
@@ -197,7 +197,7 @@ struct IdentityTests {
     #expect(latecomer.step(.electionRequested) == [])
   }
 
-  @Test("A message for another life is refused, with what to do; a stranger's is not")
+  @Test("A message for another incarnation is refused, with what to do; a stranger's is not")
   func contacts() {
     let node = Fixture.living(2, of: Self.three, life: Self.other).engine
     var contact = Contact(cluster: .test, sender: 1, receiver: 2)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RaftEngine
 
-@Suite("Broken invariants are told with the evidence")
+@Suite("Broken invariants are reported with the evidence")
 struct InvariantTests {
   private static func engine() -> Engine {
     Engine(
@@ -10,7 +10,7 @@ struct InvariantTests {
       at: Instant(nanoseconds: 0))
   }
 
-  @Test("A sound engine passes, and one that commits beyond its log is told of")
+  @Test("A sound engine passes, and one that commits beyond its log is reported")
   func state() throws {
     var engine = Self.engine()
     try engine.check()
@@ -19,7 +19,7 @@ struct InvariantTests {
     #expect(breach?.evidence.hasPrefix("committed beyond the log: node 1 ") == true)
   }
 
-  @Test("A commit that goes back is told of")
+  @Test("A commit that goes back is reported")
   func past() throws {
     var engine = Self.engine()
     engine.log.append(LeaderID(term: 1, node: 1), from: 0, through: 0)
@@ -31,7 +31,7 @@ struct InvariantTests {
     #expect(breach?.evidence.hasPrefix("commit went back: node 1 ") == true)
   }
 
-  @Test("A leader that appends while it hands over is told of")
+  @Test("A leader that appends while it hands over is reported")
   func loudTransfer() throws {
     var leader = Fixture.leader()
     _ = leader.step(.transferWanted(to: 2, within: nil, Ticket(1)))

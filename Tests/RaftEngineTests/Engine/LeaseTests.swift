@@ -16,7 +16,7 @@ struct LeaseTests {
     leader.step(.readRequested(wish, leader.ticket()))
   }
 
-  /// A leader to which nobody has answered since its election, 200 ms ago.
+  /// A leader to which nobody has responded since its election, 200 ms ago.
   private func idleLeader(
     of membership: Membership = Self.voters(1, 2, 3),
     configuration: EngineConfiguration = .withoutPreVote
@@ -53,7 +53,7 @@ struct LeaseTests {
       ])
   }
 
-  @Test("A read index is not answered by a lease")
+  @Test("A read index is not served by a lease")
   func readIndex() {
     var leader = self.idleLeader()
     _ = leader.acknowledge(2)
@@ -78,7 +78,7 @@ struct LeaseTests {
     #expect(!leader.engine.holdsLease(at: end))
   }
 
-  @Test("A promise of another life of a voter's data counts for nothing")
+  @Test("A promise of another incarnation of a voter's data counts for nothing")
   func otherLife() {
     var leader = Fixture.livingLeader(of: Self.voters(1, 2, 3).naming(1, 2, 3))
     leader.advance(by: 200)
@@ -128,7 +128,7 @@ struct LeaseTests {
     #expect(!leader.engine.holdsLease(at: leader.now))
   }
 
-  @Test("A probe asks for no promise, and its answer makes no lease")
+  @Test("A probe asks for no promise, and its response makes no lease")
   func probe() {
     var leader = self.idleLeader()
     leader.advance(by: 300)
@@ -162,7 +162,7 @@ struct LeaseTests {
       ])
   }
 
-  @Test("A custom read takes a lease that is young enough, and otherwise does as it is told")
+  @Test("A custom read takes a lease that is young enough, and otherwise follows its fallback")
   func custom() {
     var leader = self.idleLeader()
     _ = leader.acknowledge(2)
@@ -234,7 +234,7 @@ struct LeaseTests {
     #expect(self.ask(&leader).responses == [])
     _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), heartbeat))
     #expect(!leader.engine.holdsLease(at: leader.now))
-    // The quorum answers a message that left after the question.
+    // The quorum responds to a message that was sent after the read request.
     #expect(leader.acknowledge(3).responses == [.readable(from: Self.own.at(1), while: nil)])
     #expect(leader.advance(by: 300).responses == [.transferRefused(.givenUp(2))])
     _ = leader.acknowledge(2)

@@ -153,7 +153,7 @@ struct MaintenanceTests {
   private static let short = Membership.Terms(cluster: .test, largestPromise: milliseconds)
   private static let agreed = Membership.Terms(cluster: .test, largestPromise: 150 * milliseconds)
 
-  @Test("Lives and a longer promise come in by one entry, and then there is nothing left to do")
+  @Test("One entry records the incarnations and a longer promise, and no other follows")
   func oneEntry() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3).with(Self.short))
     let wanted = Membership.voters(1, 2, 3).naming(1, 2, 3).with(Self.agreed)
@@ -238,7 +238,7 @@ struct MaintenanceTests {
     #expect(node.engine.removedAt == leader.at(1))
   }
 
-  // MARK: Odd wishes
+  // MARK: Unusual requests
 
   @Test("Adding a voter that is one, or removing an unknown id, changes nothing (S83)")
   func oddWishes() {

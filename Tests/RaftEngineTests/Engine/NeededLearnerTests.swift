@@ -33,7 +33,7 @@ struct NeededLearnerTests {
       learner.flush() == [1, 2, 3].map { Instruction.requestVote(to: $0, request) })
   }
 
-  @Test("With pre-votes the question whether it would vote is enough, and it asks the same first")
+  @Test("With pre-votes a pre-vote request is enough, and it sends its own first")
   func asksFirst() {
     var learner = self.learner(EngineConfiguration())
     let request = VoteRequest(
@@ -92,7 +92,7 @@ struct NeededLearnerTests {
     #expect(learner.engine.deadline == .distantFuture)
   }
 
-  @Test("Only the data that the membership means may stand: another life could lead twice")
+  @Test("Only the recorded incarnation may campaign: another one could lead twice")
   func lives() {
     let members = Membership.voters(1, 2, 3, learners: [4]).naming(1, 2, 3, 4)
     for (life, stands) in [(Incarnation.usual(of: 4), true), (Incarnation(99), false)] {

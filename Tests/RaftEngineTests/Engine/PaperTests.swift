@@ -37,7 +37,7 @@ struct PaperTests {
           .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), ticket))
         answers += follower.flush()
         guard case .append(let outcome)? = answers.responses.first else {
-          Issue.record("no answer: \(answers)")
+          Issue.record("no response: \(answers)")
           return
         }
         let sent = Sent(peer: 2, session: header.session, message: message, at: leader.now)

@@ -21,7 +21,7 @@ struct PreVoteTests {
     VoteResponse(vote: vote, isGranted: isGranted, lastLogID: last)
   }
 
-  @Test("A voter that hears nothing asks first: no vote is stored, no round begins (S20)")
+  @Test("A voter that receives nothing asks first: no vote is stored, no round begins (S20)")
   func asksFirst() {
     var voter = Self.follower()
     let before = voter.engine.vote
@@ -46,7 +46,7 @@ struct PreVoteTests {
     #expect(voter.step(.preVoteAnswered(granted, from: 3, under: vote)) == [])
   }
 
-  @Test("Consent to an earlier question, of a learner, or given twice does not count")
+  @Test("Consent to an earlier pre-vote, of a learner, or given twice does not count")
   func countsOnce() {
     var voter = Self.follower(of: .voters(1, 2, 3, 4, 5, learners: [6]))
     _ = voter.step(.elapsed)
@@ -70,7 +70,7 @@ struct PreVoteTests {
     #expect(only.step(.elapsed) == [.saveVote(vote, io)])
   }
 
-  @Test("Who is asked answers as it would vote, at once, and changes nothing (S21)")
+  @Test("A node responds to a pre-vote at once, as it would vote, and changes nothing (S21)")
   func changesNothing() {
     var voter = Self.follower(vote: LeaderID.led(3, by: 2).standing)
     let sender = Sender(node: 3, cluster: .test)
@@ -118,7 +118,7 @@ struct PreVoteTests {
     }
   }
 
-  @Test("A refusal behind a later vote is adopted, so that the next question is above it (#1796)")
+  @Test("A refusal behind a later vote is adopted, so that the next pre-vote is above it (#1796)")
   func adoptsLaterVote() {
     var voter = Self.follower()
     _ = voter.step(.elapsed)
@@ -148,7 +148,7 @@ struct PreVoteTests {
     #expect(voter.engine.deadline == due.advanced(byNanoseconds: 300 * milliseconds))
   }
 
-  @Test("A leader that is heard ends the question; a probe does not")
+  @Test("A message from a leader ends the pre-vote; a probe does not")
   func leaderEndsQuestion() {
     let vote = LeaderID.led(1, by: 1).standing
     for (promise, isCandidate) in [(0, true), (1, false)] as [(Int64, Bool)] {
@@ -161,7 +161,7 @@ struct PreVoteTests {
     }
   }
 
-  @Test("Unlike vote requests, refused questions do not raise the round of the next election")
+  @Test("Unlike vote requests, rejected pre-votes do not raise the round of the next election")
   func raisesNothing() {
     var voter = Self.follower()
     let request = VoteRequest(vote: LeaderID.led(90, by: 3).standing, lastLogID: nil)

@@ -34,7 +34,7 @@ struct PurgeTests {
       .snapshotBuilt(SnapshotMeta(lastLogID: Self.own.at(index), membership: Self.members)))
   }
 
-  @Test("A leader keeps what a peer that answers still needs, and purges when the peer has it")
+  @Test("A leader keeps what a responsive peer still needs, and purges when the peer has it")
   func waits() {
     var leader = Self.behind(extra: 100)
     let kept = self.built(&leader, at: 11)
@@ -50,7 +50,7 @@ struct PurgeTests {
     #expect(kept == [.purge(through: Self.own.at(7))])
   }
 
-  @Test("It keeps nothing for a peer that does not answer")
+  @Test("It keeps nothing for a peer that does not respond")
   func silent() {
     var leader = Self.behind(extra: 100)
     leader.advance(by: 400)
@@ -71,7 +71,7 @@ struct PurgeTests {
     _ = leader.propose(3)
     leader.replicate(to: 3)
     _ = leader.step(.applied(through: Self.own.at(14)))
-    // Peer 2's heartbeats are answered while the snapshot is on its way.
+    // Peer 2's heartbeats are acknowledged while the snapshot is on its way.
     _ = leader.step(.elapsed)
     leader.advance(by: 60)
     _ = leader.acknowledge(2, through: Self.own.at(1))

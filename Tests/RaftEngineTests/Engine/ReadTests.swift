@@ -9,7 +9,7 @@ struct ReadTests {
     leader.step(.readRequested(.readIndex, leader.ticket()))
   }
 
-  @Test("A read waits for a quorum's answer to a message that left after the question (S50, S53)")
+  @Test("A read waits for a quorum's response to a message sent after the read (S50, S53)")
   func waitsForQuorum() {
     var leader = Fixture.leader()
     let earlier = leader.sent[2]!
@@ -39,7 +39,7 @@ struct ReadTests {
       ])
   }
 
-  @Test("One round answers all reads before it and none after it; those share the next (S54)")
+  @Test("One round confirms all reads before it and none after it; those share the next (S54)")
   func oneRound() {
     var leader = Fixture.leader()
     let ready = Response.readable(from: Self.own.at(1), while: nil)
@@ -81,7 +81,7 @@ struct ReadTests {
       (commands + leader.flush()).responses.contains(.readable(from: Self.own.at(1), while: nil)))
   }
 
-  @Test("A single voter answers at once, whoever learns beside it (S57)")
+  @Test("A single voter serves reads at once, even with learners (S57)")
   func singleVoter() {
     var leader = Fixture.leader(of: .voters(1, learners: [2, 3]))
     #expect(

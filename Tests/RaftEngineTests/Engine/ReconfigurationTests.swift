@@ -104,7 +104,7 @@ struct ReconfigurationTests {
     }
   }
 
-  @Test("A wish that is no membership is refused, and later ones work (S75, S83)")
+  @Test("A change that gives no valid membership is refused, and later ones work (S75, S83)")
   func refusesNonsense() {
     var leader = Fixture.leader()
     #expect(
@@ -158,7 +158,7 @@ struct ReconfigurationTests {
     return leader
   }
 
-  @Test("A removed leader asks the best voter to take over, and goes when it hears its vote (S80)")
+  @Test("A removed leader asks the best voter to take over, and goes when it sees its vote (S80)")
   func removedLeaderHandsOver() {
     var leader = self.removed()
     let request = TransferRequest(from: leader.engine.vote, to: 2, lastLogID: Self.own.at(3))
@@ -169,7 +169,7 @@ struct ReconfigurationTests {
     #expect(!leader.engine.isLeader)
   }
 
-  @Test("A removed leader whom nobody hears steps down at once")
+  @Test("A removed leader that reaches nobody steps down at once")
   func removedLeaderAlone() {
     var leader = Fixture.leader()
     _ = leader.change(.removeVoters([1]))
@@ -182,7 +182,7 @@ struct ReconfigurationTests {
     #expect(leader.engine.membership.isSettled && !leader.engine.isLeader)
   }
 
-  @Test("A removed leader cannot be kept by wishes for other targets")
+  @Test("A removed leader cannot be kept by requests for other targets")
   func removedLeaderIsNotKept() {
     var leader = self.removed()
     _ = leader.acknowledge(3)
@@ -239,7 +239,7 @@ struct ReconfigurationTests {
       ])
   }
 
-  @Test("Answers from before a removal and return mean nothing (etcd-io/raft#349)")
+  @Test("Responses from before a removal and return mean nothing (etcd-io/raft#349)")
   func returns() {
     var leader = Fixture.leader(of: .voters(1, 2, learners: [3]))
     let before = leader.sent[3]!

@@ -31,7 +31,7 @@ struct ReplicationTests {
       ])
   }
 
-  @Test("A majority's durable copies commit, and idle peers hear of it at once (S35)")
+  @Test("A majority's durable copies commit, and idle peers are notified at once (S35)")
   func commits() {
     var leader = Fixture.leader()
     _ = leader.propose()
@@ -93,7 +93,7 @@ struct ReplicationTests {
     #expect(leader.engine.noticeDue == nil)
   }
 
-  @Test("What the next append tells needs no news of its own")
+  @Test("A commit that the next append carries needs no notice of its own")
   func neededNoNotice() {
     var leader = Self.patientLeader()
     for _ in 0..<2 {
@@ -105,7 +105,7 @@ struct ReplicationTests {
     #expect(leader.engine.noticeDue == nil)
   }
 
-  @Test("Who does not lead any more has no news to tell")
+  @Test("A former leader sends no commit notice")
   func noNoticeAfterwards() {
     var leader = Self.patientLeader()
     _ = leader.propose()
@@ -126,7 +126,7 @@ struct ReplicationTests {
     #expect(leader.engine.committed == Self.own.at(2))
   }
 
-  @Test("Late answers do not take back what a peer has confirmed (S39)")
+  @Test("Late responses do not take back what a peer has confirmed (S39)")
   func lateAnswers() {
     var leader = Fixture.leader()
     _ = leader.propose()
@@ -162,7 +162,7 @@ struct ReplicationTests {
     #expect(leader.engine.committed == Self.zero.at(0))
   }
 
-  @Test("A full window holds appends back until an answer comes (S43)")
+  @Test("A full window holds appends back until a response comes (S43)")
   func fullWindow() {
     var leader = Fixture.leader(configuration: Self.window(2))
     #expect(leader.propose().appends.count == 2)
@@ -172,7 +172,7 @@ struct ReplicationTests {
       leader.acknowledge(2, through: Self.own.at(3)).appends == ["2: after T1-N1.3 through 4"])
   }
 
-  @Test("An append that is never answered is sent again (S43)")
+  @Test("An append that gets no response is sent again (S43)")
   func lostAppend() {
     var leader = Fixture.leader()
     #expect(leader.propose().appends.count == 2)
@@ -188,7 +188,7 @@ struct ReplicationTests {
     Issue.record("never sent again")
   }
 
-  @Test("After an unreachable peer's pause the next answer brings replication back (S42)")
+  @Test("After an unreachable peer's pause the next response brings replication back (S42)")
   func unreachable() {
     var leader = Fixture.leader()
     #expect(leader.propose().appends.count == 2)
@@ -220,7 +220,7 @@ struct ReplicationTests {
       leader.step(.appendAnswered(refusal, second)).appends == ["2: after T1-N1.2 through 3"])
   }
 
-  @Test("A later vote heard from a peer ends the leadership, and its writers hear of it (S24, S47)")
+  @Test("A later vote from a peer ends the leadership, and its writers are notified (S24, S47)")
   func deposed() {
     var leader = Fixture.leader()
     _ = leader.propose()
@@ -234,7 +234,7 @@ struct ReplicationTests {
     #expect(leader.propose() == [.refuseProposed(.notLeader)])
   }
 
-  @Test("Answers of an earlier leadership or session mean nothing")
+  @Test("Responses of an earlier leadership or session mean nothing")
   func otherSession() {
     var leader = Fixture.elected()
     _ = leader.flush()

@@ -65,7 +65,7 @@ struct RollbackTests {
     #expect(Self.isGranted(node.askVote(.led(2, by: 3), last: Self.leader.at(9)) + node.flush()))
   }
 
-  @Test("Each heartbeat tells a rolled-back peer again, since it may have restarted")
+  @Test("Each heartbeat notifies a rolled-back peer again, since it may have restarted")
   func heartbeats() throws {
     var leader = Fixture.leader()
     try Self.rollBack(&leader)

@@ -2,7 +2,7 @@ import RaftEngine
 import Testing
 
 /// How many rounds a leader needs to find where another log agrees with its own.
-@Suite("The search for the agreement")
+@Suite("Finding the last matching entry")
 struct SearchTests {
   /// A leader that has to find out about node 2, and node 2, connected by perfect messages.
   private struct Pair {
@@ -22,7 +22,7 @@ struct SearchTests {
       self.follower = Fixture.follower(2, log: follower, committed: nil)
     }
 
-    /// Exchanges appends and answers until the logs are equal, or a snapshot is wanted.
+    /// Exchanges appends and responses until the logs are equal, or a snapshot is wanted.
     mutating func connect() -> Bool {
       var commands = self.leader.grant(3)
       while self.rounds < 5000 {
@@ -82,7 +82,7 @@ struct SearchTests {
     #expect(isEqual)
     let digits = Int.bitWidth - (common + differing).leadingZeroBitCount
     #expect(pair.rounds <= min(digits * 3 / 2 + 6, differing + 3))
-    // One entry goes with each question, and what differs goes once.
+    // One entry goes with each probe, and what differs goes once.
     #expect(pair.entries <= 2 * differing + 1 + pair.rounds + 12)
   }
 

@@ -2,7 +2,7 @@ import RaftEngine
 import Testing
 
 /// The traps of `raft-sim --hosted` test the rest.
-@Suite("Silence on a host")
+@Suite("Quiescence on a host")
 struct SilenceTests {
   @Test("A late append wakes a voter, but no learner, which could not ask for a new offer")
   func lateAppend() {

@@ -260,7 +260,7 @@ struct SnapshotTests {
     var leader = Fixture.leader(configuration: configuration)
     _ = leader.propose(4)
     _ = leader.flush()
-    // Node 3 keeps up; node 2 answers nothing.
+    // Node 3 keeps up; node 2 does not respond.
     while leader.engine.committed != leader.engine.log.last {
       let through = leader.engine.log.logID(
         at: leader.engine.committed!.index.next)

@@ -1,7 +1,7 @@
 import RaftEngine
 import Testing
 
-/// What an operator sets off or turns off by hand.
+/// Manual triggers and switches.
 @Suite("Steering")
 struct SteeringTests {
   private static let last = LeaderID.led(0, by: 1).at(0)
@@ -10,7 +10,7 @@ struct SteeringTests {
   // MARK: Elections
 
   @Test(
-    "Told to stand at once, a voter asks nobody first; a leader and a learner stay what they are")
+    "A forced election skips the pre-vote; a leader and a learner ignore it")
   func standsAtOnce() {
     var voter = Fixture.follower(configuration: .init())
     let vote = LeaderID.led(1, by: 1).standing
@@ -22,7 +22,7 @@ struct SteeringTests {
     #expect(learner.step(.campaignRequested) == [])
   }
 
-  @Test("Told to stand at once while it promised to wait, a voter stands when the promise ends")
+  @Test("A forced election waits until the voter's promise ends")
   func keepsPromise() {
     var voter = Fixture.follower(configuration: .init())
     _ = voter.append([], after: Self.last, under: .led(1, by: 2), promise: 100 * milliseconds)
@@ -35,7 +35,7 @@ struct SteeringTests {
     #expect(voter.engine.serverState == .candidate)
   }
 
-  @Test("A leader that is heard in time takes back the order to stand")
+  @Test("A message from the leader cancels a forced election that waits")
   func orderIsTakenBack() {
     var voter = Fixture.follower(configuration: .init())
     _ = voter.append([], after: Self.last, under: .led(1, by: 2), promise: 100 * milliseconds)
@@ -52,7 +52,7 @@ struct SteeringTests {
     }
   }
 
-  @Test("With elections switched off a voter waits for ever, but stands when it is told to, once")
+  @Test("With elections switched off a voter waits for ever, but stands once on request")
   func withoutElections() {
     var voter = Fixture.follower()
     #expect(voter.step(.switched([.tick, .heartbeat])) == [])
@@ -106,7 +106,7 @@ struct SteeringTests {
 
   // MARK: Heartbeats
 
-  @Test("A leader that is told to makes itself heard at once; others say nothing")
+  @Test("A leader sends a requested heartbeat at once; other nodes send nothing")
   func heartbeatNow() {
     var leader = Fixture.leader()
     #expect(leader.step(.heartbeatRequested).heartbeats == [2, 3])
@@ -114,7 +114,7 @@ struct SteeringTests {
     #expect(follower.step(.heartbeatRequested) == [])
   }
 
-  @Test("With heartbeats switched off a leader speaks only when it is told to, and needs no waking")
+  @Test("With heartbeats switched off a leader sends them only on request, and sets no timer")
   func withoutHeartbeats() {
     var leader = Fixture.leader()
     _ = leader.step(.switched([.tick, .election, .preVote]))
@@ -128,13 +128,13 @@ struct SteeringTests {
     #expect(leader.step(.elapsed).heartbeats == [2, 3])
   }
 
-  @Test("Who answered lately gets no heartbeat that is merely due, but those for reads and by hand")
+  @Test("A peer that responded lately gets no periodic heartbeat, but manual and read ones")
   func sparesHeartbeats() {
     var configuration = EngineConfiguration.withoutPreVote
     configuration.heartbeatMinInterval = 60 * milliseconds
     var leader = Fixture.leader(configuration: configuration)
     leader.time += 50
-    // Both have answered what left 50 ms ago.
+    // Both have responded to what was sent 50 ms ago.
     #expect(leader.step(.elapsed) == [])
     #expect(leader.step(.heartbeatRequested).heartbeats == [2, 3])
     _ = leader.acknowledge(3)
@@ -149,7 +149,7 @@ struct SteeringTests {
     #expect(leader.step(.elapsed) == [])
   }
 
-  @Test("With time switched off nobody stands and nobody is heard")
+  @Test("With ticks switched off there are no elections and no heartbeats")
   func withoutTime() {
     var leader = Fixture.leader()
     _ = leader.step(.switched([.heartbeat, .election]))
@@ -161,7 +161,7 @@ struct SteeringTests {
 
   // MARK: Purges
 
-  @Test("A purge by hand goes through the wished index, whatever the rules keep")
+  @Test("A purge by hand goes through the requested index, whatever the rules keep")
   func purges() {
     let log = [LeaderID.led(0, by: 1)] + Array(repeating: LeaderID.led(1, by: 2), count: 9)
     var node = Fixture.follower(log: log, committed: 9)

@@ -1,8 +1,8 @@
 import RaftEngine
 import Testing
 
-/// Requests that come to nothing, and peers that forget.
-@Suite("Troubles with peers")
+/// Requests that fail, and peers that lose data.
+@Suite("Faults of peers")
 struct TroubleTests {
   private static let own = LeaderID.led(1, by: 1)
 
@@ -51,13 +51,13 @@ struct TroubleTests {
     #expect(Self.pauses(.lost, count: 2, configuration) == [100, 100])
   }
 
-  @Test("A lost answer costs a short pause each time; who refuses is left alone for long")
+  @Test("A lost response causes a short backoff each time, and a rejection a long one")
   func others() {
     #expect(Self.pauses(.lost, count: 4) == [50, 50, 50, 50])
     #expect(Self.pauses(.refused, count: 3) == [1000, 1000, 1000])
   }
 
-  @Test("Any answer ends the pause, however long the peer was away (openraft#1723)")
+  @Test("Any response ends the pause, however long the peer was away (openraft#1723)")
   func answersEndPauses() {
     var leader = Fixture.leader()
     _ = leader.propose()
@@ -147,7 +147,7 @@ struct TroubleTests {
     #expect(self.trouble(leader)?.description.contains("lost entries through 1") == true)
   }
 
-  @Test("If that is allowed the peer starts over; its earlier answers mean nothing any more")
+  @Test("If that is allowed the peer starts over; its earlier responses mean nothing any more")
   func startsOver() {
     var leader = Fixture.leader(configuration: .with { $0.logReversion = .allowed })
     let before = leader.sent[2]!

@@ -41,7 +41,7 @@ struct WindowTests {
     _ = leader.propose()
     #expect(leader.step(.appendSent(through: 3, byteCount: 600, second)).appends == [])
     #expect(leader.engine.load.inflightBytesMax == 1200)
-    // Heartbeats go on, and one answer makes room.
+    // Heartbeats go on, and one response makes room.
     #expect(leader.advance(by: 50).contains { if case .sendHeartbeat = $0 { true } else { false } })
     #expect(
       leader.step(.appendAnswered(.matched(through: Self.own.at(2)), first)).appends == [
@@ -57,7 +57,7 @@ struct WindowTests {
     #expect(leader.propose(2).appends == ["2: after T1-N1.9 through 11"])
     #expect(leader.engine.load.inflightBytesMax == 40)
     #expect(leader.propose().appends == [])
-    // One answer makes room for what waited, of which the size is not known any more.
+    // One response makes room for what waited, of which the size is not known any more.
     #expect(
       leader.acknowledge(2, through: Self.own.at(11)).appends == ["2: after T1-N1.11 through 12"])
     #expect(leader.propose().appends == [])
@@ -94,7 +94,7 @@ struct WindowTests {
       ])
   }
 
-  @Test("Sizes of appends that were answered, or of other leaderships, mean nothing")
+  @Test("Sizes of acknowledged appends, or of other leaderships, mean nothing")
   func strangers() {
     var leader = Self.leader(window: 4, bytesMax: 1000)
     _ = leader.propose(3)

@@ -1,8 +1,8 @@
 import RaftEngine
 import Testing
 
-/// Witnesses where other parts of the protocol meet them.
-@Suite("Witnesses and lives, lost data, promotion, transfers and leases")
+/// How witnesses interact with other parts of the protocol.
+@Suite("Witnesses and incarnations, lost data, promotion, transfers and leases")
 struct WitnessMeetingTests {
   private static let own = LeaderID.led(1, by: 1)
   private static let members = Membership.withWitness(3, voters: [1, 2, 3])
@@ -31,7 +31,7 @@ struct WitnessMeetingTests {
     #expect(leader.flush().appends == ["3: after T1-N1.1 through 2"])
   }
 
-  @Test("Whoever may start over is still known by its life")
+  @Test("Whoever may start over is still known by its incarnation")
   func startsOverInItsLife() {
     let membership = Self.members.naming(1, 2, 3)
     var leader = Fixture.livingLeader(of: membership)
@@ -61,7 +61,7 @@ struct WitnessMeetingTests {
       ])
   }
 
-  // MARK: Lives and roles
+  // MARK: Incarnations and roles
 
   @Test("A witness with a new disk neither elects nor confirms under its old number")
   func otherLife() {
@@ -107,7 +107,7 @@ struct WitnessMeetingTests {
     var leader = Fixture.leader(of: .voters(1, 2, 3, learners: [4]))
     _ = leader.change(.removeMembers([4]))
     _ = leader.flush()
-    // Node 4 has all but the commit of its removal, and is still being told of it.
+    // Node 4 has all but the commit of its removal, and is still being notified of it.
     _ = leader.acknowledge(4)
     _ = leader.acknowledge(2)
     #expect(leader.engine.role(of: 4) == .replica)

@@ -19,7 +19,7 @@ struct WitnessTests {
 
   // MARK: Elections
 
-  @Test("A witness never stands, however long it hears nothing, and whoever asks for it")
+  @Test("A witness never stands, however long it receives nothing, and whoever asks for it")
   func neverStands() {
     var witness = Self.witness()
     #expect(witness.engine.deadline == .distantFuture)

@@ -2,7 +2,7 @@ import RaftEngine
 import TestPace
 import Testing
 
-/// What no log can be, or no log may do: our own mistakes, which stop the process.
+/// Invalid logs and operations on them are programming errors, which stop the process.
 @Suite("Impossible logs")
 struct LogIDListRefusalTests {
   @Test("Runs that leave a gap after the purged entries are refused", .exitsProcess)

@@ -51,7 +51,7 @@ struct LogIDListTests {
     #expect(log.logID(at: LogIndex(.max)) == nil)
   }
 
-  @Test("An entry is contained if its writer agrees, not only its place")
+  @Test("An entry is contained if its writer agrees, not only its index")
   func contains() {
     #expect(Self.example.contains(LogID(leader: Self.two, index: 9)))
     #expect(!Self.example.contains(LogID(leader: Self.three, index: 9)))

@@ -2,8 +2,8 @@ import RaftEngine
 import TestPace
 import Testing
 
-/// ``LogIDList`` against a list of all positions: whatever happens, they answer the same.
-@Suite("The shape of a log and its plain twin", .longRun)
+/// ``LogIDList`` against a list of all positions: both must always give the same results.
+@Suite("The list of log IDs agrees with a simple model", .longRun)
 struct LogIDListTwinTests {
   private static let leaders = [
     LeaderID(term: 1, node: 1), LeaderID(term: 1, node: 2), LeaderID(term: 2, node: 1),
@@ -23,7 +23,7 @@ struct LogIDListTwinTests {
       }
     }
     // That many logs exist: 56 ascending sequences of up to five of the three leaderships, and 120
-    // that begin with a purged entry at one of the five places.
+    // that begin with a purged entry at one of the five indexes.
     #expect(seen.count == 56 + 120)
   }
 

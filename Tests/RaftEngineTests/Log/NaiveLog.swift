@@ -1,6 +1,6 @@
 import RaftEngine
 
-/// A log that keeps the position of every entry: the plain twin of ``LogIDList``.
+/// A log that keeps the position of every entry: the reference model for ``LogIDList``.
 struct NaiveLog: Hashable {
   var purged: LogID?
   var entries: [LogID] = []

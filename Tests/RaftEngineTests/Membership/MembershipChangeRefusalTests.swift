@@ -42,7 +42,7 @@ struct MembershipChangeRefusalTests {
       Self.error(of: .batch([.removeMembers([3]), .addLearners([server(3)])]), to: before) == nil)
   }
 
-  @Test("A wish that names a member twice is refused")
+  @Test("A change that names a member twice is refused")
   func duplicates() throws {
     let before = try membership([1, 2])
     let twice = [server(3), server(3, address: "elsewhere")]
@@ -69,7 +69,7 @@ struct MembershipChangeRefusalTests {
     #expect(replaced.members == expected)
   }
 
-  @Test("The vote of a node is not handed to another life of it")
+  @Test("The vote of a node is not handed to another incarnation of it")
   func incarnationsOfVoters() throws {
     let before = try Membership(
       configurations: [[1, 2]],
@@ -82,7 +82,7 @@ struct MembershipChangeRefusalTests {
     #expect(
       Self.error(of: .batch([.removeMembers([2]), .addLearners([server(2)])]), to: before)
         == .exchangedIncarnation(2))
-    // A voter is bound to its first life, and a learner may have another one.
+    // A voter is bound to its first incarnation, and a learner may have another one.
     #expect(Self.error(of: .updateMembers([server(1, incarnation: 11)]), to: before) == nil)
     #expect(
       Self.error(of: .updateMembers([server(3, incarnation: 99)]), to: before) == nil)

@@ -113,7 +113,7 @@ struct QuorumTests {
     #expect(asked == [1, 2, 3, 3, 4])
   }
 
-  @Test("Log positions, moments and texts can be the values")
+  @Test("Log positions, instants and texts can be the values")
   func kinds() throws {
     let membership = try membership([1, 2, 3])
     let positions = [LogID(term: 1, node: 1, index: 9), LogID(term: 2, node: 1, index: 4), nil]

@@ -23,7 +23,7 @@ struct ClusterIDTests {
   }
 
   @Test(
-    "A text of another form is refused",
+    "A text of another form is rejected",
     arguments: [
       "", ".", ".1", "0", "0000000000000001000000000000000", "000000000000000100000000000000ab0",
       "000000000000000100000000000000ab.", "000000000000000100000000000000ab.x",

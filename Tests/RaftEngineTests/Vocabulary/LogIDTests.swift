@@ -27,7 +27,7 @@ struct LogIDTests {
     #expect(LogID("T1-N18446744073709551616.1") == nil)
   }
 
-  @Test("Positions are ordered by leadership, then by place")
+  @Test("Positions are ordered by leadership, then by index")
   func positionsAreTotallyOrdered() {
     expectAscending(Self.all)
   }

@@ -1,7 +1,7 @@
 import RaftEngine
 import Testing
 
-@Suite("Indices, moments and stamps")
+@Suite("Indices, instants and timestamps")
 struct NumbersTests {
   @Test("Indices keep the laws of strides, at both ends of the range that a log can reach")
   func strideLaws() {
@@ -33,7 +33,7 @@ struct NumbersTests {
     #expect((LogIndex(10)..<1_000_010).count == 1_000_000)
   }
 
-  @Test("Rounds, nodes, indices, moments and stamps are ordered by their number")
+  @Test("Rounds, nodes, indices, instants and timestamps are ordered by their number")
   func orders() {
     let numbers: [UInt64] = [0, 1, 2, 9, 10, .max]
     expectAscending(numbers.map(Term.init(_:)))
@@ -44,7 +44,7 @@ struct NumbersTests {
     #expect(Term(1).next == 2)
   }
 
-  @Test("A moment moved past an end of the clock stays at that end")
+  @Test("An instant moved past an end of the clock stays at that end")
   func instantsSaturate() {
     let late = Instant(nanoseconds: .max - 1)
     let early = Instant(nanoseconds: .min + 1)
@@ -54,7 +54,7 @@ struct NumbersTests {
     #expect(Instant(nanoseconds: 5).advanced(byNanoseconds: -7) == Instant(nanoseconds: -2))
   }
 
-  @Test("The time between two moments has a sign, and stays at the largest instead of turning")
+  @Test("The time between two instants is signed, and saturates instead of overflowing")
   func instantDifferences() {
     let zero = Instant(nanoseconds: 0)
     #expect(zero.nanoseconds(to: Instant(nanoseconds: 5)) == 5)

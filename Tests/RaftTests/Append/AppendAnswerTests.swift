@@ -2,7 +2,7 @@ import Raft
 import RaftConcurrency
 import Testing
 
-@Suite("What a node answers to appends", .timeLimit(.minutes(5)))
+@Suite("A node's responses to appends", .timeLimit(.minutes(5)))
 struct AppendAnswerTests {
   /// The same append in the name of another leadership.
   private static func append(
@@ -19,7 +19,7 @@ struct AppendAnswerTests {
     Vote(leader: LeaderID(term: term, node: node), isCommitted: true)
   }
 
-  @Test("Each answer says how far the logs agree, with entries and without")
+  @Test("Each response says how far the logs agree, with entries and without")
   func answers() async throws {
     try await withSoloFollower(SoloNode()) { solo, _ in
       let first = ScriptedLeader.append(from: 0, count: 3)
@@ -83,7 +83,7 @@ struct AppendAnswerTests {
     return outcomes.withLock { $0 }
   }
 
-  @Test("Appends that are handed over without waiting are answered in the order in which they came")
+  @Test("Pipelined appends get their responses in order")
   func stream() async throws {
     try await withSoloFollower(SoloNode()) { solo, _ in
       let requests = (0..<20).map { ScriptedLeader.append(from: $0, count: 1) }

@@ -40,7 +40,7 @@ struct BoundWriteTests {
   }
 
   @Test(
-    "A write batch gives up misplaced writes in the middle, and keeps bytes and places of others")
+    "A batch drops writes bound to another leadership, and keeps the others intact")
   func takesOut() {
     var batch = Mailbox.WriteBatch()
     let bounds: [LeaderID?] = [

@@ -9,7 +9,7 @@ struct SubmittingTests {
     LogID(leader: LeaderID(term: 1, node: 1), index: index)
   }
 
-  @Test("A responder hears that its command is committed before the machine applies it, then how")
+  @Test("A responder is notified of the commit before the command is applied, then of the result")
   func progress() async throws {
     try await withSoloLeader(SoloNode()) { solo, _ in
       let ear = Ear()
@@ -58,11 +58,11 @@ struct SubmittingTests {
       try await solo.node.until(.logIndex(atLeast: 2))
       #expect(ear.words == [])
     }
-    // The run has ended, so everything was heard.
+    // The run has ended, so all notifications were delivered.
     #expect(ear.words == [.completed(.failure(.outcomeUnknown))])
   }
 
-  @Test("A responder hears the last word also if the machine fails between commit and answer")
+  @Test("A responder gets a result even if the machine fails after the commit")
   func machineFails() async throws {
     let solo = try SoloNode(poison: [6])
     let ear = Ear()
@@ -77,7 +77,7 @@ struct SubmittingTests {
     }
   }
 
-  @Test("What is submitted before the node runs is answered, also if it never does")
+  @Test("What is submitted before the node runs gets a result, even if it never does")
   func neverRuns() async throws {
     let solo = try SoloNode()
     let ear = Ear()
@@ -90,7 +90,7 @@ struct SubmittingTests {
     #expect(ear.words.count == 1)
   }
 
-  @Test("A command that is too long is refused at the call, and the responder hears nothing")
+  @Test("A command that is too long is refused at the call, and the responder is not called")
   func tooLarge() async throws {
     var configuration = SoloNode.configuration
     configuration.writeBytesMax = 10
@@ -104,7 +104,7 @@ struct SubmittingTests {
     }
   }
 
-  @Test("The members of a batch that is committed in parts hear of it as their part is committed")
+  @Test("If a batch is committed in parts, each responder is notified with its part")
   func parts() async throws {
     var configuration = SoloNode.configuration
     configuration.appendEntriesMax = 1
@@ -123,7 +123,7 @@ struct SubmittingTests {
     #expect(ear.words.filter { $0.name == "c" } == [.completed(.failure(.outcomeUnknown), "c")])
   }
 
-  @Test("Words that nobody takes off the node count as waiting writes")
+  @Test("Notifications that are not yet delivered count as waiting writes")
   func slowResponder() async throws {
     var configuration = SoloNode.configuration
     configuration.writeBytesMax = 500
@@ -131,8 +131,8 @@ struct SubmittingTests {
     try await withSoloLeader(SoloNode(configuration)) { solo, _ in
       let door = Door()
       defer { door.open() }
-      // Two words for each, 256 bytes each, and none of them leaves; the node may learn a little
-      // late how many there are.
+      // Two notifications of 256 bytes for each, and none of them leaves; the node may learn a
+      // little late how many there are.
       var taken = 0
       await #expect(throws: WriteError.overloaded) {
         while taken < 100 { taken += try await Self.submit(to: solo.node, heardBehind: door) }
@@ -141,7 +141,7 @@ struct SubmittingTests {
     }
   }
 
-  /// Submits one command whose words wait at the door, and waits until it is applied; returns 1.
+  /// Submits one command whose responder blocks, and waits until it is applied; returns 1.
   private static func submit(
     to node: RaftNode<GatedLedger>, heardBehind door: Door
   ) async throws -> Int {

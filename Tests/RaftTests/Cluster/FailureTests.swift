@@ -40,7 +40,7 @@ struct FailureTests {
     }
   }
 
-  @Test("A read at a leader that lost its quorum fails, and never answers from an old state")
+  @Test("A read at a leader that lost its quorum fails, and never returns stale state")
   func staleRead() async throws {
     var configuration = TestCluster.configuration
     configuration.readTimeout = .milliseconds(200)
@@ -52,7 +52,7 @@ struct FailureTests {
     }
   }
 
-  @Test("A node that cannot be heard does not depose a leader, even if it asks for votes at once")
+  @Test("A node that receives nothing does not depose a leader, even if it asks for votes at once")
   func oneWayIsolation() async throws {
     var configuration = TestCluster.configuration
     configuration.isPreVoteEnabled = false
@@ -63,7 +63,7 @@ struct FailureTests {
       for other: NodeID in [1, 2, 3] where other != deaf {
         cluster.network.cut(from: other, to: deaf)
       }
-      // It campaigns again and again; its requests arrive, the answers do not.
+      // It campaigns again and again; its requests arrive, the responses do not.
       try await cluster.node(deaf).until("several campaigns") {
         $0.term.rawValue > leader.metrics.term.rawValue + 2
       }

@@ -104,7 +104,7 @@ struct JoiningTests {
     }
   }
 
-  @Test("A server that does not answer becomes a learner, and a voter when it comes")
+  @Test("A server that does not respond becomes a learner, and a voter when it comes")
   func joinLater() async throws {
     try await withLeader(of: [1]) { cluster, leader in
       let failure = await #expect(throws: MembershipChangeError.self) {

@@ -24,7 +24,7 @@ struct MembershipTests {
     }
   }
 
-  @Test("Three nodes shrink to two, and the removed one is told")
+  @Test("Three nodes shrink to two, and the removed one is notified")
   func shrink() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let gone = others(than: leader.id)[0]
@@ -61,7 +61,7 @@ struct MembershipTests {
     }
   }
 
-  @Test("Wishes that make no membership are refused with the reason")
+  @Test("Changes that give no valid membership are refused with the reason")
   func refusals() async throws {
     try await withLeader(of: [1]) { _, leader in
       await #expect(throws: MembershipChangeError.invalid(.unknownVoter(9))) {
@@ -78,7 +78,7 @@ struct MembershipTests {
     }
   }
 
-  @Test("What a change is answered with stands in the metrics when the answer comes")
+  @Test("The metrics show a membership change by the time that the call returns")
   func shown() async throws {
     try await withCluster { cluster in
       let node = try cluster.start(1)
@@ -111,7 +111,7 @@ struct MembershipTests {
     }
   }
 
-  @Test("A program that starts again founds nothing twice, and is told so")
+  @Test("A program that starts again does not bootstrap twice, and learns that")
   func bootstrapIfNew() async throws {
     try await withCluster { cluster in
       let node = try cluster.start(1)
@@ -130,7 +130,7 @@ struct MembershipTests {
     }
   }
 
-  @Test("Of several nodes that are told to found the same cluster, all end up in one")
+  @Test("Of several nodes that bootstrap the same cluster, all end up in one")
   func bootstrapEverywhere() async throws {
     try await withCluster { cluster in
       let members = [1, 2, 3].map(TestCluster.member)

@@ -129,7 +129,7 @@ struct RelocationTests {
     }
   }
 
-  @Test("A witness is told the new addresses, too")
+  @Test("A witness gets the new addresses, too")
   func witness() async throws {
     try await withLeader(of: [1]) { cluster, leader in
       try cluster.start(2, as: .witness)
@@ -142,7 +142,7 @@ struct RelocationTests {
     }
   }
 
-  @Test("Who is no member, and a node without a cluster, is told apart")
+  @Test("A non-member and a node without a cluster get different errors")
   func refused() async throws {
     try await withLeader(of: [1]) { cluster, leader in
       let membership = try #require(leader.metrics.effectiveMembership.membership)

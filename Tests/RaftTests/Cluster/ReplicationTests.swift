@@ -28,7 +28,7 @@ struct ReplicationTests {
     }
   }
 
-  @Test("Many writers at once each get the answer to their own command")
+  @Test("Many writers at once each get the response to their own command")
   func manyWriters() async throws {
     try await withLeader(of: [1, 2, 3]) { _, leader in
       let answers = try await withThrowingTaskGroup(of: (UInt8, LogIndex).self) { group in
@@ -45,7 +45,7 @@ struct ReplicationTests {
     }
   }
 
-  @Test("A batch of commands is applied in order without others between, and answered in order")
+  @Test("A batch of commands is applied in order without others between, with responses in order")
   func batches() async throws {
     try await withLeader(of: [1, 2, 3]) { _, leader in
       async let other = leader.write([99])

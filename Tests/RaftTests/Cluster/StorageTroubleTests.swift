@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("Leaders whose storage is in trouble hand over", .timeLimit(.minutes(5)))
+@Suite("Leaders whose storage has a fault hand over", .timeLimit(.minutes(5)))
 struct StorageTroubleTests {
   private static var configuration: Configuration {
     var configuration = TestCluster.configuration
@@ -15,7 +15,7 @@ struct StorageTroubleTests {
     if case .stalled = metrics.storageTrouble { return true }
     return metrics.failure != nil
   }
-  private static let healthy = WaitCondition("no trouble") { $0.storageTrouble == nil }
+  private static let healthy = WaitCondition("no fault") { $0.storageTrouble == nil }
 
   @Test("A leader whose disk hangs is followed by another; nothing acknowledged is lost")
   func stall() async throws {
@@ -63,7 +63,7 @@ struct StorageTroubleTests {
     }
   }
 
-  @Test("Watchers hear that a disk hangs, since when, and when it goes on")
+  @Test("Watchers are notified that a disk hangs, since when, and when it goes on")
   func events() async throws {
     var configuration = SoloNode.configuration
     configuration.diskStallLimit = .milliseconds(100)

@@ -1,18 +1,18 @@
 import Raft
 import Testing
 
-@Suite("Clusters in one process show what keeps a peer from getting what it lacks")
+@Suite("Clusters in one process report why replication to a peer fails")
 struct TroubleTests {
   /// Waits until the leader says this of the peer.
   private func wait(
     for trouble: PeerTrouble?, of peer: NodeID, at leader: TestCluster.Node
   ) async throws {
-    try await leader.until("trouble of \(peer)") { metrics in
+    try await leader.until("fault of \(peer)") { metrics in
       metrics.replication.contains { $0.id == peer && $0.trouble == trouble }
     }
   }
 
-  @Test("A peer that cannot be reached is in trouble until it is back")
+  @Test("A peer that cannot be reached has a fault until it is back")
   func unreachable() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let peer = others(than: leader.id)[0]

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("A lost majority: one server's data is gone on with")
+@Suite("Unsafe recovery from one server's data after the majority is lost")
 struct UnsafeRecoveryTests {
   private static let reason = "Ann: servers 2 and 3 burned"
 
@@ -14,7 +14,7 @@ struct UnsafeRecoveryTests {
       id, logStore: cluster.log(of: id), snapshotStore: cluster.snapshots(of: id))
   }
 
-  /// Goes on with the data of a stopped node, and starts it.
+  /// Recovers from the data of a stopped node, and starts it.
   @discardableResult
   private static func recover(
     _ id: NodeID, in cluster: TestCluster
@@ -26,7 +26,7 @@ struct UnsafeRecoveryTests {
     return record
   }
 
-  @Test("The survivor keeps all that it had, serves, tells what was done, and takes new members")
+  @Test("The survivor keeps all that it had, serves, reports the recovery, and takes new members")
   func survivor() async throws {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = 20
@@ -86,7 +86,7 @@ struct UnsafeRecoveryTests {
       let vote = alone.metrics.vote
       let refusal = ContactRefusal.wrongCluster(
         theirs: former, ours: try #require(alone.metrics.cluster))
-      let refused = WaitCondition("refused by node 1, which says why") { metrics in
+      let refused = WaitCondition("rejected by node 1, which says why") { metrics in
         metrics.replication.first { $0.id == 1 }?.trouble == .failing(.refused)
           && metrics.refusals == [1: refusal]
       }
@@ -108,7 +108,7 @@ struct UnsafeRecoveryTests {
 
       // Nor does one come back with its data by being added.
       try await alone.addLearner(TestCluster.member(old.id), admission: .atOnce)
-      try await alone.until("refused by node \(old.id)") { metrics in
+      try await alone.until("rejected by node \(old.id)") { metrics in
         metrics.replication.first { $0.id == old.id }?.trouble == .failing(.refused)
       }
       #expect(old.metrics.cluster == former)
@@ -116,7 +116,7 @@ struct UnsafeRecoveryTests {
     }
   }
 
-  @Test("A learner's data can be gone on with, and what it does not know to be committed counts")
+  @Test("Recovery works from a learner's data, and keeps entries not known to be committed")
   func learner() async throws {
     try await withLeader(of: [1, 2]) { cluster, leader in
       try cluster.start(3)
@@ -172,7 +172,7 @@ struct UnsafeRecoveryTests {
     }
   }
 
-  @Test("Data that cannot be gone on with is refused with the reason")
+  @Test("Data that is unfit for a recovery is refused with the reason")
   func refusals() async throws {
     await #expect(throws: UnsafeRecoveryError.noMembership(1)) {
       try await UnsafeRecovery.examine(

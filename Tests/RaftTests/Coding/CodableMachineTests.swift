@@ -33,7 +33,7 @@ struct CodableMachineTests {
       logID: LogID(term: 1, node: 1, index: LogIndex(index)), timestamp: .epoch)
   }
 
-  @Test("A snapshot shows the state at its moment, of a struct and of a class")
+  @Test("A snapshot shows the state at its index, of a struct and of a class")
   func snapshots() async throws {
     func check<Machine: StateMachine>(
       _ machine: Machine, _ servers: (Machine) -> [Int: String]

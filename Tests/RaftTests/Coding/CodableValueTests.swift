@@ -138,7 +138,7 @@ struct CodableValueTests {
     #expect(self.encoded(Unused()) == [1, 0x9F, 0xBF, 0xFF, 5, 0xFF])
   }
 
-  @Test("Another type is an error that names the place")
+  @Test("Another type is an error that names the path")
   func otherTypes() throws {
     struct Other: Codable { var places: [String: [Bool]] }
     struct Written: Codable { var places: [String: [Int]] }

@@ -1,7 +1,7 @@
 import Raft
 import RaftMemoryStore
 
-/// Takes values, commands and states through their bytes.
+/// Encodes and decodes values, commands and states.
 enum CodingTrial {
   /// Keeps the last command.
   struct Register<Value: Codable & Sendable>: StateMachine, Codable {

@@ -25,7 +25,7 @@ struct PowerCutTests {
   }
 }
 
-/// One life of three nodes over simulated disks: a load, a power cut in its middle, a restart.
+/// One run of three nodes over simulated disks: a load, a power cut in its middle, a restart.
 private struct PowerCut {
   private struct Lost: Error, CustomStringConvertible {
     let description: String
@@ -62,7 +62,7 @@ private struct PowerCut {
     try await self.comeBack(clock)
   }
 
-  /// Forms a cluster, writes from several tasks, and cuts the power after some answers.
+  /// Forms a cluster, writes from several tasks, and cuts the power after some responses.
   private func live(_ clock: PatientClock) async throws {
     let network = InProcessNetwork()
     defer { for id in Self.ids { network.detach(id) } }
@@ -83,7 +83,7 @@ private struct PowerCut {
     self.losePower()
   }
 
-  /// Writes until the power is cut; the writer that sees enough answers cuts it.
+  /// Writes until the power is cut; the writer that sees enough responses cuts it.
   private func write(as writer: UInt8, to node: RaftNode<Ledger>, _ cutAfter: Int) async {
     for number in 0..<100 {
       let command = [writer, UInt8(number)] + [UInt8](repeating: 0, count: number * 3)

@@ -84,7 +84,7 @@ struct RestoreTests {
     }
   }
 
-  @Test("A crash at any moment of the first start loses nothing")
+  @Test("A crash at any point of the first start loses nothing")
   func crashes() async throws {
     let backup = SimulatedFileSystem()
     let old = try await Self.write(0, to: Indexes(), on: backup)[0]

@@ -6,7 +6,8 @@ import RaftStoreTesting
 import Testing
 
 @Suite(
-  "A node whose newest snapshot is damaged starts from the one before, if its log goes on there")
+  "A node whose newest snapshot is corrupt starts from the one before, if its log goes on there"
+)
 struct SnapshotFallbackTests {
   private static let snapshots = "/data/snapshots"
 
@@ -25,7 +26,8 @@ struct SnapshotFallbackTests {
       Ledger(), configuration, log: store.log, snapshots: store.snapshots, body)
   }
 
-  /// A disk with a node's log and two snapshots, and where the content of the newest one is damaged.
+  /// A disk with a node's log and two snapshots, and where the content of the newest one is
+  /// corrupt.
   private static func damagedDisk(entriesKept: Int) async throws -> SimulatedFileSystem {
     let disk = SimulatedFileSystem(journal: .nothing)
     _ = try await self.withNode(on: disk, entriesKept: entriesKept) { node in
@@ -66,7 +68,7 @@ struct SnapshotFallbackTests {
     #expect(try view.snapshots(.everything).allSatisfy { $0.damage == nil })
   }
 
-  @Test("Without them it does not start, and says which file is damaged")
+  @Test("Without them it does not start, and says which file is corrupt")
   func refusesGap() async throws {
     let disk = try await Self.damagedDisk(entriesKept: 0)
     let newest = try #require(try disk.names(in: Self.snapshots).last)

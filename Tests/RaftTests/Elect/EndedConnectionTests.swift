@@ -27,7 +27,7 @@ struct EndedConnectionTests {
     }
   }
 
-  @Test("A leader that lives stays, whatever connections end")
+  @Test("A healthy leader stays, whatever connections end")
   func stays() async throws {
     try await withLeader(of: [1, 2, 3], Self.patient) { cluster, leader in
       let term = leader.metrics.term

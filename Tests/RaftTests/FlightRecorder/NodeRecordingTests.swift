@@ -17,7 +17,7 @@ struct NodeRecordingTests {
     return configuration
   }
 
-  @Test("A recording that is written while the node works has no gap and no damage")
+  @Test("A recording that is written while the node works has no gap and no corruption")
   func underLoad() async throws {
     let file = TemporaryFile()
     try await withSoloLeader(SoloNode(Self.configuration(records: 300))) { solo, _ in
@@ -35,7 +35,7 @@ struct NodeRecordingTests {
         #expect(recording.entries.allSatisfy { $0.record.state != nil })
       }
       await load.value
-      // The last write is answered before the core hears that it is applied.
+      // The last write returns before the core is notified that it is applied.
       try await solo.turn()
       let recording = try FlightRecording(try node.flightRecording())
       #expect(recording.entries.count == 300)
@@ -64,7 +64,7 @@ struct NodeRecordingTests {
   func unwritable() async throws {
     let file = TemporaryFile()
     try await withSoloFollower(SoloNode(Self.configuration(file: file))) { solo, _ in
-      let nowhere = "/no/such/folder/recording"
+      let nowhere = "/no/such/directory/recording"
       #expect(
         throws: FlightRecorderError.unwritable(path: nowhere, reason: "No such file or directory")
       ) { try solo.node.writeFlightRecording(to: nowhere) }
@@ -74,7 +74,7 @@ struct NodeRecordingTests {
     }
   }
 
-  @Test("The file of a recording is gone on with in the node's next life")
+  @Test("A restarted node continues the file of its recording")
   func nextLife() async throws {
     let file = TemporaryFile()
     for life in 1...2 {
@@ -170,7 +170,7 @@ struct NodeRecordingTests {
     #expect(throws: ConfigurationError.self) { try configuration.validate() }
   }
 
-  @Test("A broken invariant names the file that tells what led to it", .exitsProcess)
+  @Test("A broken invariant names the file that shows what led to it", .exitsProcess)
   func brokenInvariant() async throws {
     let result = await #expect(
       processExitsWith: .failure, observing: [\.standardErrorContent]

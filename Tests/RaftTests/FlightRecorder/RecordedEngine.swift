@@ -24,7 +24,7 @@ struct RecordedEngine {
       after: sequence, before: before, engine: self.engine)
   }
 
-  /// Tells the engine something, a millisecond after its start and so on.
+  /// Gives the engine an input, a millisecond after its start and so on.
   mutating func step(_ input: Input, at milliseconds: Int64 = 1) {
     let moment = Self.start.advanced(byNanoseconds: milliseconds * 1_000_000)
     self.recorder.begin(input, at: moment)

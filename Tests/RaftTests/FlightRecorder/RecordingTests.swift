@@ -8,7 +8,7 @@ struct RecordingTests {
   private static let logID = LogID(term: 3, node: 2, index: 41)
   private static let sent = Sent(peer: 2, session: 7, message: 9, at: Instant(nanoseconds: 5))
 
-  @Test("A recording holds what was told, when, and what the node was afterwards")
+  @Test("A recording holds each input, its time, and the node's state afterwards")
   func content() throws {
     var recorded = try RecordedEngine(capacity: 8)
     let membership = try Membership(
@@ -161,7 +161,7 @@ struct RecordingTests {
     #expect(copied.kinds == [.elapsed, .elapsed, .elapsed])
   }
 
-  @Test("A node that starts again goes on in the ring, and each life has its own clock")
+  @Test("A node that starts again goes on in the ring, and each run has its own clock")
   func lives() throws {
     var first = try RecordedEngine(capacity: 8)
     first.step(.elapsed, at: 1)
@@ -169,11 +169,11 @@ struct RecordingTests {
       capacity: 8, after: 2, mapping: first.mapping, before: 1_000_000_000)
     let recording = try FlightRecording(second.bytes)
     #expect(recording.kinds == [.started, .elapsed, .started])
-    // The life before had its moments a second after 1970, this one has them at 4.999 s.
+    // The previous run had its times a second after 1970, this one has them at 4.999 s.
     #expect(recording.entries.map(\.time) == [1_001_000_000, 1_002_000_000, 5_000_000_000])
   }
 
-  @Test("Every byte of a recording may be changed: what is read is told rightly or left out")
+  @Test("Every byte of a recording may be changed: each record is read correctly or left out")
   func flippedBytes() throws {
     var recorded = try RecordedEngine(capacity: 3)
     for number in 1...4 { recorded.step(.elapsed, at: Int64(number)) }
@@ -266,7 +266,7 @@ struct RecordingTests {
         IOID(
           sequence: recorded.engine.io.submitted, vote: recorded.engine.vote,
           logID: recorded.engine.log.last)))
-    #expect(try commands().words == ["request vote", "answer"])
+    #expect(try commands().words == ["request vote", "respond"])
     let sent = try commands()
     #expect(
       (1...4).map { sent.sends(.requestVote, to: NodeID(UInt64($0))) }

@@ -1,7 +1,7 @@
 import Raft
 import RaftConcurrency
 
-/// What a machine keeps by itself, over its lives.
+/// What a machine keeps by itself, across restarts.
 final class LedgerDisk: Sendable {
   struct Content: Sendable {
     /// The last command whose effect is here.

@@ -40,14 +40,14 @@ struct FollowerReadTests {
   }
 
   @available(macOS 26, *)
-  @Test("Reads that wait at one node share a question, but not one that was sent before")
+  @Test("Reads that wait at one node share a request, but not one that was sent before")
   func sharing() async throws {
     let questions = Guarded(0)
     let gate = Gate()
     let slowly: @Sendable (any Transport) -> any Transport = { base in
       WatchedReads(base: base) { (ask) async throws(TransportError) in
         questions.withLock { $0 += 1 }
-        // The answer is there, and takes its time.
+        // The response is ready, but delayed.
         let answer = try await ask()
         await gate.pass()
         return answer
@@ -93,7 +93,7 @@ struct FollowerReadTests {
     }
   }
 
-  @Test("A leader that lost its quorum answers nobody, though another one leads already")
+  @Test("A leader that lost its quorum confirms no read, though another one leads already")
   func deposed() async throws {
     var configuration = TestCluster.configuration
     configuration.readTimeout = .milliseconds(500)
@@ -101,7 +101,7 @@ struct FollowerReadTests {
       _ = try await leader.write([1])
       let rest = (1...5).map { NodeID($0) }.filter { $0 != leader.id }
       let follower = cluster.node(rest[0])
-      // These two hear each other, and the other three do.
+      // These two reach each other, and so do the other three.
       for one in [leader.id, follower.id] {
         for other in rest.dropFirst() {
           cluster.network.cut(from: one, to: other)
@@ -191,7 +191,7 @@ struct FollowerReadTests {
     }
   }
 
-  @Test("A leader tells only nodes of its cluster how far they must be, and others who leads")
+  @Test("A leader gives a read index only to its own cluster; a follower names the leader")
   func answers() async throws {
     try await withLeader(of: [1, 2, 3], TestCluster.steady) { cluster, leader in
       let last = try await leader.write([1])

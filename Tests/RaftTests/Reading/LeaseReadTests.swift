@@ -15,7 +15,7 @@ struct LeaseReadTests {
     return configuration
   }
 
-  @Test("A lease answers without a message, and a read index asks the quorum")
+  @Test("A lease read sends no message, and a read index asks the quorum")
   func messages() async throws {
     try await withLeader(of: [1, 2, 3], Self.configuration) { cluster, leader in
       let last = try await leader.write([1])

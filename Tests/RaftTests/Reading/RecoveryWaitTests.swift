@@ -17,7 +17,7 @@ struct RecoveryWaitTests {
     }
   }
 
-  @Test("A follower is not taken for recovered by what its own disk says, before it hears a leader")
+  @Test("A follower is not taken for recovered by what its own disk says, without a leader")
   func follower() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let last = try await leader.write([1])
@@ -37,13 +37,13 @@ struct RecoveryWaitTests {
     }
   }
 
-  @Test("A follower waits for what the first leader that it hears has committed")
+  @Test("A follower waits for what the first leader that contacts it has committed")
   func catchesUp() async throws {
     try await withSoloFollower(try SoloNode()) { solo, _ in
       let wait = outcome { () async throws(WaitError) in
         try await solo.node.waitForRecovery(within: TestCluster.limit)
       }
-      // The leader looks for the place where the logs part, and has committed far more.
+      // The leader looks for the index where the logs diverge, and has committed far more.
       _ = try await solo.node.respond(to: ScriptedLeader.append([], after: 20, committed: 50))
       _ = try await solo.node.respond(to: ScriptedLeader.append(from: 0, count: 30, committed: 50))
       try await solo.node.until(.applied(atLeast: 29))

@@ -6,7 +6,7 @@ import Testing
 struct WaitingReadsTests {
   private static let leadership = LeaderID(term: 2, node: 3)
 
-  /// Runs the body with a read that ends at this moment, and answers it if the body returns it.
+  /// Runs the body with a read that has this deadline, and then fails the read.
   private static func withRead(
     until deadline: Int64, acceptsLease: Bool = false, _ body: (CurrentRead) -> Void
   ) async {
@@ -32,7 +32,7 @@ struct WaitingReadsTests {
       #expect(reads.takeExpired(at: read.deadline, lookingAgain: nil).count == 1)
       #expect(reads.isEmpty && reads.deadline == .distantFuture)
 
-      // What is answered in time leaves nothing behind.
+      // A read that is served in time leaves nothing behind.
       reads.grant(
         ReadPermit(barrier: LogID(leader: Self.leadership, index: 4), end: nil), to: [read])
       #expect(reads.takeReady(LogID(leader: Self.leadership, index: 3)).isEmpty)
@@ -54,7 +54,7 @@ struct WaitingReadsTests {
     }
   }
 
-  @Test("A question to a far leader follows another after 2 ms, and serves only the later reads")
+  @Test("A request to a far leader follows another after 2 ms, and serves only the later reads")
   func overlap() async {
     await Self.withRead(until: 1_000_000_000) { read in
       var reads = WaitingReads()
@@ -73,7 +73,7 @@ struct WaitingReadsTests {
     }
   }
 
-  @Test("A leader without an answer is asked again after a pause, and another one at once")
+  @Test("A leader that does not respond is asked again after a pause, and another one at once")
   func pauses() async throws {
     await Self.withRead(until: 100) { read in
       var reads = WaitingReads()
@@ -92,7 +92,8 @@ struct WaitingReadsTests {
       #expect(reads.deadline == Instant(nanoseconds: 5))
       #expect(ask(Self.leadership, at: 4) == nil)
       #expect(ask(Self.leadership, at: 5)?.reads.count == 1)
-      // The next leader serves the reads of the question under way, whose answer then comes too late.
+      // The next leader serves the reads of the request in flight, whose response then comes too
+      // late.
       let next = ask(LeaderID(term: 3, node: 1), at: 6)
       #expect(next?.reads.count == 1)
       #expect(reads.takeQuestion(first.number + 1) == nil)
@@ -101,7 +102,7 @@ struct WaitingReadsTests {
     }
   }
 
-  @Test("The lease is enough for a question if it is for all of its reads")
+  @Test("The lease is enough for a request if it is for all of its reads")
   func lease() async {
     await Self.withRead(until: 10, acceptsLease: true) { patient in
       var reads = WaitingReads()

@@ -29,7 +29,7 @@ struct ClockTests {
   }
 }
 
-/// A clock that stands still but for the leaps that a test makes.
+/// A clock that advances only when the test moves it.
 private final class LeapingClock: NodeClock {
   private struct State {
     var now = Instant(nanoseconds: 1_000_000_000)

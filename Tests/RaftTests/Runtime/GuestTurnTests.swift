@@ -104,7 +104,7 @@ struct GuestTurnTests {
     try await Self.withCluster(of: 3) { leader, machines, _ in
       try await Task(executorPreference: writers) {
         var number: UInt8 = 0
-        // A node that was slow, since a thread had to wait, has no guests for a while.
+        // A node that was slow, since a thread had to wait, avoids callers' threads for a while.
         while machines.contains(where: { $0.count(on: writers.thread) < 20 }) {
           _ = try await leader.write(number)
           number = (number + 1) % Tracked.slow
@@ -158,7 +158,7 @@ struct GuestTurnTests {
     }
   }
 
-  @Test("A writer whose disk takes a while waits without a thread, and is answered by the core")
+  @Test("A writer whose disk takes a while waits without a thread, and is resumed by the core")
   func pending() async throws {
     let writers = try await OneThread()
     let store = GatedLogStore()

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Writes wait together while every peer has an append under way", .timeLimit(.minutes(5)))
 struct HeldWritesTests {
-  /// Peers that hold everything they are sent, and confirm commands when they are told to.
+  /// Peers that hold everything they are sent, and confirm commands on request.
   private final class Peers: Transport {
     struct State {
       var isHolding = false

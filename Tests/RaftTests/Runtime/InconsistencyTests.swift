@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("A node refuses to start from what no crash leaves (S90)")
+@Suite("A node does not start from a state that no crash can leave (S90)")
 struct InconsistencyTests {
   /// What a log store says and holds, and the last position in the snapshot store.
   struct Case: Sendable, CustomTestStringConvertible {

@@ -150,7 +150,7 @@ struct InlineApplyTests {
       clock.advance(by: 4_900_000_000)
       let later = try await node.write([2])
       #expect(later == .worker)
-      // The writer has its answer before the core hears that the worker is done.
+      // The writer has its response before the core is notified that the worker is done.
       try await node.until(.applied(atLeast: 3))
       await Self.waitForIdleWorker(of: node)
       clock.advance(by: 200_000_000)
@@ -202,7 +202,7 @@ struct InlineApplyTests {
     var digest: UInt64? { UInt64(self.count) }
   }
 
-  @Test("Writers of many commands get all their answers in order, however the machine is paused")
+  @Test("Writers of many commands get all their responses in order, however the machine is paused")
   func manyCommands() async throws {
     var configuration = TestCluster.configuration
     configuration.digestInterval = 7
@@ -246,7 +246,7 @@ struct InlineApplyTests {
     }
   }
 
-  @Test("The core goes on from where the worker is, and tells what it has not heard of that")
+  @Test("The core goes on from where the worker is, and reports the progress that it had missed")
   func order() async throws {
     let node = try Self.node(on: HeldClock())
     let worker = node.core.worker

@@ -46,7 +46,7 @@ struct LogTailTests {
   }
 }
 
-/// A log tail beside the plainest thing that does the same: one element an entry.
+/// A log tail and its reference model, which has one element for each entry.
 private struct TailTwin {
   private struct Entry: Equatable {
     let leader: LeaderID

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-@Suite("What is stuck costs a bounded amount of memory, and no heartbeat", .timeLimit(.minutes(5)))
+@Suite("A stalled component uses bounded memory and delays no heartbeat", .timeLimit(.minutes(5)))
 struct OverloadTests {
   private static var configuration: Configuration {
     var configuration = SoloNode.configuration
@@ -51,7 +51,7 @@ struct OverloadTests {
     }
   }
 
-  @Test("A follower whose disk is nearly full hears its leader, but takes no entries until later")
+  @Test("A follower whose disk is nearly full follows its leader, but takes no entries until later")
   func followerWithFullDisk() async throws {
     try await withSoloFollower(SoloNode(Self.configuration)) { solo, _ in
       solo.log.setShortage(StorageError(.full, "nearly"))

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("Connections that only know request and answer")
+@Suite("Connections that only know request and response")
 struct PlainConnectionTests {
   private static var configuration: Configuration {
     var configuration = TestCluster.configuration

@@ -38,7 +38,7 @@ struct QueueTests {
     #expect(await queue.next() == nil)
   }
 
-  @Test("Everybody who waits for a latch hears of the first opening")
+  @Test("Everybody who waits for a latch gets the first value")
   func latch() async {
     let latch = Promise<Int>()
     await withTaskGroup(of: Int.self) { group in

@@ -3,9 +3,9 @@ import Testing
 
 @testable import Raft
 
-@Suite("Whoever waits is answered once, whatever stops the node", .timeLimit(.minutes(5)))
+@Suite("Each waiting caller is resumed once, whatever stops the node", .timeLimit(.minutes(5)))
 struct StopTests {
-  @Test("Writers that wait for the disk hear that the outcome is unknown")
+  @Test("Writers that wait for the disk learn that the outcome is unknown")
   func writersBeforeTheDisk() async throws {
     try await withSoloLeader(SoloNode()) { solo, run in
       solo.log.hold()
@@ -74,7 +74,7 @@ struct StopTests {
     }
   }
 
-  @Test("Peers whose messages wait for the disk are told that the node stops")
+  @Test("Peers whose messages wait for the disk are notified that the node stops")
   func messages() async throws {
     try await withSoloFollower(SoloNode()) { solo, _ in
       solo.log.hold()
@@ -95,7 +95,7 @@ struct StopTests {
     }
   }
 
-  @Test("What comes in the same turn behind the end is answered too")
+  @Test("What comes in the same turn after the shutdown gets a response too")
   func behindTheEnd() async throws {
     let solo = try SoloNode()
     let core = solo.node.core
@@ -111,7 +111,7 @@ struct StopTests {
     #expect(await run.wait().value.failure == nil)
   }
 
-  @Test("A node whose stores cannot be read answers all who came before, and closes them")
+  @Test("A node whose stores cannot be read fails all earlier requests, and closes them")
   func recoveryFails() async throws {
     let solo = try SoloNode()
     let error = StorageError(.corrupted, "unreadable")
@@ -167,7 +167,7 @@ struct StopTests {
     }
   }
 
-  @Test("Peers are told to try again while the node starts")
+  @Test("Peers are asked to retry while the node starts")
   func starting() async throws {
     let solo = try SoloNode()
     await #expect(throws: RequestError.busy) {

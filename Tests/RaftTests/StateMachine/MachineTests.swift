@@ -3,9 +3,9 @@ import Testing
 
 @testable import Raft
 
-@Suite("Whatever the machine does, its writers are answered once", .timeLimit(.minutes(5)))
+@Suite("Whatever the machine does, each writer gets one response", .timeLimit(.minutes(5)))
 struct MachineTests {
-  @Test("A machine that throws leaves no writer of the batches behind without an answer")
+  @Test("A machine that throws leaves no writer of the batches behind without a response")
   func throwing() async throws {
     try await withSoloLeader(SoloNode(poison: [66])) { solo, run in
       solo.log.hold()
@@ -48,7 +48,7 @@ struct MachineTests {
     }
   }
 
-  @Test("What the machine has when the node stops is applied and answered, if it is in time")
+  @Test("What the machine has when the node stops is applied and acknowledged, if it is in time")
   func slow() async throws {
     var configuration = SoloNode.configuration
     configuration.shutdownTimeout = .seconds(60)
@@ -63,7 +63,7 @@ struct MachineTests {
     }
   }
 
-  @Test("A writer whose commands come in parts is answered when the last one is applied")
+  @Test("A writer whose commands come in parts is resumed when the last one is applied")
   func parts() async throws {
     let (items, box) = (try Self.twoParts(), MachineBox(Ledger()))
     let (one, several) = await Self.wait(for: items, in: box) { box in
@@ -74,7 +74,7 @@ struct MachineTests {
     #expect(several == .success([1, 2, 3]))
   }
 
-  @Test("A writer that was given up in the middle gets no second answer, and the next its own")
+  @Test("A writer that was given up in the middle gets no second response, and the next its own")
   func givenUp() async throws {
     let (items, box) = (try Self.twoParts(), MachineBox(Ledger()))
     let (one, several) = await Self.wait(for: items, in: box) { box in

@@ -32,7 +32,7 @@ struct StateLedgerTests {
     #expect(self.ledger.newest == StateDigest(index: 8, value: 9))
   }
 
-  @Test("The newest digest stays the newest, if an older one is heard of late")
+  @Test("The newest digest stays the newest, if an older one arrives late")
   mutating func late() {
     #expect(Self.note([(2, 4, 7), (1, 8, 9), (1, 4, 7)], in: &self.ledger) == [])
     #expect(self.ledger.newest == StateDigest(index: 8, value: 9))
@@ -61,7 +61,7 @@ struct StateLedgerTests {
     #expect(self.ledger.divergences == [decision])
   }
 
-  @Test("Where a replica differed first stays known, and is told once")
+  @Test("Where a replica differed first stays known, and is reported once")
   mutating func first() {
     let first = Self.divergence(of: 3, at: 4, by: .outvoted(by: [1, 2]))
     _ = Self.note([(1, 4, 7), (2, 4, 7), (3, 4, 8)], in: &self.ledger)

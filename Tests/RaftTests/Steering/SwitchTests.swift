@@ -2,10 +2,10 @@ import Raft
 import RaftMemoryStore
 import Testing
 
-@Suite("What a node does of its own accord", .timeLimit(.minutes(5)))
+@Suite("Switches for a node's automatic actions", .timeLimit(.minutes(5)))
 struct SwitchTests {
   @Test(
-    "A leader that was told not to speak loses its quorum, speaks when it is told to, then always")
+    "A leader without heartbeats loses its quorum; a manual one or the switch restores it")
   func heartbeats() async throws {
     try await withSoloNode(SoloNode(transport: ScriptedTransport.obedient)) { solo, _ in
       try await solo.lead(with: [2, 3])
@@ -25,7 +25,7 @@ struct SwitchTests {
     try await node.until("contact \(holds)") { $0.hasQuorumContact == holds }
   }
 
-  @Test("Where elections are off, nobody leads after the leader until somebody is told to stand")
+  @Test("Where elections are off, nobody leads after the leader until an election is triggered")
   func elections() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let rest = others(than: leader.id)

@@ -1,9 +1,9 @@
 import Raft
 import Testing
 
-@Suite("What an operator sets off", .timeLimit(.minutes(5)))
+@Suite("Manual triggers", .timeLimit(.minutes(5)))
 struct TriggerTests {
-  @Test("A voter that never stands by itself leads when it is told to stand")
+  @Test("A voter that never stands by itself leads after a triggered election")
   func stands() async throws {
     var configuration = TestCluster.configuration
     configuration.electionPriority = .never
@@ -19,7 +19,7 @@ struct TriggerTests {
     }
   }
 
-  @Test("A follower told to stand at once waits for the end of its promise to a leader that speaks")
+  @Test("A forced election waits for the end of the follower's promise to an active leader")
   func promised() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let follower = cluster.node(others(than: leader.id)[0])
@@ -32,7 +32,7 @@ struct TriggerTests {
   }
 
   @Test(
-    "A log is purged by hand through the wished index, and a peer that needs it gets a snapshot")
+    "A log is purged by hand through the requested index, and a peer that needs it gets a snapshot")
   func purges() async throws {
     var configuration = TestCluster.configuration
     configuration.snapshotAfter = nil

@@ -1,7 +1,7 @@
 import Raft
 import RaftConcurrency
 
-/// What responders heard of submitted commands, in order.
+/// The notifications that responders got for submitted commands, in order.
 final class Hearing<Machine: StateMachine>: Sendable where Machine.Response: Equatable {
   struct Word: Equatable, Sendable {
     let name: String
@@ -18,7 +18,7 @@ final class Hearing<Machine: StateMachine>: Sendable where Machine.Response: Equ
 
   var words: [Word] { self.state.withLock { $0.words } }
 
-  /// A responder that notes what it hears under this name.
+  /// A responder that records its notifications under this name.
   func responder(
     _ name: String = ""
   ) -> @Sendable (RaftNode<Machine>.WriteProgress) -> Void {
@@ -43,7 +43,7 @@ final class Hearing<Machine: StateMachine>: Sendable where Machine.Response: Equ
     for watcher in reached { watcher.continuation.resume() }
   }
 
-  /// Waits until so many words were heard, and returns all.
+  /// Waits until so many notifications have arrived, and returns all.
   func words(atLeast count: Int) async -> [Word] {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let isReached = self.state.withLock { state in

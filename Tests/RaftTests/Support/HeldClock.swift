@@ -1,7 +1,7 @@
 import Raft
 import RaftConcurrency
 
-/// The system's clock until it is held; from then on it stands still but for what it is told, so
+/// The system's clock until it is held; from then on it advances only on request, so
 /// that nothing takes time because a test has to wait for a thread.
 final class HeldClock: NodeClock {
   private let held = Guarded<Instant?>(nil)

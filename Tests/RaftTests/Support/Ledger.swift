@@ -12,7 +12,7 @@ struct Ledger: StateMachine {
   private(set) var lines: [Line] = []
   /// The stamps of what was applied since the start.
   private(set) var stamps: [Timestamp] = []
-  /// A command that this machine refuses to apply by throwing.
+  /// A command on which this machine throws.
   var poison: [UInt8]?
   /// A command that this machine applies otherwise than others do.
   var misread: [UInt8]?

@@ -1,8 +1,8 @@
 import Raft
 
-/// A transport whose peers answer by script, without tasks of their own.
+/// A transport whose peers respond by script, without tasks of their own.
 struct ScriptedTransport: Transport {
-  /// What every peer says to an append; `nil` for no answer.
+  /// What every peer says to an append; `nil` for no response.
   var append: @Sendable (AppendRequest) -> AppendOutcome? = { _ in nil }
   /// Whether every peer grants its vote.
   var grantsVotes = false
@@ -12,7 +12,7 @@ struct ScriptedTransport: Transport {
     append: { .matched(through: $0.entries.last?.lastLogID ?? $0.header.previous) },
     grantsVotes: true)
 
-  /// Peers that vote for everybody and never answer an append.
+  /// Peers that vote for everybody and never respond to an append.
   static let silent = ScriptedTransport(grantsVotes: true)
 
   /// Peers that confirm the leader's first entry, and then only that they follow.

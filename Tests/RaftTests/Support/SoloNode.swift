@@ -9,7 +9,7 @@ final class SoloNode: Sendable {
   let node: RaftNode<GatedLedger>
   let log: GatedLogStore
   let snapshots = MemorySnapshotStore()
-  /// The machine's door; it stands open unless the test closes it.
+  /// The machine's gate; it is open unless the test closes it.
   let gate: Gate
   private let ticking: Task<Void, Never>
 

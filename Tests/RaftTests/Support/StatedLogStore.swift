@@ -1,6 +1,6 @@
 import Raft
 
-/// A log store that says and holds whatever a test wants, also what no store could hold.
+/// A log store that returns whatever a test gives it, even an impossible state.
 final class StatedLogStore: LogStore {
   private let stored: StoredLog
   private let slices: [EntrySlice]

@@ -3,7 +3,7 @@ import Raft
 /// Another transport, with a function of the test between nodes and the leaders that they ask for
 /// their reads.
 struct WatchedReads: Transport {
-  /// Carries a question over the base connection, or not.
+  /// Carries a request over the base connection, or not.
   typealias Carrier =
     @Sendable (() async throws(TransportError) -> ReadBarrierResponse) async throws(TransportError)
     -> ReadBarrierResponse

@@ -51,7 +51,7 @@ struct EventTests {
     }
   }
 
-  @Test("What a full buffer cannot take is counted, and how the node is after it is told")
+  @Test("What a full buffer cannot take is counted, and the node's state after it is reported")
   func missed() async throws {
     try await withSoloNode(SoloNode()) { solo, _ in
       var events = solo.node.events(buffering: 2).makeAsyncIterator()
@@ -73,7 +73,7 @@ struct EventTests {
 
   private static let leader = LeaderID(term: 1, node: 1)
 
-  @Test("The end is told also to those who read nothing before, and to those who come after it")
+  @Test("The last event also reaches watchers that read nothing before, and later ones")
   func end() async throws {
     try await withSoloNode(SoloNode()) { solo, _ in
       var slow = solo.node.events(buffering: 1).makeAsyncIterator()
@@ -111,7 +111,7 @@ struct EventTests {
     }
   }
 
-  @Test("A snapshot's beginning and end are told, and what is purged because of it")
+  @Test("A snapshot's beginning and end are reported, and what is purged because of it")
   func snapshot() async throws {
     var configuration = SoloNode.configuration
     configuration.entriesKept = 0
@@ -131,7 +131,7 @@ struct EventTests {
 
   private static func logID(_ index: LogIndex) -> LogID { LogID(leader: self.leader, index: index) }
 
-  @Test("A follower tells of its leaders, and of entries that a new one cuts off")
+  @Test("A follower reports its leaders, and entries that a new one cuts off")
   func truncation() async throws {
     try await withSoloFollower(SoloNode()) { solo, _ in
       var events = solo.node.events().makeAsyncIterator()
@@ -156,7 +156,7 @@ struct EventTests {
     }
   }
 
-  @Test("A leader that nobody answers tells that it has lost its quorum")
+  @Test("A leader that gets no responses reports that it has lost its quorum")
   func quorum() async throws {
     try await withSoloNode(SoloNode(transport: ScriptedTransport.silent)) { solo, _ in
       var events = solo.node.events().makeAsyncIterator()
@@ -167,7 +167,7 @@ struct EventTests {
     }
   }
 
-  @Test("A leader tells of a peer that went away, and of its own handing over")
+  @Test("A leader reports a peer that went away, and its own transfer")
   func cluster() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       var events = leader.events().makeAsyncIterator()

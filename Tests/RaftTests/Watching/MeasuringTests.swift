@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Measuring: recorders and statistics", .timeLimit(.minutes(5)))
 struct MeasuringTests {
-  /// Keeps what it is told.
+  /// Keeps all measurements.
   final class Notebook: MetricsRecorder {
     struct Notes: Sendable {
       var counters: [Measure.Counter: Int] = [:]
@@ -31,7 +31,7 @@ struct MeasuringTests {
     }
   }
 
-  @Test("A recorder hears of elections, batches and every new value of a gauge")
+  @Test("A recorder receives elections, batches and every new value of a gauge")
   func recorder() async throws {
     try await withSoloNode(SoloNode()) { solo, _ in
       let notebook = Notebook()
@@ -71,7 +71,7 @@ struct MeasuringTests {
     }
   }
 
-  @Test("A recorder that comes late is told all gauges, one that left hears nothing more")
+  @Test("A recorder that is set late receives all gauges, one that was removed nothing more")
   func lateRecorder() async throws {
     try await withSoloLeader(SoloNode()) { solo, _ in
       let notebook = Notebook()
@@ -104,12 +104,12 @@ struct MeasuringTests {
     }
   }
 
-  @Test("Statistics time each batch once in every stage, and stop when told")
+  @Test("Statistics time each batch once in every stage, and stop on request")
   func statistics() async throws {
     try await withSoloLeader(SoloNode()) { solo, _ in
       #expect(solo.node.statistics == nil)
       _ = try await solo.node.write([0])
-      // The report about it comes after its answer.
+      // The report about it comes after its response.
       try await solo.node.until(.applied(exactly: 2))
       solo.node.startMeasuring()
       try await solo.turn()

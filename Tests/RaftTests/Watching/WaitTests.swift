@@ -85,7 +85,7 @@ struct WaitTests {
     #expect(!WaitCondition.voters([1, 2]).isMet(metrics))
   }
 
-  @Test("A wait that fails tells what was waited for, and the last metrics seen")
+  @Test("A wait that fails reports what was waited for, and the last metrics seen")
   func timeout() async throws {
     try await withSoloLeader(SoloNode()) { solo, _ in
       let wait = outcome { () async throws(WaitError) in
