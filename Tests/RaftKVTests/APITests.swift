@@ -18,8 +18,7 @@ struct APITests {
 
   @Test("A server that belongs to no cluster says so, and shows that it runs")
   func withoutCluster() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
+    try await ServerUnderTest.withOne { server in
       let write = #"{"Set":{"key":"foo","value":"bar"}}"#
       #expect(try await server.text("/write", write) == Self.nobody)
       #expect(try await server.text("/linearizable_read", #""foo""#) == Self.nobody)
@@ -71,8 +70,7 @@ struct APITests {
 
   @Test("A cluster is founded once, and by a member")
   func initialize() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
+    try await ServerUnderTest.withOne { server in
       let info = #"{"raft_addr":"127.0.0.1:2","data":"127.0.0.1:1"}"#
       #expect(
         try await server.text("/init", "[[2,\(info)]]")
@@ -91,9 +89,7 @@ struct APITests {
 
   @Test("Writes answer with their place in the log, and reads with the version")
   func writeAndRead() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withLeader { server in
       let before = try JSONDocument(try await server.text("/metrics")).root["Ok"]
       let last = try before["last_log_index"].int()
       func answer(_ index: Int, _ value: String) -> String {
@@ -123,9 +119,7 @@ struct APITests {
 
   @Test("A value may be as long as a command, and a longer one is refused with the limit")
   func longValues() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withLeader { server in
       func write(_ count: Int) async throws -> HTTPResponse {
         let value = String(repeating: "x", count: count)
         return try await server.ask("/write", #"{"Set":{"key":"k","value":"\#(value)"}}"#)
@@ -143,8 +137,9 @@ struct APITests {
 
   @Test("Of too many writes, some take effect and the others are refused as overload")
   func overload() async throws {
-    try await ServerUnderTest.with([1, 2], writesMax: 1) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2]) { options in
+      options.writesMax = 1
+    } _: { servers in
       let leader = servers[0]
       let answers = try await withThrowingTaskGroup(of: HTTPResponse.self) { group in
         for _ in 0..<50 {
@@ -169,15 +164,11 @@ struct APITests {
 
   @Test("Memberships that cannot be are refused by name")
   func badMemberships() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
-      try await ServerUnderTest.formCluster(servers)
-      #expect(
-        try await server.text("/change-membership", "[1,4]")
-          == #"{"Err":{"ChangeMembershipError":{"LearnerNotFound":{"node_id":4}}}}"#)
-      #expect(
-        try await server.text("/change-membership", "[]")
-          == #"{"Err":{"ChangeMembershipError":{"EmptyMembership":{}}}}"#)
+    try await ServerUnderTest.withLeader { server in
+      let unknown = try await server.text("/change-membership", "[1,4]")
+      #expect(unknown == #"{"Err":{"ChangeMembershipError":{"LearnerNotFound":{"node_id":4}}}}"#)
+      let empty = try await server.text("/change-membership", "[]")
+      #expect(empty == #"{"Err":{"ChangeMembershipError":{"EmptyMembership":{}}}}"#)
     }
   }
 
@@ -209,8 +200,7 @@ struct APITests {
 
   @Test("Followers name the leader, read on its word, and learn what it wrote")
   func followers() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       let leader = servers[0]
       _ = try await leader.text("/write", #"{"Set":{"key":"foo","value":"bar"}}"#)
       let forward = """
@@ -235,12 +225,10 @@ struct APITests {
 
   @Test("A leader that lost its majority admits no linearizable read")
   func quorumLost() async throws {
-    try await ServerUnderTest.with([1, 2]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2]) { servers in
       servers[1].end()
-      #expect(
-        try await servers[0].await("QuorumNotEnough", in: "/linearizable_read", #""foo""#)
-          == #"{"Err":{"QuorumNotEnough":{"cluster":"[1,2]","got":[1]}}}"#)
+      let text = try await servers[0].await("QuorumNotEnough", in: "/linearizable_read", #""foo""#)
+      #expect(text == #"{"Err":{"QuorumNotEnough":{"cluster":"[1,2]","got":[1]}}}"#)
     }
   }
 
@@ -270,8 +258,8 @@ struct APITests {
       ),
     ])
   func badBodies(path: String, body: String, problem: String) async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let response = try await servers[0].ask(path, body)
+    try await ServerUnderTest.withOne { server in
+      let response = try await server.ask(path, body)
       #expect(response.status == .badRequest)
       #expect(response.text == "the body is not a valid request: \(problem)\n")
     }
@@ -279,8 +267,7 @@ struct APITests {
 
   @Test("Other routes are not found, and HEAD asks for what GET tells")
   func otherRoutes() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
+    try await ServerUnderTest.withOne { server in
       for path in ["/metrics", "/metrics/text", "/switches"] {
         let head = try await server.http.send(
           HTTPRequest(.head, path), to: server.api, within: .seconds(20).patient)
@@ -296,9 +283,9 @@ struct APITests {
 
   @Test("A request with more values than any needs is refused before they take memory")
   func manyValues() async throws {
-    try await ServerUnderTest.with([1]) { servers in
+    try await ServerUnderTest.withOne { server in
       let body = "[" + String(repeating: "[],", count: 1 << 16) + "[]]"
-      let response = try await servers[0].ask("/init", body)
+      let response = try await server.ask("/init", body)
       #expect(response.status == .badRequest)
       #expect(response.text.contains("fewer names and values"))
     }

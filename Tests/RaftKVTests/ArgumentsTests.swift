@@ -10,12 +10,8 @@ import Testing
 @Suite("The command line")
 struct ArgumentsTests {
   private func options(_ line: String) throws -> ServeOptions? {
-    guard case .serve(let options) = try Invocation(Self.words(line)) else { return nil }
+    guard case .serve(let options) = try Invocation(line.words) else { return nil }
     return options
-  }
-
-  private static func words(_ line: String) -> [String] {
-    line.split(separator: " ").map(String.init)
   }
 
   @Test("A server takes its number and its two addresses, and has the timings of the example")
@@ -40,7 +36,7 @@ struct ArgumentsTests {
     #expect(try self.options("\(line) --role replica")?.configuration.role == .replica)
     #expect(try self.options("\(line) --role witness")?.configuration.role == .witness)
     for (rest, role) in [("", Member.Role.replica), (" --role witness", .witness)] {
-      guard case .join(3, _, _, let found, _) = try Invocation(Self.words("join 3 a:1 a:2\(rest)"))
+      guard case .join(3, _, _, let found, _) = try Invocation("join 3 a:1 a:2\(rest)".words)
       else {
         Issue.record("no join")
         return
@@ -86,11 +82,8 @@ struct ArgumentsTests {
     #expect(options.files.reserveSize == 2_000_000)
     #expect(options.files.scrubRate == nil)
     #expect(options.rebuildFrom.map { "\($0)" } == ["b:1", "c:2"])
-    let error = try #require(throws: UsageError.self) {
-      try Invocation(Self.words("\(line) --rebuild-from b:1"))
-    }
-    #expect(
-      error.problem == "--rebuild-from needs a file store: --data DIR --store file")
+    let error = #expect(throws: UsageError.self) { try self.options("\(line) --rebuild-from b:1") }
+    #expect(error?.problem == "--rebuild-from needs a file store: --data DIR --store file")
   }
 
   @Test("Messages travel in frames unless a server is told to keep to HTTP")
@@ -99,10 +92,8 @@ struct ArgumentsTests {
     #expect(try self.options(line)?.transport == .tcp)
     #expect(try self.options("\(line) --transport tcp")?.transport == .tcp)
     #expect(try self.options("\(line) --transport http")?.transport == .http)
-    let error = try #require(throws: UsageError.self) {
-      try Invocation(Self.words("\(line) --transport udp"))
-    }
-    #expect(error.problem == "--transport must be tcp or http, not 'udp'")
+    let error = #expect(throws: UsageError.self) { try self.options("\(line) --transport udp") }
+    #expect(error?.problem == "--transport must be tcp or http, not 'udp'")
   }
 
   @Test("A map in RocksDB supports only the first version")
@@ -133,7 +124,7 @@ struct ArgumentsTests {
   @Test("Clients take several addresses, a time and a format")
   func client() throws {
     let line = "put k v --cluster 127.0.0.1:1,127.0.0.1:2 --timeout 3 --format json"
-    guard case .put("k", "v", let options) = try Invocation(Self.words(line)) else {
+    guard case .put("k", "v", let options) = try Invocation(line.words) else {
       Issue.record("not understood as put")
       return
     }
@@ -233,7 +224,7 @@ struct ArgumentsTests {
       ),
     ])
   func refusals(line: String, problem: String) {
-    let error = #expect(throws: UsageError.self) { try Invocation(Self.words(line)) }
+    let error = #expect(throws: UsageError.self) { try Invocation(line.words) }
     #expect(error?.problem == problem)
     #expect(error?.code == .usage)
     #expect(error?.text(of: "raft-kv").hasSuffix("--help'.") == true)
@@ -243,7 +234,7 @@ struct ArgumentsTests {
     "An address that is none is a value that cannot be used, told in one line",
     arguments: ["serve --id 1 --api-addr 127.0.0.1 --raft-addr a:2", "get k --cluster :x"])
   func badAddress(line: String) {
-    let error = #expect(throws: UsageError.self) { try Invocation(Self.words(line)) }
+    let error = #expect(throws: UsageError.self) { try Invocation(line.words) }
     #expect(error?.code == .unusable)
     #expect(error?.problem.contains("is no socket address") == true)
     #expect(error?.text(of: "raft-kv").contains("\n") == false)

@@ -12,7 +12,7 @@ struct ClientTests {
   private static let unknown = HTTPResponse.json(#"{"Err":{"OutcomeUnknown":{"message":"m"}}}"#)
   private static let nobody = HTTPResponse.json(
     #"{"Err":{"ForwardToLeader":{"leader_id":null,"leader_node":null}}}"#)
-  private static let written = HTTPResponse.json(
+  static let written = HTTPResponse.json(
     """
     {"Ok":{"log_id":{"leader_id":{"term":3,"node_id":1},"index":9},\
     "data":{"value":{"value":"x","version":9}},"membership":null}}
@@ -185,11 +185,10 @@ struct ClientTests {
 
   @Test("It writes and reads through whichever server it is given")
   func cluster() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       for server in servers {
         _ = try await server.await(#""current_leader":1"#, in: "/metrics")
-        let client = KVClient([server.api], http: server.http, patience: .ample)
+        let client = server.client()
         let key = Key("from \(server.id)")
         let receipt = try await client.write(.set(key: key, value: "v"))
         let value = VersionedValue(value: "v", version: receipt.logID.index.rawValue)

@@ -13,9 +13,8 @@ import Testing
 @Suite("Processes that are killed", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct DemoTests {
   private static func writeLines(_ count: Int, to path: String) throws {
-    let file = try #require(fopen(path, "w"))
-    for number in 1...count { fputs("line \(number) of \(count)\n", file) }
-    fclose(file)
+    let lines = (1...count).map { "line \($0) of \(count)\n" }
+    try #require(Output.write(lines.joined(), toFile: path))
   }
 
   /// The numbers of the processes that the demonstration tells of.
@@ -33,7 +32,7 @@ struct DemoTests {
       let (count, file) = (lines ?? DemoVerb.lineCount, "\(folder)/lines.txt")
       try Self.writeLines(count, to: file)
       let outcome = try await Program.run(
-        ["demo"] + (lines == nil ? [] : ["--load", file]), in: folder, within: .seconds(60).patient)
+        ["demo"] + (lines == nil ? [] : ["--load", file]), within: .seconds(60).patient)
       let output = outcome.output
       #expect(outcome.ending == .exited(0), "\(output)\(outcome.errors)")
       #expect(output.contains("is killed (SIGKILL)"))
@@ -85,24 +84,18 @@ struct DemoTests {
 
   @Test("What was acknowledged is there after all servers were killed at once")
   func killAll() async throws {
-    try await Program.withFolder { folder in
+    try await Program.withCluster { servers, folder in
       try Self.writeLines(3000, to: "\(folder)/lines.txt")
-      try await Program.withServers(in: folder) { try await Self.killAll($0, folder) }
+      try await HTTPClient.with { try await Self.killAll(servers, in: folder, http: $0) }
     }
   }
 
-  private static func killAll(_ servers: ServerList<NodeID>, _ folder: String) async throws {
-    let loop = try EventLoop.start(named: "test-kill")
-    let http = HTTPClient(on: loop)
+  private static func killAll(
+    _ servers: ServerList<NodeID>, in folder: String, http: HTTPClient
+  ) async throws {
     let patience = KVClient.Patience(
       total: .seconds(20).patient, attempt: .seconds(3).patient, pause: .milliseconds(100))
     let client = KVClient(servers.all.map(\.api), http: http, patience: patience)
-    try await client.found(at: servers.all[0].api)
-    for server in servers.all.dropFirst() {
-      try await client.addLearner(server.id, api: server.api, raft: server.raft)
-    }
-    try await client.changeMembership([1, 2, 3])
-
     let ledger = Ledger()
     let loader = Loader(
       client: client, source: try LineSource(path: "\(folder)/lines.txt"), concurrency: 32)
@@ -132,7 +125,5 @@ struct DemoTests {
       }
     }
     #expect(lost == [])
-    await http.close()
-    await loop.shutdown()
   }
 }

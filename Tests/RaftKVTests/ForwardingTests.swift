@@ -16,11 +16,10 @@ struct ForwardingTests {
 
   @Test("A follower with the option takes all commands, and one without it redirects")
   func forwarding() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { options in
+    try await ServerUnderTest.withCluster([1, 2, 3]) { options in
       options.forwardsWrites = options.id == 2
       options.configuration.writeBytesMax = 4096
     } _: { servers in
-      try await ServerUnderTest.formCluster(servers)
       #expect(try await servers[1].text("/write", Self.set("a")).hasPrefix(#"{"Ok":"#))
       #expect(try await servers[1].text("/read", #""a""#).contains(#""value":"v""#))
       #expect(try await servers[2].text("/write", Self.set("a")).contains("ForwardToLeader"))
@@ -34,10 +33,9 @@ struct ForwardingTests {
 
   @Test("A retry with an idempotency key gets the first response at any server")
   func keys() async throws {
-    try await ServerUnderTest.with([1, 2]) { options in
+    try await ServerUnderTest.withCluster([1, 2]) { options in
       options.forwardsWrites = true
     } _: { servers in
-      try await ServerUnderTest.formCluster(servers)
       let key: HTTPHeaders = ["Idempotency-Key": "order 1"]
       let first = try await servers[1].ask("/write", Self.set("a"), headers: key).text
       #expect(first.hasPrefix(#"{"Ok":"#))
@@ -53,10 +51,9 @@ struct ForwardingTests {
 
   @Test("Beside a member of version 1, keys are rejected, and plain writes are forwarded")
   func outdated() async throws {
-    try await ServerUnderTest.with([1, 2, 3], outdated: [3]) { options in
+    try await ServerUnderTest.withCluster([1, 2, 3], outdated: [3]) { options in
       options.forwardsWrites = true
     } _: { servers in
-      try await ServerUnderTest.formCluster(servers)
       #expect(try await servers[1].text("/write", Self.set("a")).hasPrefix(#"{"Ok":"#))
       for server in servers.prefix(2) {
         let keyed = try await server.ask("/write", Self.set("b"), headers: ["Idempotency-Key": "k"])
@@ -71,11 +68,10 @@ struct ForwardingTests {
 
   @Test("A quota rejects growth, and admits what keeps or reduces the size")
   func quota() async throws {
-    try await ServerUnderTest.with([1, 2]) { options in
+    try await ServerUnderTest.withCluster([1, 2]) { options in
       options.forwardsWrites = options.id == 2
       options.quota = options.id == 1 ? 1000 : 500
     } _: { servers in
-      try await ServerUnderTest.formCluster(servers)
       func isTaken(_ body: String, at server: Int, _ path: String = "/write") async throws -> Bool {
         let text = try await servers[server - 1].text(path, body)
         #expect(text.hasPrefix(#"{"Ok":"#) || text.contains(#""StorageFull":{"message":"#))
@@ -90,7 +86,7 @@ struct ForwardingTests {
       _ = try await servers[1].await("raft_kv_size_bytes 1000\n", in: "/metrics/text")
       #expect(try await isTaken(Self.set("b", 435), at: 2))
       #expect(try await isTaken(Self.set("b", 400), at: 2))
-      let client = KVClient([servers[1].api], http: servers[1].http, patience: .ample)
+      let client = servers[1].client()
       let error = await #expect(throws: ClientError.self) {
         try await client.write(.set(key: Key("c"), value: ""))
       }
@@ -141,8 +137,7 @@ struct ForwardingTests {
       let (before, predicted) = (machine.byteCount, machine.growth(by: commands))
       for command in commands {
         index += 1
-        let logID = LogID(term: 1, node: 1, index: LogIndex(index))
-        _ = machine.apply(command, in: ApplyContext(logID: logID, timestamp: .epoch))
+        _ = machine.apply(command, in: ApplyContext(at: index))
       }
       let real = machine.byteCount - before
       #expect(round % 2 == 0 ? predicted == real : predicted >= real, "\(commands)")
@@ -153,13 +148,12 @@ struct ForwardingTests {
 
   @Test("Probes follow the server's state, and only a scraper gets text from /metrics")
   func probes() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
+    try await ServerUnderTest.withOne { server in
       #expect(try await server.text("/livez") == "ok\n")
       let early = try await server.ask("/readyz")
       #expect(early.status == .serviceUnavailable && early.text.contains("not a member"))
       #expect(try await server.text("/metrics/text").contains("\nraft_ready 0\n"))
-      try await ServerUnderTest.formCluster(servers)
+      try await ServerUnderTest.formCluster([server])
       _ = try await server.await("\nraft_ready 1\n", in: "/metrics/text")
       #expect(try await server.text("/readyz") == "ok\n")
       for (accept, start) in [

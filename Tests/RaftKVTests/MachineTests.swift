@@ -8,15 +8,11 @@ import Testing
 
 @Suite("The replicated map")
 struct MachineTests {
-  private func context(_ index: UInt64) -> ApplyContext {
-    ApplyContext(logID: LogID(term: 1, node: 1, index: LogIndex(index)), timestamp: .epoch)
-  }
-
   @Test("A set writes the value, with the entry's index as its version")
   func set() {
     var machine = KVMachine()
-    let receipt = machine.apply(.set(key: Key("a"), value: "x"), in: self.context(7))
-    #expect(receipt.logID == self.context(7).logID)
+    let receipt = machine.apply(.set(key: Key("a"), value: "x"), in: ApplyContext(at: 7))
+    #expect(receipt.logID == ApplyContext(at: 7).logID)
     #expect(receipt.response.value == VersionedValue(value: "x", version: 7))
     #expect(machine.read(Key("a")).value == VersionedValue(value: "x", version: 7))
     #expect(machine.read(Key("b")).value == nil)
@@ -28,12 +24,12 @@ struct MachineTests {
     func swap(_ expected: UInt64, _ value: String, at index: UInt64) -> VersionedValue? {
       machine.apply(
         .compareAndSet(key: Key("a"), expectedVersion: expected, value: value),
-        in: self.context(index)
+        in: ApplyContext(at: index)
       ).response.value
     }
     #expect(swap(0, "absent", at: 1) == nil)
     #expect(machine.read(Key("a")).value == nil)
-    _ = machine.apply(.set(key: Key("a"), value: "x"), in: self.context(2))
+    _ = machine.apply(.set(key: Key("a"), value: "x"), in: ApplyContext(at: 2))
     #expect(swap(1, "late", at: 3) == nil)
     #expect(machine.read(Key("a")).value == VersionedValue(value: "x", version: 2))
     #expect(swap(2, "y", at: 4) == VersionedValue(value: "y", version: 4))
@@ -44,18 +40,18 @@ struct MachineTests {
   func digests() async throws {
     var one = KVMachine()
     let empty = one.digest
-    _ = one.apply(.set(key: Key("a"), value: "x"), in: self.context(1))
-    _ = one.apply(.set(key: Key("b"), value: "y"), in: self.context(2))
+    _ = one.apply(.set(key: Key("a"), value: "x"), in: ApplyContext(at: 1))
+    _ = one.apply(.set(key: Key("b"), value: "y"), in: ApplyContext(at: 2))
     let first = one.digest
-    _ = one.apply(.set(key: Key("a"), value: "z"), in: self.context(3))
+    _ = one.apply(.set(key: Key("a"), value: "z"), in: ApplyContext(at: 3))
     #expect(Set([empty, first, one.digest]).count == 3)
     var other = KVMachine()
-    _ = other.apply(.set(key: Key("b"), value: "y"), in: self.context(2))
-    _ = other.apply(.set(key: Key("a"), value: "z"), in: self.context(3))
+    _ = other.apply(.set(key: Key("b"), value: "y"), in: ApplyContext(at: 2))
+    _ = other.apply(.set(key: Key("a"), value: "z"), in: ApplyContext(at: 3))
     #expect(one.digest == other.digest)
     // A compare-and-set that changes nothing changes no digest either.
     _ = other.apply(
-      .compareAndSet(key: Key("a"), expectedVersion: 1, value: "w"), in: self.context(4))
+      .compareAndSet(key: Key("a"), expectedVersion: 1, value: "w"), in: ApplyContext(at: 4))
     #expect(one.digest == other.digest)
     var (short, long) = (MapFingerprint(), MapFingerprint())
     short.replace(nil, by: VersionedValue(value: "bc", version: 1), under: Key("a"))
@@ -70,7 +66,7 @@ struct MachineTests {
     // As many are computed together as there are entries here.
     for index in 1...9 as ClosedRange<UInt64> {
       let value = String(repeating: "v\(index)", count: Int(index * 7 % 5))
-      _ = machine.apply(.set(key: Key("k\(index % 7)"), value: value), in: self.context(index))
+      _ = machine.apply(.set(key: Key("k\(index % 7)"), value: value), in: ApplyContext(at: index))
       var expected: UInt64 = 0
       for entry in machine.values {
         var hash: UInt64 = 0xCBF2_9CE4_8422_2325
@@ -88,8 +84,8 @@ struct MachineTests {
   @Test("Two encodings of one letter are two keys")
   func keysAreBytes() {
     var machine = KVMachine()
-    _ = machine.apply(.set(key: Key("\u{E9}"), value: "one"), in: self.context(1))
-    _ = machine.apply(.set(key: Key("e\u{301}"), value: "two"), in: self.context(2))
+    _ = machine.apply(.set(key: Key("\u{E9}"), value: "one"), in: ApplyContext(at: 1))
+    _ = machine.apply(.set(key: Key("e\u{301}"), value: "two"), in: ApplyContext(at: 2))
     #expect(machine.values.count == 2)
     #expect(machine.read(Key("\u{E9}")).value?.value == "one")
   }
@@ -148,19 +144,19 @@ struct MachineTests {
     for number in 0..<count {
       _ = machine.apply(
         .set(key: Key("key \"\(number)\""), value: "value\n\(number)"),
-        in: self.context(UInt64(number)))
+        in: ApplyContext(at: UInt64(number)))
     }
     let frozen = machine.freeze()
     let before = machine.values
-    _ = machine.apply(.set(key: Key("later"), value: ""), in: self.context(5000))
+    _ = machine.apply(.set(key: Key("later"), value: ""), in: ApplyContext(at: 5000))
 
     let store = MemorySnapshotStore()
     let writer = try await store.begin(
-      SnapshotMeta(lastLogID: self.context(4999).logID, membership: .none))
+      SnapshotMeta(lastLogID: ApplyContext(at: 4999).logID, membership: .none))
     try await frozen.write(to: SnapshotSink(writer))
     let stored = try await writer.commit()
     var copy = KVMachine()
-    _ = copy.apply(.set(key: Key("gone"), value: ""), in: self.context(1))
+    _ = copy.apply(.set(key: Key("gone"), value: ""), in: ApplyContext(at: 1))
     try await copy.restore(from: stored.meta, reading: try await stored.read())
     #expect(copy.values == before)
   }
@@ -168,15 +164,9 @@ struct MachineTests {
   @Test("Equal maps have equal snapshots, sorted by key")
   func snapshotText() async throws {
     var machine = KVMachine()
-    _ = machine.apply(.set(key: Key("b"), value: "2"), in: self.context(1))
-    _ = machine.apply(.set(key: Key("a"), value: "1"), in: self.context(2))
-    let store = MemorySnapshotStore()
-    let writer = try await store.begin(
-      SnapshotMeta(lastLogID: self.context(2).logID, membership: .none))
-    try await machine.freeze().write(to: SnapshotSink(writer))
-    let content = try await writer.commit().read()
-    var bytes: [UInt8] = []
-    while let piece = try await content.next() { bytes += piece }
+    _ = machine.apply(.set(key: Key("b"), value: "2"), in: ApplyContext(at: 1))
+    _ = machine.apply(.set(key: Key("a"), value: "1"), in: ApplyContext(at: 2))
+    let bytes = try await machine.freeze().bytes()
     #expect(
       String(decoding: bytes, as: UTF8.self)
         == #"{"a":{"value":"1","version":2},"b":{"value":"2","version":1}}"#)

@@ -16,8 +16,7 @@ struct MapAPITests {
 
   @Test("Keys are listed and watched at any server, and end by themselves")
   func keys() async throws {
-    try await ServerUnderTest.with([1, 2]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2]) { servers in
       let (leader, follower) = (servers[0], servers[1])
       let start = try await follower.text("/watch", "{}")
       let revision = try JSONDocument(start).root["Ok"]["revision"].uint64()
@@ -41,7 +40,7 @@ struct MapAPITests {
       #expect(listing.entries.map(\.key) == [Key("a/1"), Key("b")])
       #expect(listing.isComplete)
 
-      let client = KVClient([leader.api], http: leader.http, patience: .ample)
+      let client = leader.client()
       var found: [Key] = []
       let end = try await client.list(under: Key("a")) { found.append($0.key) }
       #expect(found == [Key("a/1")])
@@ -58,9 +57,7 @@ struct MapAPITests {
 
   @Test("A command of a session takes effect once, however often it arrives")
   func sessions() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withLeader { server in
       let opened = try Self.data(try await server.text("/write", #"{"OpenSession":{}}"#))
       guard case .session(let session) = opened.addition else {
         Issue.record("no session: \(opened)")
@@ -89,9 +86,8 @@ struct MapAPITests {
 
   @Test("What a server does not know is refused, even while it is down, until it is removed")
   func gate() async throws {
-    try await ServerUnderTest.with([1, 2, 3], outdated: [3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
-      let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
+    try await ServerUnderTest.withCluster([1, 2, 3], outdated: [3]) { servers in
+      let client = servers[0].client()
       _ = try await client.write(.set(key: Key("a"), value: "1"))
       servers[2].end()
       _ = try await client.write(.set(key: Key("a"), value: "2"))

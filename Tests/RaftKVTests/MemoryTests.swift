@@ -103,9 +103,9 @@ struct MemoryTests {
 
   @Test("The body of an operator's request is short")
   func operators() async throws {
-    try await ServerUnderTest.with([1]) { servers in
+    try await ServerUnderTest.withOne { server in
       let body = "[" + String(repeating: "1,", count: 40_000) + "1]"
-      let response = try await servers[0].ask("/change-membership", body)
+      let response = try await server.ask("/change-membership", body)
       #expect(response.status == .contentTooLarge)
     }
   }

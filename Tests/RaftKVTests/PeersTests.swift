@@ -148,10 +148,9 @@ struct PeersTests {
       let (file, first) = ("\(trio.folder)/backup", trio.servers[0])
       await first.kill()
       let cluster = trio.servers.map { "\($0.api)" }.joined(separator: ",")
-      let taken = try await Program.run(["backup", file, "--cluster", cluster], in: trio.folder)
+      let taken = try await Program.run(["backup", file, "--cluster", cluster])
       #expect(taken.ending == .exited(0), "\(taken.errors)")
-      let nowhere = try await Program.run(
-        ["backup", "\(file)/x", "--cluster", cluster], in: trio.folder)
+      let nowhere = try await Program.run(["backup", "\(file)/x", "--cluster", cluster])
       #expect(nowhere.ending == .exited(2))
       #expect(await trio.set("b", at: trio.servers[1]).hasPrefix(#"{"Ok":"#))
       for server in trio.servers {
@@ -162,8 +161,7 @@ struct PeersTests {
       #expect(Output.write("", toFile: "\(file).cut"))
       let cut = try await Program.run(
         ServerPlace(data: first.data).serve("", id: 1).dropFirst()
-          + ["--peers", "\(first.raft),\(trio.servers[1].raft)", "--restore", "\(file).cut"],
-        in: trio.folder)
+          + ["--peers", "\(first.raft),\(trio.servers[1].raft)", "--restore", "\(file).cut"])
       #expect(cut.ending == .exited(1) && cut.errors.contains("truncated"), "\(cut.errors)")
       try await trio.start(["--restore", file])
       #expect(await trio.set("c", at: first).hasPrefix(#"{"Ok":"#))

@@ -9,40 +9,33 @@ import Testing
 
 @Suite("The program as a process", .realTime, .timeLimit(.minutes(5)))
 struct ProcessTests {
-  private static func serve(_ id: Int, _ others: String...) -> [String] {
-    ["serve", "--id", "\(id)", "--api-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0"] + others
-  }
-
   @Test("A mistyped option is answered with a hint and status 64")
   func usage() async throws {
-    try await Program.withFolder { folder in
-      let outcome = try await Program.run(["serve", "--ip", "1"], in: folder)
-      #expect(
-        outcome
-          == Program.Outcome(
-            ending: .exited(64), output: "",
-            errors: """
-              raft-kv: unknown option --ip; did you mean --id?
-              Try 'raft-kv serve --help'.
+    let outcome = try await Program.run(["serve", "--ip", "1"])
+    #expect(
+      outcome
+        == Program.Outcome(
+          ending: .exited(64), output: "",
+          errors: """
+            raft-kv: unknown option --ip; did you mean --id?
+            Try 'raft-kv serve --help'.
 
-              """))
-    }
+            """))
   }
 
   @Test("Help goes to standard output, with status 0")
   func help() async throws {
-    try await Program.withFolder { folder in
-      let outcome = try await Program.run(["--help"], in: folder)
-      #expect(
-        outcome == Program.Outcome(ending: .exited(0), output: Invocation.help(), errors: ""))
-    }
+    let outcome = try await Program.run(["--help"])
+    #expect(
+      outcome == Program.Outcome(ending: .exited(0), output: Invocation.help(), errors: ""))
   }
 
   @Test("A server says where it listens, and stops in order when told to")
   func serveAndStop() async throws {
     for signal in [SIGTERM, SIGINT] {
       try await Program.withFolder { folder in
-        let child = try await Program.start(Self.serve(3, "--data", "\(folder)/data"), in: folder)
+        let child = try await Program.start(
+          Program.serve(3, "--data", "\(folder)/data"), in: folder)
         let line = try #require(await child.line(within: .seconds(20).patient))
         let ready = try JSONDocument(line).root["ready"]
         #expect(try ready["id"].uint64() == 3)
@@ -59,9 +52,9 @@ struct ProcessTests {
   @Test("With --log-format json, the reason for a failed start is JSON too")
   func jsonLog() async throws {
     try await Program.withFolder { folder in
-      let words = Self.serve(
+      let words = Program.serve(
         3, "--access", "\(folder)/none", "--log-format", "json", "--log-level", "error")
-      let outcome = try await Program.run(words, in: folder)
+      let outcome = try await Program.run(words)
       #expect(outcome.ending == .exited(ExitCode.unusable.rawValue))
       let record = try JSONDocument(outcome.errors).root
       #expect(try record["message"].string() == "server failed")
@@ -71,16 +64,14 @@ struct ProcessTests {
 
   @Test("A server that is started to outlive its terminal does")
   func hangup() async throws {
-    try await Program.withFolder { folder in
-      let line = Self.serve(3).joined(separator: " ")
-      let child = try await ChildProcess.start(
-        "/bin/sh", ["-c", "trap '' HUP; exec \(Program.path) \(line)"], standardError: "/dev/null")
-      _ = try #require(await child.line(within: .seconds(20).patient))
-      child.signal(SIGHUP)
-      #expect(await child.end(within: .milliseconds(500)) == nil)
-      child.signal(SIGTERM)
-      #expect(await child.end(within: .seconds(20).patient) == .exited(0))
-    }
+    let line = Program.serve(3).joined(separator: " ")
+    let child = try await ChildProcess.start(
+      "/bin/sh", ["-c", "trap '' HUP; exec \(Program.path) \(line)"], standardError: "/dev/null")
+    _ = try #require(await child.line(within: .seconds(20).patient))
+    child.signal(SIGHUP)
+    #expect(await child.end(within: .milliseconds(500)) == nil)
+    child.signal(SIGTERM)
+    #expect(await child.end(within: .seconds(20).patient) == .exited(0))
   }
 
   @Test("What a server recorded survives its sudden end, and its next life goes on with it")
@@ -89,7 +80,7 @@ struct ProcessTests {
       let data = "\(folder)/data"
       var sizes: [Int] = []
       for _ in 0..<2 {
-        let child = try await Program.start(Self.serve(3, "--data", data), in: folder)
+        let child = try await Program.start(Program.serve(3, "--data", data), in: folder)
         _ = try #require(await child.line(within: .seconds(20).patient))
         child.signal(SIGKILL)
         #expect(await child.end(within: .seconds(20).patient) == .killed(signal: SIGKILL))
@@ -111,14 +102,14 @@ struct ProcessTests {
   @Test("A port that is in use is told in one line, with status 2")
   func portInUse() async throws {
     try await Program.withFolder { folder in
-      let first = try await Program.start(Self.serve(1), in: folder)
+      let first = try await Program.start(Program.serve(1), in: folder)
       defer { first.signal(SIGKILL) }
       let line = try #require(await first.line(within: .seconds(20).patient))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
       for option in ["--api-addr", "--raft-addr"] {
         let other = option == "--api-addr" ? "--raft-addr" : "--api-addr"
         let outcome = try await Program.run(
-          ["serve", "--id", "2", option, api, other, "127.0.0.1:0"], in: folder)
+          ["serve", "--id", "2", option, api, other, "127.0.0.1:0"])
         #expect(outcome.ending == .exited(2))
         #expect(
           outcome.errors.drop { $0 != " " }
@@ -132,17 +123,17 @@ struct ProcessTests {
   func badFolders() async throws {
     try await Program.withFolder { folder in
       let data = "\(folder)/data"
-      let first = try await Program.start(Self.serve(1, "--data", data), in: folder)
+      let first = try await Program.start(Program.serve(1, "--data", data), in: folder)
       defer { first.signal(SIGKILL) }
       _ = try #require(await first.line(within: .seconds(20).patient))
-      let inUse = try await Program.run(Self.serve(1, "--data", data), in: folder)
+      let inUse = try await Program.run(Program.serve(1, "--data", data))
       #expect(inUse.ending == .exited(2))
       #expect(
         inUse.errors.contains("reason=\"the data directory \(data) cannot be used: process "))
       first.signal(SIGTERM)
       #expect(await first.end(within: .seconds(20).patient) == .exited(0))
 
-      let foreign = try await Program.run(Self.serve(2, "--data", data), in: folder)
+      let foreign = try await Program.run(Program.serve(2, "--data", data))
       #expect(foreign.ending == .exited(2))
       #expect(foreign.errors.contains("node 1"))
 
@@ -150,12 +141,11 @@ struct ProcessTests {
       fseek(identity, 4, SEEK_SET)
       fputc(99, identity)
       fclose(identity)
-      let newer = try await Program.run(Self.serve(1, "--data", data), in: folder)
+      let newer = try await Program.run(Program.serve(1, "--data", data))
       #expect(newer.ending == .exited(2))
       #expect(newer.errors.contains("was written by a newer version"))
 
-      let noFolder = try await Program.run(
-        Self.serve(1, "--data", "\(data)/IDENTITY/x"), in: folder)
+      let noFolder = try await Program.run(Program.serve(1, "--data", "\(data)/IDENTITY/x"))
       #expect(noFolder.ending == .exited(2))
       for outcome in [inUse, foreign, newer, noFolder] {
         #expect(outcome.errors.split(separator: "\n").count == 1, "\(outcome.errors)")
@@ -166,12 +156,11 @@ struct ProcessTests {
   @Test("Clients without a server say so with status 1, and an unreadable path with 2")
   func clients() async throws {
     try await Program.withFolder { folder in
-      let server = try await Program.start(Self.serve(1), in: folder)
+      let server = try await Program.start(Program.serve(1), in: folder)
       let line = try #require(await server.line(within: .seconds(20).patient))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
       func get(from address: String) async throws -> Program.Outcome {
-        try await Program.run(
-          ["get", "k", "--timeout", "1", "--cluster", address], in: folder)
+        try await Program.run(["get", "k", "--timeout", "1", "--cluster", address])
       }
       let alone = try await get(from: api)
       #expect(alone.ending == .exited(1))
@@ -180,7 +169,7 @@ struct ProcessTests {
       let gone = try await get(from: "127.0.0.1:1")
       #expect(gone.ending == .exited(1))
       #expect(gone.errors.contains("127.0.0.1:1 is unreachable"))
-      let path = try await Program.run(["load", "/no/such/path"], in: folder)
+      let path = try await Program.run(["load", "/no/such/path"])
       #expect(
         path
           == Program.Outcome(
@@ -191,11 +180,9 @@ struct ProcessTests {
 
   @Test("A server that was started for a process refuses to run for another one")
   func wrongParent() async throws {
-    try await Program.withFolder { folder in
-      let outcome = try await Program.run(Self.serve(1, "--parent", "1"), in: folder)
-      #expect(outcome.ending == .exited(1))
-      #expect(
-        outcome.errors == "raft-kv: process 1, which --parent names, did not start this one\n")
-    }
+    let outcome = try await Program.run(Program.serve(1, "--parent", "1"))
+    #expect(outcome.ending == .exited(1))
+    #expect(
+      outcome.errors == "raft-kv: process 1, which --parent names, did not start this one\n")
   }
 }

@@ -41,22 +41,39 @@ enum Program {
     try result.get()
   }
 
-  /// Starts the program; its standard error goes into the folder.
-  static func start(_ arguments: [String], in folder: String) async throws -> ChildProcess {
-    try await ChildProcess.start(
-      self.path, arguments, standardError: self.errors(of: folder))
+  /// Calls `body` with a running cluster of three servers, and with the directory of their data.
+  static func withCluster(_ body: (ServerList<NodeID>, String) async throws -> Void) async throws {
+    try await self.withFolder { folder in
+      try await self.withServers(in: folder) { servers in
+        try await servers.found()
+        try await body(servers, folder)
+      }
+    }
   }
 
-  /// Runs the program to its end.
+  /// The arguments of a server, by default on free ports.
+  static func serve(
+    _ id: Int, api: String = "127.0.0.1:0", raft: String = "127.0.0.1:0", _ options: String...
+  ) -> [String] {
+    ["serve", "--id", "\(id)", "--api-addr", api, "--raft-addr", raft] + options
+  }
+
+  /// Starts the program; its standard error goes into the folder.
+  static func start(_ arguments: [String], in folder: String) async throws -> ChildProcess {
+    try await ChildProcess.start(self.path, arguments, standardError: self.errors(of: folder))
+  }
+
+  /// Runs a program to its end.
   static func run(
-    _ arguments: [String], in folder: String, within limit: Duration = .seconds(20).patient
+    _ arguments: [String], of program: String = path, within limit: Duration = .seconds(20).patient
   ) async throws -> Outcome {
-    unlink(self.errors(of: folder))
-    let child = try await self.start(arguments, in: folder)
+    let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
+    defer { folder.remove() }
+    let child = try await ChildProcess.start(
+      program, arguments, standardError: self.errors(of: folder.path))
     let ending = await child.end(within: limit)
     if ending == nil { child.signal(SIGKILL) }
-    return Outcome(
-      ending: ending, output: child.output, errors: self.errors(in: folder))
+    return Outcome(ending: ending, output: child.output, errors: self.errors(in: folder.path))
   }
 
   /// What the processes of this folder wrote to standard error.
@@ -80,10 +97,8 @@ enum Program {
   }
 
   /// Runs a program of the system, which must succeed.
-  static func command(_ program: String, _ words: String..., in folder: String) async throws {
-    let child = try await ChildProcess.start(
-      program, words, standardError: "\(folder)/command-errors")
-    #expect(await child.end(within: .seconds(20).patient) == .exited(0))
+  static func command(_ program: String, _ words: String...) async throws {
+    #expect(try await self.run(words, of: program).ending == .exited(0))
   }
 
   /// Whether a process with this number runs.
@@ -92,7 +107,27 @@ enum Program {
   }
 }
 
+extension KVClient {
+  /// Bootstraps a cluster of one server.
+  func found(at address: SocketAddress) async throws {
+    try #require(try await self.tell("/init", Array("[]".utf8), at: address) == #"{"Ok":null}"#)
+  }
+}
+
 extension ServerList<NodeID> {
+  /// The option that names all servers to a client.
+  var clusterOption: [String] {
+    ["--cluster", self.all.map { "\($0.api)" }.joined(separator: ",")]
+  }
+
+  /// The last column of the table of `raft-kv status`, by server.
+  func lags() async throws -> [NodeID: String] {
+    let lines = try await Program.run(["status"] + self.clusterOption).output.split(separator: "\n")
+    return lines.map { String($0).words }.reduce(into: [:]) { lags, cells in
+      if cells.count == 9, let id = UInt64(cells[0]) { lags[NodeID(id)] = cells[8] }
+    }
+  }
+
   /// Makes all servers voters of one cluster.
   func found(token: String? = nil) async throws {
     var configuration = HTTPClient.Configuration()

@@ -12,8 +12,7 @@ import Testing
 struct RefillTests {
   @Test("Nobody is let start over who lost nothing; other servers than the leader name it")
   func nothingLost() async throws {
-    try await ServerUnderTest.with([1, 2]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2]) { servers in
       let lost = #"{"Err":{"NothingLost":{"node_id":2}}}"#
       #expect(try await servers[0].text("/allow-log-reversion", #"{"node_id":2}"#) == lost)
       let other = try await servers[1].text("/allow-log-reversion", #"{"node_id":2}"#)
@@ -54,52 +53,31 @@ struct RefillTests {
 
   @Test("A server that comes back with an older folder is named, and gets what it lost when told")
   func olderFolder() async throws {
-    try await Program.withFolder { folder in
-      try await Program.withServers(in: folder) { try await Self.putBack(2, of: $0, in: folder) }
-    }
-  }
-
-  private static func putBack(
-    _ id: NodeID, of servers: ServerList<NodeID>, in folder: String
-  ) async throws {
-    let addresses = servers.all.map { String(describing: $0.api) }.joined(separator: ",")
-    func run(_ words: String...) async throws -> Program.Outcome {
-      try await Program.run(words + ["--cluster", addresses], in: folder)
-    }
-    try await servers.found()
-    let server = try #require(servers.server(id))
-    let data = "\(folder)/node-\(id)"
-    await server.kill()
-    try await Program.command("/bin/cp", "-a", data, "\(data)-older", in: folder)
-    try await server.start()
-    #expect(try await run("put", "k", "v").ending == .exited(0))
-    #expect(try await Self.await("0", in: 8, ofNode: id) { try await run("status") })
-    await server.kill()
-    try await Program.command("/bin/rm", "-r", data, in: folder)
-    try await Program.command("/bin/mv", "\(data)-older", data, in: folder)
-    try await server.start()
-
-    let trouble = "node \(id) is not up to date: the peer lost entries"
-    #expect(try await Program.await { try await run("status").output.contains(trouble) })
-    let refilled = try await run("refill", "\(id)")
-    #expect(refilled.ending == .exited(0))
-    #expect(refilled.output == "server \(id) may receive the lost entries again\n")
-    #expect(try await Self.await("0", in: 8, ofNode: id) { try await run("status") })
-    #expect(try await run("status").output.contains("is not up to date") == false)
-    #expect(try await run("refill", "\(id)").ending == .exited(1))
-  }
-
-  /// Asks for the table until a column of the node's row says so, for some seconds at most.
-  private static func await(
-    _ cell: String, in column: Int, ofNode id: NodeID,
-    _ status: () async throws -> Program.Outcome
-  ) async throws -> Bool {
-    try await Program.await {
-      for line in try await status().output.split(separator: "\n") {
-        let cells = line.split(separator: " ")
-        if cells.first == "\(id)", cells.count > column, cells[column] == cell { return true }
+    try await Program.withCluster { servers, folder in
+      func run(_ words: String...) async throws -> Program.Outcome {
+        try await Program.run(words + servers.clusterOption)
       }
-      return false
+      let id: NodeID = 2
+      let server = try #require(servers.server(id))
+      let data = "\(folder)/node-\(id)"
+      await server.kill()
+      try await Program.command("/bin/cp", "-a", data, "\(data)-older")
+      try await server.start()
+      #expect(try await run("put", "k", "v").ending == .exited(0))
+      #expect(try await Program.await { try await servers.lags()[id] == "0" })
+      await server.kill()
+      try await Program.command("/bin/rm", "-r", data)
+      try await Program.command("/bin/mv", "\(data)-older", data)
+      try await server.start()
+
+      let trouble = "node \(id) is not up to date: the peer lost entries"
+      #expect(try await Program.await { try await run("status").output.contains(trouble) })
+      let refilled = try await run("refill", "\(id)")
+      #expect(refilled.ending == .exited(0))
+      #expect(refilled.output == "server \(id) may receive the lost entries again\n")
+      #expect(try await Program.await { try await servers.lags()[id] == "0" })
+      #expect(try await run("status").output.contains("is not up to date") == false)
+      #expect(try await run("refill", "\(id)").ending == .exited(1))
     }
   }
 }

@@ -23,21 +23,14 @@ struct RelocateTests {
 
   @Test("They form their cluster again, and lose nothing", .linuxOnly("the address 127.0.0.2"))
   func allMove() async throws {
-    try await Program.withFolder { folder in
-      try await Program.withServers(in: folder) { servers in
-        try await Self.found(servers, in: folder)
-        var moved: [ChildProcess] = []
-        let result = await outcome { try await Self.move(servers, in: folder, &moved) }
-        for child in moved { await Self.kill(child) }
-        try result.get()
-      }
+    try await Program.withCluster { servers, folder in
+      let put = ["put", "k", "v", "--cluster", "\(servers.all[0].api)"]
+      #expect(try await Program.run(put).ending == .exited(0))
+      var moved: [ChildProcess] = []
+      let result = await outcome { try await Self.move(servers, in: folder, &moved) }
+      for child in moved { await Self.kill(child) }
+      try result.get()
     }
-  }
-
-  private static func found(_ servers: ServerList<NodeID>, in folder: String) async throws {
-    try await servers.found()
-    let put = ["put", "k", "v", "--cluster", "\(servers.all[0].api)"]
-    #expect(try await Program.run(put, in: folder).ending == .exited(0))
   }
 
   /// All addresses of 127.0.0.0/8 are this machine's.
@@ -51,11 +44,11 @@ struct RelocateTests {
     func relocate(_ id: NodeID, _ folder: String) -> [String] {
       ["relocate", "--id", "\(id)", "--data", folder, "--members", members]
     }
-    let running = try await Program.run(relocate(1, "\(folder)/node-1"), in: folder)
+    let running = try await Program.run(relocate(1, "\(folder)/node-1"))
     #expect(running.ending == .exited(2))
     #expect(running.errors.contains("stop the server first"))
     await servers.killAll()
-    let nowhere = try await Program.run(relocate(1, "\(folder)/node-9"), in: folder)
+    let nowhere = try await Program.run(relocate(1, "\(folder)/node-9"))
     #expect(nowhere.ending == .exited(2))
     #expect(nowhere.errors.contains("there is no server's data"))
 
@@ -64,16 +57,16 @@ struct RelocateTests {
     func relocateFirst(to members: String) -> [String] {
       ["relocate", "--id", "1", "--data", first, "--members", members]
     }
-    let wrong = try await Program.run(relocateFirst(to: "1=127.0.0.3:1/127.0.0.3:2"), in: folder)
+    let wrong = try await Program.run(relocateFirst(to: "1=127.0.0.3:1/127.0.0.3:2"))
     #expect(wrong.ending == .exited(0) && FileContent.bytes(of: "\(first)/relocation") != nil)
     let present = "1=\(servers.all[0].api)/\(servers.all[0].raft)"
-    let right = try await Program.run(relocateFirst(to: present), in: folder)
+    let right = try await Program.run(relocateFirst(to: present))
     #expect(right.output == "server 1 knows these addresses already\n")
     #expect(FileContent.bytes(of: "\(first)/relocation") == nil)
 
     for server in servers.all {
       let data = "\(folder)/node-\(server.id)"
-      let told = try await Program.run(relocate(server.id, data), in: folder)
+      let told = try await Program.run(relocate(server.id, data))
       #expect(told.ending == .exited(0))
       #expect(told.output.contains("server 3: \(servers.all[2].raft) is now 127.0.0.2:"))
     }
@@ -87,12 +80,12 @@ struct RelocateTests {
       _ = try #require(await child.line(within: .seconds(20).patient))
     }
     let cluster = ["--cluster", Self.moved(servers.all[0].api)]
-    let found = try await Program.run(["get", "k"] + cluster, in: folder)
+    let found = try await Program.run(["get", "k"] + cluster)
     #expect(found.ending == .exited(0))
     #expect(found.output == "v\n")
     // The leader answers at an address that the membership has now.
     let isSettled = try await Program.await {
-      try await Program.run(["status"] + cluster, in: folder).ending == .exited(0)
+      try await Program.run(["status"] + cluster).ending == .exited(0)
     }
     #expect(isSettled)
     let isForgotten = try await Program.await {

@@ -187,7 +187,7 @@ extension Trio {
   fileprivate func run(_ words: String..., ending: Int32 = 0) async throws -> String {
     let cluster = ["--cluster", self.servers.map { "\($0.api)" }.joined(separator: ",")]
     let outcome = try await Program.run(
-      words + (words[0] == "recover" ? [] : cluster), in: self.folder,
+      words + (words[0] == "recover" ? [] : cluster),
       within: .seconds(60).patient)
     #expect(outcome.ending == .exited(ending), "\(words): \(outcome.errors)")
     return outcome.output + outcome.errors

@@ -18,8 +18,7 @@ struct RocksDBTests {
   private static func serve(
     _ id: Int, api: String = "127.0.0.1:0", raft: String = "127.0.0.1:0", _ others: [String]
   ) -> [String] {
-    [
-      "serve", "--id", "\(id)", "--api-addr", api, "--raft-addr", raft, "--parent", "\(getpid())",
+    Program.serve(id, api: api, raft: raft, "--parent", "\(getpid())") + [
       "--snapshot-after", "50", "--entries-kept", "3", "--entries-kept-for-peers", "0",
       "--heartbeat-interval", "100",
       "--election-timeout-min", "500", "--election-timeout-max", "1000",
@@ -54,15 +53,10 @@ struct RocksDBTests {
       }
       await http.close()
       await loop.shutdown()
-      let other = try await Program.run(
-        [
-          "serve", "--id", "1", "--api-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0", "--data",
-          "\(folder)/data",
-        ], in: folder)
+      let other = try await Program.run(Program.serve(1, "--data", "\(folder)/data"))
       #expect(other.ending == .exited(2))
       #expect(other.errors.contains("holds a rocksdb store: serve it with --store rocksdb"))
-      let look = try await Program.run(
-        ["recover", "--id", "1", "--data", "\(folder)/data"], in: folder)
+      let look = try await Program.run(["recover", "--id", "1", "--data", "\(folder)/data"])
       #expect(look.ending == .exited(1))
       #expect(look.errors.contains("node 1 is the only voter already"))
     }
@@ -125,8 +119,7 @@ struct RocksDBTests {
     try await Program.withFolder { folder in
       try await RocksDBStore.open(directory: "\(folder)/data", node: 3).close()
       let line = "serve --api-addr a:1 --raft-addr a:2 --peers a:2,b:2,c:2 --store rocksdb --data"
-      let invocation = try Invocation(
-        line.split(separator: " ").map(String.init) + ["\(folder)/data"])
+      let invocation = try Invocation(line.words + ["\(folder)/data"])
       guard case .serve(let options) = invocation else {
         Issue.record("it is \(invocation)")
         return
@@ -149,8 +142,7 @@ struct RocksDBTests {
           index % 3 == 0
           ? .compareAndSet(key: key, expectedVersion: index - min(index, 1100), value: "c{\(index)")
           : .set(key: key, value: "s,\(index)\\")
-        let context = ApplyContext(
-          logID: LogID(term: 1, node: 1, index: LogIndex(index)), timestamp: .epoch)
+        let context = ApplyContext(at: index)
         #expect(
           try kept.apply(.plain(command), in: context) == memory.apply(.plain(command), in: context)
         )
@@ -172,8 +164,7 @@ struct RocksDBTests {
       #expect(again.digest == memory.digest)
 
       // What it does not know changes nothing, for the map would no longer be that of the others.
-      let context = ApplyContext(
-        logID: LogID(term: 1, node: 1, index: 1500), timestamp: .epoch)
+      let context = ApplyContext(at: 1500)
       #expect(throws: ApplyPause.self) { try again.apply(.plain(.expire), in: context) }
       #expect(throws: ApplyPause.self) {
         try again.apply(.open(lifetime: .seconds(1)), in: context)
@@ -203,10 +194,7 @@ struct RocksDBTests {
   func advice() async throws {
     try await Program.withFolder { folder in
       let outcome = try await Program.run(
-        [
-          "serve", "--id", "1", "--api-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0", "--data",
-          "\(folder)/data", "--store", "rocksdb",
-        ], in: folder)
+        Program.serve(1, "--data", "\(folder)/data", "--store", "rocksdb"))
       #expect(outcome.ending == .exited(2))
       let expected: Substring = """
          error server failed node=1 reason="the data directory \(folder)/data cannot be used: this \

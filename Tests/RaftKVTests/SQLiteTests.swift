@@ -48,9 +48,8 @@ struct SQLiteTests {
     var (dice, memory, stored) = (SeededGenerator(seed: 1), KVMachine(), SQLiteMap(in: folder.path))
     #expect(try await stored.recover() == nil)
     for index in 1...600 as ClosedRange<UInt64> {
-      let position = LogID(term: 1, node: 1, index: LogIndex(index))
-      let context = ApplyContext(
-        logID: position, timestamp: Timestamp(nanoseconds: index * 1_000_000))
+      let context = ApplyContext(at: index, milliseconds: index)
+      let position = context.logID
       let command = Self.command(&dice, at: index)
       try #require(try stored.apply(command, in: context) == memory.apply(command, in: context))
       try stored.finishBatch()

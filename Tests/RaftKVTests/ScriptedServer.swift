@@ -1,5 +1,6 @@
 import RaftConcurrency
 import RaftHTTP
+import RaftServing
 import TestPace
 import Testing
 
@@ -38,25 +39,18 @@ final class ScriptedServer: Sendable {
     _ scripts: [[HTTPResponse]], patience: KVClient.Patience = .ample,
     _ body: ([ScriptedServer], [SocketAddress], KVClient) async throws -> Void
   ) async throws {
-    let loop = try EventLoop.start(named: "test-scripts")
-    var servers: [ScriptedServer] = []
-    var addresses: [SocketAddress] = []
-    for script in scripts {
-      let server = ScriptedServer(script)
-      let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop) { request in
-        server.respond(to: request)
+    try await EventLoop.with { loop in
+      let servers = scripts.map(ScriptedServer.init)
+      var addresses: [SocketAddress] = []
+      for server in servers {
+        let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop) { request in
+          server.respond(to: request)
+        }
+        addresses.append(port.address)
       }
-      servers.append(server)
-      addresses.append(port.address)
+      let client = KVClient(addresses, http: HTTPClient(on: loop), patience: patience)
+      try await body(servers, addresses, client)
     }
-    let http = HTTPClient(on: loop)
-    do {
-      try await body(servers, addresses, KVClient(addresses, http: http, patience: patience))
-    } catch {
-      await loop.shutdown()
-      throw error
-    }
-    await loop.shutdown()
   }
 }
 

@@ -27,7 +27,7 @@ struct SecurityTests {
         func run(_ words: String..., as who: String?) async throws -> Program.Outcome {
           try await Program.run(
             words + ["--cluster", "\(servers.all[0].api)"]
-              + (who.map { ["--token-file", "\(folder)/\($0)"] } ?? []), in: folder)
+              + (who.map { ["--token-file", "\(folder)/\($0)"] } ?? []))
         }
         try await servers.found(token: "rule")
         #expect(try await run("put", "k", "v", as: "change").ending == .exited(0))
@@ -60,7 +60,7 @@ struct SecurityTests {
           [
             "join", "2", "\(new.api)", "\(new.raft)", "--cluster", "\(leader.api)", "--tls",
             certificates.folder(ofClient: "admin"),
-          ], in: folder)
+          ])
         #expect(outcome.errors.contains("its certificate names member 1 of test, not member 2"))
       }
     }
@@ -95,11 +95,8 @@ struct SecurityTests {
 
   @Test("A running cluster moves from plain text to TLS, and loses no write")
   func move() async throws {
-    try await Program.withFolder { folder in
-      try await Program.withServers(in: folder) { servers in
-        try await servers.found()
-        try await EventLoop.with { try await Self.move(servers, in: folder, on: $0) }
-      }
+    try await Program.withCluster { servers, folder in
+      try await EventLoop.with { try await Self.move(servers, in: folder, on: $0) }
     }
   }
 
@@ -134,8 +131,7 @@ struct SecurityTests {
     for number in 0..<count {
       #expect(try await safe.read(Key("key-\(number)"))?.value == "\(number)")
     }
-    let refused = try await Program.run(
-      ["get", "key-0", "--cluster", "\(addresses[0])"], in: folder)
+    let refused = try await Program.run(["get", "key-0", "--cluster", "\(addresses[0])"])
     #expect(refused.errors.contains("use TLS"))
   }
 

@@ -18,6 +18,9 @@ struct ServerUnderTest: Sendable {
   var id: NodeID { self.announcement.member.id }
   var api: SocketAddress { self.announcement.apiAddress }
 
+  /// A new client that knows only this server.
+  func client() -> KVClient { KVClient([self.api], http: self.http, patience: .ample) }
+
   /// Sends a request to the API; a body makes it a POST.
   func ask(_ path: String, _ body: String? = nil, headers: HTTPHeaders = [:]) async throws
     -> HTTPResponse
@@ -36,22 +39,17 @@ struct ServerUnderTest: Sendable {
 
   /// Asks until the answer contains the text, for some seconds at most; returns the last answer.
   func await(_ part: String, in path: String, _ body: String? = nil) async throws -> String {
-    let clock = ContinuousClock()
-    let deadline = clock.now.advanced(by: .seconds(15).patient)
-    while true {
-      let text = try await self.text(path, body)
-      guard !text.contains(part), clock.now < deadline else { return text }
-      try await clock.sleep(for: .milliseconds(5))
+    var text = ""
+    _ = try await Program.await {
+      text = try await self.text(path, body)
+      return text.contains(part)
     }
+    return text
   }
 
   /// Asks until the answer does not contain the text any more, for some seconds at most.
   func await(noMore part: String, in path: String) async throws {
-    let clock = ContinuousClock()
-    let deadline = clock.now.advanced(by: .seconds(15).patient)
-    while try await self.text(path).contains(part), clock.now < deadline {
-      try await clock.sleep(for: .milliseconds(5))
-    }
+    _ = try await Program.await { try await !self.text(path).contains(part) }
   }
 
   /// Ends the server before its time.
@@ -62,14 +60,14 @@ struct ServerUnderTest: Sendable {
   /// Runs servers with these ids while the body runs.
   static func with(
     _ ids: [NodeID], witnesses: [NodeID] = [], electionTimeout: Duration = .seconds(1).patient,
-    writesMax: Int? = nil, outdated: [NodeID] = [],
+    outdated: [NodeID] = [],
     configure: @escaping @Sendable (inout ServeOptions) -> Void = { _ in },
     _ body: @Sendable ([ServerUnderTest]) async throws -> Void
   ) async throws {
     let loop = try EventLoop.start(named: "test-client")
     let http = HTTPClient(on: loop)
     let stops = ids.map { _ in Promise<ExitCode>() }
-    let result = await withTaskGroup(of: Result<Void, any Error>.self) { group in
+    let result = await withTaskGroup(of: Result<Void, Failure>.self) { group in
       var ready: [Promise<Announcement>] = []
       for (id, stop) in zip(ids, stops) {
         let promise = Promise<Announcement>()
@@ -77,7 +75,6 @@ struct ServerUnderTest: Sendable {
         group.addTask {
           var options = ServeOptions(
             id: id, api: ServedAddress(.loopback(port: 0)), raft: ServedAddress(.loopback(port: 0)))
-          options.writesMax = writesMax ?? options.writesMax
           if outdated.contains(id) { options.configuration.machineVersionMax = 1 }
           options.configuration.role = witnesses.contains(id) ? .witness : .replica
           options.configuration.heartbeatInterval = .milliseconds(100).patient
@@ -86,14 +83,8 @@ struct ServerUnderTest: Sendable {
           options.configuration.readTimeout = .seconds(2).patient
           options.configuration.appendTimeout = .seconds(10).patient
           configure(&options)
-          do {
-            try await KVServer(options: options, logger: NodeLogger { _ in }).run(until: stop) {
-              promise.keep($0)
-            }
-            return .success(())
-          } catch {
-            return .failure(error)
-          }
+          let server = KVServer(options: options, logger: NodeLogger { _ in })
+          return await outcome { try await server.run(until: stop) { promise.keep($0) } }
         }
       }
       var servers: [ServerUnderTest] = []
@@ -102,12 +93,9 @@ struct ServerUnderTest: Sendable {
         guard let announcement = await promise.value(within: .seconds(60).patient) else { break }
         servers.append(ServerUnderTest(announcement: announcement, http: http, stop: stop))
       }
-      var result: Result<Void, any Error>
-      do {
+      var result = await outcome {
         try #require(servers.count == ids.count)
-        result = .success(try await body(servers))
-      } catch {
-        result = .failure(error)
+        try await body(servers)
       }
       for stop in stops { stop.keep(.done) }
       for await end in group {
@@ -118,6 +106,28 @@ struct ServerUnderTest: Sendable {
     await http.close()
     await loop.shutdown()
     try result.get()
+  }
+
+  /// Runs a cluster of these voters, which the first one leads, while the body runs.
+  static func withCluster(
+    _ ids: [NodeID], outdated: [NodeID] = [],
+    configure: @escaping @Sendable (inout ServeOptions) -> Void = { _ in },
+    _ body: @Sendable ([ServerUnderTest]) async throws -> Void
+  ) async throws {
+    try await self.with(ids, outdated: outdated, configure: configure) { servers in
+      try await self.formCluster(servers)
+      try await body(servers)
+    }
+  }
+
+  /// Runs a server that belongs to no cluster while the body runs.
+  static func withOne(_ body: @Sendable (ServerUnderTest) async throws -> Void) async throws {
+    try await self.with([1]) { try await body($0[0]) }
+  }
+
+  /// Runs a cluster of one server while the body runs.
+  static func withLeader(_ body: @Sendable (ServerUnderTest) async throws -> Void) async throws {
+    try await self.withCluster([1]) { try await body($0[0]) }
   }
 
   /// Makes the first of these servers found a cluster, and the others join it as voters.

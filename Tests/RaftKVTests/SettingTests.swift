@@ -118,7 +118,7 @@ struct SettingTests {
       ("--commit-notice-delay 500 --heartbeat-min-interval 740", 500, 1500),
     ] as [(String, Int, Int)])
   func alone(words: String, heartbeat: Int, promise: Int) throws {
-    let words = words.split(separator: " ").map(String.init)
+    let words = words.words
     let configuration = try self.configuration(words)
     #expect(configuration.heartbeatInterval == .milliseconds(heartbeat))
     #expect(configuration.effectivePromise == .milliseconds(promise))
@@ -158,9 +158,7 @@ struct SettingTests {
       ),
     ])
   func refusals(rest: String, problem: String) {
-    let error = #expect(throws: UsageError.self) {
-      try self.configuration(rest.split(separator: " ").map(String.init))
-    }
+    let error = #expect(throws: UsageError.self) { try self.configuration(rest.words) }
     #expect(error?.problem == problem)
   }
 

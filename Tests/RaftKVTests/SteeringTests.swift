@@ -10,8 +10,7 @@ import Testing
 @Suite("What is set off at one server", .realTime, .timeLimit(.minutes(5)))
 struct SteeringTests {
   private static func verb(_ line: String) throws -> SteeringVerb {
-    let words = line.split(separator: " ").map(String.init)
-    guard case .steer(let verb) = try Invocation(words) else {
+    guard case .steer(let verb) = try Invocation(line.words) else {
       throw UsageError("no steering")
     }
     return verb
@@ -24,17 +23,14 @@ struct SteeringTests {
 
   @Test("A snapshot, and a purge behind it, are made when an operator wants them")
   func snapshotAndPurge() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withLeader { server in
       _ = try await server.text("/write", #"{"Set":{"key":"a","value":"1"}}"#)
       #expect(try await server.text("/metrics").contains(#""snapshot":null"#))
       let told = try await Self.perform("trigger snapshot", at: server)
       #expect(told == "sent snapshot to \(server.api)\n")
       try await server.await(noMore: #""snapshot":null"#, in: "/metrics")
       #expect(try await server.text("/metrics").contains(#""purged":null"#))
-      let client = KVClient([server.api], http: server.http)
-      _ = try await Self.verb("trigger purge \(server.api) --through 1").perform(with: client)
+      _ = try await Self.perform("trigger purge --through 1", at: server)
       try await server.await(noMore: #""purged":null"#, in: "/metrics")
       let metrics = try await server.text("/metrics")
       let purged = metrics.split(separator: #""purged":"#).last?.split(separator: "}").first
@@ -44,8 +40,7 @@ struct SteeringTests {
 
   @Test("A follower that is told to stand begins a new round, once its leader is silent")
   func elect() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       let told = try await Self.perform("trigger heartbeat", at: servers[0])
       #expect(told == "sent heartbeat to \(servers[0].api)\n")
       for server in servers {
@@ -70,13 +65,11 @@ struct SteeringTests {
 
   @Test("What a server does of its own accord is shown, and switched off and on")
   func switches() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
+    try await ServerUnderTest.withOne { server in
       let all = #"{"Ok":{"tick":true,"heartbeat":true,"elect":true,"pre_vote":true}}"#
       #expect(try await server.text("/switches") == all)
-      let client = KVClient([server.api], http: server.http)
-      let off = try await Self.verb("switch pre-vote off \(server.api)").perform(with: client)
-      #expect(off.output == "tick on\nheartbeat on\nelect on\npre-vote off\n")
+      let off = try await Self.perform("switch pre-vote off", at: server)
+      #expect(off == "tick on\nheartbeat on\nelect on\npre-vote off\n")
       let two = try await server.text("/switches", #"{"elect":false,"pre_vote":true}"#)
       #expect(two == #"{"Ok":{"tick":true,"heartbeat":true,"elect":false,"pre_vote":true}}"#)
       #expect(try await server.ask("/switches", "[]").status == .badRequest)
@@ -85,9 +78,7 @@ struct SteeringTests {
 
   @Test("A server counts and measures what it does, in the text format of Prometheus")
   func measures() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let server = servers[0]
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withLeader { server in
       for key in ["a", "b"] {
         _ = try await server.text("/write", #"{"Set":{"key":"\#(key)","value":"1"}}"#)
       }
@@ -105,8 +96,7 @@ struct SteeringTests {
 
   @Test("A server says what alarms rest on: who leads, whether a quorum follows, who lags")
   func standing() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       var followers: [ServerUnderTest] = []
       var leaders: [ServerUnderTest] = []
       for server in servers {
@@ -150,8 +140,8 @@ struct SteeringTests {
 
   @Test("A server that belongs to no cluster knows no leader, and says nothing of peers")
   func standingAlone() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      let text = try await Self.perform("metrics", at: servers[0])
+    try await ServerUnderTest.withOne { server in
+      let text = try await Self.perform("metrics", at: server)
       #expect(text.contains("\nraft_leader_known 0\n") && text.contains("\nraft_log_lag 0\n"))
       #expect(!text.contains("raft_quorum_contact"))
     }

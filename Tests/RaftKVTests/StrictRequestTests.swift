@@ -51,9 +51,9 @@ struct StrictRequestTests {
           #"{"node_id":2,"api_addr":"127.0.0.1:1","raft_addr":"127.0.0.1:1","Role":"Witness"}"#
         ),
       ]
-    try await ServerUnderTest.with([1]) { servers in
+    try await ServerUnderTest.withOne { server in
       for (path, body) in requests {
-        let response = try await servers[0].ask(path, body)
+        let response = try await server.ask(path, body)
         #expect(response.status == .badRequest, "\(path) \(body)")
       }
     }
@@ -74,10 +74,9 @@ struct StrictRequestTests {
 
   @Test("A compare-and-set honours both its condition and its lifetime")
   func lifetime() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withLeader { server in
       func write(_ text: String) async throws -> VersionedValue? {
-        try await KVResponse(json: JSONDocument(servers[0].text("/write", text)).root["Ok"]["data"])
+        try await KVResponse(json: JSONDocument(server.text("/write", text)).root["Ok"]["data"])
           .value
       }
       let version = try #require(try await write(#"{"Set":{"key":"a","value":"1"}}"#)).version
@@ -90,13 +89,9 @@ struct StrictRequestTests {
 
   @Test("An argument that is not UTF-8 is rejected; a real replacement character is not")
   func arguments() async throws {
-    try await Program.withFolder { folder in
-      for (bytes, status) in [(#"a\377"#, Int32(64)), (#"\357\277\275"#, 0)] {
-        let child = try await ChildProcess.start(
-          "/bin/sh", ["-c", #"exec "$0" get "$(printf "$1")" --help"#, Program.path, bytes],
-          standardError: "\(folder)/errors")
-        #expect(await child.end(within: .seconds(20).patient) == .exited(status))
-      }
+    for (bytes, status) in [(#"a\377"#, Int32(64)), (#"\357\277\275"#, 0)] {
+      let words = ["-c", #"exec "$0" get "$(printf "$1")" --help"#, Program.path, bytes]
+      #expect(try await Program.run(words, of: "/bin/sh").ending == .exited(status))
     }
   }
 }

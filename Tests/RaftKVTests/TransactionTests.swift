@@ -15,9 +15,7 @@ struct TransactionTests {
   /// Applies a command at a time in milliseconds.
   private mutating func apply(_ command: KVCommand, at time: UInt64 = 0) -> KVResponse {
     self.last += 1
-    let context = ApplyContext(
-      logID: LogID(term: 1, node: 1, index: LogIndex(self.last)),
-      timestamp: Timestamp(nanoseconds: time * 1_000_000))
+    let context = ApplyContext(at: self.last, milliseconds: time)
     return self.machine.apply(command, in: context).response
   }
 
@@ -153,10 +151,7 @@ struct TransactionTests {
   func snapshots() async throws {
     var replica = KVReplica()
     func apply(_ command: SessionCommand<KVCommand>, _ index: UInt64) throws -> KVReceipt {
-      try replica.apply(
-        command,
-        in: ApplyContext(
-          logID: LogID(term: 1, node: 1, index: LogIndex(index)), timestamp: .epoch))
+      try replica.apply(command, in: ApplyContext(at: index))
     }
     _ = try apply(.plain(.set(key: Key("a"), value: "1")), 1)
     #expect(
@@ -184,7 +179,7 @@ struct TransactionTests {
       #expect(try await copy.freeze().bytes() == content)
       let again = try copy.apply(
         .once(.set(key: Key("c"), value: "3"), place),
-        in: ApplyContext(logID: LogID(term: 1, node: 1, index: 5), timestamp: .epoch))
+        in: ApplyContext(at: 5))
       #expect(again == first)
       for end in [content.count - 1, content.count - 2] {
         await #expect(throws: (any Error).self) {

@@ -10,8 +10,7 @@ import Testing
 struct TransferTests {
   @Test("An operator makes another server the leader, and asks twice without harm")
   func verb() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       #expect(
         try await servers[0].text("/transfer-leader", #"{"to":9}"#)
           == #"{"Err":{"NotMember":{"node_id":9}}}"#)

@@ -2,7 +2,6 @@ import Raft
 import RaftCommandLine
 import RaftHTTP
 import RaftJSON
-import RaftPlatform
 import RaftServing
 import TestPace
 import Testing
@@ -13,9 +12,8 @@ import Testing
 struct VerbTests {
   @Test("put, get and cas print for people or for programs, and say how it went by their status")
   func keys() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      try await ServerUnderTest.formCluster(servers)
-      let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
+    try await ServerUnderTest.withLeader { server in
+      let client = server.client()
       let text = KeyVerbs(client: client, format: .text)
       let json = KeyVerbs(client: client, format: .json)
       let put = try await text.put("a", "x y")
@@ -47,14 +45,7 @@ struct VerbTests {
 
   @Test("A repeated put says that it was repeated")
   func repeatedPut() async throws {
-    let script: [HTTPResponse] = [
-      .text("", .serviceUnavailable),
-      .json(
-        """
-        {"Ok":{"log_id":{"leader_id":{"term":3,"node_id":1},"index":9},\
-        "data":{"value":{"value":"x","version":9}},"membership":null}}
-        """),
-    ]
+    let script = [.text("", .serviceUnavailable), ClientTests.written]
     try await ScriptedServer.with([script]) { _, _, client in
       let report = try await KeyVerbs(client: client, format: .json).put("a", "x")
       #expect(report.output == #"{"key":"a","value":"x","version":9,"repeated":true}"# + "\n")
@@ -65,10 +56,9 @@ struct VerbTests {
 
   @Test("status shows all servers that one of them knows, and fails if one is silent")
   func status() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       _ = try await servers[1].await(#""current_leader":1"#, in: "/metrics")
-      let client = KVClient([servers[1].api], http: servers[0].http, patience: .ample)
+      let client = servers[1].client()
       let clock = ContinuousClock()
       let start = clock.now
       var healthy = await StatusVerb(client: client, format: .text).status()
@@ -104,7 +94,7 @@ struct VerbTests {
   func witness() async throws {
     try await ServerUnderTest.with([1, 2, 3], witnesses: [3]) { servers in
       try await ServerUnderTest.formCluster(Array(servers.prefix(2)))
-      let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
+      let client = servers[0].client()
       let verbs = KeyVerbs(client: client, format: .text)
       #expect(try await verbs.put("colour", "blue").code == .done)
       let third = servers[2].announcement
@@ -131,12 +121,10 @@ struct VerbTests {
   func load() async throws {
     let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
     defer { folder.remove() }
-    let file = try #require(fopen("\(folder.path)/numbers.txt", "w"))
-    for number in 1...200 { fputs("number \(number)\n", file) }
-    fclose(file)
-    try await ServerUnderTest.with([1]) { servers in
-      try await ServerUnderTest.formCluster(servers)
-      let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
+    let lines = (1...200).map { "number \($0)\n" }
+    try #require(Output.write(lines.joined(), toFile: "\(folder.path)/numbers.txt"))
+    try await ServerUnderTest.withLeader { server in
+      let client = server.client()
       let verb = LoadVerb(client: client, format: .json, concurrency: 8)
       let report = try await verb.load("\(folder.path)/numbers.txt")
       let json = try JSONDocument(report.output).root

@@ -15,9 +15,8 @@ struct VersionTests {
 
   @Test("A majority takes the first command of version 2, even under a new leader")
   func majority() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
-      let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
+      let client = servers[0].client()
       servers[2].end()
       _ = try await servers[0].await("it cannot be reached", in: "/metrics")
       _ = try await client.transferLeadership(to: 2)
@@ -31,7 +30,7 @@ struct VersionTests {
   func outdated() async throws {
     try await ServerUnderTest.with([1, 2], outdated: [2]) { servers in
       try await ServerUnderTest.formCluster([servers[0]])
-      let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
+      let client = servers[0].client()
       let (old, raft) = (
         servers[1], try servers[1].announcement.raftAddress
       )
@@ -52,10 +51,8 @@ struct VersionTests {
 
   @Test("status names a wrong clock")
   func skew() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      try await ServerUnderTest.formCluster(servers)
-      var report = try await MetricsReport(
-        json: JSONDocument(servers[0].text("/metrics")).root["Ok"])
+    try await ServerUnderTest.withLeader { server in
+      var report = try await MetricsReport(json: JSONDocument(server.text("/metrics")).root["Ok"])
       report.clockSkews = [ClockSkew(node: 1, offset: .seconds(-90))]
       report.effectiveMembership = .none
       try await ScriptedServer.with([[API.response(Envelope<_, JSON>.success(report))]]) {

@@ -30,10 +30,9 @@ struct WatchTests {
 
   @Test("The time for which a server holds a watch does not count against the client's limit")
   func quiet() async throws {
-    try await ServerUnderTest.with([1]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withLeader { server in
       let client = KVClient(
-        [servers[0].api], http: servers[0].http, patience: .init(total: .milliseconds(20)))
+        [server.api], http: server.http, patience: .init(total: .milliseconds(20)))
       let answer: KVClient.Answer<ChangeHistory.Page> = try await client.ask(
         "/watch", Array(#"{"since":0,"wait_ms":200}"#.utf8), isRepeatable: true,
         wait: .seconds(60).patient
@@ -44,18 +43,16 @@ struct WatchTests {
 
   @Test("A server that is removed or cut off says so, to watchers and in its metrics")
   func cutOff() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       let watch = #"{"since":0,"wait_ms":0}"#
       #expect(try await servers[1].await("Ok", in: "/watch", watch).contains("Ok"))
       async let held = servers[2].text("/watch", #"{"since":0}"#)
-      try await KVClient([servers[0].api], http: servers[0].http, patience: .ample).leave(3)
+      try await servers[0].client().leave(3)
       #expect(try await held.contains("Unavailable"))
       // A learner never campaigns, so it keeps the vote of its last leader.
       _ = try await servers[0].text("/change-membership", "[1]")
       let server = servers[1].announcement
-      try await KVClient([servers[0].api], http: servers[0].http, patience: .ample)
-        .addLearner(2, api: server.apiAddress, raft: server.raftAddress)
+      try await servers[0].client().addLearner(2, api: server.apiAddress, raft: server.raftAddress)
       _ = try await servers[1].await(#""state":"Learner""#, in: "/metrics")
       try await servers[1].await(noMore: "removed_at", in: "/metrics")
       servers[0].end()
@@ -81,8 +78,7 @@ struct WatchTests {
       try await leader.await(noMore: #""snapshot":null"#, in: "/metrics")
       _ = try await leader.text("/trigger/purge", #"{"through":1000}"#)
       try await leader.await(noMore: #""purged":null"#, in: "/metrics")
-      try await KVClient([leader.api], http: leader.http, patience: .ample)
-        .join(2, api: other.api, raft: other.announcement.raftAddress)
+      try await leader.client().join(2, api: other.api, raft: other.announcement.raftAddress)
       let revision = try await JSONDocument(leader.text("/list", "{}")).root["Ok"]["revision"]
         .uint64()
       _ = try await leader.text("/write", #"{"Set":{"key":"b","value":"2"}}"#)
@@ -94,11 +90,10 @@ struct WatchTests {
 
   @Test("A peer that was down before the election is silent, and its lag is not made up")
   func deadPeer() async throws {
-    try await ServerUnderTest.with([1, 2, 3]) { servers in
-      try await ServerUnderTest.formCluster(servers)
+    try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       servers[2].end()
       _ = try await servers[0].await("it cannot be reached", in: "/metrics")
-      let client = KVClient([servers[0].api], http: servers[0].http, patience: .ample)
+      let client = servers[0].client()
       let status = await StatusVerb(client: client, format: .text).status().output
       #expect(status.contains("\n3     \(servers[2].api)"))
       _ = try await client.transferLeadership(to: 2)

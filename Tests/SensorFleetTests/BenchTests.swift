@@ -41,18 +41,13 @@ struct NumberedReadingsTests {
 struct BenchProgramTests {
   @Test("With a number of readings, it stores them and counts them all")
   func readings() async throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let errors = "\(folder.path)/errors"
-    let child = try await ChildProcess.start(
-      try RigFixture.path(),
-      ["bench", "--readings", "20000", "--servers", "2", "--shards", "2", "--clients", "2"],
-      standardError: errors)
-    let ending = await child.end(within: .seconds(90).patient)
-    if ending == nil { child.signal(SIGTERM) }
-    let words = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
-    #expect(ending == .exited(0), "\(child.output)\n\(words)")
-    let last = child.output.split(separator: "\n").last?.split(separator: " ")
-    #expect(last == ["counted", "20000"], "\(child.output)")
+    let words = [
+      "bench", "--readings", "20000", "--servers", "2", "--shards", "2", "--clients", "2",
+    ]
+    let (ending, output, errors) = try await RigFixture.run(
+      words, within: .seconds(90), or: SIGTERM)
+    #expect(ending == .exited(0), "\(output)\n\(errors)")
+    let last = output.split(separator: "\n").last?.split(separator: " ")
+    #expect(last == ["counted", "20000"], "\(output)")
   }
 }

@@ -79,20 +79,15 @@ struct BoundsTests {
     let values = (0..<64).map { "v\($0)=1" }.joined(separator: ",")
     let text = (0..<520).map { "d\($0) \(values) 1700000000\n" }.joined() + "d0 v0=2 1700000000\n"
     #expect(try Self.rows(text).parts.values.first?.map(\.rows.count) == [512, 9])
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 1, shards: 2, replicas: 1, inMotion: 4)
+    try await RigFixture.withFleet(servers: 1, shards: 2, replicas: 1) { rig, _ in
       let body = text + String(repeating: "x\n", count: 1001)
-      let stored = try await RigFixture.send(.post, "/ingest", body, to: rig.all[0], rig)
+      let stored = try await rig.send(.post, "/ingest", body)
       #expect(stored.text.hasPrefix(#"{"acknowledged":521,"rejected_count":1001,"#))
       let query = "/query?device=d0&value=v0&from=0&to=2026-01-01"
-      #expect(
-        try await RigFixture.send(.get, query, to: rig.all[0], rig).text.hasSuffix(",2.0]]}}"))
-      let list = try await RigFixture.send(
-        .get, "/devices?routed=1&prefix=d0&shard=0,1,0,1", to: rig.all[0], rig)
+      #expect(try await rig.send(.get, query).text.hasSuffix(",2.0]]}}"))
+      let list = try await rig.send(.get, "/devices?routed=1&prefix=d0&shard=0,1,0,1")
       #expect(try DevicePage(list.body).devices.map(\.device) == ["d0"])
-      #expect(
-        try await RigFixture.send(.post, "/join", text, to: rig.all[0], rig).status
-          == .contentTooLarge)
+      #expect(try await rig.send(.post, "/join", text).status == .contentTooLarge)
     }
   }
 }

@@ -88,15 +88,14 @@ struct FleetDevicesTests {
   private static func devices(
     _ query: String, at server: FleetProcess, _ rig: FleetRig
   ) async throws -> DevicePage {
-    let response = try await RigFixture.send(.get, "/devices?\(query)", to: server, rig)
+    let response = try await rig.send(.get, "/devices?\(query)", to: server)
     #expect(response.status == .ok, "\(response.text)")
     return try DevicePage(response.body)
   }
 
   @Test("Any server lists the devices of all, in parts that follow each other")
   func everywhere() async throws {
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 3, shards: 7, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 3, shards: 7, replicas: 2) { rig, _ in
       let nothing = try await RigFixture.perform(["devices", "--cluster", "\(rig.all[0].api)"])
       #expect(nothing.code == .noMatch)
       let names = (10..<40).map { "mote-\($0)" }
@@ -153,7 +152,7 @@ struct FleetDevicesTests {
       let fleet = try #require(await rig.configuration())
       let shards = fleet.shards.filter { $0.primary == nil }.map(\.shard)
       #expect(!shards.isEmpty)
-      let response = try await RigFixture.send(.get, "/devices", to: rig.all[0], rig)
+      let response = try await rig.send(.get, "/devices")
       #expect(response.status == .serviceUnavailable)
       #expect(
         response.text.hasPrefix("\(FleetCondition.shards(shards)): no owner responds now"),
@@ -167,32 +166,18 @@ struct FleetDevicesTests {
       // With one vote of two, the fleet cannot give the shards of the other server away.
       let other = try await Self.form(servers: 2, rig)
       await other.kill()
-      try await Self.replace(other) {
-        let response = try await RigFixture.send(.get, "/devices", to: rig.all[0], rig)
+      try await EventLoop.with { loop in
+        // At its address, a server that knows no path stands in for the older version.
+        let old = try await HTTPServer.bind(to: other.api, on: loop) { _ in
+          .text("not found\n", .notFound)
+        }
+        let response = try await rig.send(.get, "/devices")
         #expect(response.status == .serviceUnavailable)
         #expect(
           response.text
             == "server \(other.id) is of a version that does not list devices: upgrade it first\n")
+        await old.shutdown(within: .seconds(1))
       }
     }
-  }
-
-  /// Has another program answer at the address of a killed server, as one that knows no path.
-  private static func replace(
-    _ server: FleetProcess, _ body: () async throws -> Void
-  ) async throws {
-    let loop = try EventLoop.start(named: "test-old-version")
-    let old = try await HTTPServer.bind(to: server.api, on: loop) { _ in
-      .text("not found\n", .notFound)
-    }
-    let result: Result<Void, any Error>
-    do {
-      result = .success(try await body())
-    } catch {
-      result = .failure(error)
-    }
-    await old.shutdown(within: .seconds(1))
-    await loop.shutdown()
-    try result.get()
   }
 }

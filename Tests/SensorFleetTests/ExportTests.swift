@@ -104,14 +104,9 @@ struct ExportTableTests {
 
 @Suite("Exports of a fleet", .realTime, .serialized, .timeLimit(.minutes(3)))
 struct ExportTests {
-  private static func text(_ path: String) -> String {
-    String(decoding: FileContent.bytes(of: path) ?? [], as: UTF8.self)
-  }
-
   @Test("What one fleet exports, another one takes, and exports as the same table")
   func roundTrip() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 2, shards: 5, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 2, shards: 5, replicas: 2) { rig, folder in
       // One of two names that differ in the encoding of an accent alone is enough here.
       let names = ExportTableTests.names.filter { $0 != "Ku\u{308}che 1" } + ["K\u{FC}che 1"]
       var readings = names.map(\.withPlainSpaces).enumerated().map {
@@ -135,16 +130,15 @@ struct ExportTests {
       ])
       #expect(report.output.hasPrefix("12064 numbers of 33 devices written to "))
       #expect(access(first + ".part", F_OK) != 0)
-      try await RigFixture.withRig { other, _ in
-        try await other.form(servers: 1, shards: 3, replicas: 1, inMotion: 1)
+      try await RigFixture.withFleet(servers: 1, shards: 3, replicas: 1, inMotion: 1) { other, _ in
         let server = "\(other.all[0].api)"
         let taken = try await RigFixture.perform(["ingest", first, "--cluster", server])
         #expect(taken.code == .done)
         #expect(taken.output.hasPrefix("12064 readings stored in "), "\(taken.output)")
         _ = try await RigFixture.perform(["export", "--out", second, "--cluster", server])
       }
-      #expect(Self.text(first) == Self.text(second))
-      #expect(Self.text(first).split(separator: "\n").count == 12_065)
+      #expect(RigFixture.text(of: first) == RigFixture.text(of: second))
+      #expect(RigFixture.text(of: first).split(separator: "\n").count == 12_065)
       try await Self.select(in: folder, "\(rig.all[1].api)")
     }
   }
@@ -156,7 +150,7 @@ struct ExportTests {
       let report = try await RigFixture.perform(
         ["export", "--out", path, "--cluster", server] + words)
       #expect(report.code == .done)
-      return Self.text(path).split(separator: "\n").dropFirst().map { $0 }
+      return RigFixture.text(of: path).split(separator: "\n").dropFirst().map { $0 }
     }
     let window = ["--from", "2023-11-14T22:13:21Z", "--to", "2023-11-14T22:13:24Z"]
     #expect(try await rows(["long"] + window).count == 3)
@@ -171,7 +165,7 @@ struct ExportTests {
     }
     #expect(failure?.code == .noMatch)
     // The file is that of the last export that was complete.
-    #expect(Self.text(path).split(separator: "\n").count == 5)
+    #expect(RigFixture.text(of: path).split(separator: "\n").count == 5)
     #expect(access(path + ".part", F_OK) != 0)
   }
 }

@@ -35,11 +35,10 @@ struct InfluxTests {
 
   @Test("Writes have their precisions, statuses and errors, also in gzip")
   func writes() async throws {
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 1, shards: 2, replicas: 1, inMotion: 1)
+    try await RigFixture.withFleet(servers: 1, shards: 2, replicas: 1, inMotion: 1) { rig, _ in
       let server = rig.all[0]
       for (target, body, expected) in Self.writes {
-        let response = try await RigFixture.send(.post, target, body, to: server, rig)
+        let response = try await rig.send(.post, target, body, to: server)
         #expect("\(response.status.code) \(response.text)".hasPrefix(expected), "\(target)")
       }
       let stored = try await rig.client.ask(.get, "/query?device=a&from=0&to=2026-01-01").text
@@ -47,7 +46,7 @@ struct InfluxTests {
         stored == #"{"device":"a","values":{"early":[[5,1.0]],"h":[[1699999200000,1.0]],"#
           + #""m":[[1699999980000,1.0]],"n":[[1700000000000,1.0]],"s":[[1700000000000,1.0]],"#
           + #""u":[[1700000000000,1.0]]}}"#)
-      let ping = try await RigFixture.send(.get, "/ping", to: server, rig)
+      let ping = try await rig.send(.get, "/ping", to: server)
       #expect(ping.status == .noContent && ping.headers["X-Influxdb-Version"] != nil)
       let bodies: [(String, [UInt8], Int)] = [
         ("/write", Self.line, 204), ("/write", Self.line + Self.line, 204),

@@ -11,16 +11,14 @@ import Testing
 struct IngestTests {
   @Test("The last correction of a moment stays, and each device is found by its name")
   func corrections() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 2, shards: 4, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 2, shards: 4, replicas: 2) { rig, folder in
       try await Self.correct(in: folder, "\(rig.all[0].api)")
     }
   }
 
   @Test("Similar names are told, all are exported, and an accent is found in either encoding")
   func similarNames() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 2, shards: 1, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 2, shards: 1, replicas: 2) { rig, folder in
       let names = ["K\u{FC}che", "Ku\u{308}che", "roof", "Roof.", "Bu\u{308}ro"]
       let rows = names.enumerated().map { "\($1),2025-01-01,\($0)\n" }
       #expect(Output.write("device,time,v\n" + rows.joined(), toFile: "\(folder)/in.csv"))
@@ -39,7 +37,7 @@ struct IngestTests {
           ("B\u{F6}ro", "no reading of 'B\u{F6}ro'\n"),
         ] {
           let target = "/query?from=0&to=2026-01-01&device=\(name.percentEncoded)"
-          #expect(try await RigFixture.send(.get, target, to: server, rig).text.hasSuffix(end))
+          #expect(try await rig.send(.get, target, to: server).text.hasSuffix(end))
         }
       }
     }
@@ -87,10 +85,10 @@ struct IngestTests {
       """
     #expect(Output.write(text, toFile: path))
     // The zone belongs to a whole process, so it has one of its own.
-    let child = try await ChildProcess.start(
-      try RigFixture.path(), ["ingest", path, "--dry-run", "--time-zone", "Europe/Paris"],
-      standardError: "\(folder.path)/errors")
-    #expect(await child.end(within: .seconds(20).patient) == .exited(3))
+    let child = try await RigFixture.run([
+      "ingest", path, "--dry-run", "--time-zone", "Europe/Paris",
+    ])
+    #expect(child.ending == .exited(3))
     #expect(child.output.contains("from 2025-07-01T10:00:00Z to 2025-12-01T11:00:00Z"))
     #expect(child.output.contains("3 readings of 1 device"))
     #expect(

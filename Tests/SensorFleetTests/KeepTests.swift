@@ -77,13 +77,11 @@ struct KeepTests {
 struct KeepingFleetTests {
   @Test("Any server takes the time, all have it, and a shorter one needs a word more")
   func keeping() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 2, shards: 2, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 2, shards: 2, replicas: 2) { rig, _ in
       func run(_ words: String...) async throws -> (ending: ChildProcess.Ending?, text: String) {
-        let child = try await ChildProcess.start(
-          try RigFixture.path(), words + ["--cluster", "\(rig.all[1].api)"],
-          standardError: "\(folder)/errors")
-        return (await child.end(within: .seconds(30).patient), child.output)
+        let result = try await RigFixture.run(
+          words + ["--cluster", "\(rig.all[1].api)"], within: .seconds(30))
+        return (result.ending, result.output)
       }
       #expect(try await !run("status").text.contains("readings are kept"))
       #expect(try await run("keep", "30").ending == .exited(1))
@@ -95,16 +93,15 @@ struct KeepingFleetTests {
       #expect(try await run("status").text.contains("readings are kept for 40 days\n"))
 
       for (server, days) in zip(rig.all, [50, 60]) {
-        let response = try await RigFixture.send(
-          .post, "/keep", #"{"days":\#(days)}"#, to: server, rig)
+        let response = try await rig.send(.post, "/keep", #"{"days":\#(days)}"#, to: server)
         #expect(response.status == .ok, "\(response.text)")
         try await Self.wait(for: days, rig)
       }
       for body in ["{}", #"{"days":"1"}"#, "x"] {
-        let response = try await RigFixture.send(.post, "/keep", body, to: rig.all[0], rig)
+        let response = try await rig.send(.post, "/keep", body)
         #expect(response.status == .badRequest)
       }
-      let refused = try await RigFixture.send(.post, "/keep", #"{"days":0}"#, to: rig.all[0], rig)
+      let refused = try await rig.send(.post, "/keep", #"{"days":0}"#)
       #expect(refused.text.contains("days must be 1 to 36500"))
       #expect(try await run("keep", "forever").text == "readings are kept for ever\n")
       try await Self.wait(for: nil, rig)
@@ -114,17 +111,16 @@ struct KeepingFleetTests {
 
   @Test("Readings that would be forgotten at once are rejected, and the others are stored")
   func tooOld() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 1, shards: 1, replicas: 1, inMotion: 4)
+    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1) { rig, folder in
       let server = rig.all[0]
-      _ = try await RigFixture.send(.post, "/keep", #"{"days":30}"#, to: server, rig)
+      _ = try await rig.send(.post, "/keep", #"{"days":30}"#, to: server)
       try await Self.wait(for: 30, rig)
       let (new, old) = (WallClock.now - 29 * 86_400_000, WallClock.now - 31 * 86_400_000)
       for body in [
         "a v=1 \(new)\na v=2 \(old)",
         #"[{"device":"a","time":\#(new),"v":1},{"device":"a","time":\#(old),"v":2}]"#,
       ] {
-        let response = try await RigFixture.send(.post, "/ingest", body, to: server, rig)
+        let response = try await rig.send(.post, "/ingest", body, to: server)
         #expect(response.status == .badRequest)
         #expect(response.text.hasPrefix(#"{"acknowledged":1,"rejected":[{"row":2,"field":"time""#))
       }
@@ -157,19 +153,20 @@ struct KeepingFleetTests {
       esac
       exec '\(path)' "$@"
       """, to: program)
-    try await RigFixture.withRig(arguments: ["--recent-size", "0"], program: program) { rig, _ in
-      try await rig.form(servers: 3, shards: 6, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(
+      servers: 3, shards: 6, replicas: 2, arguments: ["--recent-size", "0"], program: program
+    ) { rig, _ in
       let wrong = rig.all[id - 1]
       try await rig.wait(for: "the skew to be reported") {
-        let fleet = try? await RigFixture.send(.get, "/fleet", to: rig.all[2], rig).text
+        let fleet = try? await rig.send(.get, "/fleet", to: rig.all[2]).text
         return fleet?.contains("clock skew: node \(id) is") == true
           && fleet?.ranges(of: #""clock_skew_ms":0"#).count == 2
       }
-      _ = try await RigFixture.send(.post, "/keep", #"{"days":30}"#, to: wrong, rig)
+      _ = try await rig.send(.post, "/keep", #"{"days":30}"#, to: wrong)
       try await Self.wait(for: 30, rig)
       let now = WallClock.now
       let lines = (0..<30).map { "d\($0) v=1 \(now - 86_400_000)\nd\($0) v=2\n" }.joined()
-      #expect(try await RigFixture.send(.post, "/ingest", lines, to: wrong, rig).status == .ok)
+      #expect(try await rig.send(.post, "/ingest", lines, to: wrong).status == .ok)
       guard id != 3 else {
         // After a restart, one clock stands against another: readings must not get the wrong time.
         await rig.all[0].kill()
@@ -178,7 +175,7 @@ struct KeepingFleetTests {
         try await rig.wait(for: "the configuration") {
           await rig.client.configuration(of: wrong.api)?.retentionDays == 30
         }
-        let response = try await RigFixture.send(.post, "/ingest", "a v=1", to: wrong, rig)
+        let response = try await rig.send(.post, "/ingest", "a v=1", to: wrong)
         #expect(response.status == .serviceUnavailable && response.text.contains("clocks agree"))
         return
       }

@@ -15,8 +15,9 @@ struct LostShardTests {
 
   @Test("The rest is exported; given up, they take readings, and their old copy stays void")
   func abandon() async throws {
-    try await RigFixture.withRig(arguments: ["--recent-size", "0"]) { rig, folder in
-      try await rig.form(servers: 3, shards: 6, replicas: 1, inMotion: 4)
+    try await RigFixture.withFleet(
+      servers: 3, shards: 6, replicas: 1, arguments: ["--recent-size", "0"]
+    ) { rig, folder in
       func run(_ words: String...) async throws -> Report {
         try await RigFixture.perform(words + ["--cluster", "\(rig.all[0].api)"])
       }
@@ -55,7 +56,7 @@ struct LostShardTests {
       let server = try await rig.servers.serve(
         ServerID(1), program: try RigFixture.path(), data: "\(folder)/1", options: [], once: [])
       for target in ["/devices", "/query?device=a&from=0&to=1", "/fleet", "/configuration"] {
-        let response = try await RigFixture.send(.get, target, to: server, rig)
+        let response = try await rig.send(.get, target, to: server)
         #expect(response.status == .serviceUnavailable && response.text.contains("not caught up"))
       }
     }

@@ -12,15 +12,6 @@ import Testing
 /// What happens to a fleet on its operator's ordinary day.
 @Suite("A fleet that is operated", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct OperationTests {
-  private static func serve(
-    _ id: UInt64, _ data: String, at api: SocketAddress, _ entrance: [String]
-  ) -> [String] {
-    [
-      "serve", "--id", "\(id)", "--api-addr", "\(api)", "--raft-addr", "127.0.0.1:0",
-      "--data", data,
-    ] + entrance
-  }
-
   private static func store(_ seed: UInt64, in rig: FleetRig) async throws -> FleetLedger {
     let ledger = FleetLedger()
     let source = ReadingSource(seed: seed, devices: 30, batch: 30)
@@ -32,14 +23,12 @@ struct OperationTests {
 
   @Test("A server that leaves takes its vote along, ends, and stays away with that folder")
   func leaving() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 4, shards: 4, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 4, shards: 4, replicas: 2) { rig, folder in
       let gone = rig.all[3]
       try await rig.leave(gone)
       #expect(await rig.voters() == [1, 2, 3].map { ServerID($0) })
-      let (ending, text) = try await RigFixture.ending(
-        of: Self.serve(4, "\(folder)/server-4", at: gone.api, ["--join", "\(rig.all[0].api)"]),
-        errors: "\(folder)/errors")
+      let words = RigFixture.serve(4, "\(folder)/server-4", api: "\(gone.api)")
+      let (ending, _, text) = try await RigFixture.run(words + ["--join", "\(rig.all[0].api)"])
       #expect(ending == .exited(2))
       #expect(text.contains("server 4 has left the fleet"), "\(text)")
 
@@ -54,10 +43,8 @@ struct OperationTests {
       try await rig.wait(for: "server 3 to be lost") {
         await rig.configuration()?.server(ServerID(3))?.state == .failed
       }
-      let status = try await ChildProcess.start(
-        try RigFixture.path(), ["status", "--cluster", "\(rig.all[0].api)"],
-        standardError: "\(folder)/errors")
-      #expect(await status.end(within: .seconds(20).patient) == .exited(0))
+      let status = try await RigFixture.run(["status", "--cluster", "\(rig.all[0].api)"])
+      #expect(status.ending == .exited(0))
       let lines = status.output.split(separator: "\n").prefix { $0.hasPrefix("AT RISK: ") }
       #expect(lines.contains { $0.contains("server 3: 1 of 3 votes is missing") })
       #expect(status.output.contains("failed      yes"), "\(status.output)")
@@ -66,8 +53,7 @@ struct OperationTests {
 
   @Test("The last server does not leave, and says why")
   func lastServer() async throws {
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 1, shards: 1, replicas: 1, inMotion: 1)
+    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { rig, _ in
       let error = await #expect(throws: ClientError.self) {
         try await rig.client.ask(.post, "/leave?server=1").checkForRefusal()
       }
@@ -79,8 +65,7 @@ struct OperationTests {
 
   @Test("Readings that arrive late do not undo a correction that was acknowledged since")
   func lateAttempts() async throws {
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 1, shards: 1, replicas: 1, inMotion: 1)
+    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { rig, _ in
       let tenure = try #require(await rig.configuration()?.shards.first?.tenure)
       func send(_ number: Int, in tenure: Epoch) async throws -> HTTPStatus {
         let attempt = IngestAttempt(tenure: tenure, request: 7, number: number)
@@ -92,7 +77,7 @@ struct OperationTests {
           .status
       }
       func store(_ line: String) async throws -> HTTPStatus {
-        try await RigFixture.send(.post, "/ingest?time-unit=ms", line, to: rig.all[0], rig).status
+        try await rig.send(.post, "/ingest?time-unit=ms", line).status
       }
       // Once this is stored, the server owns the shard.
       #expect(try await store("b t=1 1000\n") == .ok)
@@ -100,8 +85,7 @@ struct OperationTests {
       #expect(try await store("a t=2 1000\n") == .ok)
       #expect(try await send(1, in: tenure) == .misdirectedRequest)
       #expect(try await send(3, in: tenure.next) == .misdirectedRequest)
-      let answer = try await RigFixture.send(
-        .get, "/query?device=a&from=0&to=2000", to: rig.all[0], rig)
+      let answer = try await rig.send(.get, "/query?device=a&from=0&to=2000")
       #expect(answer.text == #"{"device":"a","values":{"t":[[1000,2.0]]}}"#)
       try await rig.stopAll()
     }
@@ -109,8 +93,7 @@ struct OperationTests {
 
   @Test("A server at new addresses gets the log again, and counts for a majority")
   func newAddresses() async throws {
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 3, shards: 4, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 3, shards: 4, replicas: 2) { rig, _ in
       let moved = rig.all[2]
       try await moved.stop()
       try await moved.restart(.addresses)
@@ -128,16 +111,15 @@ struct OperationTests {
 
   @Test("A founder with an empty folder founds no second fleet, and is filled when it joins")
   func emptyFounder() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 3, shards: 4, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 3, shards: 4, replicas: 2) { rig, folder in
       let ledger = try await Self.store(3, in: rig)
       let founder = rig.all[0]
       await founder.kill()
       rig.refreshClient()
       _ = try await rig.leader()
-      let words = Self.serve(1, "\(folder)/empty", at: founder.api, ["--found"])
-        .map { $0 == "127.0.0.1:0" ? "\(founder.raft)" : $0 }
-      let (ending, text) = try await RigFixture.ending(of: words, errors: "\(folder)/errors")
+      let words = RigFixture.serve(
+        1, "\(folder)/empty", api: "\(founder.api)", raft: "\(founder.raft)")
+      let (ending, _, text) = try await RigFixture.run(words + ["--found"])
       #expect(ending == .exited(2))
       #expect(text.contains("server 1 is a member of the fleet"), "\(text)")
 
@@ -155,9 +137,8 @@ struct OperationTests {
   @Test("A claim that comes after the founding ends an empty fleet, and no other one")
   func lateClaim() async throws {
     let claim = #"{"server":1,"fleet":"other","leader":"127.0.0.1:9"}"#
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 1, shards: 1, replicas: 1, inMotion: 1)
-      let response = try await RigFixture.send(.post, "/claim", claim, to: rig.all[0], rig)
+    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { rig, _ in
+      let response = try await rig.send(.post, "/claim", claim)
       #expect(response.status == .ok)
       _ = try await Self.store(7, in: rig)
       try await rig.stopAll()
@@ -168,9 +149,9 @@ struct OperationTests {
         await rig.configuration()?.server(server.id)?.state == .inService
       }
       let stranger = #"{"server":2,"fleet":"other","leader":"127.0.0.1:9"}"#
-      let refused = try await RigFixture.send(.post, "/claim", stranger, to: server, rig)
+      let refused = try await rig.send(.post, "/claim", stranger, to: server)
       #expect(refused.status == .conflict)
-      #expect(try await RigFixture.send(.post, "/claim", claim, to: server, rig).status == .ok)
+      #expect(try await rig.send(.post, "/claim", claim, to: server).status == .ok)
       await #expect(throws: Failure.self) {
         try await rig.wait(for: "the server to end") { false }
       }
@@ -198,8 +179,8 @@ struct OperationTests {
       LD_PRELOAD='\(library)' exec '\(program)' "$@"
 
       """, to: start)
-    try await RigFixture.withRig(program: start) { rig, _ in
-      try await rig.form(servers: 1, shards: 2, replicas: 1, inMotion: 1)
+    try await RigFixture.withFleet(servers: 1, shards: 2, replicas: 1, inMotion: 1, program: start)
+    { rig, _ in
       try await body(rig, disk)
     }
   }

@@ -32,8 +32,7 @@ struct PageTests {
 
   @Test("It shows the servers, the shards and their changes", .enabled(if: browser != nil))
   func fleet() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 2, shards: 3, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(servers: 2, shards: 3, replicas: 2) { rig, folder in
       let page = try await Self.elements(of: "\(rig.all[1].api)/", in: folder)
       for server in rig.all { #expect(page.contains(">\(server.api)</td>")) }
       // With two votes, both are needed.
@@ -55,8 +54,7 @@ struct PageTests {
     "A link shows what a device measured, and no name becomes a part of the page",
     .enabled(if: browser != nil))
   func device() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 1, shards: 2, replicas: 1, inMotion: 4)
+    try await RigFixture.withFleet(servers: 1, shards: 2, replicas: 1) { rig, folder in
       let device = "<img src=x> & K\u{FC}che"
       // More than are shown one by one, and a gap of a day.
       let readings = (0..<1500).map { (number: Int) -> Reading in

@@ -13,19 +13,18 @@ struct ProgramTests {
     "Any server takes readings and answers questions; what is wrong is named, the rest goes on",
     arguments: ["tcp", "http"])
   func requests(_ transport: String) async throws {
-    try await RigFixture.withRig(arguments: ["--transport", transport]) { rig, _ in
-      try await rig.form(servers: 3, shards: 6, replicas: 2, inMotion: 4)
+    try await RigFixture.withFleet(
+      servers: 3, shards: 6, replicas: 2, arguments: ["--transport", transport]
+    ) { rig, _ in
       let text = "a t=1,h=2 1000\nb t=x 1000\nc t=3 1000\nd t=1 99999999999999\n"
       for server in rig.all {
-        let response = try await RigFixture.send(
-          .post, "/ingest?time-unit=ms", text, to: server, rig)
+        let response = try await rig.send(.post, "/ingest?time-unit=ms", text, to: server)
         #expect(response.status == .badRequest)
         #expect(response.text.hasPrefix(#"{"acknowledged":2,"rejected":[{"row":2,"field":"t","#))
         #expect(response.text.contains(#"{"row":4,"field":"time","#))
       }
       for server in rig.all {
-        let response = try await RigFixture.send(
-          .get, "/query?device=a&from=0&to=2000", to: server, rig)
+        let response = try await rig.send(.get, "/query?device=a&from=0&to=2000", to: server)
         #expect(response.text == #"{"device":"a","values":{"h":[[1000,2.0]],"t":[[1000,1.0]]}}"#)
       }
       for (target, status, words) in [
@@ -33,7 +32,7 @@ struct ProgramTests {
         ("/query?device=a", .badRequest, "from: it is missing"),
         ("/nothing", .notFound, "not found"),
       ] as [(String, HTTPStatus, String)] {
-        let response = try await RigFixture.send(.get, target, to: rig.all[1], rig)
+        let response = try await rig.send(.get, target, to: rig.all[1])
         #expect(response.status == status)
         #expect(response.text.hasPrefix(words))
       }
@@ -41,13 +40,13 @@ struct ProgramTests {
         ("/replicate", "x"), ("/shard/ingest?shard=99", "x"), ("/shard/ingest?shard=0", "x"),
         ("/leader/propose", "{}"), ("/found", "{"), ("/leave", ""), ("/leader/renew", ""),
       ] {
-        let response = try await RigFixture.send(.post, target, body, to: rig.all[0], rig)
+        let response = try await rig.send(.post, target, body)
         #expect(response.status == .badRequest, "\(target): \(response.text)")
       }
       let again = try await rig.client.ask(
         .post, "/found", FoundVerb.request(shards: 6, replicas: 2, inMotion: 4))
       #expect(again.text.contains("the fleet has its shards already"))
-      let page = try await RigFixture.send(.get, "/", to: rig.all[2], rig)
+      let page = try await rig.send(.get, "/", to: rig.all[2])
       #expect(page.text.contains("<title>sensor-fleet"))
       try await rig.stopAll()
     }
@@ -55,8 +54,7 @@ struct ProgramTests {
 
   @Test("What was acknowledged survives that all servers are killed at once")
   func powerCut() async throws {
-    try await RigFixture.withRig { rig, _ in
-      try await rig.form(servers: 3, shards: 4, replicas: 3, inMotion: 4)
+    try await RigFixture.withFleet(servers: 3, shards: 4, replicas: 3) { rig, _ in
       let ledger = FleetLedger()
       let source = ReadingSource(seed: 5, devices: 20, batch: 10)
       for _ in 0..<40 {
@@ -78,18 +76,9 @@ struct ProgramTests {
   func folders() async throws {
     try await RigFixture.withRig { rig, folder in
       let first = try await rig.start(1)
-      let words = { (id: Int, data: String) in
-        [
-          "serve", "--id", "\(id)", "--api-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0",
-          "--data", data,
-        ]
-      }
       for (id, problem) in [(2, "belongs to server 1, not 2"), (1, "cannot be used")] {
-        let errors = "\(folder)/errors-\(id)"
-        let child = try await ChildProcess.start(
-          try RigFixture.path(), words(id, "\(folder)/server-1"), standardError: errors)
-        #expect(await child.end(within: .seconds(20).patient) == .exited(2))
-        let text = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
+        let (ending, _, text) = try await RigFixture.run(RigFixture.serve(id, "\(folder)/server-1"))
+        #expect(ending == .exited(2))
         #expect(text.contains(problem), "\(text)")
       }
       try await first.stop()
@@ -98,26 +87,18 @@ struct ProgramTests {
 
   @Test("A folder of another fleet is refused by the one that it is sent to")
   func otherFleet() async throws {
-    try await RigFixture.withRig { rig, folder in
-      try await rig.form(servers: 1, shards: 1, replicas: 1, inMotion: 1)
+    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { rig, folder in
       let own = rig.all[0]
-      try await RigFixture.withRig { other, _ in
-        try await other.form(servers: 1, shards: 1, replicas: 1, inMotion: 1)
+      try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { other, _ in
         let identity = "\(folder)/server-1/IDENTITY"
         try await rig.wait(for: "the folder to name its fleet") {
           FileContent.bytes(of: identity).map { String(decoding: $0, as: UTF8.self) }?
             .contains("\"fleet\":\"\"") == false
         }
         try await own.stop()
-        let errors = "\(folder)/errors"
-        let child = try await ChildProcess.start(
-          try RigFixture.path(),
-          [
-            "serve", "--id", "1", "--api-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0",
-            "--data", "\(folder)/server-1", "--join", "\(other.all[0].api)",
-          ], standardError: errors)
-        #expect(await child.end(within: .seconds(20).patient) == .exited(2))
-        let text = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
+        let (ending, _, text) = try await RigFixture.run(
+          RigFixture.serve(1, "\(folder)/server-1") + ["--join", "\(other.all[0].api)"])
+        #expect(ending == .exited(2))
         #expect(text.contains("belongs to the fleet"), "\(text)")
       }
     }
@@ -125,17 +106,11 @@ struct ProgramTests {
 
   @Test("The demonstration loses servers and no reading, and leaves nothing behind")
   func demo() async throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let errors = "\(folder.path)/errors"
-    let child = try await ChildProcess.start(
-      try RigFixture.path(), ["demo", "--seed", "7"], standardError: errors)
-    let ending = await child.end(within: .seconds(90).patient)
-    if ending == nil { child.signal(SIGTERM) }
-    let words = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
-    #expect(ending == .exited(0), "\(child.output)\n\(words)")
-    #expect(child.output.contains("no acknowledged reading was lost"))
-    #expect(child.output.contains("the history of the epochs:\nlog "))
+    let (ending, output, errors) = try await RigFixture.run(
+      ["demo", "--seed", "7"], within: .seconds(90), or: SIGTERM)
+    #expect(ending == .exited(0), "\(output)\n\(errors)")
+    #expect(output.contains("no acknowledged reading was lost"))
+    #expect(output.contains("the history of the epochs:\nlog "))
   }
 }
 

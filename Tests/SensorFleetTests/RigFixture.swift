@@ -29,13 +29,22 @@ enum RigFixture {
     }
   }
 
-  static func send(
-    _ method: HTTPMethod, _ target: String, _ text: String = "", to server: FleetProcess,
-    _ rig: FleetRig
-  ) async throws -> HTTPResponse {
-    try await rig.http.send(
-      HTTPRequest(method, target, body: Array(text.utf8)), to: server.api,
-      within: .seconds(20).patient)
+  /// Lends a rig with a formed fleet, and its directory.
+  static func withFleet(
+    servers: Int, shards: Int, replicas: Int, inMotion: Int = 4, arguments: [String] = [],
+    program: String? = nil, _ body: (FleetRig, String) async throws -> Void
+  ) async throws {
+    try await self.withRig(arguments: arguments, program: program) { rig, folder in
+      try await rig.form(servers: servers, shards: shards, replicas: replicas, inMotion: inMotion)
+      try await body(rig, folder)
+    }
+  }
+
+  /// The arguments of a server, by default on free ports.
+  static func serve(
+    _ id: Int, _ data: String, api: String = "127.0.0.1:0", raft: String = "127.0.0.1:0"
+  ) -> [String] {
+    ["serve", "--id", "\(id)", "--api-addr", api, "--raft-addr", raft, "--data", data]
   }
 
   /// Performs a command line of a client, in this process; a busy host gets more time.
@@ -51,13 +60,32 @@ enum RigFixture {
     }
   }
 
-  /// Runs a server that is to end by itself; returns how it ended, and its standard error.
-  static func ending(
-    of words: [String], errors: String
-  ) async throws -> (ending: ChildProcess.Ending?, text: String) {
+  /// Runs the program to its end, or sends it the signal when the time is over.
+  static func run(
+    _ words: [String], within limit: Duration = .seconds(20), or signal: Int32 = SIGKILL
+  ) async throws -> (ending: ChildProcess.Ending?, output: String, errors: String) {
+    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
+    defer { folder.remove() }
+    let errors = "\(folder.path)/errors"
     let child = try await ChildProcess.start(try Self.path(), words, standardError: errors)
-    let ending = await child.end(within: .seconds(20).patient)
-    if ending == nil { child.signal(SIGKILL) }
-    return (ending, String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self))
+    let ending = await child.end(within: limit.patient)
+    if ending == nil { child.signal(signal) }
+    return (ending, child.output, Self.text(of: errors))
+  }
+
+  /// The content of a file; empty if there is none.
+  static func text(of path: String) -> String {
+    String(decoding: FileContent.bytes(of: path) ?? [], as: UTF8.self)
+  }
+}
+
+extension FleetRig {
+  /// Sends a request to one server, by default the first.
+  func send(
+    _ method: HTTPMethod, _ target: String, _ text: String = "", to server: FleetProcess? = nil
+  ) async throws -> HTTPResponse {
+    try await self.http.send(
+      HTTPRequest(method, target, body: Array(text.utf8)), to: (server ?? self.all[0]).api,
+      within: .seconds(20).patient)
   }
 }

@@ -96,10 +96,9 @@ struct ShardStoreTests {
             value: Double(self.dice.next() % 1000) / 10))
       }
       let next = self.truth[place][last]
-      var table = SeriesTable()
-      table.add(
-        Reading(device: "d", time: next.time, values: [.init(name: "v", value: next.value)]))
-      let record = ShardRecord(point: next.point, payload: SampleBlock(table).bytes)
+      let reading = Reading(
+        device: "d", time: next.time, values: [.init(name: "v", value: next.value)])
+      let record = ShardRecord(point: next.point, payload: SampleBlock(of: [reading]).bytes)
       #expect(try self.store.append([record], to: ShardID(place)))
       self.note(place, Array(self.truth[place][...last]))
     }

@@ -17,10 +17,8 @@ struct StoreFilesTests {
   }
 
   private static func record(_ number: Int) -> ShardRecord {
-    var table = SeriesTable()
-    table.add(Self.reading(number))
     let point = LogPoint(sequence: UInt64(number), epoch: Epoch(1))
-    return ShardRecord(point: point, payload: SampleBlock(table).bytes)
+    return ShardRecord(point: point, payload: SampleBlock(of: [Self.reading(number)]).bytes)
   }
 
   private static func open(_ files: SimulatedFileSystem) async throws -> ShardStore {

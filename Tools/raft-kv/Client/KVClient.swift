@@ -116,11 +116,6 @@ final class KVClient: Sendable {
     ).jsonBytes()
   }
 
-  /// Makes exactly these servers the voters.
-  func changeMembership(_ ids: [NodeID]) async throws(ClientError) {
-    try await self.administer("/change-membership", ids.jsonBytes())
-  }
-
   /// Transfers leadership to this server, or to one that the leader chooses; returns the new
   /// leader.
   ///
@@ -154,16 +149,6 @@ final class KVClient: Sendable {
       default: .refuse(error.description)
       }
     }
-  }
-
-  /// Bootstraps a cluster of one server.
-  func found(at address: SocketAddress) async throws(ClientError) {
-    let request = HTTPRequest(.post, "/init", headers: Self.headers, body: Array("[]".utf8))
-    let answer = await self.send(request, to: address, within: self.patience.total)
-    guard case .success(let response) = answer else { throw .refused(Self.text(of: answer)) }
-    guard response.status == .ok, let document = try? JSONDocument(response.body),
-      (try? document.root.member("Ok")) != nil
-    else { throw .refused(response.text) }
   }
 
   /// Sends a request to one server, and returns its answer.
