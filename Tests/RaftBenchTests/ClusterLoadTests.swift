@@ -49,11 +49,9 @@ struct ClusterLoadTests {
   private static func row(
     _ operations: Int, refusals: Int = 0, errors: Int = 0
   ) -> OverloadReport.Row {
-    var outcome = ClientLoad.Outcome()
-    outcome.operations = operations
+    var outcome = ClientLoad.Outcome(
+      operations: operations, errors: errors, nanoseconds: 1_000_000_000)
     outcome.refusals = refusals
-    outcome.errors = errors
-    outcome.nanoseconds = 1_000_000_000
     return .init(name: "clients", clients: 1, outcome: outcome)
   }
 
@@ -123,9 +121,7 @@ struct ClusterLoadTests {
     options.rounds = 3
     var report = ClusterReport(options: options, systems: [.raftKV])
     for operations in [300, 100, 200] {
-      var outcome = ClientLoad.Outcome()
-      outcome.operations = operations
-      outcome.nanoseconds = 1_000_000_000
+      let outcome = Self.row(operations).outcome
       report.add(outcome, processorTime: 6_000_000, of: .raftKV, clients: 8)
     }
     #expect(report.json.contains(#""clients":8,"operationsPerSecond":200.0,"#))

@@ -39,13 +39,7 @@ struct OperatorTests {
     }
   }
 
-  /// Repeats a status request until its report is the expected one.
-  private static func status(
-    of address: String, as format: String, until isExpected: (Report) throws -> Bool
-  ) async throws -> Report {
-    try await Self.repeating("status", address, "--format", format, until: isExpected)
-  }
-
+  /// Repeats a command until its report is the expected one.
   private static func repeating(_ words: String..., until isExpected: (Report) throws -> Bool)
     async throws -> Report
   {
@@ -90,7 +84,7 @@ struct OperatorTests {
   @Test("One address leads to all members, and the leader explains a missing one")
   func status() async throws {
     try await Self.with(servers: 3) { servers, addresses, _ in
-      let report = try await Self.status(of: addresses[1], as: "json") { report in
+      let report = try await Self.repeating("status", addresses[1], "--format", "json") { report in
         let json = try JSON(parsing: report.output)
         let nodes = (0..<3).map { json["nodes"]?[$0] }
         let leader = nodes.first { $0?["id"] == json["leader"] } ?? nil
@@ -106,7 +100,7 @@ struct OperatorTests {
 
       await servers[2].shutdown()
       try await servers[0].write(1, within: Self.limit)
-      let table = try await Self.status(of: addresses[0], as: "table") {
+      let table = try await Self.repeating("status", addresses[0], "--format", "table") {
         $0.output.contains("node 3 is not up to date: it cannot be reached")
       }
       #expect(table.code == .failed && table.output.contains("voters 1,2,3"))

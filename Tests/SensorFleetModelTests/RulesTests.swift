@@ -7,14 +7,12 @@ struct RulesTests {
     LogPoint(sequence: sequence, epoch: Epoch(epoch))
   }
 
+  private static func log(_ records: (sequence: UInt64, epoch: UInt64)...) -> LogShape {
+    records.reduce(into: LogShape()) { $0.append(Self.point($1.sequence, $1.epoch)) }
+  }
+
   /// Two records of epoch 1, then three of epoch 2.
-  private static let shape: LogShape = {
-    var shape = LogShape()
-    for (sequence, epoch) in [(1, 1), (2, 1), (3, 2), (4, 2), (5, 2)] as [(UInt64, UInt64)] {
-      shape.append(Self.point(sequence, epoch))
-    }
-    return shape
-  }()
+  private static let shape = Self.log((1, 1), (2, 1), (3, 2), (4, 2), (5, 2))
 
   @Test("A log knows which epoch wrote which record, also after it was cut off")
   func shapes() {
@@ -67,13 +65,7 @@ struct RulesTests {
   }
 
   /// Records 1 to 4 of epoch 1, merged; then 5 to 7 of epoch 2, and 8 of epoch 4.
-  private static let mergedShape: LogShape = {
-    var shape = LogShape()
-    for (sequence, epoch) in [(4, 1), (5, 2), (7, 2), (8, 4)] as [(UInt64, UInt64)] {
-      shape.append(Self.point(sequence, epoch))
-    }
-    return shape
-  }()
+  private static let mergedShape = Self.log((4, 1), (5, 2), (7, 2), (8, 4))
 
   @Test("A merged record has all its numbers in one epoch, and a log says how far it has them")
   func reach() {
@@ -134,8 +126,7 @@ struct RulesTests {
     first.confirm(by: ServerID(2), through: 3, askedIn: Epoch(1))
     first.confirm(by: ServerID(3), through: 2, askedIn: Epoch(1))
 
-    var shape = LogShape()
-    for sequence in 1...2 as ClosedRange<UInt64> { shape.append(Self.point(sequence, 1)) }
+    let shape = Self.log((1, 1), (2, 1))
     func judgement(known: Epoch?) -> AppendJudgement {
       AppendJudgement(
         epoch: Epoch(1), known: known, previous: Self.point(2, 1), records: [Self.point(3, 1)],

@@ -37,7 +37,7 @@ enum Main {
       let lines = try Curves(options: options).run()
       Output.write(
         options.format == .json
-          ? Curves.json(lines, rounds: options.rounds) + "\n" : Curves.text(lines))
+          ? Curves.json(lines, rounds: options.rounds) : Curves.text(lines))
       try self.draw(Curves.charts(lines), options.plot)
     case .cluster(let options):
       self.perform(ClusterBench(options: options).run)
@@ -51,7 +51,7 @@ enum Main {
       server.run(as: Invocation.program)
     case .engine(let options):
       let report = try EngineBench(options: options).run()
-      Output.write(options.format == .json ? report.json + "\n" : report.text)
+      Output.write(options.format == .json ? report.json : report.text)
     case .encoding:
       Output.write(try EncodingBench().run())
     }
@@ -74,7 +74,7 @@ enum Main {
       let measurement: @Sendable () async -> Void = {
         do {
           let row = try await InProcessBench(options: options, loop: loop).run()
-          Output.write(options.format == .json ? row.json + "\n" : row.text)
+          Output.write(options.format == .json ? row.json : row.text)
           exit(0)
         } catch {
           self.fail(error)
@@ -96,10 +96,10 @@ enum Main {
       do {
         if let count = options.reopens {
           let row = try await ReopenBench(options: options, count: count).run()
-          Output.write(options.format == .json ? row.json + "\n" : row.text)
+          Output.write(options.format == .json ? row.json : row.text)
         } else {
           let row = try await LogBench(options: options).run()
-          Output.write(options.format == .json ? row.json + "\n" : row.text)
+          Output.write(options.format == .json ? row.json : row.text)
         }
         exit(0)
       } catch {

@@ -44,24 +44,8 @@ extension SocketAddress {
         if chosen.count > self.serverPorts.count / 2 { chosen = [] }
         return chosen.insert(port).inserted
       }
-      if isNew, self.canBind(port) { return .loopback(port: port) }
+      if isNew, LocalSocket.canBind(port) { return .loopback(port: port) }
     }
     throw Failure(.failed, "no loopback port is free")
-  }
-
-  private static func canBind(_ port: UInt16) -> Bool {
-    let probe = raft_open_socket(AF_INET)
-    guard probe >= 0 else { return false }
-    defer { close(probe) }
-    // A child that is being spawned shares the probe briefly, which must not block the port.
-    var isOn: Int32 = 1
-    setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
-    var address = sockaddr_in()
-    address.sin_family = sa_family_t(AF_INET)
-    address.sin_port = port.bigEndian
-    address.sin_addr.s_addr = INADDR_LOOPBACK.bigEndian
-    return withUnsafeBytes(of: address) {
-      bind(probe, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count)) == 0
-    }
   }
 }

@@ -21,6 +21,16 @@ package enum LocalSocket {
     throw Failure(.failed, "no loopback port can be opened: \(systemMessage(reason))")
   }
 
+  /// Whether a server could bind to this port now.
+  static func canBind(_ port: UInt16) -> Bool {
+    let probe = raft_open_socket(AF_INET)
+    guard probe >= 0 else { return false }
+    defer { close(probe) }
+    // A child that is being spawned shares the probe briefly, which must not block the port.
+    self.enable(SO_REUSEADDR, at: SOL_SOCKET, of: probe)
+    return self.withAddress(port) { bind(probe, $0, $1) } == 0
+  }
+
   /// The next connection that waits at a listener; `nil` if there is none.
   static func accepted(by listener: Int32) -> Int32? {
     let descriptor = raft_accept(listener)

@@ -40,7 +40,7 @@ struct ClusterBench: Sendable {
     if let plot = self.options.plot, !Output.write(Chart.svg(report.charts), toFile: plot) {
       throw Failure(.unusable, "'\(plot)' could not be written: \(systemMessage(errno))")
     }
-    return Report(output: self.options.format == .json ? report.json + "\n" : report.text)
+    return Report(output: self.options.format == .json ? report.json : report.text)
   }
 
   /// The clients of etcd; `nil` if they use its JSON gateway.

@@ -92,12 +92,10 @@ struct ClusterOptions: Sendable {
   func report(_ rows: [(system: String, figures: Figures)]) -> Report {
     let lines = rows.map { system, figures in
       guard self.format == .json else { return "\(system): \(figures.text)" }
-      var writer = JSONWriter()
-      writer.object { writer in
+      return JSONWriter.line { writer in
         writer.member("system", system)
         for (name, value) in figures { writer.member(name, Figure(value)) }
       }
-      return String(decoding: writer.finish(), as: UTF8.self) + "\n"
     }
     return Report(output: lines.joined())
   }

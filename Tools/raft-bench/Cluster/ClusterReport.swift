@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftJSON
+import RaftServing
 
 /// What was measured of real servers: a row for each distance, number of clients and system.
 struct ClusterReport: Sendable {
@@ -97,8 +98,7 @@ struct ClusterReport: Sendable {
 
   /// One line for a program.
   var json: String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("servers", self.options.servers)
       writer.member("rounds", self.options.rounds)
       writer.member("seconds", self.options.seconds)
@@ -116,7 +116,6 @@ struct ClusterReport: Sendable {
         writer.array(self.rows) { writer, row in writer.object { self.write(row, to: &$0) } }
       }
     }
-    return String(decoding: writer.finish(), as: UTF8.self)
   }
 
   private func write(_ row: Row, to writer: inout JSONWriter) {

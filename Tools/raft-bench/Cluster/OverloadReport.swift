@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftJSON
+import RaftServing
 import RaftSockets
 
 /// How a cluster behaves while ten times as many clients write as it needs to do its best.
@@ -61,7 +62,7 @@ struct OverloadReport: Sendable {
   func told(as format: OutputFormat) -> Report {
     let complaints = self.complaints
     return Report(
-      output: format == .json ? self.json + "\n" : self.text,
+      output: format == .json ? self.json : self.text,
       note: complaints.isEmpty ? nil : complaints.joined(separator: "; "),
       code: complaints.isEmpty ? .done : .failed)
   }
@@ -81,8 +82,7 @@ struct OverloadReport: Sendable {
   }
 
   private var json: String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("isGood", self.complaints.isEmpty)
       writer.member("peakMemoryBytes", self.peakMemory)
       writer.member("rows") { writer in
@@ -97,7 +97,6 @@ struct OverloadReport: Sendable {
         }
       }
     }
-    return String(decoding: writer.finish(), as: UTF8.self)
   }
 
   private var text: String {
@@ -133,12 +132,15 @@ extension ClusterBench {
         valueBytes: self.options.valueBytes, keys: self.options.keys, reads: reads,
         isFilling: false, limit: .seconds(seconds))
     }
+    @Sendable func run(_ plan: ClientLoad.Plan) async -> Result<ClientLoad.Outcome, Failure> {
+      await outcome { try await ClientLoad.run(plan, on: loop) }
+    }
     self.progress.show("\(clients) clients")
     let best = try await self.middle(group, clients, on: loop)
     self.progress.show("\(Self.excess * clients) clients for \(seconds) s")
-    async let crowd = Self.outcome(of: plan(Self.excess * clients), on: loop)
-    async let reader = Self.outcome(of: plan(1, reads: 100), on: loop)
-    async let writer = Self.outcome(of: plan(1), on: loop)
+    async let crowd = run(plan(Self.excess * clients))
+    async let reader = run(plan(1, reads: 100))
+    async let writer = run(plan(1))
     let outcomes = await [crowd, reader, writer]
     try? await ContinuousClock().sleep(for: Self.recovery)
     self.progress.show("\(clients) clients again")
@@ -154,16 +156,6 @@ extension ClusterBench {
       afterwards: .init(name: "2 s later", clients: clients, outcome: afterwards),
       hasSameLeader: isSame, peakMemory: group.peakMemory
     ).told(as: self.options.format)
-  }
-
-  private static func outcome(
-    of plan: ClientLoad.Plan, on loop: EventLoop
-  ) async -> Result<ClientLoad.Outcome, Failure> {
-    do throws(Failure) {
-      return .success(try await ClientLoad.run(plan, on: loop))
-    } catch {
-      return .failure(error)
-    }
   }
 
   /// The round with the middle throughput.

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftJSON
+import RaftServing
 
 /// Costs as the work grows: every point in a process of its own, rounds interleaved, medians.
 struct Curves {
@@ -95,12 +96,10 @@ struct Curves {
 
   /// One line for a program.
   static func json(_ lines: [Line], rounds: Int) -> String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("rounds", rounds)
       writer.member("curves") { $0.array(lines) { Self.write($1, to: &$0) } }
     }
-    return String(decoding: writer.finish(), as: UTF8.self)
   }
 
   private static func write(_ line: Line, to writer: inout JSONWriter) {

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftJSON
+import RaftServing
 
 /// What steps of the pure engine cost, by the event that it takes: no thread, no disk, no network.
 struct EngineBench {
@@ -27,15 +28,13 @@ struct EngineReport {
 
   /// One line for a program.
   var json: String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("members", self.options.members)
       writer.member("rounds", self.options.rounds)
       writer.member("copies", EngineCluster.copies)
       writer.member("allocations", self.allocations)
       writer.member("rows") { $0.array(self.rows) { Self.write($1, to: &$0) } }
     }
-    return String(decoding: writer.finish(), as: UTF8.self)
   }
 
   private static func write(_ row: EngineLedger.Row, to writer: inout JSONWriter) {

@@ -14,15 +14,7 @@ struct LogBench: Sendable {
   let options: LogOptions
 
   func run() async throws -> LogRow {
-    let directory = try BenchDirectory.make(in: self.options.directory)
-    do {
-      let row = try await self.measure(in: directory)
-      try BenchDirectory.remove(directory)
-      return row
-    } catch {
-      try? BenchDirectory.remove(directory)
-      throw error
-    }
+    try await BenchDirectory.with(in: self.options.directory, self.measure)
   }
 
   private func measure(in directory: String) async throws -> LogRow {

@@ -1,4 +1,5 @@
 import RaftJSON
+import RaftServing
 
 /// The figures of one measurement of a log store.
 struct LogRow {
@@ -62,8 +63,7 @@ struct LogRow {
 
   /// One line for a program.
   var json: String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("store", self.options.store.rawValue)
       writer.member("entryBytes", self.options.entryBytes)
       writer.member("writers", self.options.writers)
@@ -71,7 +71,6 @@ struct LogRow {
       writer.member("appends", self.outcome.samples.count)
       for (name, value) in self.figures { writer.member(name) { $0.write(Figure(value)) } }
     }
-    return String(decoding: writer.finish(), as: UTF8.self)
   }
 
   /// A few lines for a person.

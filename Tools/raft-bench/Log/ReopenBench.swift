@@ -1,6 +1,7 @@
 import Raft
 import RaftFiles
 import RaftJSON
+import RaftServing
 
 /// How a log of many entries is opened again: what is read, how long it takes, and what it keeps.
 struct ReopenBench: Sendable {
@@ -30,8 +31,7 @@ struct ReopenBench: Sendable {
     let memory: Int
 
     var json: String {
-      var writer = JSONWriter()
-      writer.object { writer in
+      JSONWriter.line { writer in
         writer.member("store", self.options.store.rawValue)
         writer.member("entryBytes", self.options.entryBytes)
         writer.member("entries", self.count)
@@ -44,7 +44,6 @@ struct ReopenBench: Sendable {
         writer.member("scanMilliseconds") { $0.write(self.scan.milliseconds) }
         writer.member("memoryBytes", self.memory)
       }
-      return String(decoding: writer.finish(), as: UTF8.self)
     }
 
     var text: String {
@@ -69,14 +68,8 @@ struct ReopenBench: Sendable {
   let count: Int
 
   func run() async throws -> Row {
-    let directory = try BenchDirectory.make(in: self.options.directory)
-    do {
-      let row = try await self.measure(in: FilePath.joining(directory, "store"))
-      try BenchDirectory.remove(directory)
-      return row
-    } catch {
-      try? BenchDirectory.remove(directory)
-      throw error
+    try await BenchDirectory.with(in: self.options.directory) { directory in
+      try await self.measure(in: FilePath.joining(directory, "store"))
     }
   }
 

@@ -1,5 +1,6 @@
 import RaftCommandLine
 import RaftJSON
+import RaftServing
 
 /// The figures of one measurement.
 struct BenchRow {
@@ -52,8 +53,7 @@ struct BenchRow {
 
   /// One line for a program.
   var json: String {
-    var writer = JSONWriter()
-    writer.object { writer in
+    JSONWriter.line { writer in
       writer.member("members", self.options.members)
       writer.member("clients", self.options.clients)
       writer.member("batch", self.options.batch)
@@ -71,7 +71,6 @@ struct BenchRow {
       guard self.options.parts > 1 else { return }
       writer.member("parts") { $0.array(self.parts) { Self.write($1, to: &$0) } }
     }
-    return String(decoding: writer.finish(), as: UTF8.self)
   }
 
   private static func write(_ part: Part, to writer: inout JSONWriter) {

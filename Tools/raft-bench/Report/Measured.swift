@@ -13,11 +13,7 @@ struct Measured {
     do {
       let row = try JSONDocument(output).root
       self.figures = try Self.numbers(of: row)
-      var parts: [[String: Double]] = []
-      if let list = try row.optional("parts") {
-        for part in try list.elements() { parts.append(try Self.numbers(of: part)) }
-      }
-      self.parts = parts
+      self.parts = try row.optional("parts")?.elements().map(Self.numbers) ?? []
     } catch {
       throw BenchFailure("a measurement wrote '\(output)': \(error)")
     }

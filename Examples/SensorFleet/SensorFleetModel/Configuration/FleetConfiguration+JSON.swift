@@ -6,24 +6,18 @@ extension FleetConfiguration: JSONWritable {
     self.init()
     self.name = try json["name"].string()
     self.parameters = try PlacementParameters(json: json["parameters"])
-    for server in try json["servers"].elements() {
-      self.servers.append(try FleetServer(json: server))
-    }
+    self.servers = try json["servers"].elements().map(FleetServer.init(json:))
     for shard in try json["shards"].elements() {
       self.shards.append(try ShardAssignment(json: shard))
       guard self.shards.last?.shard.rawValue == self.shards.count - 1 else {
         throw shard.mismatch(expected: "the shards in order, none left out")
       }
     }
-    for change in try json["history"].elements() {
-      self.history.append(try EpochChange(json: change))
-    }
+    self.history = try json["history"].elements().map(EpochChange.init(json:))
     self.changeCount = try json["change_count"].uint64()
     self.fingerprint = try json["fingerprint"].uint64()
     self.retentionDays = try json.optional("keep_days")?.int()
-    if let list = try json.optional("abandoned") {
-      for change in try list.elements() { self.abandoned.append(try EpochChange(json: change)) }
-    }
+    self.abandoned = try json.optional("abandoned")?.elements().map(EpochChange.init(json:)) ?? []
   }
 
   /// Writes the configuration in a fixed order: equal configurations have equal texts.

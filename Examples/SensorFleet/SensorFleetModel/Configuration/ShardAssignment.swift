@@ -82,12 +82,8 @@ extension ShardAssignment: JSONWritable {
     self.epoch = try Epoch(json: json["epoch"])
     self.tenure = try Epoch(json: json["tenure"])
     if let primary = try json.optional("primary") { self.primary = try ServerID(json: primary) }
-    for server in try json["in_sync"].elements() {
-      self.inSync.append(try ServerID(json: server))
-    }
-    for replica in try json["filling"].elements() {
-      self.filling.append(try Filling(json: replica))
-    }
+    self.inSync = try json["in_sync"].elements().map(ServerID.init(json:))
+    self.filling = try json["filling"].elements().map(Filling.init(json:))
   }
 
   package func write(to writer: inout JSONWriter) {

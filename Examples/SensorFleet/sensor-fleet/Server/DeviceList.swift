@@ -83,9 +83,7 @@ struct DevicePage: Sendable {
   /// Parses an answer.
   init(_ body: [UInt8]) throws(JSONError) {
     let root = try JSONDocument(body).root
-    var devices: [DeviceSummary] = []
-    for device in try root["devices"].elements() { devices.append(try DeviceSummary(json: device)) }
-    self.devices = devices
+    self.devices = try root["devices"].elements().map(DeviceSummary.init(json:))
     self.next = try root.optional("next")?.string()
     if let shards = try root.optional("unavailable_shards") {
       for shard in try shards.elements() { self.unavailable.append(try ShardID(json: shard)) }

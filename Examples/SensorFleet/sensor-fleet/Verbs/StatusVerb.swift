@@ -34,10 +34,7 @@ struct StatusVerb: Equatable, Sendable {
 
   /// The servers with a vote; `nil` if the answer is that of an older version.
   private static func voters(in root: JSONNode) throws(JSONError) -> [ServerID]? {
-    guard let list = try root.optional("voters") else { return nil }
-    var voters: [ServerID] = []
-    for voter in try list.elements() { voters.append(try ServerID(json: voter)) }
-    return voters
+    try root.optional("voters")?.elements().map(ServerID.init(json:))
   }
 
   /// What is at risk, and what is moving.
