@@ -1,6 +1,7 @@
 import Raft
 import RaftFileStore
 import RaftFiles
+import RaftStoreTesting
 
 #if RocksDB
 import RaftRocksDBStore
