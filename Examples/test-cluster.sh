@@ -211,4 +211,4 @@ rpc 1 /no-such-route
 expect_code 404
 [ "$response" = 'not found' ] || fail "expected 'not found', found '$response'"
 
-echo 'Every answer was right.'
+echo 'Every response was right.'

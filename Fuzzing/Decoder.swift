@@ -1,4 +1,4 @@
-/// A decoder of bytes from outside, and all that is needed to try it out.
+/// A decoder of untrusted bytes, with the samples that seed its fuzzing.
 struct Decoder {
   let name: String
   /// What the encoder writes, for the fuzzer to begin with.
@@ -30,7 +30,7 @@ struct Decoder {
         if try isSame(again, value) || !isSame(read(bytes), value) { return true }
         fatalError("\(name): \(value) is written as \(written), which is read as \(again)")
       } catch {
-        fatalError("\(name): \(value) is written as \(written), which is refused: \(error)")
+        fatalError("\(name): \(value) is written as \(written), which is rejected: \(error)")
       }
     }
   }

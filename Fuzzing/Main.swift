@@ -29,7 +29,7 @@ enum Main {
     self.decoder = decoder
     if URL(filePath: path, directoryHint: .checkFileSystem).hasDirectoryPath {
       for (place, bytes) in decoder.corpus().enumerated() {
-        guard decoder.accepts(bytes) else { fatalError("\(name) refuses its own \(bytes)") }
+        guard decoder.accepts(bytes) else { fatalError("\(name) rejects its own \(bytes)") }
         try Data(bytes).write(to: URL(filePath: "\(path)/own-\(place)"))
       }
     }

@@ -133,7 +133,7 @@ extension Decoder {
 
   private static var replicationAnswers: Decoder {
     Decoder(
-      "answer",
+      "response",
       [
         ReplicationAnswer([
           .stored(through: 1), .mismatch(agreesThrough: 2), .refused(known: Epoch(3)),

@@ -29,7 +29,7 @@ extension Decoder {
         read: { try Gzip.decompress($0, limit: 0xFFFF) }),
       Decoder("upgrade-requests", contacts, write: { Self.upgrade(from: $0) }, read: Self.contact),
       Decoder(
-        "upgrade-answers", [1, 64 << 20],
+        "upgrade-responses", [1, 64 << 20],
         write: {
           Array("HTTP/1.1 101 Go\r\n\(FrameUpgrade.bytesMaxField): \($0)\r\n\r\n".utf8)
         },

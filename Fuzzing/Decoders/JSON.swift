@@ -31,7 +31,7 @@ extension Decoder {
         }, read: { try AppendRequest(body: $0, contact: Sample.contact) },
         isSame: { $0.header == $1.header && $0.plainEntries == $1.plainEntries }),
       Decoder(
-        "json-append-answers", appendAnswers, write: Self.bytes(of:), read: Self.appendAnswer),
+        "json-append-responses", appendAnswers, write: Self.bytes(of:), read: Self.appendAnswer),
       Decoder(
         "json-snapshots",
         oneOf: [
@@ -130,7 +130,7 @@ extension Decoder {
     ]
   }
 
-  // MARK: Answers to appends, which are partly in header fields
+  // MARK: Responses to appends, which are partly in header fields
 
   private static var appendAnswers: [AppendResponse] {
     [
@@ -164,7 +164,7 @@ extension Decoder {
     }
   }
 
-  // MARK: Answers to clients
+  // MARK: Responses to clients
 
   private static var membership: Membership {
     var random = RandomVocabulary(seed: 5)

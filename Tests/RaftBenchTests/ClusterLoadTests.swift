@@ -17,7 +17,7 @@ struct ClusterLoadTests {
     "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n6\r\n{\"Ok\":\r\n4\r\n123}\r\n0\r\n\r\n",
   ]
 
-  @Test("An answer is good once it is all there, and not before", arguments: Self.whole)
+  @Test("A response is good once it is all there, and not before", arguments: Self.whole)
   func cuts(_ answer: String) {
     for count in 0..<answer.utf8.count {
       #expect(Self.judge(String(decoding: answer.utf8.prefix(count), as: UTF8.self)) == .unfinished)

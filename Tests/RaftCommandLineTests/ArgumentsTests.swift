@@ -51,7 +51,7 @@ struct ArgumentsTests {
   }
 
   @Test(
-    "What cannot be understood is answered by what was expected",
+    "What cannot be understood is rejected with what was expected",
     arguments: [
       ("", "WALL is missing"),
       ("a b", "'b' is one word too many"),
@@ -65,7 +65,7 @@ struct ArgumentsTests {
     #expect(throws: UsageError(problem, verb: "it")) { try self.arguments(line) }
   }
 
-  @Test("A number out of its range is answered by the range")
+  @Test("A number out of its range is rejected with the range")
   func numbers() throws {
     let arguments = try #require(try self.arguments("a --coats -1"))
     #expect(throws: UsageError("--coats must be a number from 0 upwards, not '-1'", verb: "it")) {
@@ -96,7 +96,7 @@ struct ArgumentsTests {
     #expect(throws: UsageError.self) { try Magnitude.number(text, of: "--n", in: 1...Int.max) }
   }
 
-  @Test("A mistake names the help that tells more; a value that cannot be used does not")
+  @Test("A mistake names the help that explains it; a value that cannot be used does not")
   func texts() {
     #expect(UsageError("no", verb: "it").text(of: "paint") == "no\nTry 'paint it --help'.")
     #expect(UsageError("no").text(of: "paint") == "no\nTry 'paint --help'.")

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Processes that a program starts", .realTime, .timeLimit(.minutes(5)))
 struct ProcessTests {
-  @Test("A child's first line, its output and its ending are told")
+  @Test("A child's first line, its output and its ending are reported")
   func child() async throws {
     let folder = try TemporaryFolder(prefix: "raft-command-line-tests-")
     defer { folder.remove() }
@@ -32,7 +32,7 @@ struct ProcessTests {
     #expect(await child.end(within: .seconds(20).patient) == .killed(signal: SIGKILL))
   }
 
-  @Test("A program that is not there cannot be started, and that is told")
+  @Test("A program that is not there cannot be started, and that is reported")
   func missing() async throws {
     let failure = await #expect(throws: Failure.self) {
       try await ChildProcess.start("/no/such/program", [], standardError: "/dev/null")
@@ -59,7 +59,7 @@ struct ProcessTests {
     }
   }
 
-  @Test("A thread leaves the process's signals to others, and what it brings on itself is told")
+  @Test("A thread leaves the process's signals to others, and its own faults are reported")
   func signals() async throws {
     let blocked = Promise<[Int32]>()
     try startThread {

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("What programs write")
 struct TextTests {
-  @Test("Progress rewrites its line on a terminal, and is told now and then elsewhere")
+  @Test("Progress rewrites its line on a terminal, and is printed now and then elsewhere")
   func progress() {
     for (isTerminal, expected) in [(true, ["\r\u{1B}[K1", "\r\u{1B}[K"]), (false, [])] {
       let shown = Guarded<[String]>([])
@@ -29,7 +29,7 @@ struct TextTests {
     #expect(value.rounded(to: digits) == text)
   }
 
-  @Test("Times are told in milliseconds, from a second on in seconds; nouns have their number")
+  @Test("Times are printed in milliseconds, from a second on in seconds; nouns have their number")
   func times() {
     #expect(Duration.milliseconds(999).forPeople == "999 ms")
     #expect(Duration.milliseconds(1250).forPeople == "1.3 s")

@@ -31,7 +31,7 @@ struct CommandTextTests {
     #expect(line.json(showing: .max).contains(#""command":"{\"hold\": "#))
   }
 
-  @Test("Session commands show their place and the command inside")
+  @Test("Session commands show their position and the command inside")
   func sessions() {
     func row(_ kind: UInt8, _ numbers: [UInt64], _ command: [UInt8] = []) -> String {
       self.line { writer in

@@ -8,7 +8,7 @@ import Testing
 struct FolderUnderTest {
   let path: String
 
-  /// Lends a folder whose log has these payloads in entries from 1 on, behind a membership.
+  /// Calls the body with a store whose log has a membership, and then these payloads.
   static func with(
     _ payloads: [[UInt8]], _ body: (FolderUnderTest) async throws -> Void
   ) async throws {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import raftctl
 
-@Suite("The words behind raftctl are understood, or answered with what is wrong")
+@Suite("raftctl parses its arguments, or reports what is wrong with them")
 struct InvocationTests {
   @Test("Each verb takes a folder, and a format")
   func takesFolders() throws {
@@ -33,7 +33,7 @@ struct InvocationTests {
   }
 
   @Test(
-    "What cannot be understood is told, with the verb that was meant",
+    "What cannot be understood is reported, with the verb that was meant",
     arguments: [
       (["log", "inpect", "n1"], "did you mean 'log inspect'"),
       (["log", "verify"], "DIR is missing"),

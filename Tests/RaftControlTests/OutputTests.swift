@@ -32,7 +32,7 @@ struct OutputTests {
     #expect(errors == "standard output cannot be written: No space left on device\n")
   }
 
-  @Test("A reader who has heard enough is no failure", arguments: Self.lines)
+  @Test("A reader that closes the pipe early causes no failure", arguments: Self.lines)
   func enough(_ line: String) async throws {
     // 141 is what a shell says of a program that was ended by SIGPIPE.
     let (status, errors) = try await Self.run(

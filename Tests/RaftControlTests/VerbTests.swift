@@ -6,7 +6,7 @@ import Testing
 
 @testable import raftctl
 
-@Suite("raftctl shows what a folder holds, and tells damage by its exit status")
+@Suite("raftctl shows what a folder holds, and reports corruption in its exit status")
 struct VerbTests {
   private static let payloads: [[UInt8]] =
     [Array("set a=1".utf8), [0, 1, 255], [], Array("größe".utf8)]
@@ -38,7 +38,7 @@ struct VerbTests {
     }
   }
 
-  @Test("A sound log is verified with status 0, a damaged one told with file and place, status 1")
+  @Test("A sound log is verified with status 0, a corrupt one with file, offset and status 1")
   func verifies() async throws {
     try await FolderUnderTest.with(Self.payloads) { folder in
       let sound = try await Self.report("log", "verify", folder.path)
@@ -81,7 +81,7 @@ struct VerbTests {
     }
   }
 
-  @Test("Entries that are not there are refused, and damaged ones told with where to go on")
+  @Test("Entries that are not there are refused, and corrupt ones reported with where to go on")
   func dumpsWhatIsThere() async throws {
     try await FolderUnderTest.with(Self.payloads) { folder in
       #expect { try self.dump("log", "dump", folder.path, "--from", "99") } throws: {
@@ -113,7 +113,7 @@ struct VerbTests {
     return (written.text, report)
   }
 
-  @Test("Snapshots are shown, and damage to their content is told when it is read")
+  @Test("Snapshots are shown, and corrupt content is reported when it is read")
   func inspectsSnapshots() async throws {
     try await FolderUnderTest.with([]) { folder in
       let sound = try await Self.report("snapshot", "inspect", folder.path, "--content")
@@ -136,7 +136,7 @@ struct VerbTests {
     }
   }
 
-  @Test("A folder that cannot be used is told so, with status 2")
+  @Test("A folder that cannot be used is reported, with status 2")
   func refusesFolders() async throws {
     try await FolderUnderTest.with([]) { folder in
       let store = try await FileStore.open(directory: folder.path, node: 3)

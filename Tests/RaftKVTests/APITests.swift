@@ -87,7 +87,7 @@ struct APITests {
     }
   }
 
-  @Test("Writes answer with their place in the log, and reads with the version")
+  @Test("Writes return their log position, and reads the version")
   func writeAndRead() async throws {
     try await ServerUnderTest.withLeader { server in
       let before = try JSONDocument(try await server.text("/metrics")).root["Ok"]
@@ -172,7 +172,7 @@ struct APITests {
     }
   }
 
-  /// The text without the lives of members, which are random, and their recorded versions.
+  /// The text without the incarnations of members, which are random, and their recorded versions.
   private static func unnamed(_ text: String) -> String {
     text.replacing(/,"incarnation":"[0-9a-f]{16}"/, with: "")
       .replacing(#","metadata":{"raft.machine-version":"2"}"#, with: "")
@@ -233,7 +233,7 @@ struct APITests {
   }
 
   @Test(
-    "A body that makes no request is refused with 400 and the place of the fault",
+    "A body that makes no request is refused with 400 and the position of the fault",
     arguments: [
       ("/write", "", "at $ (byte 0): expected a value, found the end of the text"),
       ("/write", "{\"Set\":", "at $.Set (byte 7): expected a value, found the end of the text"),
@@ -265,7 +265,7 @@ struct APITests {
     }
   }
 
-  @Test("Other routes are not found, and HEAD asks for what GET tells")
+  @Test("Other routes are not found, and HEAD works where GET does")
   func otherRoutes() async throws {
     try await ServerUnderTest.withOne { server in
       for path in ["/metrics", "/metrics/text", "/switches"] {

@@ -29,7 +29,7 @@ struct ArgumentsTests {
     #expect(options.configuration.snapshotAfter == Configuration().snapshotAfter)
   }
 
-  @Test("A server is a replica unless it is told to be a witness, and so is one that joins")
+  @Test("A server is a replica unless it is started as a witness, and so is one that joins")
   func roles() throws {
     let line = "serve --id 1 --api-addr a:1 --raft-addr a:2"
     #expect(try self.options(line)?.configuration.role == .replica)
@@ -62,7 +62,7 @@ struct ArgumentsTests {
     #expect(options.configuration.snapshotAfter == nil)
   }
 
-  @Test("A server takes how its files are used, and who lets it in again after damage")
+  @Test("A server takes how its files are used, and from whom it rebuilds after corruption")
   func files() throws {
     let line = "serve --id 1 --api-addr a:1 --raft-addr a:2"
     let usual = try #require(try self.options("\(line) --data d"))
@@ -86,7 +86,7 @@ struct ArgumentsTests {
     #expect(error?.problem == "--rebuild-from needs a file store: --data DIR --store file")
   }
 
-  @Test("Messages travel in frames unless a server is told to keep to HTTP")
+  @Test("Messages travel in frames unless a server is configured for HTTP")
   func transport() throws {
     let line = "serve --id 1 --api-addr a:1 --raft-addr a:2"
     #expect(try self.options(line)?.transport == .tcp)
@@ -231,7 +231,7 @@ struct ArgumentsTests {
   }
 
   @Test(
-    "An address that is none is a value that cannot be used, told in one line",
+    "An address that is none is a value that cannot be used, reported in one line",
     arguments: ["serve --id 1 --api-addr 127.0.0.1 --raft-addr a:2", "get k --cluster :x"])
   func badAddress(line: String) {
     let error = #expect(throws: UsageError.self) { try Invocation(line.words) }

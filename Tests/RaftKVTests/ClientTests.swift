@@ -70,7 +70,7 @@ struct ClientTests {
     try await ScriptedServer.with([[answer]]) { servers, _, client in
       let error = await #expect(throws: ClientError.self) { try await client.write(Self.swap) }
       guard case .outcomeUnknown? = error else {
-        Issue.record("not told as unknown: \(String(describing: error))")
+        Issue.record("not reported as unknown: \(String(describing: error))")
         return
       }
       #expect(servers[0].requests.count == 1)
@@ -104,7 +104,7 @@ struct ClientTests {
     }
   }
 
-  @Test("What no leader would take is told at once")
+  @Test("A write that no leader would accept fails at once")
   func refusals() async throws {
     let tooLarge = #"{"Err":{"TooLarge":{"bytes":9,"limit":8}}}"#
     for (answer, message) in [
@@ -132,7 +132,7 @@ struct ClientTests {
       // The time may end between two requests, or within one.
       switch error {
       case .outOfTime, .outcomeUnknown: break
-      default: Issue.record("not told as out of time: \(String(describing: error))")
+      default: Issue.record("not reported as out of time: \(String(describing: error))")
       }
       #expect(servers[0].requests.count + servers[1].requests.count < 100)
     }

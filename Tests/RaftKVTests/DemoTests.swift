@@ -17,7 +17,7 @@ struct DemoTests {
     try #require(Output.write(lines.joined(), toFile: path))
   }
 
-  /// The numbers of the processes that the demonstration tells of.
+  /// The numbers of the processes that the demonstration prints.
   private static func pids(in output: String) -> [pid_t] {
     output.split(separator: "process ").dropFirst().compactMap { text in
       pid_t(text.prefix { $0.isNumber })

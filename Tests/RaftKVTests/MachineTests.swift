@@ -117,7 +117,7 @@ struct MachineTests {
   }
 
   @Test(
-    "What is no command is refused with its place",
+    "An invalid command is rejected with the position of the error",
     arguments: [
       (
         #"{"Get":{"key":"a"}}"#,
@@ -138,7 +138,7 @@ struct MachineTests {
     #expect(error?.description == problem)
   }
 
-  @Test("A snapshot shows the moment at which the map was frozen", arguments: [0, 1, 256, 1000])
+  @Test("A snapshot shows the map as it was when it was frozen", arguments: [0, 1, 256, 1000])
   func snapshot(count: Int) async throws {
     var machine = KVMachine()
     for number in 0..<count {

@@ -20,7 +20,7 @@ struct MapAPITests {
       let (leader, follower) = (servers[0], servers[1])
       let start = try await follower.text("/watch", "{}")
       let revision = try JSONDocument(start).root["Ok"]["revision"].uint64()
-      // The first answer comes with the first change that concerns the watcher.
+      // The first response comes with the first change that concerns the watcher.
       async let first = follower.text("/watch", #"{"prefix":"a/","since":\#(revision)}"#)
       _ = try await leader.text(
         "/write_many",

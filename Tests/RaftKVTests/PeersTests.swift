@@ -78,7 +78,7 @@ struct PeersTests {
     }
   }
 
-  @Test("A server rejoins by itself after a lost disk and after corruption, and drains when told")
+  @Test("A server rejoins by itself after a lost disk and after corruption, and drains on SIGTERM")
   func healing() async throws {
     try await Trio.with(["--transport", "http"]) { trio in
       try await trio.start()

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("The program as a process", .realTime, .timeLimit(.minutes(5)))
 struct ProcessTests {
-  @Test("A mistyped option is answered with a hint and status 64")
+  @Test("A mistyped option is rejected with a hint and status 64")
   func usage() async throws {
     let outcome = try await Program.run(["serve", "--ip", "1"])
     #expect(
@@ -30,7 +30,7 @@ struct ProcessTests {
       outcome == Program.Outcome(ending: .exited(0), output: Invocation.help(), errors: ""))
   }
 
-  @Test("A server says where it listens, and stops in order when told to")
+  @Test("A server says where it listens, and shuts down gracefully on a signal")
   func serveAndStop() async throws {
     for signal in [SIGTERM, SIGINT] {
       try await Program.withFolder { folder in
@@ -74,7 +74,7 @@ struct ProcessTests {
     #expect(await child.end(within: .seconds(20).patient) == .exited(0))
   }
 
-  @Test("What a server recorded survives its sudden end, and its next life goes on with it")
+  @Test("A flight recording survives SIGKILL, and the next process continues it")
   func recording() async throws {
     try await Program.withFolder { folder in
       let data = "\(folder)/data"
@@ -99,7 +99,7 @@ struct ProcessTests {
     }
   }
 
-  @Test("A port that is in use is told in one line, with status 2")
+  @Test("A port that is in use is reported in one line, with status 2")
   func portInUse() async throws {
     try await Program.withFolder { folder in
       let first = try await Program.start(Program.serve(1), in: folder)
@@ -119,7 +119,7 @@ struct ProcessTests {
     }
   }
 
-  @Test("A data folder that belongs to another, is in use or is newer is told, with status 2")
+  @Test("A data folder that belongs to another, is in use or is newer is reported, with status 2")
   func badFolders() async throws {
     try await Program.withFolder { folder in
       let data = "\(folder)/data"
@@ -178,7 +178,7 @@ struct ProcessTests {
     }
   }
 
-  @Test("A server that was started for a process refuses to run for another one")
+  @Test("A server that was started for a process does not run for another one")
   func wrongParent() async throws {
     let outcome = try await Program.run(Program.serve(1, "--parent", "1"))
     #expect(outcome.ending == .exited(1))

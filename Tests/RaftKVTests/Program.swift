@@ -20,7 +20,7 @@ enum Program {
   /// Where the program lies: beside the tests that are built together with it.
   static let path = (try? OwnProgram.sibling("raft-kv")) ?? "raft-kv"
 
-  /// Lends a folder for data and standard errors, and removes it.
+  /// Calls the body with a temporary directory for data and standard error.
   static func withFolder(_ body: (String) async throws -> Void) async throws {
     let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
     defer { folder.remove() }

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Servers that lost their majority", .realTime, .timeLimit(.minutes(5)))
 struct RecoverTests {
-  @Test("The verb looks unless it is told the end of the log and a reason")
+  @Test("The subcommand only inspects unless it is given the end of the log and a reason")
   func arguments() throws {
     guard case .recover(let look) = try Invocation(["recover", "--id", "1", "--data", "n1"]),
       case .recover(let order) = try Invocation([
@@ -81,7 +81,7 @@ struct RecoverTests {
       #expect(
         try await Program.run(recover + ["--backup"]).output.contains(" --backup --unsafe --last "))
       try await one.start()
-      // A watcher of the lost cluster is told, although the restored one has nothing for it.
+      // A watcher of the lost cluster gets an error, although the restored one has nothing for it.
       let watch = try await Program.run(["watch", "", "--since", "500"] + alone)
       #expect(watch.ending == .exited(1) && watch.errors.contains("the cluster was restored"))
       let two = servers.all[1]

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Servers that lost what they had confirmed", .realTime, .timeLimit(.minutes(5)))
 struct RefillTests {
-  @Test("Nobody is let start over who lost nothing; other servers than the leader name it")
+  @Test("Log reversion is rejected for a server that lost nothing; followers redirect")
   func nothingLost() async throws {
     try await ServerUnderTest.withCluster([1, 2]) { servers in
       let lost = #"{"Err":{"NothingLost":{"node_id":2}}}"#
@@ -33,7 +33,7 @@ struct RefillTests {
         try await client.allowLogReversion(of: 3)
       }
       guard case .outcomeUnknown? = error else {
-        Issue.record("not told as unknown: \(String(describing: error))")
+        Issue.record("not reported as unknown: \(String(describing: error))")
         return
       }
       #expect(servers[0].requests == [#"/allow-log-reversion {"node_id":3}"#])
@@ -51,7 +51,7 @@ struct RefillTests {
     #expect(throws: UsageError.self) { try Invocation(["refill"]) }
   }
 
-  @Test("A server that comes back with an older folder is named, and gets what it lost when told")
+  @Test("A server that comes back with an older folder is named, and gets what it lost on request")
   func olderFolder() async throws {
     try await Program.withCluster { servers, folder in
       func run(_ words: String...) async throws -> Program.Outcome {

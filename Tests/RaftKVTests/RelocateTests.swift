@@ -83,7 +83,7 @@ struct RelocateTests {
     let found = try await Program.run(["get", "k"] + cluster)
     #expect(found.ending == .exited(0))
     #expect(found.output == "v\n")
-    // The leader answers at an address that the membership has now.
+    // The leader responds at an address that the membership has now.
     let isSettled = try await Program.await {
       try await Program.run(["status"] + cluster).ending == .exited(0)
     }

@@ -10,7 +10,7 @@ struct ScriptTests {
   private static let curl = "/usr/bin/curl"
 
   @Test(
-    "It forms a cluster with curl alone, and every answer is right",
+    "It forms a cluster with curl alone, and every response is right",
     .enabled(if: access(Self.curl, X_OK) == 0))
   func script() async throws {
     let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
@@ -24,7 +24,7 @@ struct ScriptTests {
       let ending = await script.end(within: .seconds(50).patient)
       if ending == nil { script.signal(SIGTERM) }
       #expect(ending == .exited(0), "\(Program.errors(in: folder))")
-      #expect(script.output.hasSuffix("Every answer was right.\n"))
+      #expect(script.output.hasSuffix("Every response was right.\n"))
     }
   }
 }

@@ -6,7 +6,7 @@ import Testing
 
 @testable import raft_kv
 
-/// A server that answers with what a test wrote down, the last answer again and again.
+/// A server that returns scripted responses in order, and repeats the last one.
 final class ScriptedServer: Sendable {
   private struct State {
     var answers: [HTTPResponse]
@@ -22,7 +22,7 @@ final class ScriptedServer: Sendable {
   /// The paths and bodies that were asked so far.
   var requests: [String] { self.state.withLock { $0.requests } }
 
-  /// Puts other answers in the place of those that are left.
+  /// Replaces the remaining responses.
   func answer(_ answers: [HTTPResponse]) {
     self.state.withLock { $0.answers = answers }
   }
@@ -55,7 +55,7 @@ final class ScriptedServer: Sendable {
 }
 
 extension KVClient.Patience {
-  /// Enough for servers that answer at once, also on a machine that is busy with other tests.
+  /// Enough for servers that respond at once, also on a machine that is busy with other tests.
   static let ample = KVClient.Patience(
     total: .seconds(60).patient, attempt: .seconds(30).patient, pause: .milliseconds(40))
 }

@@ -30,14 +30,14 @@ struct ServerUnderTest: Sendable {
     return try await self.http.send(request, to: self.api, within: .seconds(20).patient)
   }
 
-  /// The text of an answer that must have status 200.
+  /// The text of a response that must have status 200.
   func text(_ path: String, _ body: String? = nil) async throws -> String {
     let response = try await self.ask(path, body)
     #expect(response.status == .ok)
     return response.text
   }
 
-  /// Asks until the answer contains the text, for some seconds at most; returns the last answer.
+  /// Asks until the response contains the text, or a timeout; returns the last response.
   func await(_ part: String, in path: String, _ body: String? = nil) async throws -> String {
     var text = ""
     _ = try await Program.await {
@@ -47,7 +47,7 @@ struct ServerUnderTest: Sendable {
     return text
   }
 
-  /// Asks until the answer does not contain the text any more, for some seconds at most.
+  /// Asks until the response does not contain the text any more, for some seconds at most.
   func await(noMore part: String, in path: String) async throws {
     _ = try await Program.await { try await !self.text(path).contains(part) }
   }

@@ -95,7 +95,7 @@ struct SettingTests {
     }
   }
 
-  @Test("Reads and appends wait as long as an election, unless they are told otherwise")
+  @Test("Reads and appends wait as long as an election, unless they are configured")
   func electionTimeout() throws {
     let alone = try self.configuration(["--election-timeout-min", "1200"])
     #expect(alone.electionTimeoutMin == .milliseconds(1200))

@@ -21,7 +21,7 @@ struct SortedMapTests {
   }
 
   @Test(
-    "It holds what a dictionary holds, and so do its copies of earlier moments",
+    "It holds what a dictionary holds, and so do its earlier copies",
     arguments: 1...6 as ClosedRange<UInt64>)
   func agrees(seed: UInt64) {
     var random = SeededGenerator(seed: seed)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import raft_kv
 
-@Suite("What is set off at one server", .realTime, .timeLimit(.minutes(5)))
+@Suite("Triggers, switches and metrics of one server", .realTime, .timeLimit(.minutes(5)))
 struct SteeringTests {
   private static func verb(_ line: String) throws -> SteeringVerb {
     guard case .steer(let verb) = try Invocation(line.words) else {
@@ -38,7 +38,7 @@ struct SteeringTests {
     }
   }
 
-  @Test("A follower that is told to stand begins a new round, once its leader is silent")
+  @Test("A follower that is asked to campaign begins a new term, once its leader is silent")
   func elect() async throws {
     try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       let told = try await Self.perform("trigger heartbeat", at: servers[0])
@@ -48,7 +48,7 @@ struct SteeringTests {
         let switches = try await Self.perform("switch heartbeat off", at: server)
         #expect(switches == "tick on\nheartbeat off\nelect off\npre-vote on\n")
       }
-      // From now on nobody stands and nobody is heard unless told to.
+      // From now on no server campaigns or sends heartbeats unless it is triggered.
       let isLed = try await servers[0].text("/metrics").contains(#""state":"Leader""#)
       let follower = servers[isLed ? 1 : 0]
       let metrics = try await follower.text("/metrics")
@@ -148,7 +148,7 @@ struct SteeringTests {
   }
 
   @Test(
-    "A wish that makes no sense is refused with what was expected",
+    "An invalid command line is refused with what was expected",
     arguments: [
       ("trigger", "ACTION is missing"),
       (

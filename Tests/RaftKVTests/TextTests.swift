@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Texts to load")
 struct TextTests {
-  /// Writes files into a fresh folder, lends it, and removes it.
+  /// Calls the body with a temporary directory that has these files.
   private func withFolder(
     _ files: [(String, [UInt8])], _ body: (String) throws -> Void
   ) throws {
@@ -31,7 +31,7 @@ struct TextTests {
     return lines
   }
 
-  @Test("Every line of every file has its place as key, in order, byte for byte")
+  @Test("Every line of every file has its location as key, in order, byte for byte")
   func lines() throws {
     let files: [(String, [UInt8])] = [
       ("b.txt", Array("one\n\n two\r\nend".utf8)), ("a/deep/x.md", Array("caf\u{E9}\n".utf8)),
@@ -78,7 +78,7 @@ struct TextTests {
     }
   }
 
-  @Test("A path that is not there is told")
+  @Test("A path that is not there is reported")
   func missing() {
     let failure = #expect(throws: Failure.self) { try LineSource(path: "/no/such/path") }
     #expect(failure?.code == .unusable)

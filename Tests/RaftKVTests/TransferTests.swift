@@ -24,7 +24,7 @@ struct TransferTests {
     }
   }
 
-  @Test("A leader that is told to end leaves no gap of an election timeout")
+  @Test("A leader that shuts down leaves no gap of an election timeout")
   func gracefulEnd() async throws {
     try await ServerUnderTest.with([1, 2, 3], electionTimeout: .seconds(20)) { servers in
       try await ServerUnderTest.formCluster(servers)

@@ -62,7 +62,7 @@ struct VerbTests {
       let clock = ContinuousClock()
       let start = clock.now
       var healthy = await StatusVerb(client: client, format: .text).status()
-      // On a busy machine a leader may be without its followers' word for a moment.
+      // On a busy machine a leader may be briefly without acknowledgements.
       while healthy.code != .done, clock.now - start < .seconds(60).patient {
         healthy = await StatusVerb(client: client, format: .text).status()
       }
@@ -117,7 +117,7 @@ struct VerbTests {
     }
   }
 
-  @Test("load puts every line, and tells how many")
+  @Test("load puts every line, and reports how many")
   func load() async throws {
     let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
     defer { folder.remove() }

@@ -14,7 +14,7 @@ struct ServedAddressTests {
   }
 
   @Test(
-    "Others are told the advertised address, or the one listened at, with the real port",
+    "Others get the advertised address, or the one listened at, with the real port",
     arguments: [
       (["--api-addr=10.0.0.1:80"], "10.0.0.1:7"),
       (["--api-addr=node1:0"], "node1:7"),

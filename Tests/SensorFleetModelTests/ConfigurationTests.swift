@@ -154,7 +154,7 @@ struct ConfigurationTests {
     }
   }
 
-  @Test("A configuration and every command are the same after their way through bytes")
+  @Test("A configuration and every command survive encoding and decoding")
   func codec() throws {
     var fleet = try Self.fleet(of: 3, shards: 6)
     try fleet.apply(.lost(ServerID(1), starts: 1), at: 300)

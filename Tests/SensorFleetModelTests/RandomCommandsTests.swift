@@ -2,7 +2,7 @@ import RaftEngine
 import SensorFleetModel
 import Testing
 
-@Suite("Whatever is asked, in whatever order", .serialized)
+@Suite("Random commands in random order", .serialized)
 struct RandomCommandsTests {
   /// A command that somebody could ask for now, sensible or not.
   private static func command(_ dice: inout SeededGenerator, for fleet: FleetConfiguration)

@@ -36,7 +36,7 @@ struct RulesTests {
   @Test(
     "A replica keeps what agrees, cuts off what contradicts, and refuses epochs that are over",
     arguments: [
-      // An epoch that is over, by what was heard or by what is stored.
+      // An epoch that is over, by a received message or by what is stored.
       (1, 3, (5, 2), [], .refuse(known: Epoch(3))),
       (1, 0, (5, 2), [], .refuse(known: Epoch(2))),
       // Nothing new; more; and what is here already.
@@ -110,11 +110,11 @@ struct RulesTests {
 
   /// The smallest run in which a restarted replica helps to lose a reading.
   ///
-  /// 1. Server 1 is the primary in epoch 1. Server 2 stores record 3; its answer is on its way.
+  /// 1. Server 1 is the primary in epoch 1. Server 2 stores record 3; its response is on its way.
   /// 2. Server 3 becomes the primary in epoch 2. Its first record is number 3, too; server 2 takes it,
   ///    and cuts off the other one.
   /// 3. Server 3 ends before its own disk has that record, and starts again.
-  /// 4. Server 1 has heard nothing yet, and still owns the shard. It sends record 3 to server 3.
+  /// 4. Server 1 does not know yet, and still owns the shard. It sends record 3 to server 3.
   @Test("A process that has not applied its own start takes no records")
   func beforeTheStart() {
     var assignment = Self.assignment(epoch: 1)
@@ -136,13 +136,13 @@ struct RulesTests {
     // After its start it knows epoch 2.
     #expect(judgement(known: Epoch(2)) == .refuse(known: Epoch(2)))
     #expect(first.acknowledged == 2)
-    // What would happen otherwise: server 1 tells a client that all have record 3.
+    // What would happen otherwise: server 1 reports to a client that all have record 3.
     #expect(judgement(known: .zero) == .store(keep: 2, known: 0))
     first.confirm(by: ServerID(3), through: 3, askedIn: Epoch(1))
     #expect(first.acknowledged == 3)
   }
 
-  @Test("Who has no part in a shard that has all replicas may forget it, unless later was heard")
+  @Test("A server outside a complete shard may drop its copy, unless it knows a later epoch")
   func forgetting() {
     var assignment = Self.assignment(epoch: 5)
     assignment.filling = []
@@ -159,7 +159,7 @@ struct RulesTests {
     #expect(!assignment.mayForget(ServerID(4), known: Epoch(5), replicas: 1))
   }
 
-  @Test("Ownership counts from the question on, never less than before, and ends")
+  @Test("Ownership counts from the request on, never less than before, and ends")
   func ownership() {
     var ownership = Ownership(length: .milliseconds(1000))
     #expect(!ownership.holds(at: .zero))
@@ -205,7 +205,7 @@ struct RulesTests {
     #expect(tenure.acknowledged == 0)
     tenure.store(through: 6)
     #expect(tenure.acknowledged == 6)
-    // An older answer takes nothing back.
+    // A stale response does not lower it.
     tenure.confirm(by: ServerID(2), through: 3, askedIn: Epoch(5))
     tenure.store(through: 9)
     #expect(tenure.acknowledged == 8)

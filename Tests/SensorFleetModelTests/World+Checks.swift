@@ -8,7 +8,7 @@ extension World {
       && (self.processes[id]!.ownership.holds(at: now) || self.flaw == .readsWithoutOwning)
   }
 
-  /// A primary tells its clients what is safe, if it still owns the shard.
+  /// A primary acknowledges what is safe to its clients, if it still owns the shard.
   mutating func acknowledge(_ shard: ShardID, at id: ServerID) throws(Breach) {
     guard let replica = self.processes[id]?.replicas[shard], let tenure = replica.tenure,
       self.owns(shard, id)

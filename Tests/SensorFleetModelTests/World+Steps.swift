@@ -61,7 +61,7 @@ extension World {
     self.endOrBegin(id)
   }
 
-  /// Everything that a primary has to send arrives, and is answered.
+  /// Everything that a primary has to send arrives, and gets a response.
   private mutating func sendAtOnce(
     _ replica: Replica, _ tenure: PrimaryTenure, _ shard: ShardID, from id: ServerID
   ) throws(Breach) {
@@ -77,10 +77,10 @@ extension World {
     }
   }
 
-  /// A primary hears nothing of the log any more, and is given up for lost.
+  /// A primary is cut off from the log, and is declared lost.
   private mutating func cutOff(_ shard: ShardID, _ id: ServerID) throws(Breach) {
     try self.write(shard, at: id)
-    // The last answers are still on their way.
+    // The last responses are still on their way.
     for _ in 0..<4 { self.processes[id]!.renewals.append((self.log.count - 1, self.now(id))) }
     self.processes[id]!.isDeaf = true
     self.processes[id]!.isPaused = self.dice.roll(3) == 0
@@ -227,7 +227,7 @@ extension World {
     }
   }
 
-  // MARK: Wishes of primaries, and what goes wrong
+  // MARK: Proposals of primaries, and faults
 
   private mutating func ask(_ shard: ShardID, at id: ServerID) {
     guard var tenure = self.processes[id]?.replicas[shard]?.tenure else { return }
@@ -275,7 +275,7 @@ extension World {
     self.processes[id]!.hasOwnStart = false
     self.processes[id]!.ownership = Ownership(length: Self.ownership)
     self.processes[id]!.renewals = []
-    // Snapshot and log: it may hear again of what it had applied.
+    // Snapshot and log: it may receive again what it had applied.
     self.processes[id]!.applied = max(0, self.processes[id]!.applied - self.dice.roll(3))
     for shard in self.processes[id]!.replicas.keys.sorted() {
       var replica = self.processes[id]!.replicas[shard]!
@@ -289,7 +289,7 @@ extension World {
     }
   }
 
-  /// The log hears that a process runs, and the process hears that the log did.
+  /// The log records the start of a process, and the process applies that entry.
   private mutating func start(_ id: ServerID) {
     if self.flaw == .leadsOnAfterARestart, self.fleet.server(id)?.state == .inService { return }
     self.propose(.started(id, store: "store-\(id)"))

@@ -25,8 +25,8 @@ struct Breach: Error, CustomStringConvertible {
   let description: String
 }
 
-/// Servers that hold shards, with a log that they hear of late, a network that loses and repeats,
-/// disks that forget what was not synced, clocks that drift, and processes that stand still.
+/// A simulated fleet: servers apply the log late, the network loses and duplicates messages,
+/// disks lose unsynced writes, clocks drift, and processes pause.
 struct World {
   static let ownership: Duration = .milliseconds(100)
   static let messagesMax = 30
@@ -40,7 +40,7 @@ struct World {
 
   struct Message {
     let from: ServerID
-    /// The process that sent it: no other one gets the answer.
+    /// The process that sent it: no other one gets the response.
     let run: Int
     let to: ServerID
     let shard: ShardID
@@ -80,7 +80,7 @@ struct World {
     var hasOwnStart = true
     var isUp = true
     var isPaused = false
-    /// Whether it hears nothing of the log, but reaches the other servers.
+    /// Whether it is cut off from the log, but reaches the other servers.
     var isDeaf = false
     var applied = 0
     var replicas: [ShardID: Replica] = [:]
@@ -93,11 +93,11 @@ struct World {
   }
 
   let flaw: Flaw?
-  /// How many of 1000 steps bring more trouble than usual; worlds differ.
+  /// How many of 1000 steps bring more faults than usual; worlds differ.
   let roughness: Int
   var dice: SeededGenerator
   var time: Duration = .seconds(1)
-  /// The committed configurations, one for each place in the log.
+  /// The committed configurations, one for each index of the log.
   var log: [FleetConfiguration]
   var processes: [ServerID: Process] = [:]
   var messages: [Message] = []
@@ -129,7 +129,7 @@ struct World {
 
   func now(_ id: ServerID) -> Duration { self.time * self.processes[id]!.drift }
 
-  /// Somebody proposes, and it is committed or refused at once; servers hear of it later.
+  /// Somebody proposes, and it is committed or refused at once; servers apply it later.
   mutating func propose(_ command: FleetCommand) {
     var next = self.fleet
     guard (try? next.apply(command, at: UInt64(self.log.count))) != nil else { return }
@@ -151,7 +151,7 @@ struct World {
     self.renew(id)
   }
 
-  /// An answer of the leader comes in; it counts once the server has applied what it names.
+  /// A response of the leader comes in; it counts once the server has applied what it names.
   mutating func renew(_ id: ServerID) {
     let applied = self.processes[id]!.applied
     guard let place = self.processes[id]!.renewals.firstIndex(where: { $0.index <= applied })

@@ -77,7 +77,7 @@ extension World {
       }
     }
 
-    /// Merges the records at these places.
+    /// Merges the records at these indexes.
     mutating func merge(_ places: Range<Int>) {
       let parts = self.records[places]
       let merged = Record(

@@ -2,7 +2,7 @@ import SensorFleetModel
 import TestPace
 import Testing
 
-@Suite("The rules of primaries and replicas, under every trouble", .longRun, .serialized)
+@Suite("The rules of primaries and replicas, under all faults", .longRun, .serialized)
 struct WorldTests {
   private static let steps = 12_000
 

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Blocks of readings")
 struct BlockTests {
-  /// The last value of each device, name and moment.
+  /// The last value of each device, name and time.
   private static func state(_ readings: [Reading]) -> [String: Double] {
     var state: [String: Double] = [:]
     for reading in readings {
@@ -73,7 +73,7 @@ struct BlockTests {
   }
 
   @Test(
-    "A block gives back the last value of each moment, with every bit",
+    "A block gives back the last value of each timestamp, with every bit",
     arguments: 1...60 as ClosedRange<UInt64>)
   func roundTrip(seed: UInt64) throws {
     let readings = Self.readings(seed: seed)

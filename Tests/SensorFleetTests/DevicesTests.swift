@@ -53,7 +53,7 @@ struct DeviceListTests {
     #expect(error?.field == field)
   }
 
-  @Test("A device has the names of all its values, and its earliest and latest moment")
+  @Test("A device has the names of all its values, and its earliest and latest time")
   func summaries() throws {
     let readings = [(5000, "t"), (1000, "h"), (3000, "t")].map { time, name in
       Reading(device: "a", time: time, values: [.init(name: name, value: 1)])

@@ -114,7 +114,7 @@ struct ExportTests {
           device: $0.element, time: 1_700_000_000_000 + Int64($0.offset),
           values: [.init(name: $0.element, value: -0.0), .init(name: "n", value: 0.1)])
       }
-      // More than one answer has.
+      // More than one response has.
       readings += (0..<12_000).map {
         Reading(
           device: "long", time: 1_700_000_000_000 + Int64($0) * 1000,

@@ -9,14 +9,14 @@ import Testing
 
 @Suite("Tables on their way into a fleet and back", .realTime, .serialized, .timeLimit(.minutes(3)))
 struct IngestTests {
-  @Test("The last correction of a moment stays, and each device is found by its name")
+  @Test("The last correction of a timestamp stays, and each device is found by its name")
   func corrections() async throws {
     try await RigFixture.withFleet(servers: 2, shards: 4, replicas: 2) { rig, folder in
       try await Self.correct(in: folder, "\(rig.all[0].api)")
     }
   }
 
-  @Test("Similar names are told, all are exported, and an accent is found in either encoding")
+  @Test("Similar names are reported, all are exported, and an accent is found in either encoding")
   func similarNames() async throws {
     try await RigFixture.withFleet(servers: 2, shards: 1, replicas: 2) { rig, folder in
       let names = ["K\u{FC}che", "Ku\u{308}che", "roof", "Roof.", "Bu\u{308}ro"]
@@ -69,7 +69,7 @@ struct IngestTests {
   }
 
   @Test(
-    "Clocks of a place are those of its summer and winter; hours without one moment are refused",
+    "A time zone has its daylight saving time; skipped and repeated hours are rejected",
     .enabled(if: access("/usr/share/zoneinfo/Europe/Paris", R_OK) == 0))
   func places() async throws {
     let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")

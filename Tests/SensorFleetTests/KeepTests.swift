@@ -30,7 +30,7 @@ struct KeepTests {
     }
   }
 
-  @Test("Who keeps readings for a shorter time is told what goes")
+  @Test("Shortening the retention warns of what is removed")
   func losses() throws {
     let verb = try Self.verb("keep 30")
     #expect(verb.loss(from: 30) == nil)

@@ -9,7 +9,7 @@ struct MomentTests {
   private static let moment: Int64 = 1_795_246_200_000
 
   @Test(
-    "One moment in many spellings",
+    "One timestamp in many spellings",
     arguments: [
       "2026-11-21T07:30:00Z", "2026-11-21 07:30:00", "2026-11-21T07:30", "2026-11-21 7:30",
       "2026-11-21T07:30:00.000000000Z", "2026-11-21t07:30:00z", "2026-11-21 07:30:00 UTC",

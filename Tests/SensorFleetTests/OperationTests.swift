@@ -125,7 +125,7 @@ struct OperationTests {
 
       try await founder.restart(.folder(joining: rig.all[1].api))
       rig.refreshClient()
-      try await rig.settle("the empty folder to be filled") { fleet in
+      try await rig.settle("the empty directory to be filled") { fleet in
         fleet.server(founder.id)?.state == .inService
       }
       await rig.all[1].kill()
@@ -160,7 +160,7 @@ struct OperationTests {
     }
   }
 
-  /// Lends a server whose disk can fail.
+  /// Calls the body with a server whose disk can fail.
   private static func withFakeDisk(
     _ body: (FleetRig, FakeDisk) async throws -> Void
   ) async throws {
@@ -186,7 +186,7 @@ struct OperationTests {
   }
 
   @Test(
-    "A full disk is told, queries are answered, and readings are stored when there is room",
+    "A full disk is reported, queries are served, and readings are stored when there is room",
     .linuxOnly("LD_PRELOAD"))
   func fullDisk() async throws {
     try await Self.withFakeDisk { rig, disk in
@@ -225,7 +225,7 @@ struct OperationTests {
 
 /// The control file of the library `raft-faults`.
 final class FakeDisk: Sendable {
-  /// A word of the file, by its place.
+  /// A word of the file, by its index.
   enum Word: Int {
     /// How many bytes are left; -1 for what the disk really has.
     case freeBytes = 0

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Many requests at once, and the order of a device's readings")
 struct OrderedUploadTests {
-  /// A server whose answers come in another order than the requests.
+  /// A server whose responses come in another order than the requests.
   private actor Server {
     private(set) var values: [String: [Double]] = [:]
     private(set) var overlaps = 0

@@ -46,7 +46,7 @@ struct PageTests {
       #expect(page.contains("3 shards: all are complete."))
       #expect(page.contains("shard 2 epoch 1: "))
       #expect(page.contains("There are no readings yet."))
-      #expect(page.contains("<span id=\"trouble\" class=\"gone\"></span>"))
+      #expect(page.contains("<span id=\"problem\" class=\"gone\"></span>"))
     }
   }
 

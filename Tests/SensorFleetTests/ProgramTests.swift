@@ -10,7 +10,7 @@ import Testing
 @Suite("sensor-fleet as a process", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct ProgramTests {
   @Test(
-    "Any server takes readings and answers questions; what is wrong is named, the rest goes on",
+    "Any server takes readings and serves queries; what is wrong is named, the rest goes on",
     arguments: ["tcp", "http"])
   func requests(_ transport: String) async throws {
     try await RigFixture.withFleet(
@@ -91,7 +91,7 @@ struct ProgramTests {
       let own = rig.all[0]
       try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { other, _ in
         let identity = "\(folder)/server-1/IDENTITY"
-        try await rig.wait(for: "the folder to name its fleet") {
+        try await rig.wait(for: "the directory to name its fleet") {
           FileContent.bytes(of: identity).map { String(decoding: $0, as: UTF8.self) }?
             .contains("\"fleet\":\"\"") == false
         }

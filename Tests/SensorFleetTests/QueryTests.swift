@@ -7,7 +7,7 @@ import Testing
 
 @testable import sensor_fleet
 
-@Suite("Questions about a device")
+@Suite("Queries about a device")
 struct QueryTests {
   /// Ten values of one device from 0 on, at 1000 and every 100 after.
   private static func content() -> ShardContent {
@@ -25,7 +25,7 @@ struct QueryTests {
   }
 
   @Test(
-    "A window has its first moment and not its last; aggregates put its parts together",
+    "A window has its first time and not its last; aggregates put its parts together",
     arguments: [
       ("from=1100&to=1300", "[[1100,1.0],[1200,2.0]]"),
       ("from=0&to=1100", "[[1000,0.0]]"),
@@ -46,7 +46,7 @@ struct QueryTests {
     #expect(try root["values"].optional("m") == nil || query.name == nil)
   }
 
-  @Test("Without a name all values are told")
+  @Test("Without a name all values are returned")
   func allValues() throws {
     let query = try Self.query("device=a&from=1000&to=1100")
     let answer = try #require(try query.answer(from: Self.content()))
@@ -56,7 +56,7 @@ struct QueryTests {
   }
 
   @Test(
-    "With a limit, all values end at one moment, with which the next answer begins",
+    "With a limit, all values end at one time, with which the next response begins",
     arguments: [
       (1, "", 4), (2, "", 2), (3, "", 2), (4, "", 1), (2, "&aggregate=sum&every=200", 2),
       (1, "&aggregate=max", 1),
@@ -104,7 +104,7 @@ struct QueryTests {
         values: [.init(name: time % 2 == 0 ? "a" : "b", value: 1), .init(name: "c", value: 1)])
     }
     let content = ShardContent(batches: [readings])
-    // The first moment of a zone in the east lies before 1970.
+    // The first time of a zone in the east lies before 1970.
     for start in ["0", "1970-01-01T00:00:00%2B05:00"] {
       var from = start
       var found: [Int64] = []
@@ -119,7 +119,7 @@ struct QueryTests {
   }
 
   @Test(
-    "A question that cannot be answered is told what it lacks",
+    "An invalid query is rejected with what it lacks",
     arguments: [
       ("from=1&to=2", "device"), ("device=a&to=2", "from"), ("device=a&from=1", "to"),
       ("device=a&from=2&to=2", "to"), ("device=a&from=x&to=2", "from"),
@@ -148,7 +148,7 @@ struct QueryTests {
     #expect(query.end == 1_795_249_800_000)
   }
 
-  @Test("A question of the command line arrives as it was meant")
+  @Test("A query from the command line arrives as it was meant")
   func commandLine() throws {
     let words = [
       "query", "K\u{FC}che & 1=\u{1F525}", "--from", "2026-11-21 08:30", "--to", "2000000000",

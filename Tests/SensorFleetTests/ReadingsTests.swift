@@ -60,7 +60,7 @@ struct ReadingsTests {
   }
 
   @Test(
-    "A line that cannot be stored is answered by its row and field; the others are taken",
+    "A line that cannot be stored is reported with its row and field; the others are taken",
     arguments: [
       ("a", "values", "they are missing; a line is DEVICE NAME=NUMBER,… [TIME]"),
       ("a t=1 2 3", "line", "it has more than three parts: '3'"),
@@ -165,7 +165,7 @@ struct ReadingsTests {
     #expect(rows.rejected.map(\.field) == ["time", "time"])
   }
 
-  @Test("Readings are the same after their way through bytes; bytes that end too early are refused")
+  @Test("Readings survive encoding and decoding; bytes that end too early are refused")
   func codec() throws {
     let readings = [
       Reading(

@@ -31,7 +31,7 @@ struct ReplicationTests {
         ])
     ])
 
-  @Test("Records and answers are the same after their way through bytes")
+  @Test("Records and responses survive encoding and decoding")
   func messages() throws {
     let bytes = Self.message.bytes
     let read = try ReplicationMessage(bytes)

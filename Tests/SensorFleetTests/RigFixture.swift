@@ -12,7 +12,7 @@ enum RigFixture {
   /// Where the program lies: beside the tests that are built together with it.
   static func path() throws -> String { try OwnProgram.sibling("sensor-fleet") }
 
-  /// Lends a folder, and a rig of processes in it; nothing is left.
+  /// Calls the body with a rig and its temporary directory, and removes both.
   static func withRig(
     arguments: [String] = [], program: String? = nil,
     _ body: (FleetRig, String) async throws -> Void
@@ -29,7 +29,7 @@ enum RigFixture {
     }
   }
 
-  /// Lends a rig with a formed fleet, and its directory.
+  /// Calls the body with the rig of a formed fleet, and its directory.
   static func withFleet(
     servers: Int, shards: Int, replicas: Int, inMotion: Int = 4, arguments: [String] = [],
     program: String? = nil, _ body: (FleetRig, String) async throws -> Void

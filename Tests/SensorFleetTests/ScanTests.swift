@@ -24,7 +24,7 @@ struct ScanTests {
   }
 
   @Test(
-    "However records overlap, each moment comes once, in order, with its last value",
+    "However records overlap, each timestamp comes once, in order, with its last value",
     arguments: 1...50 as ClosedRange<UInt64>)
   func overlaps(seed: UInt64) throws {
     var dice = SeededGenerator(seed: seed)
@@ -56,7 +56,7 @@ struct ScanTests {
     #expect(pieces.map(\.count) == Array(repeating: 20, count: 25))
   }
 
-  @Test("Aggregates span pieces; a limit, or an answer that is too long, ends the reading")
+  @Test("Aggregates span pieces; a limit, or a response that is too long, ends the reading")
   func answers() throws {
     let content = ShardContent(
       batches: (0..<30).map { batch in (0..<1000).map { Self.reading(1000 * batch + $0, batch) } })
@@ -68,7 +68,7 @@ struct ScanTests {
     #expect(String(decoding: means.json, as: UTF8.self).hasSuffix("[[0,9.5],[20000,24.5]]}}"))
     #expect(try #require(try SeriesAnswer(to: query("&limit=5"), from: content)).count < 10_000)
     guard case .tooLong = try QueryOutcome(query(""), from: content, bytesMax: 100_000) else {
-      Issue.record("the answer is too long")
+      Issue.record("the response is too long")
       return
     }
   }

@@ -12,7 +12,7 @@ import Testing
 struct ShardStoreTests {
   /// A server's copies of shards, as they should be, and the disk that they are on.
   private struct Rig {
-    /// One record that was written: its place, and its one value.
+    /// One record that was written: its position, and its one value.
     struct Written: Equatable {
       let point: LogPoint
       let time: Int64
@@ -111,7 +111,7 @@ struct ShardStoreTests {
       try self.store.install(try round.run(), of: round, durable: durable)
     }
 
-    /// What a copy has: how many records, of which epoch, and the last value of each moment.
+    /// What a copy has: how many records, of which epoch, and the last value of each timestamp.
     func content(_ place: Int) throws -> (last: LogPoint, values: [Int64: Double]) {
       let log = try self.copy(place)
       let last = log.shape.last
@@ -149,7 +149,7 @@ struct ShardStoreTests {
       self.files = files
       self.store = try await ShardStore.open("f", of: ServerID(1), files, log: Self.configuration)
       self.listen()
-      // All entries of the log up to some moment are there, and that is not before the last sync.
+      // All entries of the log up to some index are there, and that is not before the last sync.
       let end = self.store.logEnd
       #expect(end >= durable)
       let expected = try #require(self.history[end])
@@ -159,7 +159,7 @@ struct ShardStoreTests {
       for place in 0..<3 { try self.reconcile(place) }
     }
 
-    /// The copy hears of a primary that contradicts the end of what it has.
+    /// The copy meets a primary that contradicts the end of what it has.
     mutating func reconcile(_ place: Int) throws {
       let shape = try self.copy(place).shape
       let agreed = self.truth[place].prefix { shape.point(at: $0.point.sequence) == $0.point }.count
@@ -172,7 +172,7 @@ struct ShardStoreTests {
   }
 
   @Test(
-    "Whatever is merged, given up or contradicted, a power cut leaves everything through some moment",
+    "After merges, drops and truncations, a power cut leaves a prefix of the log",
     arguments: 1...60 as ClosedRange<UInt64>)
   func powerCuts(seed: UInt64) async throws {
     var rig = try await Rig(seed: seed)

@@ -9,7 +9,7 @@ import Testing
 @Suite("The fleet's machine in simulated clusters", .longRun, .serialized, .simulatesNodes)
 struct SimulatedFleetTests {
   @Test(
-    "All servers agree on the assignment at each place of the log, whatever happens to them",
+    "All servers agree on the assignment at each index of the log, whatever happens to them",
     .exitsProcess)
   func agreement() async {
     await #expect(processExitsWith: .success) {

@@ -169,7 +169,7 @@ struct StoreFilesTests {
     await store.close()
   }
 
-  @Test("A block that changed on the disk is told, and never read as readings")
+  @Test("A block that changed on the disk is reported, and never read as readings")
   func damage() async throws {
     let files = SimulatedFileSystem()
     var store = try await Self.open(files)
@@ -274,7 +274,7 @@ struct StoreFilesTests {
     await store.end()
   }
 
-  @Test("Whoever waits for a store that fails is told")
+  @Test("Callers that wait for a store are notified when it fails")
   func failure() async throws {
     let files = SimulatedFileSystem()
     let store = try await StoreThread.open("f", of: ServerID(1), files)

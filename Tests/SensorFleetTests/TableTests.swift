@@ -82,7 +82,7 @@ struct TableTests {
     #expect(outcome.rejected == [])
   }
 
-  @Test("Long tables name each value in a row; their other columns are told")
+  @Test("Long tables name each value in a row; their other columns are reported")
   func longTables() throws {
     let text = """
       #group,false,false,false,false,true,true,true
@@ -191,7 +191,7 @@ struct TableTests {
       ])
   }
 
-  @Test("A text with digits is a remark in a column of words, and damage in one of numbers")
+  @Test("A text with digits is a remark in a column of words, and an error in one of numbers")
   func words() throws {
     let text = """
       device,time,state,note
@@ -350,7 +350,7 @@ struct TableTests {
     #expect(Self.refusal(open).contains("row 20002: it has no end; is a quote not closed?"))
   }
 
-  @Test("What comes before a place that cannot be read is read")
+  @Test("What comes before a position that cannot be read is read")
   func brokenEnd() throws {
     let text = "device,time,t\na,2026-11-21 07:30,1\na,2026-11-21 07:31,\"2\n"
     let file = try openReadings(ByteSource(Array(text.utf8), named: "table"), ReadingOptions())

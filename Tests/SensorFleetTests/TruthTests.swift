@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Truth values in tables")
 struct TruthTests {
-  /// What is stored of each row, and what is told of the others.
+  /// What is stored of each row, and what is reported of the others.
   private static func read(_ rows: [String]) throws -> (values: [Double], told: [String]) {
     let lines = rows.enumerated().map { "a,\(1_700_000_000 + $0.offset),\($0.element)" }
     let text = (["device,time,open"] + lines).joined(separator: "\n")

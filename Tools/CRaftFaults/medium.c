@@ -104,7 +104,7 @@ static void make_folder(const char *path) {
   if (mkdir(path, 0700) != 0 && errno != EEXIST) give_up("cannot make", path);
 }
 
-// Puts the names of a folder of the disk into the medium's; `is_whole`: and all that is below,
+// Puts the names of a directory of the disk into the medium's; `is_whole`: and all that is below,
 // with its content, as at the first start on files that are there.
 static void bring_names(const char *folder, bool is_whole) {
   char path[PATH_MAX], target[PATH_MAX], object[PATH_MAX], unfinished[PATH_MAX];
@@ -144,7 +144,7 @@ static void bring_names(const char *folder, bool is_whole) {
   closedir(stream);
 }
 
-// Takes names from the medium that the folder has no more.
+// Takes names from the medium that the directory has no more.
 static void drop_names(const char *folder) {
   char path[PATH_MAX], target[PATH_MAX];
   snprintf(target, PATH_MAX, "%s/tree%s", medium, folder + strlen(data));
@@ -216,7 +216,7 @@ static bool prepare(void) {
   return true;
 }
 
-// The path behind a descriptor, if it is in the folder.
+// The path behind a descriptor, if it is in the directory.
 static bool path_of(int descriptor, char *path) {
   char name[64];
   snprintf(name, sizeof(name), "/proc/self/fd/%d", descriptor);

@@ -5,8 +5,8 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-// What would survive a power cut, kept beside the folder whose files are the disk. All functions
-// may be called from any thread, and do nothing for descriptors outside of the folder.
+// What would survive a power cut, kept beside the directory whose files are the disk. All functions
+// may be called from any thread, and do nothing for descriptors outside of the directory.
 
 /// Whether the descriptor is a file that is written to the disk; its size, if so.
 bool medium_is_file(int descriptor, off_t *size);
@@ -18,7 +18,7 @@ void medium_resized(int descriptor);
 void medium_synced(int descriptor);
 /// A sync failed: what was to be written is forgotten until it is written again.
 void medium_sync_failed(int descriptor);
-/// A path is about to be renamed; if it is the folder itself, its medium is set aside.
+/// A path is about to be renamed; if it is the directory itself, its medium is set aside.
 void medium_renames(const char *path);
 
 #endif

@@ -14,7 +14,7 @@ package struct ServedAddress: Hashable, Sendable {
     self.advertised = advertised
   }
 
-  /// The address to tell other machines when the server listens on this port.
+  /// The address to advertise when the server listens on this port.
   package func announced(from port: UInt16) -> SocketAddress {
     guard let advertised, advertised.port != 0 else {
       return (self.advertised ?? self.listening).withPort(port)

@@ -79,7 +79,7 @@ struct CopyTests {
     #expect(copy.brokenLinks == ["s/m/requirement.html leads to s/m/f.html, which is not there"])
   }
 
-  @Test("A link to a page or a part of it that is not there is told")
+  @Test("A link to a page or a part of it that is not there is reported")
   func brokenLinks() throws {
     #expect(
       try Self.copy(linkingTo: "/documentation/m/b").brokenLinks
@@ -99,7 +99,7 @@ struct CopyTests {
         == ["s/m/a.html leads to s/m/a.html#other, which is not there"])
   }
 
-  @Test("A file of the sources is no page, and told")
+  @Test("A file of the sources is no page, and is reported")
   func files() throws {
     #expect(
       try Self.copy(linkingTo: "CHANGELOG.md").brokenLinks

@@ -9,12 +9,12 @@
 /// Three names in the environment say what it works on; without the first it does nothing:
 ///
 ///   RAFT_FAULTS_CONTROL  a file of RAFT_FAULTS_WORDS words, which both sides map
-///   RAFT_FAULTS_DATA     the folder whose files are the disk
+///   RAFT_FAULTS_DATA     the directory whose files are the disk
 ///   RAFT_FAULTS_MEDIUM   where to keep what would survive a power cut; on the same file system
 ///
 /// Of writes it sees pwrite(2), with which RaftFiles writes.
 ///
-/// The medium has four folders. objects/N is the content of the file with inode N as of its last
+/// The medium has four parts. objects/N is the content of the file with inode N as of its last
 /// sync. tree has the names as of the last syncs of their directories, each a link to an object.
 /// live/N is a link to the file itself, which so keeps its number. failed/N says that a sync of the
 /// file failed, after which a system forgets what was to be written.
@@ -38,7 +38,7 @@ enum raft_faults_word {
   RAFT_FAULTS_REDIRECTIONS = 6,
   /// Lookups of server-N.localhost do not return while this is N, and then fail.
   RAFT_FAULTS_HANGING_NAME = 7,
-  /// What happened, counted here: refused for lack of space, failed, held back; syncs; readings of
+  /// What happened, counted here: rejected for lack of space, failed, held back; syncs; readings of
   /// a clock that is off; lookups that hung.
   RAFT_FAULTS_SEEN_FULL = 8,
   RAFT_FAULTS_SEEN_FAILED = 9,

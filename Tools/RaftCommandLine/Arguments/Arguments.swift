@@ -1,4 +1,4 @@
-/// The parsed words after a verb: operands, and options with and without a value.
+/// The parsed arguments of a subcommand: operands, and options with and without a value.
 package struct Arguments {
   /// The subcommand, whose help an error points to.
   package let verb: String

@@ -45,7 +45,7 @@ package final class ChildProcess: Sendable {
         started.keep(.failure(error))
       }
     }
-    // The thread always answers; if the caller is cancelled, it must still get the child.
+    // The thread always returns a result; if the caller is cancelled, it must still get the child.
     let result = await Task { await started.value() }.value
     guard let result else { throw Failure(.failed, "\(program) was not started") }
     return try result.get()

@@ -12,12 +12,12 @@ package struct ServerPlace: Sendable {
   /// The data directory.
   package var data: String
 
-  /// Creates a place with given addresses.
+  /// Creates a location with given addresses.
   package init(api: SocketAddress, raft: SocketAddress, data: String) {
     (self.api, self.raft, self.data) = (api, raft, data)
   }
 
-  /// Creates a place on free loopback ports.
+  /// Creates a location on free loopback ports.
   package init(data: String) throws(Failure) {
     self.init(api: try .freePort(), raft: try .freePort(), data: data)
   }

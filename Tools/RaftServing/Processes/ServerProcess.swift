@@ -5,7 +5,7 @@ package import RaftSockets
 
 /// A server in a child process that demos, benchmarks and fault tests start, kill and restart.
 package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
-  /// Returns the program and the arguments that run the server at a place.
+  /// Returns the program and the arguments that run the server at a location.
   package typealias Launcher = @Sendable (ServerPlace) throws(Failure) -> [String]
 
   private struct State {

@@ -1,4 +1,4 @@
-/// From one server to another: what is sent in this direction.
+/// A directed link from one server to another.
 package struct Way: Hashable, Sendable {
   /// The sender.
   package let from: Int

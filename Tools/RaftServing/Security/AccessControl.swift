@@ -34,7 +34,7 @@ package struct AccessControl: Sendable {
     }
   }
 
-  /// The answer to a request that is not permitted; `nil` if it is.
+  /// The response to a request that is not permitted; `nil` if it is.
   package func refusal(of request: HTTPRequest, needing needed: Right) -> HTTPResponse? {
     let list = self.list?.value
     let right =

@@ -92,7 +92,7 @@ package struct AccessList: Sendable {
   /// Whether a line gives the certificate with this name the right to operate.
   func namesOperator(_ name: String) -> Bool { self.certificates[name] == .operate }
 
-  /// Compares in a time that depends only on the lengths: it tells nothing about a known token.
+  /// Compares in a time that depends only on the lengths: it reveals nothing about a known token.
   private static func areSame(_ one: [UInt8], _ other: [UInt8]) -> Bool {
     one.count == other.count && zip(one, other).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
   }

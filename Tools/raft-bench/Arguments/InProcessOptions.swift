@@ -24,7 +24,7 @@ struct InProcessOptions: Sendable {
   var killsLeader = false
   /// Whether nothing of the log is ever purged.
   var keepsLog = false
-  /// By how many milliseconds the last node hears and is heard late.
+  /// The delay of messages to and from the last node, in milliseconds.
   var delay = 0
   /// Whether a learner joins when a third of the commands is written.
   var hasJoiner = false

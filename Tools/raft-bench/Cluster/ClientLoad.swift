@@ -2,11 +2,11 @@ import Raft
 import RaftCommandLine
 import RaftSockets
 
-/// Clients of a cluster, all on the thread of one loop: each sends a request, waits for its answer,
+/// Clients of a cluster, all on one event loop: each sends a request, waits for its response,
 /// and sends the next.
 ///
 /// They share the machine with the servers, so a request costs little more than the two system calls
-/// that it needs: its bytes are made ahead, and an answer is only looked at.
+/// that it needs: its bytes are made ahead, and a response is only looked at.
 final class ClientLoad {
   /// What the clients do.
   struct Plan: Sendable {
@@ -32,7 +32,7 @@ final class ClientLoad {
 
   /// What became of it.
   struct Outcome: Sendable {
-    /// Requests that were answered as they should be.
+    /// Requests that succeeded.
     var operations = 0
     /// Requests that a busy server refused.
     var refusals = 0
@@ -180,7 +180,7 @@ final class ClientLoad {
     }
   }
 
-  /// The client's request was answered.
+  /// The client has received its response.
   func answered(_ client: LoadClient, _ verdict: ResponseView.Verdict) {
     guard self.completion != nil else { return }
     let now = ProcessFigures.monotonic()

@@ -32,7 +32,7 @@ struct ClusterOptions: Sendable {
   var systems: [ServerSystem] = [.raftKV, .followers, .encrypted, .etcd]
   /// The server program; `nil` for the one beside this program.
   var program: String?
-  /// What each raft-kv is told beside its addresses and its folder.
+  /// The options of each raft-kv, besides its addresses and its folder.
   var serverOptions: [String] = []
   /// Where the servers' folders are made; they are removed afterwards.
   var directory = "."

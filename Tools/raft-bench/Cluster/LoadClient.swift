@@ -1,6 +1,6 @@
 import RaftSockets
 
-/// A client of a ``ClientLoad``: a connection, and the answer that it waits for.
+/// A client of a ``ClientLoad``: a connection, and the response that it waits for.
 final class LoadClient: ConnectionHandler {
   let connection: Connection
   /// When its request was sent.
@@ -10,7 +10,7 @@ final class LoadClient: ConnectionHandler {
   var write: RequestBytes
   var writeCount = 0
   private let load: ClientLoad
-  /// What came of an answer that is not all there.
+  /// The received part of an incomplete response.
   private var begun: [UInt8] = []
 
   init(_ connection: Connection, writing write: RequestBytes, of load: ClientLoad) {
@@ -20,7 +20,7 @@ final class LoadClient: ConnectionHandler {
   }
 
   func connection(_ connection: Connection, didReceive bytes: RawSpan) {
-    // A value that was read comes with its answer.
+    // A value that was read comes with its response.
     let least = self.isReading ? self.load.plan.valueBytes : 0
     let verdict = bytes.withUnsafeBytes { bytes in
       guard !self.begun.isEmpty else {

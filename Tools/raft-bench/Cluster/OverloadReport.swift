@@ -101,7 +101,7 @@ struct OverloadReport: Sendable {
 
   private var text: String {
     let head = [
-      "", "clients", "a second", "refused", "errors", "p50 us", "p99 us", "clients' CPU %",
+      "", "clients", "a second", "rejected", "errors", "p50 us", "p99 us", "clients' CPU %",
     ]
     let rows = self.rows.map { row in
       var figures = Self.figures(of: row.outcome)

@@ -1,6 +1,6 @@
 import RaftSockets
 
-/// A request that is made once; only its key changes, and its place in a session.
+/// A request that is made once; only its key changes, and its serial number in a session.
 struct RequestBytes {
   private(set) var bytes: [UInt8]
   private let keyStart: Int
@@ -60,7 +60,7 @@ struct RequestBytes {
     self.bytes = Array((head + before + key + after).utf8)
   }
 
-  /// Is this command of its session from now on, whose earlier ones are all answered.
+  /// Sets the serial number in the session, and marks all earlier commands as settled.
   mutating func setSerial(_ number: Int) {
     for start in self.serialStarts {
       var rest = Self.firstSerial + number

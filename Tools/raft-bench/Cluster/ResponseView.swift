@@ -1,8 +1,8 @@
 import RaftPlatform
 
-/// A short look at what a server has answered so far: whether it is all, and no error.
+/// Checks cheaply whether a response is complete and successful, without parsing it.
 ///
-/// One request at a time is under way on a connection, so nothing follows a whole answer.
+/// One request at a time is under way on a connection, so nothing follows a complete response.
 struct ResponseView {
   enum Verdict: Equatable {
     /// More is to come.
@@ -13,7 +13,7 @@ struct ResponseView {
     case bad
   }
 
-  /// How the body of an answer begins that is no error.
+  /// The prefix of the body of a successful response.
   let success: [UInt8]
 
   private static let lengthName = "content-length:"
@@ -22,7 +22,7 @@ struct ResponseView {
   private static let refusalStatus = Array("HTTP/1.1 503".utf8)
   private static let refusal = Array(#"{"Err":{"Overloaded":"#.utf8)
 
-  /// Judges an answer.
+  /// Judges a response.
   ///
   /// - Parameter least: How long a body is at least that holds what was asked for.
   func judge(_ bytes: UnsafeRawBufferPointer, least: Int) -> Verdict {

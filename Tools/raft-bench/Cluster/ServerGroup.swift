@@ -133,7 +133,7 @@ struct ServerGroup: Sendable {
     return sum
   }
 
-  /// The most memory that one of the servers ever had, in bytes; 0 where the system does not tell.
+  /// The most memory that one of the servers ever had, in bytes; 0 where that is unknown.
   var peakMemory: Int {
     self.servers.all.compactMap(\.child).map { Int(raft_peak_memory($0.pid)) }.max() ?? 0
   }

@@ -92,7 +92,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether the one who answered that leads.
+  /// Whether the server that sent this response is the leader.
   func isLeader(_ answer: [UInt8]) -> Bool {
     guard answer.starts(with: self.success) else { return false }
     guard self == .etcd else { return true }
@@ -105,7 +105,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
     }
   }
 
-  /// How the body of every answer begins that is no error.
+  /// The prefix of the body of every successful response.
   var success: [UInt8] {
     switch self {
     case .raftKV, .encrypted, .sessions, .followers: Array(#"{"Ok":"#.utf8)

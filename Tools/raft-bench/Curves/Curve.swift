@@ -8,7 +8,7 @@ enum Curve: String, CaseIterable, Sendable {
   case payload
   /// A log of ten million entries, of which none is purged.
   case log
-  /// A follower that hears everything late.
+  /// A follower that receives all messages late.
   case slow
   /// A learner that gets all of the log while clients write.
   case learner

@@ -58,7 +58,7 @@ extension EngineCluster {
     self.posts.append(Post(place: place, input: input))
   }
 
-  /// The place of a node.
+  /// The index of a node.
   private func place(of id: NodeID) -> Int { Int(id.rawValue) - 1 }
 
   /// Who sends from there.
@@ -154,7 +154,7 @@ extension EngineCluster {
     }
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
   private mutating func answer(
     _ ticket: Ticket, _ response: Response, of place: Int

@@ -2,8 +2,8 @@ import Raft
 import RaftCollections
 import RaftEngine
 
-/// A cluster of pure engines, many times over: what happens to one node happens to its copies in
-/// all clusters, one after the other, and such a block of equal steps is what is measured.
+/// Many identical clusters of pure engines: each input for a node is given to its copies in
+/// all clusters in turn, and the time of that block of equal steps is measured.
 ///
 /// There is no disk, no network and no thread. Every command is carried out at once and reported
 /// back, in the order in which the commands came; time stands still unless a scenario moves it. The
@@ -12,7 +12,7 @@ struct EngineCluster {
   /// So many steps of one kind make a block: the clock is read once for all of them.
   static let copies = 64
 
-  /// What a node is to hear.
+  /// An input for a node.
   struct Post {
     let place: Int
     let input: Input
@@ -33,7 +33,7 @@ struct EngineCluster {
   /// By node, and then by copy.
   var nodes: [[Engine]]
   var now = Instant(nanoseconds: 1_000_000_000)
-  /// What is still to be heard.
+  /// The inputs that are still to be delivered.
   var posts = Deque<Post>()
   /// What the logs hold, the oldest first, without what all nodes have purged.
   var runs: [EntryRun] = []
@@ -44,7 +44,7 @@ struct EngineCluster {
   var questions: [UInt64: Question] = [:]
   /// Nodes that nothing reaches and nothing leaves.
   var unreachable: Set<Int> = []
-  /// What the scenario's own questions were answered with.
+  /// The responses to the scenario's own requests.
   var answers: [Response] = []
   /// Whether steps are entered into the ledger.
   var isMeasuring = false
@@ -103,7 +103,7 @@ struct EngineCluster {
   /// The first copy of a node.
   func engine(_ place: Int) -> Engine { self.nodes[place][0] }
 
-  /// The place of the node that leads under the latest vote; `nil` if none does.
+  /// The index of the node that leads under the latest vote; `nil` if none does.
   var leader: Int? {
     self.nodes.indices.filter { self.nodes[$0][0].isLeader }
       .max { self.nodes[$0][0].vote.term < self.nodes[$1][0].vote.term }
@@ -127,7 +127,7 @@ struct EngineCluster {
 
   // MARK: Telling
 
-  /// A question of the scenario's own.
+  /// A request that the scenario makes.
   mutating func ask() -> Ticket { self.ticket(.scenario) }
 
   mutating func ticket(_ question: Question) -> Ticket {
@@ -136,7 +136,7 @@ struct EngineCluster {
     return Ticket(self.tickets)
   }
 
-  /// Tells a node something, and carries out all that comes of it.
+  /// Delivers an input to a node, and carries out all that results from it.
   mutating func tell(_ place: Int, _ input: Input) throws(BenchFailure) {
     self.posts.append(Post(place: place, input: input))
     while !self.posts.isEmpty {
@@ -157,7 +157,7 @@ struct EngineCluster {
     }
   }
 
-  /// Tells those for whom time alone changes something now.
+  /// Delivers a tick to the nodes whose deadlines have passed.
   mutating func tick() throws(BenchFailure) {
     for place in self.nodes.indices where self.nodes[place][0].deadline <= self.now {
       try self.tell(place, .elapsed)

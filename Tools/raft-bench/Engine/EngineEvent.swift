@@ -1,6 +1,6 @@
 import RaftEngine
 
-/// Names for what engines take, by what it is and what it leads to.
+/// Names the inputs of engines by their kind and their effect.
 enum EngineEvent {
   static func name(of input: Input, leadingTo commands: [Instruction]) -> String {
     switch input {

@@ -1,7 +1,7 @@
 import Raft
 import RaftEngine
 
-/// A scenario, gone through many times.
+/// Runs a scenario many times.
 struct EngineRun {
   let scenario: EngineScenario
   let members: Int
@@ -72,7 +72,7 @@ struct EngineRun {
     }
   }
 
-  /// The leader is not told of the time, and so says nothing, until all have waited for long enough.
+  /// The leader gets no tick, and so sends no heartbeat, until the others have timed out.
   private func elect(_ leader: Int, _ cluster: inout EngineCluster) throws(BenchFailure) {
     cluster.advance(milliseconds: 700)
     let followers = cluster.nodes.indices.filter { $0 != leader }
@@ -86,7 +86,7 @@ struct EngineRun {
     try cluster.beat()
   }
 
-  /// The last voter and the last learner change places.
+  /// The last voter and the last learner swap roles.
   private func change(
     _ leader: Int, _ round: Int, _ cluster: inout EngineCluster
   ) throws(BenchFailure) {

@@ -1,4 +1,4 @@
-/// What a cluster of engines is made to do, again and again.
+/// A workload that a cluster of engines repeats.
 enum EngineScenario: String, CaseIterable, Sendable {
   /// One put, of one command.
   case write

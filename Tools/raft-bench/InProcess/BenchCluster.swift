@@ -104,7 +104,7 @@ struct BenchCluster {
     self.servers.removeAll { $0.node.id == id }
   }
 
-  /// Ends a node's process, as far as a node in a shared one can: nobody hears of it again.
+  /// Ends a node's process, as far as a node in a shared one can: it sends no further message.
   func kill(_ id: NodeID) async {
     self.network.isolate(id)
     self.network.detach(id)
@@ -117,7 +117,7 @@ struct BenchCluster {
   /// Waits until all nodes have applied what the leader has, and compares them.
   func settle() async throws -> BenchMachine.State {
     let leader = try await self.leader()
-    // The machine sees commands only; the barrier behind them tells that all are applied.
+    // The machine sees commands only; the barrier behind them shows that all are applied.
     let barrier = try await leader.readBarrier()
     var states: [(id: NodeID, state: BenchMachine.State, tail: [LogID])] = []
     for server in self.servers {

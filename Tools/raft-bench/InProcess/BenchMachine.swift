@@ -1,6 +1,6 @@
 import Raft
 
-/// The state machine of the benchmark: it counts, and sees that nothing changes its place.
+/// The state machine of the benchmark: it counts commands, and hashes their indexes and sizes.
 ///
 /// Commands are bytes without meaning, mostly none at all, and the response is empty, so that what
 /// is measured is the library.

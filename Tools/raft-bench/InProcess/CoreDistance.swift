@@ -1,7 +1,7 @@
 import RaftConcurrency
 import Synchronization
 
-/// How far apart two of the machine's cores are: the time of a word from one to the other and back.
+/// Measures the round-trip time of a word in memory between two cores.
 ///
 /// The cores of a virtual machine are threads of its host, which moves them: for seconds they share a
 /// cache, and then they do not. What tasks hand from thread to thread costs several times as much then,

@@ -1,8 +1,8 @@
 import RaftConcurrency
 import Synchronization
 
-/// The same clients against a mailbox of the library's shape with nothing behind it: what the
-/// machine and the executor cost at this minute, without any consensus.
+/// A baseline that runs the same clients against a mailbox that only echoes, to measure what the
+/// machine and the executor currently cost, without any consensus.
 struct Echo: Sendable {
   let clients: Int
   let operations: Int

@@ -1,6 +1,6 @@
 import Raft
 
-/// A network on which one node hears everything late; its answers are as late as what it hears.
+/// A transport that delays all messages to one node, and so its responses too.
 struct LateTransport: Transport {
   private let direct: any Transport
   private let late: NodeID

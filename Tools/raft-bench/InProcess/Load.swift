@@ -54,13 +54,13 @@ struct Load: Sendable {
     func wait() async { for await _ in self.stream {} }
   }
 
-  /// What the process has used, and has, at one moment.
+  /// What the process has used, and has, at one instant.
   struct Mark: Sendable {
     let figures = ProcessFigures()
     let memory = ProcessFigures.memory
   }
 
-  /// Writes everything; returns when the last client has its last answer.
+  /// Writes everything; returns when the last client has its last response.
   ///
   /// - Parameter leader: Finds the leader, anew after a node that did not lead.
   func run(

@@ -1,6 +1,6 @@
 import Raft
 
-/// The system's clock, so many times slower: what a node does because time goes by, it does that much
+/// The system clock, slowed by a factor, so that the timers of a node fire that much
 /// more rarely.
 struct SlowClock: NodeClock {
   let divisor: Int64

@@ -117,7 +117,7 @@ final class LogWriters: Sendable {
   }
 }
 
-/// A counter on which one thread sleeps.
+/// A semaphore on which one thread waits.
 final class Signal: Sendable {
   private let count = Monitor(0)
 

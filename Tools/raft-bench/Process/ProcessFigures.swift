@@ -1,7 +1,7 @@
 import CRaftBench
 import RaftPlatform
 
-/// What a process has used up to a moment.
+/// The resources that a process has used so far.
 struct ProcessFigures {
   /// Of a clock that only goes forward, in nanoseconds.
   let time = Self.monotonic()
@@ -21,7 +21,7 @@ struct ProcessFigures {
   /// The most memory that the process ever had, in bytes.
   static var peakMemory: Int { Int(raft_peak_memory(getpid())) }
 
-  /// The memory that the process has now, in bytes; 0 where the system does not tell.
+  /// The memory that the process has now, in bytes; 0 where that is unknown.
   static var memory: Int { Self.memory(of: "self") }
 
   /// The same of the process with this ID.

@@ -5,7 +5,7 @@ import RaftServing
 /// The figures of one measurement.
 struct BenchRow {
   let options: InProcessOptions
-  /// Commands that clients had answered.
+  /// Commands for which clients got a response.
   let written: Int
   /// Commands of which no client knows whether they are applied, because a leader went away.
   let unknown: Int

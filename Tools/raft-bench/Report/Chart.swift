@@ -7,7 +7,7 @@ struct Chart {
     var places: [Double]?
     /// What stands at each value.
     var notes: [String] = []
-    /// The number of its color; `nil` for its place among the curves.
+    /// The number of its color; `nil` for its index among the curves.
     var color: Int?
     var isDashed = false
   }
@@ -18,7 +18,7 @@ struct Chart {
   private static let colors = ["#1f77b4", "#d62728", "#888", "#2ca02c", "#9467bd"]
 
   let title: String
-  /// What the places from left to right are.
+  /// The labels of the points, from left to right.
   let axis: String
   let labels: [String]
   let curves: [Curve]

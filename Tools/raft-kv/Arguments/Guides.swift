@@ -281,10 +281,10 @@ extension Guide {
       Option("keep", nil, "Keep the servers' data directories and logs, and print their path."),
     ],
     text: """
-      Starts three servers on free ports of this machine, and writes each line under its own key.
-      During the load it kills the leader with SIGKILL, restarts it, and adds a fourth server. At
-      the end it compares the content of the cluster with every acknowledged write. Exit status 0:
-      nothing was lost or changed.
+      Starts three servers with --peers and --forward-writes on free ports of this machine, and
+      writes each line under its own key. During the load it kills the leader with SIGKILL, restarts
+      it, and adds a fourth server. At the end it compares the content of the cluster with every
+      acknowledged write. Exit status 0: nothing was lost or changed.
       """,
     examples: ["raft-kv demo", "raft-kv demo --load /usr/share/dict --keep"])
 }

@@ -35,7 +35,7 @@ struct ServeOptions: Equatable, HostOptions {
   /// The settings of the file store.
   var files = FileStoreConfiguration()
   /// The API addresses of servers that are asked to add this one again after its data was damaged;
-  /// without any, the server stops at damage.
+  /// without any, the server stops at corruption.
   var rebuildFrom: [SocketAddress] = []
   /// The raft addresses of the initial servers.
   var peers: [SocketAddress] = []

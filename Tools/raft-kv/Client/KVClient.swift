@@ -11,7 +11,7 @@ final class KVClient: Sendable {
   struct Patience: Sendable {
     /// The limit for one request with all its attempts.
     var total: Duration = .seconds(15)
-    /// The limit for the answer of one server.
+    /// The timeout for the response of one server.
     var attempt: Duration = .seconds(5)
     /// The longest pause between two attempts.
     var pause: Duration = .milliseconds(400)
@@ -27,7 +27,7 @@ final class KVClient: Sendable {
     let isRepeated: Bool
   }
 
-  /// An answer, and whether an earlier attempt may have taken effect too.
+  /// A response, and whether an earlier attempt may have taken effect too.
   struct Answer<Value> {
     let value: Value
     let isRepeated: Bool
@@ -138,7 +138,7 @@ final class KVClient: Sendable {
 
   /// Lets the leader send this server its log again, once, although it lost confirmed entries.
   ///
-  /// A request of unknown outcome is not repeated: the second answer would be that nothing is lost.
+  /// A request of unknown outcome is not repeated: the second one would find that nothing is lost.
   func allowLogReversion(of id: NodeID) async throws(ClientError) {
     let _: Answer<JSON> = try await self.ask(
       "/allow-log-reversion", ServerRequest(id).jsonBytes(), isRepeatable: false
@@ -151,7 +151,7 @@ final class KVClient: Sendable {
     }
   }
 
-  /// Sends a request to one server, and returns its answer.
+  /// Sends a request to one server, and returns its response.
   ///
   /// Asks no other server and does not retry. A request without a body is a GET.
   func tell(
@@ -168,7 +168,7 @@ final class KVClient: Sendable {
     return response.text
   }
 
-  /// The members of the cluster, as known to the first server that answers.
+  /// The members of the cluster, as known to the first server that responds.
   func members() async throws(ClientError) -> [Member] {
     var last = ClientError.cancelled
     for _ in self.route.all {
@@ -250,7 +250,7 @@ final class KVClient: Sendable {
     let clock = ContinuousClock()
     var deadline = wait == .zero ? clock.now + self.patience.total : nil
     var last = "none"
-    /// Why the server that a hint named as the leader did not answer.
+    /// Why the server that a hint named as the leader did not respond.
     var lostLeader: String?
     var isUnknown = false
     var backoff = Backoff(upTo: self.patience.pause)

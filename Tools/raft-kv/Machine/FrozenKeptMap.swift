@@ -2,7 +2,7 @@
 import Raft
 import RaftRocksDBStore
 
-/// The map in a database at one moment.
+/// A frozen view of the map in a database.
 struct FrozenKeptMap: FrozenState {
   let table: RocksDBFrozenTable
 

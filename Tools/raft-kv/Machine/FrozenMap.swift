@@ -2,7 +2,7 @@ import Raft
 import RaftCollections
 import RaftJSON
 
-/// The map at one moment; shares its memory with the current map until that changes.
+/// A frozen copy of the map; shares its memory with the current map until that changes.
 struct FrozenMap: FrozenState {
   /// What stands before the map of an extended machine, and makes earlier versions refuse it.
   static let mark = "[2,"

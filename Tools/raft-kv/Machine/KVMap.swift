@@ -1,6 +1,6 @@
 import Raft
 
-/// Where the entries of the map are; the commands are the same for each such place.
+/// The storage of the map's entries; commands work alike on each kind.
 protocol KVMap {
   associatedtype Failure: Error
 

@@ -3,9 +3,9 @@ import RaftHTTPTransport
 import RaftJSON
 import RaftSessions
 
-/// The map's answer to a command or a read: `{"value":{…}}` or `{"value":null}`.
+/// The map's response to a command or a read: `{"value":{…}}` or `{"value":null}`.
 struct KVResponse: Equatable, Sendable {
-  /// What only some commands are answered.
+  /// The part of a response that only some commands have.
   enum Addition: Equatable, Sendable {
     /// Whether the conditions of a transaction held, and the result of each operation: the value that
     /// was set, deleted or asked for.
@@ -32,7 +32,7 @@ struct KVResponse: Equatable, Sendable {
     return [self.value] + results
   }
 
-  /// An answer.
+  /// A response.
   init(value: VersionedValue?, addition: Addition? = nil) {
     self.value = value
     self.addition = addition
@@ -93,11 +93,11 @@ extension KVResponse: JSONShape {
   }
 }
 
-/// The result of a write: the answer, and the position of the command.
+/// The result of a write: the response, and the position of the command.
 struct KVReceipt: Equatable, Sendable {
   /// The position of the command.
   let logID: LogID
-  /// The answer.
+  /// The response.
   let response: KVResponse
 }
 
@@ -118,7 +118,7 @@ extension KVReceipt: SizedResponse {
   }
 }
 
-/// Sessions keep receipts as JSON text, with the members of an answer to `/write`.
+/// Sessions keep receipts as JSON text, with the members of a response to `/write`.
 ///
 /// Sessions of a log from an earlier release have no size limit. Their oversized receipts are stored
 /// with `"data":{"value":null,"discarded":true}`, which that release can read too.

@@ -6,7 +6,7 @@ import RaftJSON
 import RaftService
 import RaftServing
 
-/// Answers the requests of clients and operators.
+/// Responds to the requests of clients and operators.
 ///
 /// The outcome of a known request is `{"Ok":…}` or `{"Err":…}` with status 200. A body that is not
 /// a valid request is refused with 400, an unknown route with 404.
@@ -40,7 +40,7 @@ struct API: Sendable {
 
   var versions: MemberVersions { MemberVersions(node: self.node, http: self.http) }
 
-  /// Answers one request.
+  /// Responds to one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
     guard request.body.count > WriteQueue.freeBytes, Self.right(for: request) == .write else {
       return await self.route(request)
@@ -288,7 +288,7 @@ struct API: Sendable {
 
   /// Reads the latest state on this server, whoever leads.
   ///
-  /// A leader of an earlier version does not answer such reads, so the second attempt asks at its
+  /// A leader of an earlier version does not serve such reads, so the second attempt asks at its
   /// API. It also has more time, and says what is wrong.
   private func followerRead(_ key: String) async throws(FollowerReadError) -> KVResponse {
     if self.node.metrics.leader != nil,

@@ -3,7 +3,7 @@ import RaftSessions
 
 /// Removes keys whose time is over.
 ///
-/// Keys end by a command in the log, so all servers remove them at the same place. A key stays up to a
+/// Keys end by a command in the log, so servers remove them at the same index. A key stays up to a
 /// quarter of a second longer than it should, and longer where there is no leader, or where many end at
 /// once.
 enum KeyExpiry {

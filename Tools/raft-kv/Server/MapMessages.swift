@@ -64,13 +64,13 @@ struct WriteRequest: JSONShape, Sendable {
 
 /// The request for keys: `{"prefix":"a/","after":"a/7","limit":100,"local":true}`; each may be left out.
 struct ListRequest: JSONShape, Sendable {
-  /// The greatest number of keys in an answer.
+  /// The greatest number of keys in a response.
   static let limitMax = 1000
 
   var prefix = Key("")
   var last: Key?
   var limit = Self.limitMax
-  /// Whether the server answers from its own state, which may be behind the leader's.
+  /// Whether the server reads its own state, which may be behind the leader's.
   var isLocal = false
 
   init(under prefix: Key, after last: Key? = nil) {

@@ -3,7 +3,7 @@ import RaftHTTP
 import RaftHTTPTransport
 import RaftJSON
 
-/// Tells a leader the machine versions of members whose release announces none.
+/// Reports to a leader the machine versions of members whose release announces none.
 ///
 /// The library counts them as version 1, but those that list all commands at `/commands` support
 /// version 2. Their clusters also use its commands without having it in force.
@@ -88,7 +88,7 @@ struct MemberVersions: Sendable {
     try await self.node.raiseMachineVersion(to: 2)
   }
 
-  /// Asks a server and tells the node; `nil` without a response, which counts as version 1.
+  /// Asks a server and notifies the node; `nil` without a response, which counts as version 1.
   private func learnVersion(of member: Member) async -> Int? {
     let version = await self.ask(member)
     self.node.assumeMachineVersion(version ?? 1, of: member.id)

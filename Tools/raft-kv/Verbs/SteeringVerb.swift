@@ -62,7 +62,7 @@ struct SteeringVerb: Equatable, Sendable {
     return .turn(SwitchesReport.all[place], on: state == "on")
   }
 
-  /// Sends the request, and reports the answer.
+  /// Sends the request, and reports the response.
   func perform(with client: KVClient) async throws(ClientError) -> Report {
     switch self.wish {
     case .trigger(let action, let last):

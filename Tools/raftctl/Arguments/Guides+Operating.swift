@@ -64,7 +64,7 @@ extension Guide {
     text: """
       Any member takes the request, and asks the others. The exit status is 0 if the cluster, and each
       group of a host, keeps a majority of ready voters without that server, and 1 with the reason if
-      not. Stop one server at a time: the answer reserves nothing.
+      not. Stop one server at a time: the response reserves nothing.
 
       \(access)
       """,

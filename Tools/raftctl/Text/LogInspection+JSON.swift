@@ -48,7 +48,7 @@ extension SegmentInspection {
 }
 
 extension StoreDamage {
-  /// Writes the damage as an object.
+  /// Writes the corruption as an object.
   func write(to writer: inout JSONWriter) {
     writer.object { writer in
       writer.member("path", self.path)

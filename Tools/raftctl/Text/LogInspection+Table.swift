@@ -8,7 +8,7 @@ extension LogInspection {
   /// - Parameter snapshot: The last entry of the newest snapshot, after which a start applies
   ///   entries.
   func table(startingAt snapshot: LogID?) -> String {
-    var rows = [["folder", self.directory], ["belongs to", self.owner]]
+    var rows = [["directory", self.directory], ["belongs to", self.owner]]
     rows.append(["vote", Self.text(self.vote, otherwise: "none")])
     rows.append([
       "snapshot", snapshot.map { "\($0): a start applies the entries after it" } ?? "none",
@@ -62,7 +62,7 @@ extension LogInspection {
     return TextTable.aligned([heading] + rows, left: 2)
   }
 
-  /// Unfinished writes and damage, one line each.
+  /// Unfinished writes and corruption, one line each.
   private var complaints: String {
     var text = ""
     for segment in self.segments {

@@ -2,7 +2,7 @@ import Raft
 import RaftCommandLine
 import RaftFileStore
 
-/// The verbs that show the content of a log, and its damage.
+/// The verbs that show the content of a log, and its corruption.
 struct LogVerb {
   let options: FolderOptions
 
@@ -21,7 +21,7 @@ struct LogVerb {
     return Report(output: output, code: view.log.damage.isEmpty ? .done : .failed)
   }
 
-  /// Reads all files, and shows the damage.
+  /// Reads all files, and shows the corruption.
   func verify() throws(Failure) -> Report {
     let view = try self.options.open()
     defer { view.close() }

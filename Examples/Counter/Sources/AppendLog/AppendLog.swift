@@ -57,7 +57,7 @@ public final class AppendLog: LogStore {
 
   // MARK: Start and end
 
-  /// Reads the file, cuts off what a crash left at its end, and tells what there is.
+  /// Reads the file, cuts off what a crash left at its end, and returns its content.
   public func load() async throws(StorageError) -> StoredLog {
     let bytes = try device.readAll()
     var state = State()

@@ -2,7 +2,7 @@ import Raft
 
 /// A number that all servers share.
 public struct Counter: StateMachine {
-  /// A wish to change the number.
+  /// A command that changes the number.
   public enum Command: Sendable {
     /// Adds this much.
     case add(Int64)

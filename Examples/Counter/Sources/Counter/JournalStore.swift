@@ -11,7 +11,7 @@ public final class JournalStore: LogStore {
     var log: JournaledLog
     /// Written, readable, and not durable yet.
     var waiting: [Journal.Record] = []
-    /// Who hears of the newest of them.
+    /// The completion of the newest of them.
     var completion: IOCompletion?
     var isClosed = false
   }

@@ -10,7 +10,7 @@ struct JournaledLog: Sendable {
     self.stored = stored
   }
 
-  /// What a node is told of it when it starts.
+  /// The state that a node loads when it starts.
   var summary: StoredLog {
     var summary = self.stored
     summary.last = self.entries.last?.lastLogID ?? self.stored.purged

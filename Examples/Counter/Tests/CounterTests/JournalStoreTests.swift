@@ -4,7 +4,7 @@ import RaftMemoryStore
 import RaftStoreTesting
 import Testing
 
-/// Stores whose place is the objects that outlive them.
+/// Stores whose location is the objects that outlive them.
 struct JournalStores: CrashingStoreFactory {
   struct Place: Sendable {
     let journal: Journal

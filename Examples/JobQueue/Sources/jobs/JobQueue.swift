@@ -100,7 +100,7 @@ struct JobQueue: SynchronousStateMachine, Codable {
     }
   }
 
-  /// The place of the job that the worker gets: its own one, or the first that no worker has.
+  /// The index of the job that the worker gets: its own one, or the first that no worker has.
   func next(for worker: String, at now: Timestamp) -> Int? {
     self.jobs.firstIndex { $0.lease?.worker == worker }
       ?? self.jobs.firstIndex { $0.lease.map { $0.end <= now.nanoseconds } ?? true }

@@ -21,7 +21,7 @@ struct ServerTests {
     try JobQueue.validate(.add(name: "a-1", work: ""))
   }
 
-  @Test("A server answers in JSON, and a worker that gets no job leaves no trace in the log")
+  @Test("A server responds in JSON, and a worker that gets no job leaves no trace in the log")
   func answers() async throws {
     let folder = FileManager.default.temporaryDirectory.appending(path: "server-\(UUID())").path
     defer { try? FileManager.default.removeItem(atPath: folder) }

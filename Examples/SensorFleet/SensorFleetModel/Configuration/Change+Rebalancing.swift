@@ -1,11 +1,11 @@
-/// Moves replicas towards their places after each command, a few at a time.
+/// Moves replicas towards their target servers after each command, a few at a time.
 extension Change {
-  /// Moves every shard one step towards its place.
+  /// Moves every shard one step towards its target servers.
   mutating func rebalance() {
     guard self.configuration.servers.contains(where: { $0.state == .inService }) else { return }
     let desired = self.configuration.placement.servers
     for (place, servers) in desired.enumerated() { self.trim(place, servers) }
-    // Shards that lack a replica come before those with a replica in the wrong place.
+    // Shards that lack a replica come before those with a replica on the wrong server.
     for (place, servers) in desired.enumerated() {
       let shard = self.configuration.shards[place]
       if shard.inSync.count < servers.count { self.fill(place, servers) }

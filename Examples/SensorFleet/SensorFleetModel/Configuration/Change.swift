@@ -203,7 +203,7 @@ struct Change {
     return shard
   }
 
-  /// Removes a server that does not answer from all shards; the last replica in sync stays.
+  /// Removes a server that does not respond from all shards; the last replica in sync stays.
   private mutating func withdraw(_ id: ServerID, _ cause: String) {
     for place in self.configuration.shards.indices {
       let shard = self.configuration.shards[place]

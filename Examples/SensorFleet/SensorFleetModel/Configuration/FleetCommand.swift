@@ -8,7 +8,7 @@ package enum FleetCommand: Hashable, Sendable {
   case register(ServerID, zone: String, address: String, store: String)
   /// Reports a new process of the server; it is no longer the primary of any shard.
   case started(ServerID, store: String)
-  /// Reports that the server does not answer; ignored if it has started again since.
+  /// Reports that the server does not respond; ignored if it has started again since.
   case lost(ServerID, starts: UInt64)
   /// Moves the server's replicas to others, then removes it.
   case leave(ServerID)

@@ -10,7 +10,7 @@ package struct FleetServer: Hashable, Sendable {
     case inService = "in_service"
     /// It serves until other servers have all of its replicas.
     case leaving
-    /// It does not answer.
+    /// It does not respond.
     case failed
   }
 

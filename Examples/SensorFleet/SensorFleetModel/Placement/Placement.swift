@@ -1,4 +1,4 @@
-/// The goal for the replicas of all shards, whatever their present places.
+/// The goal for the replicas of all shards, wherever they are now.
 ///
 /// It uses rendezvous hashing with bounded load: each shard ranks the servers by a hash of both,
 /// and uses the first ones with room. So a server that is added or removed moves little more than

@@ -16,7 +16,7 @@ package enum AppendJudgement: Equatable, Sendable {
   /// A record may stand for several that were merged: all after the one before it, of one epoch. A
   /// replica that has some of them keeps those, and adds the whole content, which repeats them.
   ///
-  /// A process that has just begun does not know of which epochs the former one heard. It must take
+  /// A process that has just begun does not know which epochs the former one saw. It must take
   /// nothing until it has applied the log through its own start, which is later than all of them:
   /// otherwise it helps a primary whose time is over to acknowledge what others have cut off.
   ///
@@ -25,7 +25,7 @@ package enum AppendJudgement: Equatable, Sendable {
   ///   - known: The latest epoch that this replica knows; `nil` until its process has applied its own
   ///     start.
   ///   - previous: The record before the first one.
-  ///   - records: The places of the records, in order.
+  ///   - records: The positions of the records, in order.
   ///   - shape: The replica's log.
   package init(
     epoch: Epoch, known: Epoch?, previous: LogPoint, records: [LogPoint], in shape: LogShape

@@ -3,7 +3,7 @@ package enum Departure {
   /// Why the server cannot leave now, and what helps; `nil` if it can.
   ///
   /// Another server must be in service, to take over the shards. And of the voters that stay, a
-  /// majority must answer: otherwise the log would take no further command, not even one that
+  /// majority must respond: otherwise the log would take no further command, not even one that
   /// removes a lost server.
   ///
   /// - Parameters:

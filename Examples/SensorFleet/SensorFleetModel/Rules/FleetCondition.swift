@@ -10,7 +10,7 @@ package struct FleetCondition: Equatable, Sendable {
   /// - Parameters:
   ///   - fleet: The configuration.
   ///   - voters: The servers with a vote in the log's cluster; `nil` if that is not known.
-  ///   - silent: The servers that do not answer.
+  ///   - silent: The servers that do not respond.
   ///   - full: The servers whose disks have no room.
   package init(
     of fleet: FleetConfiguration, voters: [ServerID]?, silent: [ServerID] = [],

@@ -1,8 +1,8 @@
 /// One attempt to have readings stored by the owner of their shard.
 ///
-/// A server that gets no answer in time tries again, while the first request may still be on its way:
+/// A server that gets no response in time retries, while the first request may still be under way:
 /// the network or a paused process can hold it up. If it were stored after a later attempt was
-/// answered, it would undo a correction that came in between.
+/// acknowledged, it would undo a correction that came in between.
 ///
 /// So an owner refuses an attempt when it has seen a later one. And an attempt is good for one tenure
 /// only, since owners do not know which requests others have seen.

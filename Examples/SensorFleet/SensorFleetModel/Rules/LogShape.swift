@@ -31,7 +31,7 @@ package struct LogShape: Equatable, Sendable {
     if sequence == 0 { self.last = .start }
   }
 
-  /// The place of the record with this number, also of number 0; `nil` if there is no such record.
+  /// The position of the record with this number, which may be 0; `nil` if there is none.
   package func point(at sequence: UInt64) -> LogPoint? {
     guard sequence <= self.last.sequence else { return nil }
     guard sequence > 0, let run = self.runs.last(where: { $0.first <= sequence }) else {

@@ -1,7 +1,7 @@
 /// How long a server may act as the owner of its shards, by its own monotonic clock.
 ///
 /// The server asks the log's leader for a position, waits until it has applied the log through
-/// there, and then owns its shards for a fixed time, counted from the moment when it *asked*. A new
+/// there, and then owns its shards for a fixed time, counted from the time when it *asked*. A new
 /// primary waits as long before it acts. So no two servers own a shard at the same time.
 package struct Ownership: Equatable, Sendable {
   /// How long the ownership lasts after it was requested.
@@ -13,7 +13,7 @@ package struct Ownership: Equatable, Sendable {
     self.length = length
   }
 
-  /// Extends the ownership: the server knows the configuration of this moment, or a later one.
+  /// Extends the ownership: the server knows the configuration of this time, or a later one.
   package mutating func renew(askedAt: Duration) {
     self.end = max(self.end ?? .zero, askedAt + self.length)
   }

@@ -31,7 +31,7 @@ struct ServeOptions: Equatable, HostOptions {
   var shutdownDelay = Duration.zero
   /// How many bytes of new readings wait until they are merged into blocks.
   var recentBytes = 32 << 20
-  /// Whether other processes may tell it to cut connections.
+  /// Whether other processes may ask it to cut connections.
   var allowsCuts = false
   /// The parent process; the server ends with it.
   var parent: Int32?

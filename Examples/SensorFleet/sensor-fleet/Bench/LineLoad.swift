@@ -7,7 +7,7 @@ import Synchronization
 
 /// Readings that follow from their numbers alone, so any client can make any request by itself.
 ///
-/// All devices measure at the same moments, one second apart: reading 205 is the third of device 5.
+/// All devices measure at the same times, one second apart: reading 205 is the third of device 5.
 struct NumberedReadings: Equatable, Sendable {
   static let devices = 100
   /// The start of an hour, where each system begins its hourly means.
@@ -23,7 +23,7 @@ struct NumberedReadings: Equatable, Sendable {
     Self.start + Int64((self.count + Self.devices - 1) / Self.devices) * 1000
   }
 
-  /// How many rows an answer to the question must have.
+  /// How many rows the response to the query must have.
   func rows(for question: SeriesQuestion) -> Int {
     let all = (self.count - question.device + Self.devices - 1) / Self.devices
     let moments = [question.times.lowerBound, question.times.upperBound].map { time in

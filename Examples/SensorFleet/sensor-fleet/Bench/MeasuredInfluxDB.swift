@@ -48,7 +48,7 @@ final class MeasuredInfluxDB: MeasuredStore {
 
   func stop() async throws(Failure) { try await self.server.stop(within: .seconds(120)) }
 
-  /// What differs from the defaults: places, and what would write beside the readings.
+  /// What differs from the defaults: locations, and what would write beside the readings.
   private static func configuration(at place: ServerPlace) -> String {
     let data = place.data
     return """

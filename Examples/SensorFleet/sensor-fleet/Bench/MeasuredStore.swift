@@ -6,9 +6,9 @@ import RaftJSON
 import RaftPlatform
 import RaftServing
 
-/// A question about one device, which each system puts into its own words.
+/// A query about one device, which each system translates into its own language.
 struct SeriesQuestion: Equatable, Sendable {
-  /// What the answer has.
+  /// What the response contains.
   enum Kind: Equatable, Sendable {
     /// All readings, with all values.
     case readings
@@ -64,18 +64,18 @@ protocol MeasuredStore: Sendable {
   func start() async throws(Failure)
   /// Ends them in order, and waits for that.
   func stop() async throws(Failure)
-  /// Starts them again; they need not answer yet.
+  /// Starts them again; they need not respond yet.
   func restart() async throws(Failure)
 
   /// The request that stores these lines.
   func request(storing lines: [UInt8]) -> HTTPRequest
-  /// The places of the lines that are to be sent again; `nil` for all.
+  /// The indexes of the lines that are to be sent again; `nil` for all.
   ///
   /// - Throws: ``Failure`` if the lines are wrong.
   func unacknowledged(_ response: HTTPResponse) throws(Failure) -> [Int]?
-  /// The request for an answer to the question.
+  /// The HTTP request for the query.
   func request(for question: SeriesQuestion) -> HTTPRequest
-  /// The rows of an answer, each with its time and a value.
+  /// The rows of a response, each with its time and a value.
   func rows(of answer: JSONNode) throws(JSONError) -> JSONElements
 }
 
@@ -110,7 +110,7 @@ struct MeasuredFleet: MeasuredStore {
   }
 
   func unacknowledged(_ response: HTTPResponse) throws(Failure) -> [Int]? {
-    // A server that cannot take any reading answers with text.
+    // A server that cannot take any reading responds with text.
     guard let answer = try? JSONDocument(response.body).root else { return nil }
     guard let rejected = try? answer["rejected"].elements().count(where: { _ in true }),
       rejected == 0,

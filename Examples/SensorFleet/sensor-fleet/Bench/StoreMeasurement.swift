@@ -3,7 +3,7 @@ import RaftHTTP
 import RaftJSON
 import RaftPlatform
 
-/// Measures one system: it stores all readings, starts again, and answers questions.
+/// Measures one system: it stores all readings, restarts, and runs queries.
 struct StoreMeasurement: Sendable {
   /// When the disk is measured, after the last reading: a server may still be merging.
   private static let settling: Duration = .seconds(5)
@@ -14,7 +14,7 @@ struct StoreMeasurement: Sendable {
   let store: any MeasuredStore
   let load: LineLoad
 
-  /// Leaves the servers running; if it fails, it tells what it has measured, maybe for hours.
+  /// Leaves the servers running; if it fails, it reports what it has measured, maybe for hours.
   func run() async throws(Failure) -> StoreFigures {
     var figures = StoreFigures(name: self.store.name, readings: self.load.readings.count)
     figures.copies = self.store.copies
@@ -65,7 +65,7 @@ struct StoreMeasurement: Sendable {
     self.store.processes.reduce(.zero) { $0 + ProcessUse.processorTime(of: $1) }
   }
 
-  /// Takes an answer without readings as none: a server may still be opening its files.
+  /// Treats a response without readings as missing: a server may still be opening its files.
   private func startAgain(_ figures: inout StoreFigures) async throws(Failure) {
     try await self.store.stop()
     let start = ContinuousClock.now
@@ -81,16 +81,16 @@ struct StoreMeasurement: Sendable {
     figures.restart = start.duration(to: .now)
   }
 
-  // MARK: Questions
+  // MARK: Queries
 
-  /// A question about the whole time, for one device after the other.
+  /// A query about the whole time, for one device after the other.
   private func question(_ kind: SeriesQuestion.Kind, _ turn: Int) -> SeriesQuestion {
     SeriesQuestion(
       kind: kind, device: turn * 37 % NumberedReadings.devices,
       times: NumberedReadings.start..<self.load.readings.end)
   }
 
-  /// A question about a full hour, if there is one; a different hour and device each time.
+  /// A query about a full hour, if there is one; a different hour and device each time.
   private func hourQuestion(_ turn: Int) -> SeriesQuestion {
     var question = self.question(.readings, turn)
     let hours = max(1, (self.load.readings.end - NumberedReadings.start) / Self.hour)
@@ -99,7 +99,7 @@ struct StoreMeasurement: Sendable {
     return question
   }
 
-  /// The median time of several questions.
+  /// The median time of several queries.
   private func median(
     of count: Int, _ question: (Int) -> SeriesQuestion
   ) async throws(Failure) -> Duration {
@@ -130,7 +130,7 @@ struct StoreMeasurement: Sendable {
     return sum
   }
 
-  /// What a server answers; `nil` if it cannot.
+  /// A server's response; `nil` if there is none.
   private func answer(to question: SeriesQuestion, _ turn: Int) async -> [UInt8]? {
     let addresses = self.store.addresses
     let response = try? await self.load.http.send(
@@ -139,7 +139,7 @@ struct StoreMeasurement: Sendable {
     return response?.status == .ok ? response?.body : nil
   }
 
-  /// The numbers in the rows of an answer.
+  /// The numbers in the rows of a response.
   private func rows(
     of answer: [UInt8]?, _ question: SeriesQuestion
   ) throws(Failure) -> [Double] {

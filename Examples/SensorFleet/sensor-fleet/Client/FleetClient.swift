@@ -6,7 +6,7 @@ import SensorFleetModel
 
 /// A client of the fleet; it sends requests to any server, and tries another one if that fails.
 final class FleetClient: Sendable {
-  /// How long one server may take to answer.
+  /// How long one server may take to respond.
   private static let attemptTimeout: Duration = .seconds(12)
   private static let ingestTarget = "/ingest?time-unit=ms"
 
@@ -48,7 +48,7 @@ final class FleetClient: Sendable {
     return StoredReadings(missing: rest, expired: expired, acceptances: acceptances)
   }
 
-  /// A server's answer about rows.
+  /// A server's response about rows.
   private struct Outcome {
     var missing: [Int] = []
     var rejected: [String] = []
@@ -100,7 +100,7 @@ final class FleetClient: Sendable {
           request, to: address, within: Self.attemptTimeout)
         if response.status == .ok { return response }
         last = "\(address): \(response.text)"
-        // The answer tells the fate of each reading.
+        // The response has the outcome of each reading.
         if [.serviceUnavailable, .badRequest].contains(response.status),
           target == Self.ingestTarget, response.body.first == UInt8(ascii: "{")
         {

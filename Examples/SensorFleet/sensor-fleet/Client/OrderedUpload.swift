@@ -3,7 +3,7 @@ import SensorFleetModel
 /// Stores many readings with several requests under way, but those of one device in their order.
 ///
 /// Each device belongs to a lane, and a lane has one request under way. So of two readings of the
-/// same moment, the later one stays.
+/// same timestamp, the later one stays.
 struct OrderedUpload: Sendable {
   /// What became of the readings so far.
   struct Tally: Equatable, Sendable {
@@ -25,7 +25,7 @@ struct OrderedUpload: Sendable {
   ///
   /// - Parameters:
   ///   - next: Reads some more readings. It is called only when there is room for them.
-  ///   - progress: Is told the tally after each piece.
+  ///   - progress: Receives the tally after each piece.
   func callAsFunction(
     _ next: () throws -> [Reading]?, progress: (Tally) -> Void = { _ in }
   ) async throws -> Tally {

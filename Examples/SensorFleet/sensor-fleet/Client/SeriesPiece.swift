@@ -10,12 +10,12 @@ struct SeriesPiece {
     let value: Double
   }
 
-  /// The numbers in the order of their times, and those of one moment by their names.
+  /// The numbers in the order of their times, and those with one timestamp by their names.
   let samples: [Sample]
-  /// The moment at which the next part begins; `nil` at the end.
+  /// The time at which the next part begins; `nil` at the end.
   let next: Int64?
 
-  /// Parses the answer to a query.
+  /// Parses the response to a query.
   init(_ body: [UInt8]) throws(JSONError) {
     let root = try JSONDocument(body).root
     var samples: [Sample] = []
@@ -34,7 +34,7 @@ extension FleetClient {
   /// How many samples of each value are read at once.
   private static let pieceLength = 5000
 
-  /// What a device measured from a moment on, or the beginning of it.
+  /// What a device measured from a given time on, or the beginning of it.
   func piece(
     of device: String, from start: Int64, upTo end: Int64
   ) async throws(ClientError) -> SeriesPiece {

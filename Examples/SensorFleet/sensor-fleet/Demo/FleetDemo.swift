@@ -167,7 +167,7 @@ struct FleetDemo: Sendable {
         + "again after \(start.duration(to: .now).forPeople)")
   }
 
-  /// Whether all replicas are in their places.
+  /// Whether all replicas are on their target servers.
   private static func isPlaced(_ fleet: FleetConfiguration) -> Bool {
     zip(fleet.shards, fleet.placement.servers).allSatisfy { $0.inSync == $1.sorted() }
   }

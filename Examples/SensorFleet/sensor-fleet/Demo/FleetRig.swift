@@ -113,7 +113,7 @@ final class FleetRig: Sendable {
     return newest
   }
 
-  /// The servers with a vote, as any running server knows them; `nil` if none answers.
+  /// The servers with a vote, as any running server knows them; `nil` if none responds.
   func voters() async -> [ServerID]? {
     for server in self.running {
       guard

@@ -1,4 +1,4 @@
-/// The measured values of a device at one moment.
+/// The measured values of a device at one time.
 struct Reading: Equatable, Sendable {
   /// A measured value.
   struct Value: Equatable, Sendable {

@@ -17,7 +17,7 @@ struct ReadingOptions: Equatable, Sendable {
   var isWide = false
   /// The encoding; `nil` for UTF-8 and UTF-16.
   var encoding: String?
-  /// The mark between whole and fraction of numbers; `nil` if the numbers tell it.
+  /// The mark between whole and fraction of numbers; `nil` to infer it from the numbers.
   var decimalMark: NumberReader.DecimalMark?
   /// How times are understood.
   var moments = MomentReader()

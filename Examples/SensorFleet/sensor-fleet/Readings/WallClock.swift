@@ -12,6 +12,6 @@ enum WallClock {
 
 /// A clock that only moves forward, also while the process is suspended.
 enum SteadyClock {
-  /// The time since a moment before the process started.
+  /// The time since some instant before the process started.
   static var now: Duration { .nanoseconds(raft_boot_time()) }
 }

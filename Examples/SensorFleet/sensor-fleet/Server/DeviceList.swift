@@ -7,7 +7,7 @@ import SensorFleetModel
 /// Names are compared by their bytes: so all servers have one order, and a list can go on behind any
 /// name.
 struct DeviceList: Equatable, Sendable {
-  /// How many devices one answer may have.
+  /// How many devices one response may have.
   static let limitMax = 10_000
 
   /// The whole name of the only device that is wanted; `nil` for all.
@@ -80,7 +80,7 @@ struct DevicePage: Sendable {
     self.next = hasMore || sorted.count > list.limit ? self.devices.last?.device : nil
   }
 
-  /// Parses an answer.
+  /// Parses a response.
   init(_ body: [UInt8]) throws(JSONError) {
     let root = try JSONDocument(body).root
     self.devices = try root["devices"].elements().map(DeviceSummary.init(json:))
@@ -90,7 +90,7 @@ struct DevicePage: Sendable {
     }
   }
 
-  /// The answer as JSON.
+  /// The response as JSON.
   var json: [UInt8] {
     var writer = JSONWriter()
     writer.object { writer in

@@ -16,7 +16,7 @@ extension FleetAPI {
     case notOwner
   }
 
-  /// Asks the owner of each shard, until all have answered; what another server asks for is not
+  /// Asks the owner of each shard, until all have responded; what another server asks for is not
   /// passed on again.
   func devices(_ request: HTTPRequest) async -> HTTPResponse {
     let list: DeviceList
@@ -122,7 +122,7 @@ extension FleetAPI {
     return page
   }
 
-  /// Answers another server, for the shards whose numbers it gives.
+  /// Responds to another server, for the shards whose numbers it gives.
   private func devicesHere(_ list: DeviceList, _ request: HTTPRequest) async -> HTTPResponse {
     let text = request.queryValue("shard") ?? ""
     let numbers = text.split(separator: ",").map { Int($0) }

@@ -8,7 +8,7 @@ import SensorFleetModel
 extension FleetAPI {
   private static let askTimeout: Duration = .milliseconds(700)
 
-  /// Asks all servers at the same time; a server that does not answer in time has no status.
+  /// Asks all servers at the same time; a server that does not respond in time has no status.
   func picture() async -> HTTPResponse {
     let configuration = self.fleet.host.configuration
     let sayings = await withTaskGroup(of: (ServerID, JSONFragment?).self) { group in

@@ -6,7 +6,7 @@ import RaftJSON
 import RaftService
 import SensorFleetModel
 
-/// Answers the requests of clients, operators and other servers.
+/// Responds to the requests of clients, operators and other servers.
 struct FleetAPI: Sendable {
   /// How long a new server may take to catch up; less than the time limit of a request.
   static let joinTimeout: Duration = .seconds(40)
@@ -34,7 +34,7 @@ struct FleetAPI: Sendable {
     "/leave", "/abandon",
   ]
 
-  /// Answers one request.
+  /// Responds to one request.
   func answer(_ request: HTTPRequest) async -> HTTPResponse {
     // Until the log has the start of this process, it may have shards that are not applied yet.
     let isStarting = self.fleet.host.state.withLock {

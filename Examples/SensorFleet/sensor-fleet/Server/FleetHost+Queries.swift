@@ -9,10 +9,10 @@ enum QueryOutcome: Sendable {
   case notOwner
   /// The readings are there, and cannot be read.
   case failed(StoreError)
-  /// The answer is longer than its receiver takes.
+  /// The response is longer than its receiver takes.
   case tooLong
 
-  /// Answers a query from what the device's shard holds.
+  /// Responds to a query from what the device's shard holds.
   init(_ query: SeriesQuery, from content: ShardContent, bytesMax: Int) throws(StoreError) {
     guard let answer = try SeriesAnswer(to: query, from: content, bytesMax: bytesMax) else {
       self = .unknownDevice
@@ -27,7 +27,7 @@ enum QueryOutcome: Sendable {
 }
 
 extension FleetHost {
-  /// Answers a query if this server owns the device's shard, both before and after reading it.
+  /// Responds to a query if this server owns the device's shard, both before and after reading it.
   func answer(_ query: SeriesQuery, in shard: ShardID, bytesMax: Int) async -> QueryOutcome {
     guard let content = await self.content(of: shard) else { return .notOwner }
     let outcome = await self.store.read { () throws(StoreError) -> QueryOutcome in

@@ -65,7 +65,7 @@ extension FleetHost {
     return parts.isEmpty ? nil : ReplicationMessage(fleet: fleet, parts: parts)
   }
 
-  /// Handles a server's answer to a message; returns whether it made progress.
+  /// Handles a server's response to a message; returns whether it made progress.
   func take(
     _ answer: ReplicationAnswer, to message: ReplicationMessage, from peer: ServerID
   ) -> Bool {
@@ -104,7 +104,7 @@ extension FleetHost {
     return isProgress
   }
 
-  /// Stores the records of a message, and answers when all are durable; `nil` if the disk has no
+  /// Stores the records of a message, and responds when all are durable; `nil` if the disk has no
   /// room for them.
   func receive(_ message: ReplicationMessage) async -> ReplicationAnswer? {
     await withCheckedContinuation { continuation in

@@ -19,7 +19,7 @@ extension FleetNode {
   }
 
   private func lookAfterFleet(under leadership: RaftNode<FleetMachine>.Leadership) async {
-    // A new leader has heard from no server yet, so all get the full time.
+    // A new leader has had no contact with any server yet, so all get the full time.
     let start = SteadyClock.now
     self.heard.withLock { $0 = [:] }
     var balancedAt = start
@@ -48,7 +48,7 @@ extension FleetNode {
     server.id == self.id && server.store == self.identity.store
   }
 
-  /// When each member last answered a message of the log, by this server's monotonic clock.
+  /// When each member last responded to a message of the log, by this server's monotonic clock.
   private struct Answers {
     private(set) var times: [ServerID: Duration] = [:]
     private var newest: [ServerID: Timestamp] = [:]

@@ -86,7 +86,7 @@ extension FleetNode {
     }
   }
 
-  /// Tells servers that run without the data that the log relies on whose members they are.
+  /// Notifies members that run without the data that the log relies on of the fleet they belong to.
   ///
   /// A founder with an empty folder would found a second fleet otherwise.
   private func claimReplacedServers() async {

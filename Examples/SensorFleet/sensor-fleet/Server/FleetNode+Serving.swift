@@ -81,7 +81,7 @@ extension FleetNode {
 
   /// Hands all shards to other servers while the disk has no room for readings.
   ///
-  /// If this server alone has all readings of a shard, it goes on to answer queries, and takes no
+  /// If this server alone has all readings of a shard, it goes on serving queries, and takes no
   /// readings.
   ///
   /// - Throws: ``LeaderError`` while the server has no part in the fleet because of that.
@@ -105,7 +105,7 @@ extension FleetNode {
   ///
   /// The log refuses that if nobody else has all readings of a shard.
   private func replace(_ former: FleetServer) async throws(LeaderError) {
-    // The process with the former folder may still run, as long as the leader hears of it.
+    // The process with the former folder may still run, as long as the leader has contact with it.
     guard former.state == .failed || former.state == .joining else {
       throw LeaderError("new directory: waiting until the server with the former one is lost")
     }

@@ -10,7 +10,7 @@ extension FleetNode {
   /// The version of the messages between servers; the first released version does not name it.
   static let messageVersion = 2
 
-  /// Whether a server is of the first released version; `nil` if it does not answer.
+  /// Whether a server is of the first released version; `nil` if it does not respond.
   ///
   /// It is asked once for each start of its process.
   func isFormer(_ server: ServerID) async -> Bool? {
@@ -30,7 +30,7 @@ extension FleetNode {
   /// A server's brief status, the versions of its messages and its machine, and its clock.
   typealias Status = (root: JSONNode, version: Int, machineVersion: Int, date: String?)
 
-  /// Asks a member for its status, and tells the node its version; `nil` if it does not answer.
+  /// Gets a member's status, and reports its version to the node; `nil` without a response.
   @discardableResult
   func status(of member: Member) async -> Status? {
     let server = ServerID(member.id.rawValue)

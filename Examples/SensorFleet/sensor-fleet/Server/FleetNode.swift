@@ -26,7 +26,7 @@ final class FleetNode: Sendable {
   let http: HTTPClient
   /// The servers to which this one sends nothing for a while.
   let cuts: Cuts
-  /// When each server was last heard from, while this one leads.
+  /// When each server last made contact, while this one leads.
   let heard = Guarded<[ServerID: Duration]>([:])
   /// Which servers are of the first released version, each as of a start of its process.
   let versions = Guarded<[ServerID: (starts: UInt64, isFormer: Bool)]>([:])
@@ -113,12 +113,12 @@ final class FleetNode: Sendable {
     }
   }
 
-  /// The answer to a command that is refused before it gets into the log.
+  /// The response to a command that is refused before it gets into the log.
   func receipt(_ refusal: FleetRefusal) -> FleetReceipt {
     FleetReceipt(index: self.host.index, starts: nil, refusal: refusal)
   }
 
-  /// The address of this server's number while another process answers for it there.
+  /// The address of this server's number while another process responds for it there.
   func otherAddress(of server: ServerID, than address: String?) -> String? {
     guard let known = self.host.configuration.server(server), known.isServing,
       known.address != address, let heard = self.heard.withLock({ $0[server] }),
@@ -138,7 +138,7 @@ final class FleetNode: Sendable {
     }
   }
 
-  /// The same, if this server leads; notes that the other server was heard from.
+  /// The same, if this server leads; notes that the other server made contact.
   func freshIndexHere(for server: ServerID) async throws(LeaderError) -> UInt64 {
     if self.node.member(NodeID(server.rawValue)) != nil {
       self.heard.withLock { $0[server] = SteadyClock.now }
@@ -162,7 +162,7 @@ final class FleetNode: Sendable {
     self.host.renewOwnership(askedAt: askedAt)
   }
 
-  /// Sends a request to the leader, and returns its answer.
+  /// Sends a request to the leader, and returns its response.
   func askLeader(
     _ target: String, _ body: [UInt8], within limit: Duration = FleetNode.leaderTimeout
   ) async throws(LeaderError) -> JSONNode {

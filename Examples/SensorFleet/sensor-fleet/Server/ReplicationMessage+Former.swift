@@ -94,7 +94,7 @@ extension SeriesTable {
         }
       }
       return values.sorted { $0.key < $1.key }.flatMap { time, values in
-        // A wide table has more values at one moment than a reading may.
+        // A wide table has more values with one timestamp than a reading may.
         stride(from: 0, to: values.count, by: Reading.valuesMax).map {
           Reading(
             device: self.devices[device], time: time,

@@ -93,7 +93,7 @@ struct ReplicationMessage: Sendable {
   }
 }
 
-/// A replica's answer for each shard, in the order of the message.
+/// A replica's response for each shard, in the order of the message.
 struct ReplicationAnswer: Equatable, Sendable {
   enum Part: Equatable, Sendable {
     /// The replica's disk has the primary's records through this one.

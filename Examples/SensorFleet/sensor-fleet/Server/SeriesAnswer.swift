@@ -1,6 +1,6 @@
 import RaftJSON
 
-/// The answer to a query; it holds only its own rows, however many values they stand for.
+/// The response to a query; it holds only its own rows, however many values they stand for.
 struct SeriesAnswer {
   /// One value, or the aggregate of a part of the window.
   private struct Row {
@@ -10,12 +10,12 @@ struct SeriesAnswer {
     var count = 1
   }
 
-  /// How many rows all values together have in an answer with a limit.
+  /// How many rows all values together have in a response with a limit.
   static let pieceRowsMax = 1 << 19
 
   private let query: SeriesQuery
   private var rows: [String: [Row]] = [:]
-  /// The final rows of an answer without a limit, as pieces of text that end with a comma.
+  /// The final rows of a response without a limit, as pieces of text that end with a comma.
   private var texts: [String: [[UInt8]]] = [:]
   private(set) var textBytes = 0
 
@@ -43,7 +43,7 @@ struct SeriesAnswer {
   /// How many rows are not text yet.
   var count: Int { self.rows.values.reduce(0) { $0 + $1.count } }
 
-  /// The moment at which all values end, since one has more rows than the limit; the next query
+  /// The time at which all values end, since one has more rows than the limit; the next query
   /// begins with it.
   private var next: Int64? {
     guard let wanted = self.query.limit, !self.rows.isEmpty else { return nil }
@@ -93,7 +93,7 @@ struct SeriesAnswer {
     return writer.finish().dropFirst()
   }
 
-  /// The answer as JSON.
+  /// The response as JSON.
   var json: [UInt8] {
     let next = self.next
     var json = Array(#"{"device":\#(JSON.string(self.query.device)),"values":{"#.utf8)

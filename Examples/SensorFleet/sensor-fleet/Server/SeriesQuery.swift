@@ -23,7 +23,7 @@ struct SeriesQuery: Equatable, Sendable {
   let aggregate: Aggregate
   /// The length of the parts that are aggregated, in milliseconds; `nil` for the whole window.
   let every: Int64?
-  /// How many samples, or aggregates, each value may have in the answer; `nil` for all.
+  /// How many samples, or aggregates, each value may have in the response; `nil` for all.
   let limit: Int?
 
   /// How many parts a window may have.
@@ -89,7 +89,7 @@ struct SeriesQuery: Equatable, Sendable {
     return try moments.milliseconds(text, of: name)
   }
 
-  /// The time of the row of the answer to which a value of this time belongs.
+  /// The time of the row of the response to which a value of this time belongs.
   func rowTime(of time: Int64) -> Int64 {
     guard self.aggregate != .none else { return time }
     return self.every.map { self.from + (time - self.from) / $0 * $0 } ?? self.from

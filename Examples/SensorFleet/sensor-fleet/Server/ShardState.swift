@@ -39,10 +39,10 @@ struct ShardState {
   /// Since when each receiver has lacked records without progress.
   var behindSince: [ServerID: Duration] = [:]
 
-  /// How far each receiver was told that records are acknowledged, and when.
+  /// How far each receiver was notified that records are acknowledged, and when.
   var told: [ServerID: (through: UInt64, at: Duration)] = [:]
 
-  /// Whether a receiver should hear what is acknowledged, although it has all records.
+  /// Whether a receiver should be notified of what is acknowledged, although it has all records.
   ///
   /// It merges only such records. While records follow each other, they bring the news.
   func hasNews(for peer: ServerID, at now: Duration) -> Bool {
@@ -57,7 +57,7 @@ struct ShardState {
     self.tenure?.tenure == attempt.tenure && self.repeated.take(attempt, at: now)
   }
 
-  /// Ends the tenure; the caller must answer the returned requests.
+  /// Ends the tenure; the caller must respond to the returned requests.
   mutating func endTenure() -> [Waiter] {
     self.tenure = nil
     self.next = [:]

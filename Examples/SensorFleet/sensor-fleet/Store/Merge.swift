@@ -52,7 +52,7 @@ struct Merge: Sendable {
     self.payloads += next.payloads
   }
 
-  /// Reads all parts, and merges them; a later value of a moment replaces an earlier one.
+  /// Reads all parts, and merges them; of equal timestamps, the later value stays.
   func record() throws(StoreError) -> ShardRecord {
     ShardRecord(point: self.point, payload: try self.payload(), from: self.first)
   }

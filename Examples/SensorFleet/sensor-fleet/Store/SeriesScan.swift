@@ -5,10 +5,10 @@ import RaftCollections
 /// Records are read in the order of their earliest times. So all values before the earliest time of
 /// the next record are final, and only records whose times overlap are in memory together.
 struct SeriesScan {
-  /// Values by their name, sorted by time, with the last one of each moment.
+  /// Values by their name, sorted by time, with the last one of each timestamp.
   typealias Piece = [String: SeriesTable.Series]
 
-  /// Values of one name from the record at this place of the shard.
+  /// Values of one name from the record at this index of the shard.
   private struct Part {
     let place: Int
     let name: String
@@ -49,7 +49,7 @@ struct SeriesScan {
 
     let end = self.unread.last?.first ?? .max
     var piece = Piece()
-    // Of two values of one moment, that of the later record counts.
+    // Of two values with one timestamp, that of the later record counts.
     self.parts.sort { $0.place < $1.place }
     for (index, part) in self.parts.enumerated() {
       let early = part.series.part(in: .min..<end)

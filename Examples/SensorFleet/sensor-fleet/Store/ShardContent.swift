@@ -1,4 +1,4 @@
-/// What a shard holds at one moment, to be read on any thread.
+/// What a shard holds at one instant, to be read on any thread.
 struct ShardContent: Sendable {
   /// Old records on the disk, in their order.
   let blocks: [StoredBlock]
@@ -12,7 +12,7 @@ struct ShardContent: Sendable {
 
   /// A record with values.
   struct Record {
-    /// Its place among the blocks and then the payloads.
+    /// Its index among the blocks and then the payloads.
     let place: Int
     /// None of the values that matter is earlier.
     let first: Int64
@@ -35,7 +35,7 @@ struct ShardContent: Sendable {
     return records
   }
 
-  /// Lends the head and the bytes of a record's block.
+  /// Calls the body with the head and the bytes of a record's block.
   func read<Value>(
     _ record: Record, _ body: (BlockHead, [UInt8]) throws(MalformedBlock) -> Value
   ) throws(StoreError) -> Value {

@@ -25,7 +25,7 @@ final class ShardLog {
   /// How far the records are known to be acknowledged.
   private(set) var acknowledged: UInt64 = 0
 
-  /// The entry with which this copy began anew, if no block tells it.
+  /// The entry with which this copy began anew, if no block records it.
   var birthWithoutBlocks: (shard: ShardID, birth: UInt64)? {
     self.birth > 0 && self.blocks.isEmpty ? (self.shard, self.birth) : nil
   }

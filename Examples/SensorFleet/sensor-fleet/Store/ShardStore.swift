@@ -92,7 +92,7 @@ final class ShardStore {
       self.isFilled() || self.log.isShort || free < (self.tally.isFull ? 2 : 1) * Self.reserve
   }
 
-  /// Notes that the disk refused to take a file.
+  /// Notes that the disk rejected a file.
   func noteRefusal() {
     self.refusedAt = SteadyClock.now
     self.nextLook = SteadyClock.now + Self.refusalTime

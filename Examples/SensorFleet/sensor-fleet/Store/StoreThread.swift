@@ -89,7 +89,7 @@ final class StoreThread: Sendable {
   /// Adds a job.
   ///
   /// - Parameter drop: Called if the thread ends before everything that the job wrote is durable.
-  ///   Whoever waits for the job must be told there, or waits for ever.
+  ///   Whoever waits for the job must be notified there, or waits for ever.
   func submit(_ job: @escaping Job, orElse drop: @escaping @Sendable () -> Void = {}) {
     if !self.worker.submit({ self.carryOut(job, orElse: drop) }) { drop() }
   }
@@ -154,7 +154,7 @@ final class StoreThread: Sendable {
     for caller in done { caller.complete() }
   }
 
-  /// A failed sync is final: nobody is told any more that anything is stored.
+  /// A failed sync is final: no later write is reported as stored.
   private func fail(_ error: StoreError) {
     self.desk.hasFailed = true
     let waiting = self.desk.waiting

@@ -14,7 +14,7 @@ struct ExportVerb: Equatable, Sendable {
   let path: String?
   let options: ClientOptions
 
-  /// A moment behind all readings.
+  /// A time after all readings.
   private static let farthest: Int64 = 9_000_000_000_000_000
 
   init(_ arguments: Arguments) throws(UsageError) {

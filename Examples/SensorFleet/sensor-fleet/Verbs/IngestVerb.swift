@@ -39,7 +39,7 @@ struct IngestVerb: Equatable, Sendable {
         similar.take(readings)
         return readings
       } catch {
-        // What comes before a place that cannot be read is stored.
+        // What comes before a position that cannot be read is stored.
         end = error
         return nil
       }

@@ -32,7 +32,7 @@ struct StatusVerb: Equatable, Sendable {
     }
   }
 
-  /// The servers with a vote; `nil` if the answer is that of an older version.
+  /// The servers with a vote; `nil` if the response is that of an older version.
   private static func voters(in root: JSONNode) throws(JSONError) -> [ServerID]? {
     try root.optional("voters")?.elements().map(ServerID.init(json:))
   }

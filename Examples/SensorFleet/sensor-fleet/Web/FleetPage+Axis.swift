@@ -35,7 +35,7 @@ extension FleetPage {
       const step = clockSteps.find(step => step >= least);
       const ticks = [];
       if (step) {
-        // Steps begin at midnight of this place, not of London.
+        // Steps begin at local midnight, not at midnight UTC.
         const shift = new Date(from).getTimezoneOffset() * minute;
         for (let time = Math.ceil((from - shift) / step) * step + shift; time <= to; time += step) {
           const isDay = clockText(time) === "00:00" && time % minute === 0;

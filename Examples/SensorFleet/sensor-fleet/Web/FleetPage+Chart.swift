@@ -1,5 +1,5 @@
 extension FleetPage {
-  /// Draws the values of one name over time, with a cursor that tells them exactly.
+  /// Draws the values of one name over time, with a cursor that shows them exactly.
   ///
   /// A point has the span of time that it stands for, its value, and the least and the greatest
   /// value in the span.
@@ -33,7 +33,7 @@ extension FleetPage {
     class Chart {
       constructor(name, points, latest, share) {
         Object.assign(this, { name, points, latest, share, place: null });
-        // A switch keeps its state until it tells another one.
+        // A switch keeps its state until it reports another one.
         this.isSwitch = points.every(({ value, isPart }) => !isPart && (value === 0 || value === 1));
         this.figure = make("figure");
         this.reading = make("span");

@@ -7,7 +7,7 @@ extension FleetPage {
     <div id="moves"></div>
     <p><span id="rate">-</span> readings acknowledged a second, <span id="count">0</span> by the
     running servers since they started.
-    <span id="trouble" class="gone"></span></p>
+    <span id="problem" class="gone"></span></p>
     <section id="measured">
     <h2>Devices</h2>
     <form id="find">

@@ -139,7 +139,7 @@ extension FleetPage {
       for (const chart of charts) chart.show(time, time !== null && chart === owner);
     }
     function drawAll() {
-      // All have the same place for the same time.
+      // All have the same position for the same time.
       const height = charts.length === 1 ? 260 : 170;
       const left = Math.max(0, ...charts.map(chart => chart.prepare(height)));
       for (const chart of charts) chart.draw(range, left);

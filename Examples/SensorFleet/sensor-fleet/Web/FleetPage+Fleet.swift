@@ -130,11 +130,11 @@ extension FleetPage {
         showList("moves", fleet.moves, "Nothing is moving.");
         showServers(fleet); showShards(fleet.configuration);
         showHistory(fleet.configuration.history); showRate(fleet);
-        $("trouble").textContent = "";
+        $("problem").textContent = "";
       } catch (error) {
-        $("trouble").textContent = error.message;
+        $("problem").textContent = error.message;
       }
-      // The answer is as long as the list of shards.
+      // The response is as long as the list of shards.
       setTimeout(refresh, Math.max(1000, latest ? latest.shards.length : 0));
     }
     $("all").onclick = () => { showsAll = !showsAll; showShards(latest); };

@@ -8,7 +8,7 @@ enum FleetPage {
   static let response = HTTPResponse(
     headers: [
       "Content-Type": "text/html; charset=utf-8",
-      // Nothing that a name or an answer holds can load or run anything.
+      // Nothing that a name or a response holds can load or run anything.
       "Content-Security-Policy":
         "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; "
         + "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'",

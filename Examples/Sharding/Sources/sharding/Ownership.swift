@@ -16,7 +16,7 @@ struct Ownership: Sendable {
     self.end.map { now < $0 } ?? false
   }
 
-  /// Applies everything that is committed now, and extends the ownership from when the question was asked.
+  /// Applies everything that is committed now, and extends the ownership from when the read began.
   ///
   /// Between machines the leader responds to a request of yours with the index of its barrier, and
   /// the server waits for `.applied(atLeast:)`.

@@ -8,7 +8,7 @@ struct Replacements {
     let number: Int
     let columns: [String]
     let cells: [String]
-    /// The places of the cells that are stored as values.
+    /// The indexes of the cells that are stored as values.
     let measured: [Int]
   }
 

@@ -134,7 +134,7 @@ struct JSONReading {
     )
   }
 
-  /// The places of the members that name the device: texts or whole numbers.
+  /// The indexes of the members that name the device: texts or whole numbers.
   private static func devices(
     _ members: [Member], _ columns: [ColumnName], _ options: ReadingOptions
   ) throws(FieldError) -> [Int] {

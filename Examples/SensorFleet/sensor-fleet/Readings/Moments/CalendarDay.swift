@@ -28,14 +28,14 @@ struct CalendarDay: Equatable, Sendable {
   }
 }
 
-/// Writes moments for people.
+/// Formats timestamps for people.
 enum MomentText {
   /// How many digits follow the seconds.
   enum Fraction {
     case ifAny, always
   }
 
-  /// The moment as `2026-11-21T07:30:00Z`, with milliseconds if it has any, or always.
+  /// The time as `2026-11-21T07:30:00Z`, with milliseconds if it has any, or always.
   static func of(_ milliseconds: Int64, fraction wanted: Fraction = .ifAny) -> String {
     let (days, rest) = milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
     // A year has at most 366 days, so this year is not too late, and at most a few too early.

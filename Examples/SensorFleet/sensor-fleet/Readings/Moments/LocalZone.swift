@@ -30,7 +30,7 @@ enum LocalZone: Equatable, Sendable {
     self = .place(text)
   }
 
-  /// The moments in UTC at which clocks show this local time; all in seconds since 1970.
+  /// The times in UTC at which clocks show this local time; all in seconds since 1970.
   ///
   /// None if clocks skipped it, and two if they showed it again, as when summer begins and ends.
   func moments(of local: Int) -> [Int] {
@@ -44,7 +44,7 @@ enum LocalZone: Equatable, Sendable {
     }
   }
 
-  /// The distance to UTC at this moment, in the process's zone.
+  /// The distance to UTC at this time, in the process's zone.
   private static func distance(at moment: Int) -> Int {
     var moment = time_t(moment)
     var parts = tm()

@@ -1,4 +1,4 @@
-/// Reads moments as people and programs write them; what has two meanings is refused.
+/// Parses timestamps as people and programs write them; ambiguous ones are rejected.
 struct MomentReader: Equatable, Sendable {
   /// What a plain number counts.
   enum Unit: String, CaseIterable, Sendable {
@@ -12,7 +12,7 @@ struct MomentReader: Equatable, Sendable {
     case dmy, mdy, ymd
   }
 
-  /// Why a text is no moment.
+  /// Why a text is not a timestamp.
   struct Fault: Error {
     let problem: String
 
@@ -23,23 +23,23 @@ struct MomentReader: Equatable, Sendable {
     static let expired = Fault(problem: "is older than the fleet keeps readings")
   }
 
-  /// The unit of plain numbers; `nil` if their size tells it.
+  /// The unit of plain numbers; `nil` to infer it from their size.
   var unit: Unit?
   /// With the unit `s`, how many seconds a number counts: 60 for minutes.
   var secondsInUnit: Int64 = 1
-  /// The order of numbers in dates; `nil` if each date must tell it.
+  /// The order of numbers in dates; `nil` to infer it from each date.
   var order: DateOrder?
   /// The zone of times without an offset; `nil` for UTC.
   var zone: LocalZone?
   /// Whether small numbers are milliseconds, as in the bounds of a query; else they are refused,
   /// since they are as likely seconds, days, or the time since a device was started.
   var allowsEarly = false
-  /// Moments before this one are refused, since their readings would be forgotten at once.
+  /// Times before this one are refused, since their readings would be forgotten at once.
   var expiry = Int64.min
 
   init() {}
 
-  /// The moment in milliseconds since 1970.
+  /// The time in milliseconds since 1970.
   ///
   /// - Throws: ``FieldError`` for this field if the text is no time, or has several meanings.
   func milliseconds(_ text: String, of field: String) throws(FieldError) -> Int64 {
@@ -71,7 +71,7 @@ struct MomentReader: Equatable, Sendable {
     return try self.moment(of: whole, fraction: 0)
   }
 
-  /// The moment of a plain number with so many digits; `nil` if only its text tells more.
+  /// The time of a plain number with so many digits; `nil` if only its text can decide.
   func milliseconds(_ number: Int64, digits: Int) -> Int64? {
     let isEpoch =
       digits == 10 ? number < 1_970_000_000 : digits == 13 || digits == 16 || digits > 17
@@ -100,7 +100,7 @@ struct MomentReader: Equatable, Sendable {
     return try self.moment(of: whole, fraction: fraction)
   }
 
-  /// The moment that is this number of units after 1970, or after the first day of spreadsheets.
+  /// The time that is this number of units after 1970, or after the first day of spreadsheets.
   private func moment(of whole: Int64, fraction: Double) throws(Fault) -> Int64 {
     var unit = self.unit
     if unit == nil { unit = try self.likelyUnit(of: whole) }
@@ -121,7 +121,7 @@ struct MomentReader: Equatable, Sendable {
     }
   }
 
-  /// The unit in which the number is a moment from 1973 or 2001 on until the year 2286.
+  /// The unit in which the number is a time from 1973 or 2001 on until the year 2286.
   private func likelyUnit(of number: Int64) throws(Fault) -> Unit {
     switch number {
     case 1_000_000_000..<10_000_000_000: return .s
@@ -203,7 +203,7 @@ struct MomentReader: Equatable, Sendable {
     return Int64(moment) * 1000 + Int64(clock.milliseconds)
   }
 
-  /// The moment of a local time, both in seconds since 1970.
+  /// Converts a local time to UTC, both in seconds since 1970.
   private func moment(of local: Int) throws(Fault) -> Int {
     let moments = (self.zone ?? .utc).moments(of: local)
     guard moments.count == 1 else {

@@ -1,4 +1,4 @@
-/// A place in a short text, which moves on as its parts are read.
+/// A cursor in a short text, which advances as its parts are read.
 struct TextCursor {
   private let bytes: [UInt8]
   private var place = 0
@@ -9,10 +9,10 @@ struct TextCursor {
 
   var isAtEnd: Bool { self.place == self.bytes.count }
 
-  /// The byte at the place; `nil` at the end.
+  /// The byte at the cursor; `nil` at the end.
   var next: UInt8? { self.isAtEnd ? nil : self.bytes[self.place] }
 
-  /// The text from the place on.
+  /// The text from the cursor on.
   var rest: String { String(decoding: self.bytes[self.place...], as: UTF8.self) }
 
   /// Whether a digit is next.

@@ -75,7 +75,7 @@ struct ColumnName: Equatable {
 }
 
 extension [ColumnName] {
-  /// The places of the columns that an option names, separated by commas; `nil` if one is missing.
+  /// The indexes of the columns that an option names, separated by commas; `nil` if one is missing.
   func places(of option: String) -> [Int]? {
     func place(of name: some StringProtocol) -> Int? {
       self.firstIndex { $0.text == name || $0.name == name }

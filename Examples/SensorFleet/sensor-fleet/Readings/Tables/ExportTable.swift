@@ -9,7 +9,7 @@ enum ExportTable {
   /// The first row.
   static let headRow = Self.head.joined(separator: ",") + "\n"
 
-  /// A row; `time` is the moment as text, since several rows share it.
+  /// A row; `time` is already formatted, since several rows share it.
   static func row(time: String, device: String, name: String, _ value: Double) -> String {
     "\(time),\(Self.cell(device)),\(Self.cell(name)),\(Self.number(value))\n"
   }

@@ -1,4 +1,4 @@
-/// Reads numbers as people and spreadsheets write them; what has two meanings is refused.
+/// Reads numbers as people and spreadsheets write them; ambiguous ones are rejected.
 struct NumberReader: Equatable, Sendable {
   /// The mark between whole and fraction.
   enum DecimalMark: String, CaseIterable, Sendable {
@@ -13,7 +13,7 @@ struct NumberReader: Equatable, Sendable {
     case text
   }
 
-  /// The decimal mark; `nil` if the numbers must tell it.
+  /// The decimal mark; `nil` to infer it from the numbers.
   var mark: DecimalMark?
   /// The marks that numbers have shown so far, where only one meaning was possible.
   private(set) var seen: Set<DecimalMark> = []
@@ -110,7 +110,7 @@ struct NumberReader: Equatable, Sendable {
     let isAlone = digits.marks.filter { $0 == last }.count == 1
     var hasFraction: Bool
     if let mark, isAlone {
-      // Of one mark and three digits after it, as in 1,234, the number alone does not tell.
+      // Of one mark and three digits after it, as in 1,234, the number alone is ambiguous.
       if digits.marks.count == 1, isGrouped, digits.groups[0] != "0" {
         hasFraction = try self.isDecimal(mark, cell, field)
       } else {

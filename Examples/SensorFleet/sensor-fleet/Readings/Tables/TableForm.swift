@@ -8,15 +8,15 @@ struct TableForm: Sendable {
 
   let separator: UInt8
   let head: TableHead
-  /// The place of the head, from 1 on.
+  /// The row number of the header, from 1 on.
   let headRow: Int
   /// What the table does not say.
   let options: ReadingOptions
   /// Knows the decimal mark of the first rows.
   let numbers: NumberReader
-  /// The places of columns with words and no number in the first rows.
+  /// The indexes of columns with words and no number in the first rows.
   let words: Set<Int>
-  /// The places of columns with `true` and `false` alone in the first rows.
+  /// The indexes of columns with `true` and `false` alone in the first rows.
   let truths: Set<Int>
 
   private typealias Candidate = (
@@ -74,7 +74,7 @@ struct TableForm: Sendable {
       throw try Self.missingHead(path, sample)
     }
     if !Self.isText(sample) {
-      // This names the place. A text in another encoding may look right in its first rows.
+      // This error names the position. A text in another encoding may look right in its first rows.
       var rows = Self.reader(path, sample, best.separator)
       while try rows.next() != nil {}
     }

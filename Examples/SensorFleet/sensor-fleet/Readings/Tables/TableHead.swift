@@ -17,7 +17,7 @@ struct TableHead: Equatable, Sendable {
   let values: [ValueColumn]
   /// The names of the other columns.
   let ignored: [String]
-  /// The places of columns whose texts make several series of one device, in long tables of InfluxDB.
+  /// The indexes of columns that split a device into series, in long tables of InfluxDB.
   let tags: [Int]
 
   /// Finds out what the columns are; `nil` if none has the time, so that this row is no head.

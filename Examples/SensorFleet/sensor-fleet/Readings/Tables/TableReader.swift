@@ -16,9 +16,9 @@ final class TableReader: ReadingsFile {
   /// The unit in the cells of each value, as in `21.5 °C`.
   private var units: [String: String] = [:]
   private var tags = SeriesTags()
-  /// The places of columns that had words and no number so far.
+  /// The indexes of columns that had words and no number so far.
   private var words: Set<Int>
-  /// The places of columns with truth values.
+  /// The indexes of columns with truth values.
   private var truths: Set<Int>
   /// Whether a reading has followed the latest head.
   private var hasReadings = false

@@ -2,7 +2,7 @@ import RaftCommandLine
 
 /// A row of a table.
 struct TableRow: Equatable, Sendable {
-  /// The place in the file, from 1 on, as spreadsheets count.
+  /// The row number in the file, from 1 on, as spreadsheets count.
   let number: Int
   let cells: [String]
 
@@ -80,7 +80,7 @@ private struct RowParser {
   private let bytes: [UInt8]
   private let separator: UInt8
   private let isEnd: Bool
-  /// Where the row begins, and then the place after it.
+  /// Where the row begins, and then the offset after it.
   private(set) var place: Int
 
   init(_ bytes: [UInt8], from place: Int, _ separator: UInt8, isEnd: Bool) {

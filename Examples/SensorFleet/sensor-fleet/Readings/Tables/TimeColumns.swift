@@ -1,6 +1,6 @@
-/// The columns that together tell the moment of a row.
+/// The columns that together give the time of a row.
 struct TimeColumns: Equatable, Sendable {
-  /// Their places: one, those of the date and the time of day, or those of year, month, day and so on.
+  /// Their indexes: of one column, of date and time of day, or of year, month, day and so on.
   let places: [Int]
   /// How their cells are understood; the head may say more than the options.
   private(set) var moments: MomentReader
@@ -55,7 +55,7 @@ struct TimeColumns: Equatable, Sendable {
     self.moments.zone = zone
   }
 
-  /// The moment of a row, in milliseconds since 1970.
+  /// The time of a row, in milliseconds since 1970.
   func milliseconds(_ cells: [String], of field: String) throws(FieldError) -> Int64 {
     guard self.places.count > 1 else {
       return try self.moments.milliseconds(cells[self.places[0]], of: field)

@@ -2,7 +2,7 @@ import RaftPlatform
 
 /// Names by their bytes, each with a number from 0 on.
 ///
-/// Made for the moment when many readings arrive: finding a name makes no text and allocates nothing.
+/// Optimized for bulk ingestion: a lookup creates no string and allocates nothing.
 struct NameIndex {
   /// All names, one after the other.
   private var text: [UInt8] = []
@@ -61,7 +61,7 @@ struct NameIndex {
     }
   }
 
-  /// Lends the bytes of a name.
+  /// Calls the body with the bytes of a name.
   func withBytes<Value>(of place: Int, _ body: (UnsafeRawBufferPointer) -> Value) -> Value {
     let start = place == 0 ? 0 : self.ends[place - 1]
     let end = self.ends[place]

@@ -152,7 +152,7 @@ struct BlockHead: Sendable {
     }
   }
 
-  /// The names of a device's values, by their places, and its first and last time.
+  /// The names of a device's values, by their indexes, and its first and last time.
   func outline(
     of device: Device, in bytes: [UInt8]
   ) throws(MalformedBlock) -> (names: [Int], first: Int64, last: Int64) {

@@ -27,7 +27,7 @@ struct SeriesTable {
       self.values += other.values
     }
 
-    /// Sorts by time; of two values of one moment, the one that came later stays.
+    /// Sorts by time; of two values with one timestamp, the one that came later stays.
     ///
     /// So a client can repeat a batch whose outcome it does not know, and correct a value.
     mutating func settle() {
@@ -52,7 +52,7 @@ struct SeriesTable {
     }
   }
 
-  /// The names of the devices; a device's number is its place in ``series``.
+  /// The names of the devices; a device's number is its index in ``series``.
   private(set) var devices = NameIndex()
   /// The names of values.
   private(set) var names = NameIndex()
@@ -62,7 +62,7 @@ struct SeriesTable {
   private(set) var count = 0
   /// How many series were added.
   private(set) var seriesCount = 0
-  /// By device and name, the places of series that are too far back for a linear search.
+  /// By device and name, the indexes of series that are too far back for a linear search.
   private var places: [SIMD2<Int>: Int] = [:]
 
   var isEmpty: Bool { self.count == 0 }
