@@ -84,10 +84,7 @@ struct ProcessTests {
         _ = try #require(await child.line(within: .seconds(20).patient))
         child.signal(SIGKILL)
         #expect(await child.end(within: .seconds(20).patient) == .killed(signal: SIGKILL))
-        let file = try #require(fopen("\(data)/flight-recording", "r"))
-        defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: 20 << 20)
-        bytes.removeLast(bytes.count - fread(&bytes, 1, bytes.count, file))
+        let bytes = try #require(FileContent.bytes(of: "\(data)/flight-recording"))
         #expect(bytes.count == 4096 + 8192 * 256)
         #expect(bytes.starts(with: Array("RAFTFREC".utf8)))
         // Records have 256 bytes behind a page of header; the first word is the record's number.

@@ -168,9 +168,8 @@ struct AccountingTests {
     let path = "\(folder.path)/in.csv"
     let text = "device,time,t,n\u{1B}[1m\na\u{9B},2025-01-01,1,\u{1B}[H\na\u{9B},2025-01-01,2,b\n"
     #expect(Output.write(text, toFile: path))
-    let child = try await ChildProcess.start(
-      try RigFixture.path(), ["ingest", path, "--dry-run"], standardError: "\(folder.path)/errors")
-    #expect(await child.end(within: .seconds(20).patient) == .exited(3))
+    let child = try await RigFixture.run(["ingest", path, "--dry-run"])
+    #expect(child.ending == .exited(3))
     #expect(child.output.contains("row 3 replaces row 2"))
     #expect(!child.output.unicodeScalars.contains { $0 == "\u{1B}" || $0 == "\u{9B}" })
   }

@@ -102,9 +102,8 @@ struct BlockTests {
     for place in 0..<10_000 {
       let value = (place * 7919) % 2000
       table.add(
-        Reading(
-          device: "a", time: 1_700_000_000_000 + Int64(place) * 1000,
-          values: [.init(name: "t", value: Double(1500 + value) / 100)]))
+        Reading("a", at: 1_700_000_000_000 + Int64(place) * 1000, ["t": Double(1500 + value) / 100])
+      )
     }
     // 11 bits each, and little more.
     #expect(SampleBlock(table).bytes.count < 14_700)

@@ -42,9 +42,7 @@ struct BoundsTests {
   func repeatedReadings() throws {
     let content = ShardContent(
       batches: (1...100).map { round in
-        (0..<50).map {
-          Reading(device: "d", time: $0, values: [.init(name: "v", value: Double(round))])
-        }
+        (0..<50).map { Reading("d", at: $0, ["v": Double(round)]) }
       })
     var scan = SeriesScan(content, of: "d", in: 0..<50, named: nil, pieceLength: 1)
     while try scan.next() != nil { #expect(scan.heldCount <= 50) }
@@ -56,9 +54,7 @@ struct BoundsTests {
     let content = ShardContent(
       batches: (0..<20).map { (time: Int64) in
         (0..<5).map { (step: Int64) in
-          Reading(
-            device: "d\((7 * time + 3 * step) % 23)", time: time,
-            values: [.init(name: "v\(time)", value: 1)])
+          Reading("d\((7 * time + 3 * step) % 23)", at: time, ["v\(time)": 1])
         }
       })
     var list = DeviceList()

@@ -1,5 +1,11 @@
 @testable import sensor_fleet
 
+extension Reading {
+  init(_ device: String, at time: Int64, _ values: KeyValuePairs<String, Double>) {
+    self.init(device: device, time: time, values: values.map { .init(name: $0, value: $1) })
+  }
+}
+
 extension SampleBlock {
   init(of readings: [Reading]) {
     var table = SeriesTable()

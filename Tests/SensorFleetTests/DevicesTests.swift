@@ -56,7 +56,7 @@ struct DeviceListTests {
   @Test("A device has the names of all its values, and its earliest and latest time")
   func summaries() throws {
     let readings = [(5000, "t"), (1000, "h"), (3000, "t")].map { time, name in
-      Reading(device: "a", time: time, values: [.init(name: name, value: 1)])
+      Reading("a", at: time, [name: 1])
     }
     // In one record, and each in its own.
     let content = ShardContent(batches: [readings] + readings.map { [$0] })
@@ -99,9 +99,7 @@ struct FleetDevicesTests {
       let nothing = try await RigFixture.perform(["devices", "--cluster", "\(rig.all[0].api)"])
       #expect(nothing.code == .noMatch)
       let names = (10..<40).map { "mote-\($0)" }
-      let readings = names.map {
-        Reading(device: $0, time: 1_700_000_000_000, values: [.init(name: "t", value: 1)])
-      }
+      let readings = names.map { Reading($0, at: 1_700_000_000_000, ["t": 1]) }
       #expect(try await rig.client.store(readings).missing.isEmpty)
       for server in rig.all {
         let all = try await Self.devices("", at: server, rig)

@@ -110,15 +110,11 @@ struct ExportTests {
       // One of two names that differ in the encoding of an accent alone is enough here.
       let names = ExportTableTests.names.filter { $0 != "Ku\u{308}che 1" } + ["K\u{FC}che 1"]
       var readings = names.map(\.withPlainSpaces).enumerated().map {
-        Reading(
-          device: $0.element, time: 1_700_000_000_000 + Int64($0.offset),
-          values: [.init(name: $0.element, value: -0.0), .init(name: "n", value: 0.1)])
+        Reading($0.element, at: 1_700_000_000_000 + Int64($0.offset), [$0.element: -0.0, "n": 0.1])
       }
       // More than one response has.
       readings += (0..<12_000).map {
-        Reading(
-          device: "long", time: 1_700_000_000_000 + Int64($0) * 1000,
-          values: [.init(name: "n", value: Double($0) / 7)])
+        Reading("long", at: 1_700_000_000_000 + Int64($0) * 1000, ["n": Double($0) / 7])
       }
       for start in stride(from: 0, to: readings.count, by: 2000) {
         let batch = Array(readings[start..<min(start + 2000, readings.count)])

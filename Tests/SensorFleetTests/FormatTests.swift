@@ -12,13 +12,9 @@ struct FormatTests {
   private static let readings =
     (0..<5).map { (number: Int) in
       Reading(
-        device: "mote-1", time: 1_700_000_000_000 + Int64(number) * 60_000,
-        values: [
-          .init(name: "t", value: [21.5, 21.25, -3, 0, 22][number]), .init(name: "n", value: 7),
-        ])
-    } + [
-      Reading(device: "mote-2", time: 1_700_000_000_007, values: [.init(name: "t", value: .pi)])
-    ]
+        "mote-1", at: 1_700_000_000_000 + Int64(number) * 60_000,
+        ["t": [21.5, 21.25, -3, 0, 22][number], "n": 7])
+    } + [Reading("mote-2", at: 1_700_000_000_007, ["t": .pi])]
 
   private static let block = """
     010000ff250000000b80a0abfef96280d30e020174016e0200066d6f74652d311d0501321001050200010080

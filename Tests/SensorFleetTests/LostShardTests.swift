@@ -10,7 +10,7 @@ import Testing
 @Suite("Shards whose last copy is gone", .realTime, .timeLimit(.minutes(5)))
 struct LostShardTests {
   private static func readings(_ time: Int64) -> [Reading] {
-    (0..<30).map { Reading(device: "d\($0)", time: time, values: [.init(name: "v", value: 1)]) }
+    (0..<30).map { Reading("d\($0)", at: time, ["v": 1]) }
   }
 
   @Test("The rest is exported; given up, they take readings, and their old copy stays void")

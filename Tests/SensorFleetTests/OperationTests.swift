@@ -69,7 +69,7 @@ struct OperationTests {
       let tenure = try #require(await rig.configuration()?.shards.first?.tenure)
       func send(_ number: Int, in tenure: Epoch) async throws -> HTTPStatus {
         let attempt = IngestAttempt(tenure: tenure, request: 7, number: number)
-        let old = Reading(device: "a", time: 1000, values: [.init(name: "t", value: 1)])
+        let old = Reading("a", at: 1000, ["t": 1])
         let request = HTTPRequest(
           .post, "/shard/ingest?shard=0&readings=1&attempt=\(attempt)",
           body: ReadingsCodec.encode([old]))

@@ -28,8 +28,8 @@ struct OrderedUploadTests {
     let count = 3000
     let readings = (0..<count).map { number in
       Reading(
-        device: "device-\(StableHash.of(seed, UInt64(number)) % 12)", time: 1_700_000_000_000,
-        values: [.init(name: "v", value: Double(number))])
+        "device-\(StableHash.of(seed, UInt64(number)) % 12)", at: 1_700_000_000_000,
+        ["v": Double(number)])
     }
     let server = Server()
     let upload = OrderedUpload(batch: 7, lanes: 4) { readings in

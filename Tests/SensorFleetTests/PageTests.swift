@@ -60,10 +60,8 @@ struct PageTests {
       let readings = (0..<1500).map { (number: Int) -> Reading in
         let second = Int64(number + number / 750 * 86_400)
         return Reading(
-          device: device, time: 1_700_000_000_000 + second * 1000,
-          values: [
-            .init(name: "<b>t</b>", value: Double(number % 100)), .init(name: "on", value: 1),
-          ])
+          device, at: 1_700_000_000_000 + second * 1000,
+          ["<b>t</b>": Double(number % 100), "on": 1])
       }
       #expect(try await rig.client.store(readings).missing.isEmpty)
       let address = "\(rig.all[0].api)/"

@@ -12,9 +12,7 @@ struct QueryTests {
   /// Ten values of one device from 0 on, at 1000 and every 100 after.
   private static func content() -> ShardContent {
     let readings = (0..<10).map { number in
-      Reading(
-        device: "a", time: Int64(1000 + 100 * number),
-        values: [.init(name: "n", value: Double(number)), .init(name: "m", value: 1)])
+      Reading("a", at: Int64(1000 + 100 * number), ["n": Double(number), "m": 1])
     }
     // Stored twice, as after an unknown outcome.
     return ShardContent(batches: [readings, readings])
@@ -63,7 +61,7 @@ struct QueryTests {
     ])
   func pieces(limit: Int, more: String, count: Int) throws {
     let readings = [(0, "a"), (100, "a"), (200, "b"), (300, "a"), (300, "b"), (400, "a")].map {
-      Reading(device: "d", time: $0.0, values: [.init(name: $0.1, value: Double($0.0))])
+      Reading("d", at: $0.0, [$0.1: Double($0.0)])
     }
     let content = ShardContent(batches: [readings])
     func samples(_ query: String) throws -> (samples: Set<String>, next: Int64?) {
@@ -155,7 +153,7 @@ struct QueryTests {
       "--time-zone", "+01:00", "--value", "a+b%",
     ]
     guard case .query(let verb) = try Invocation(words) else {
-      Issue.record("this is a question")
+      Issue.record("not understood as a query")
       return
     }
     let query = try SeriesQuery(HTTPRequest(.get, verb.target))

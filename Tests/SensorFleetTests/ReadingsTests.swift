@@ -15,10 +15,8 @@ struct ReadingsTests {
     #expect(rows.readings.map(\.row) == [1, 4])
     #expect(
       rows.readings.map(\.reading) == [
-        Reading(
-          device: "mote-1", time: 1_700_000_000_000,
-          values: [.init(name: "t", value: 21.5), .init(name: "h", value: 40)]),
-        Reading(device: "b:2/x", time: Self.now, values: [.init(name: "v", value: -1000)]),
+        Reading("mote-1", at: 1_700_000_000_000, ["t": 21.5, "h": 40]),
+        Reading("b:2/x", at: Self.now, ["v": -1000]),
       ])
   }
 
@@ -33,13 +31,8 @@ struct ReadingsTests {
     let device = "weather,floor=1,room=kit chen"
     #expect(
       rows.readings.map(\.reading) == [
-        Reading(
-          device: device, time: 1_700_000_000_000,
-          values: [
-            .init(name: "t", value: 21.5), .init(name: "count", value: 5),
-            .init(name: "on", value: 1),
-          ]),
-        Reading(device: device, time: 1_700_000_060_000, values: [.init(name: "t", value: 22)]),
+        Reading(device, at: 1_700_000_000_000, ["t": 21.5, "count": 5, "on": 1]),
+        Reading(device, at: 1_700_000_060_000, ["t": 22]),
       ])
     #expect(rows.leftOut.map(\.field) == ["state"])
     #expect(rows.rejected.map(\.description) == [#"row 3, state: "only text" is no number"#])
@@ -51,9 +44,7 @@ struct ReadingsTests {
       "Boiler 1", "a,b=c", #"C:\x"#, "K\u{FC}che", "\"q\"", "x\\", "#1", #"a="b"#, "q\" r=",
       "a \u{33B}b",
     ]
-    let readings = names.map {
-      Reading(device: $0, time: 1_700_000_000_000, values: [.init(name: $0, value: 1)])
-    }
+    let readings = names.map { Reading($0, at: 1_700_000_000_000, [$0: 1]) }
     let rows = LineProtocol.parse(FleetClient.lines(readings), now: Self.now)
     #expect(rows.rejected == [])
     #expect(rows.readings.map(\.reading) == readings)
@@ -98,10 +89,7 @@ struct ReadingsTests {
       {"device":"b","values":{"t":"x"}},{"device":"c","time":1700000000000,"values":{}}]}
       """
     let rows = try Self.json(text)
-    #expect(
-      rows.readings.map(\.reading) == [
-        Reading(device: "a", time: 1_700_000_000_000, values: [.init(name: "t", value: 1.5)])
-      ])
+    #expect(rows.readings.map(\.reading) == [Reading("a", at: 1_700_000_000_000, ["t": 1.5])])
     #expect(rows.rejected.map(\.row) == [2, 3, 4])
     #expect(rows.rejected.map(\.field) == ["device", "t", "values"])
     #expect(throws: JSONError.self) { try JSONReadings.parse(Array("{".utf8), now: Self.now) }
@@ -125,10 +113,7 @@ struct ReadingsTests {
   func jsonForms(text: String) throws {
     let rows = try Self.json(text, text.hasPrefix(#"{"t""#) ? ["device": "a"] : [:])
     #expect(rows.rejected == [])
-    #expect(
-      rows.readings.map(\.reading) == [
-        Reading(device: "a", time: 1_700_000_000_000, values: [.init(name: "t", value: 1.5)])
-      ])
+    #expect(rows.readings.map(\.reading) == [Reading("a", at: 1_700_000_000_000, ["t": 1.5])])
   }
 
   @Test("Truth values of JSON are 1 and 0, and their words as texts are left out")
@@ -167,11 +152,7 @@ struct ReadingsTests {
 
   @Test("Readings survive encoding and decoding; bytes that end too early are refused")
   func codec() throws {
-    let readings = [
-      Reading(
-        device: "a", time: -5, values: [.init(name: "t", value: 1), .init(name: "é", value: .pi)]),
-      Reading(device: "b", time: .max, values: [.init(name: "x", value: -0.0)]),
-    ]
+    let readings = [Reading("a", at: -5, ["t": 1, "é": .pi]), Reading("b", at: .max, ["x": -0.0])]
     let bytes = ReadingsCodec.encode(readings)
     #expect(try ReadingsCodec.decode(bytes) == readings)
     #expect(ReadingsCodec.count(bytes) == 2)

@@ -6,12 +6,7 @@ import Testing
 @Suite("Records on their way to replicas")
 struct ReplicationTests {
   private static func block(_ values: [Double]) -> [UInt8] {
-    var table = SeriesTable()
-    for (time, value) in values.enumerated() {
-      table.add(
-        Reading(device: "a", time: Int64(time), values: [.init(name: "n", value: value)]))
-    }
-    return SampleBlock(table).bytes
+    SampleBlock(of: values.enumerated().map { Reading("a", at: Int64($0), ["n": $1]) }).bytes
   }
 
   private static func point(_ sequence: UInt64, _ epoch: UInt64) -> LogPoint {

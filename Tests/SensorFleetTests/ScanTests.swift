@@ -10,7 +10,7 @@ import Testing
 @Suite("Long series, read in pieces")
 struct ScanTests {
   private static func reading(_ time: Int, _ value: Int, of device: String = "d") -> Reading {
-    Reading(device: device, time: Int64(time), values: [.init(name: "v", value: Double(value))])
+    Reading(device, at: Int64(time), ["v": Double(value)])
   }
 
   /// The first batches as blocks in a file, and the others as records in memory.

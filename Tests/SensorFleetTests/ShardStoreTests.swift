@@ -96,8 +96,7 @@ struct ShardStoreTests {
             value: Double(self.dice.next() % 1000) / 10))
       }
       let next = self.truth[place][last]
-      let reading = Reading(
-        device: "d", time: next.time, values: [.init(name: "v", value: next.value)])
+      let reading = Reading("d", at: next.time, ["v": next.value])
       let record = ShardRecord(point: next.point, payload: SampleBlock(of: [reading]).bytes)
       #expect(try self.store.append([record], to: ShardID(place)))
       self.note(place, Array(self.truth[place][...last]))

@@ -13,7 +13,7 @@ struct StoreFilesTests {
   private static let shard = ShardID(7)
 
   private static func reading(_ number: Int) -> Reading {
-    Reading(device: "d", time: Int64(number), values: [.init(name: "v", value: Double(number) / 4)])
+    Reading("d", at: Int64(number), ["v": Double(number) / 4])
   }
 
   private static func record(_ number: Int) -> ShardRecord {

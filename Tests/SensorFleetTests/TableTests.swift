@@ -45,17 +45,11 @@ struct TableTests {
     }
   }
 
-  private static func reading(_ device: String, _ time: Int64, _ values: [(String, Double)])
-    -> Reading
-  {
-    Reading(device: device, time: time, values: values.map { .init(name: $0.0, value: $0.1) })
-  }
-
   /// 2026-11-21T07:30:00Z.
   private static let moment: Int64 = 1_795_246_200_000
   private static let clean = [
-    reading("oven", moment, [("heat", 180.5), ("door", 1)]),
-    reading("oven", moment + 60_000, [("heat", 181)]),
+    Reading("oven", at: moment, ["heat": 180.5, "door": 1]),
+    Reading("oven", at: moment + 60_000, ["heat": 181]),
   ]
 
   @Test(
@@ -101,9 +95,9 @@ struct TableTests {
       outcome
         == Outcome(
           readings: [
-            Self.reading("oven", Self.moment, [("heat", 180.5)]),
-            Self.reading("oven", Self.moment, [("door", 1)]),
-            Self.reading("oven", Self.moment + 60_000, [("heat", 181)]),
+            Reading("oven", at: Self.moment, ["heat": 180.5]),
+            Reading("oven", at: Self.moment, ["door": 1]),
+            Reading("oven", at: Self.moment + 60_000, ["heat": 181]),
           ],
           leftOut: [
             "3 columns: result, table, _measurement", "2 rows above the head",
@@ -125,8 +119,8 @@ struct TableTests {
     let outcome = try Self.read(text)
     #expect(
       outcome.readings == [
-        Self.reading("a", Self.moment, [("t", 1)]),
-        Self.reading("a", Self.moment + 60_000, [("h", 3), ("t", 2)]),
+        Reading("a", at: Self.moment, ["t": 1]),
+        Reading("a", at: Self.moment + 60_000, ["h": 3, "t": 2]),
       ])
     #expect(
       outcome.rejected == [
@@ -171,8 +165,8 @@ struct TableTests {
     let outcome = try Self.read(text)
     #expect(
       outcome.readings == [
-        Self.reading("a", Self.moment, [("power", 5)]),
-        Self.reading("a", Self.moment + 60_000, [("power", 6)]),
+        Reading("a", at: Self.moment, ["power": 5]),
+        Reading("a", at: Self.moment + 60_000, ["power": 6]),
       ])
     #expect(
       outcome.leftOut == [
@@ -201,7 +195,7 @@ struct TableTests {
       a,2026-11-21 07:33,9007199254740993,
       """
     let outcome = try Self.read(text)
-    #expect(outcome.readings == [Self.reading("a", Self.moment, [("state", 1)])])
+    #expect(outcome.readings == [Reading("a", at: Self.moment, ["state": 1])])
     #expect(
       outcome.rejected == [
         "row 3, state: 'about 7' is no number; the option skip leaves a column out",
@@ -214,7 +208,7 @@ struct TableTests {
     let text = "device,time,field,value\na,2026-11-21 07:30,0.5,7\n"
     #expect(
       try Self.read(text).readings == [
-        Self.reading("a", Self.moment, [("field", 0.5), ("value", 7)])
+        Reading("a", at: Self.moment, ["field": 0.5, "value": 7])
       ])
   }
 
@@ -224,8 +218,8 @@ struct TableTests {
     let options = ["time-unit": "excel", "time-zone": "-01:00"]
     #expect(
       try Self.read(text, options).readings == [
-        Self.reading("a", Self.moment + 3_600_000, [("t", 1)]),
-        Self.reading("a", Self.moment + 3_600_000, [("t", 2)]),
+        Reading("a", at: Self.moment + 3_600_000, ["t": 1]),
+        Reading("a", at: Self.moment + 3_600_000, ["t": 2]),
       ])
     #expect(try Self.read(text).rejected.allSatisfy { $0.contains("time-unit says it") })
   }
@@ -234,8 +228,8 @@ struct TableTests {
   func json() throws {
     let series = #"{"t":[{"ts":1795246200000,"value":"1"},{"ts":1795246260000,"value":"2"}]}"#
     let expected = [
-      Self.reading("a", Self.moment, [("t", 1)]),
-      Self.reading("a", Self.moment + 60_000, [("t", 2)]),
+      Reading("a", at: Self.moment, ["t": 1]),
+      Reading("a", at: Self.moment + 60_000, ["t": 2]),
     ]
     #expect(try Self.read(series, ["device": "a"]).readings == expected)
     let lines = [
@@ -289,12 +283,12 @@ struct TableTests {
       "device": "Boiler 1", "time-column": "when,at", "skip": "t", "time-zone": "+01:00",
     ]
     #expect(
-      try Self.read(text, options).readings == [Self.reading("Boiler 1", Self.moment, [("n", 7)])])
+      try Self.read(text, options).readings == [Reading("Boiler 1", at: Self.moment, ["n": 7])])
     #expect(
       try Self.read(
         "x,\"a, b\",n\nq,2026-11-21 07:30,7\n", ["device-column": "x", "time-column": "a, b"]
       )
-      .readings == [Self.reading("q", Self.moment, [("n", 7)])])
+      .readings == [Reading("q", at: Self.moment, ["n": 7])])
     let given = Self.refusal("device,time,t\na,2026-11-21,1\n", ["device": "b"])
     #expect(given.contains("the table has a column for the device"))
   }
@@ -302,7 +296,7 @@ struct TableTests {
   @Test("Text of other encodings is read by its marks or by name, and never by guess")
   func encodings() throws {
     let text = "device,time,t\nK\u{FC}che \u{1F525},2026-11-21 07:30,1\n"
-    let expected = [Self.reading("K\u{FC}che \u{1F525}", Self.moment, [("t", 1)])]
+    let expected = [Reading("K\u{FC}che \u{1F525}", at: Self.moment, ["t": 1])]
     let units = Array(text.utf16)
     let little = units.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
     let big = units.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
@@ -354,7 +348,7 @@ struct TableTests {
   func brokenEnd() throws {
     let text = "device,time,t\na,2026-11-21 07:30,1\na,2026-11-21 07:31,\"2\n"
     let file = try openReadings(ByteSource(Array(text.utf8), named: "table"), ReadingOptions())
-    #expect(try file.next(100)?.readings == [Self.reading("a", Self.moment, [("t", 1)])])
+    #expect(try file.next(100)?.readings == [Reading("a", at: Self.moment, ["t": 1])])
     for _ in 0..<2 {
       let failure = #expect(throws: Failure.self) { try file.next(100) }
       #expect(failure?.message == "table, row 3: a quote is not closed")
