@@ -4,10 +4,38 @@ import Synchronization
 import TestPace
 import Testing
 
-/// Runs `body` with a loop and shuts the loop down after it.
-func withLoop(_ body: (EventLoop) async throws -> Void) async throws {
-  let loop = try EventLoop.start(named: "test-loop")
-  try await withCleanup({ try await body(loop) }, cleanup: { await loop.shutdown() })
+/// Gives each test case of a suite an event loop of its own, and shuts the loop down after it.
+struct LoopPerTest: SuiteTrait, TestTrait, TestScoping {
+  @TaskLocal private static var running: EventLoop?
+
+  /// The loop of the running test case.
+  static var loop: EventLoop {
+    guard let loop = Self.running else { preconditionFailure("the suite needs LoopPerTest()") }
+    return loop
+  }
+
+  let isRecursive = true
+
+  func provideScope(
+    for test: Test, testCase: Test.Case?,
+    performing function: @concurrent @Sendable () async throws -> Void
+  ) async throws {
+    let loop = try EventLoop.start(named: "test-loop")
+    try await withCleanup {
+      try await Self.$running.withValue(loop) { try await function() }
+    } cleanup: {
+      await loop.shutdown()
+    }
+  }
+}
+
+extension EventLoop {
+  /// Starts an HTTP server on a free port of the loopback interface.
+  func serve(
+    _ configuration: HTTPServer.Configuration = .init(), handler: @escaping HTTPServer.Handler
+  ) async throws -> HTTPServer {
+    try await HTTPServer.bind(to: .loopback(port: 0), on: self, configuration, handler: handler)
+  }
 }
 
 /// A server whose connections each play one script; the last script serves all further ones.
@@ -79,9 +107,13 @@ func rawExchange(
 }
 
 extension HTTPClient {
+  /// Sends a request with a timeout that no test should reach.
+  func send(_ request: HTTPRequest, to address: SocketAddress) async throws -> HTTPResponse {
+    try await self.send(request, to: address, within: .seconds(60).patient)
+  }
+
   func post(_ text: String, to address: SocketAddress) async throws -> String {
-    let request = HTTPRequest(.post, "/", body: Array(text.utf8))
-    return try await self.send(request, to: address, within: .seconds(60).patient).text
+    try await self.send(HTTPRequest(.post, "/", body: Array(text.utf8)), to: address).text
   }
 }
 
@@ -104,5 +136,17 @@ final class NonReadingClient: ConnectionHandler {
   func connectionHasRoom(_ connection: Connection) {}
   func connectionDidClose(_ connection: Connection, because reason: CloseReason) {
     self.connection = nil
+  }
+}
+
+extension LoopConfined<NonReadingClient> {
+  /// Begins to connect; the client sends its requests when that has succeeded.
+  func connect(to address: SocketAddress) async throws {
+    try await self.loop.run {
+      _ = ConnectOperation(to: address, on: self.loop, within: .seconds(60).patient) { result in
+        guard case .success(let connection) = result else { preconditionFailure("\(result)") }
+        self.onLoop.start(connection)
+      }
+    }
   }
 }

@@ -3,15 +3,17 @@ import RaftSockets
 import TestPace
 import Testing
 
-@Suite("Batches of requests", .realTime, .timeLimit(.minutes(5)))
+@Suite("Batches of requests", .realTime, .timeLimit(.minutes(5)), LoopPerTest())
 struct HTTPServerBatchTests {
+  private let loop = LoopPerTest.loop
+
   private static func request(_ path: String) -> String {
     "POST \(path) HTTP/1.1\r\nHost: a\r\n\r\n"
   }
 
   /// A server whose batches wait at the gate, and pass `/batch/alone` to the handler.
-  private static func server(
-    on loop: EventLoop, _ gate: Gate, _ configure: (inout HTTPServer.Configuration) -> Void
+  private func server(
+    _ gate: Gate, _ configure: (inout HTTPServer.Configuration) -> Void
   ) async throws -> HTTPServer {
     var configuration = HTTPServer.Configuration()
     configuration.batching = HTTPServer.Batching {
@@ -21,49 +23,45 @@ struct HTTPServerBatchTests {
       return requests.map { $0.path == "/batch/alone" ? nil : .text("together \($0.path).") }
     }
     configure(&configuration)
-    return try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
+    return try await self.loop.serve(configuration) {
       .text("alone \($0.path).")
     }
   }
 
   @Test("Each request gets its own response, in order, and gives back its share of the limit")
   func responses() async throws {
-    try await withLoop { loop in
-      let gate = Gate()
-      gate.open()
-      let server = try await Self.server(on: loop, gate) { $0.load.requests = 8 }
-      try await withThrowingDiscardingTaskGroup { group in
-        for client in 0..<8 {
-          group.addTask {
-            let paths = ["/batch/\(client)", "/batch/alone", "/other", "/batch/\(client)/again"]
-            let text = try await rawExchange(
-              paths.map(Self.request).joined(), with: server.address, on: loop)
-            let bodies = text.split(separator: "\r\n\r\n").dropFirst().map {
-              $0.prefix { $0 != "." }
-            }
-            let kinds = ["together", "alone", "alone", "together"]
-            #expect(bodies.map(String.init) == zip(kinds, paths).map { "\($0) \($1)" })
+    let gate = Gate()
+    gate.open()
+    let server = try await self.server(gate) { $0.load.requests = 8 }
+    try await withThrowingDiscardingTaskGroup { group in
+      for client in 0..<8 {
+        group.addTask {
+          let paths = ["/batch/\(client)", "/batch/alone", "/other", "/batch/\(client)/again"]
+          let text = try await rawExchange(
+            paths.map(Self.request).joined(), with: server.address, on: self.loop)
+          let bodies = text.split(separator: "\r\n\r\n").dropFirst().map {
+            $0.prefix { $0 != "." }
           }
+          let kinds = ["together", "alone", "alone", "together"]
+          #expect(bodies.map(String.init) == zip(kinds, paths).map { "\($0) \($1)" })
         }
       }
-      #expect(await server.statistics.requests == 32)
     }
+    #expect(await server.statistics.requests == 32)
   }
 
   @Test("A request in a batch has the handler's timeout, and counts until the batch ends")
   func timeout() async throws {
-    try await withLoop { loop in
-      let gate = Gate()
-      let server = try await Self.server(on: loop, gate) {
-        ($0.load.requests, $0.handlerTimeout) = (1, .milliseconds(50))
-        $0.load.isCounted = { $0.path != "/other" }
-      }
-      for expected in ["not handled in time", "Retry-After"] {
-        let text = try await rawExchange(
-          Self.request("/batch/alone"), with: server.address, on: loop)
-        #expect(text.hasPrefix("HTTP/1.1 503") && text.contains(expected))
-      }
-      gate.open()
+    let gate = Gate()
+    let server = try await self.server(gate) {
+      ($0.load.requests, $0.handlerTimeout) = (1, .milliseconds(50))
+      $0.load.isCounted = { $0.path != "/other" }
     }
+    for expected in ["not handled in time", "Retry-After"] {
+      let text = try await rawExchange(
+        Self.request("/batch/alone"), with: server.address, on: self.loop)
+      #expect(text.hasPrefix("HTTP/1.1 503") && text.contains(expected))
+    }
+    gate.open()
   }
 }
