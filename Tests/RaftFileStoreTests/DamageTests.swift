@@ -21,15 +21,7 @@ struct DamageTests {
   /// What the disk holds, or how the store refuses it.
   private static func contents(_ disk: SimulatedFileSystem) async -> Result<StoreModel, any Error> {
     do {
-      let open = try await OpenStore.open(disk)
-      do {
-        let found = try await open.contents()
-        await open.store.close()
-        return .success(found)
-      } catch {
-        await open.store.close()
-        throw error
-      }
+      return .success(try await OpenStore.open(disk).readAndClose())
     } catch {
       return .failure(error)
     }
@@ -92,23 +84,21 @@ struct DamageTests {
   // one is the same to the last byte, so that the third would follow it.
   @Test("A record behind a torn one does not come back when the torn one is written again")
   func doesNotReviveLeftovers() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let gated = GatedFileSystem(base: base)
+    let gated = GatedFileSystem()
     let open = try await OpenStore.open(gated)
     let steps: [Step] = (1...3).map { _ in .append(term: 1, sizes: [40]) }
     let slices = try (0...2).map { try #require(steps[$0].slice(from: LogIndex(UInt64($0)))) }
-    let ignored = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
     let syncs = gated.syncs.count
     gated.syncs.shut()
-    _ = open.store.log.append(slices[0], completion: ignored)
+    _ = open.store.log.append(slices[0], completion: .ignored)
     await gated.syncs.arrival(syncs + 1)
-    let end = try #require(try base.status(of: Self.first)).size
-    _ = open.store.log.append(slices[1], completion: ignored)
+    let end = try #require(try gated.simulated.status(of: Self.first)).size
+    _ = open.store.log.append(slices[1], completion: .ignored)
     try await open.flush { completion in
       defer { gated.syncs.open() }
       return open.store.log.append(slices[2], completion: completion)
     }
-    let disk = base.copy()
+    let disk = gated.simulated.copy()
     await open.store.close()
 
     let torn = try disk.open(Self.first, .readWrite)

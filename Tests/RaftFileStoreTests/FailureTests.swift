@@ -63,9 +63,8 @@ struct FailureTests {
     #expect(await Self.failure(of: step, next: found.next, on: again) == nil)
     await again.store.close()
     disk.crash(.dropUnsynced)
-    let last = try await OpenStore.open(disk, segmentSize: segmentSize)
-    #expect(try await last.contents() == found.after(step))
-    await last.store.close()
+    let reopened = try await OpenStore.open(disk, segmentSize: segmentSize)
+    #expect(try await reopened.readAndClose() == found.after(step))
   }
 
   // The names are on the disk as before, though nobody sees them; a power cut shows them again.
@@ -74,23 +73,18 @@ struct FailureTests {
     let disk = SimulatedFileSystem(journal: .nothing)
     let open = try await OpenStore.open(disk, segmentSize: 1000, allocation: .prewritten)
     var model = StoreModel()
-    func take(_ step: Step, on open: OpenStore) async throws {
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
-    for _ in 0..<8 { try await take(.append(term: 1, sizes: [300]), on: open) }
+    for _ in 0..<8 { try await open.take(.append(term: 1, sizes: [300]), updating: &model) }
     disk.failNext(.syncDirectory, on: "/data/node/log")
-    try await take(.purge(through: LogID(term: 1, node: 1, index: 5)), on: open)
+    try await open.take(.purge(through: LogID(term: 1, node: 1, index: 5)), updating: &model)
     await open.store.close()
     disk.crash(.keepAll)
     let again = try await OpenStore.open(disk, segmentSize: 1000, allocation: .prewritten)
     #expect(try await again.contents() == model)
-    for _ in 0..<6 { try await take(.append(term: 1, sizes: [300]), on: again) }
+    for _ in 0..<6 { try await again.take(.append(term: 1, sizes: [300]), updating: &model) }
     await again.store.close()
     disk.crash(.dropUnsynced)
-    let last = try await OpenStore.open(disk, segmentSize: 1000, allocation: .prewritten)
-    #expect(try await last.contents() == model)
-    await last.store.close()
+    let reopened = try await OpenStore.open(disk, segmentSize: 1000, allocation: .prewritten)
+    #expect(try await reopened.readAndClose() == model)
   }
 
   @Test("A full disk is told from a broken one, and what was acknowledged is there after it")

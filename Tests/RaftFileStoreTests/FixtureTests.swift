@@ -66,9 +66,8 @@ struct FixtureTests {
     let step = Step.append(term: 4, sizes: [600])
     try await open.take(step, next: Self.model.next, after: Self.model)
     await open.store.close()
-    let again = try await OpenStore.open(disk, segmentSize: 700)
-    #expect(try await again.contents() == Self.model.after(step))
-    await again.store.close()
+    let reopened = try await OpenStore.open(disk, segmentSize: 700)
+    #expect(try await reopened.readAndClose() == Self.model.after(step))
   }
 
   /// Writes a fixture to the directory that the environment names; a new version has a new one.
@@ -84,10 +83,7 @@ struct FixtureTests {
       let open = try await OpenStore.open(
         SystemFileSystem(), directory: path, segmentSize: 700, allocation: allocation)
       var model = StoreModel()
-      for step in Self.steps {
-        try await open.take(step, next: model.next, after: model)
-        model = model.after(step)
-      }
+      for step in Self.steps { try await open.take(step, updating: &model) }
       await open.store.close()
     }
   }

@@ -21,21 +21,13 @@ struct FullDiskTests {
       reserveSize: reserveSize, tailSize: 1)
   }
 
-  /// Takes a step, which must become durable.
-  private static func take(
-    _ step: Step, _ open: OpenStore, _ model: inout StoreModel
-  ) async throws {
-    try await open.take(step, next: model.next, after: model)
-    model = model.after(step)
-  }
-
   /// Appends until the store wants no more; nothing may fail before.
   private static func fill(
     _ open: OpenStore, _ model: inout StoreModel, bytes: Int = 400
   ) async throws {
     var count = 0
     while open.store.log.shortage == nil, count < 10_000 {
-      try await Self.take(.append(term: 1, sizes: [bytes]), open, &model)
+      try await open.take(.append(term: 1, sizes: [bytes]), updating: &model)
       count += 1
     }
     #expect(count < 10_000, "the disk was never full")
@@ -67,24 +59,23 @@ struct FullDiskTests {
     try filler.preallocate(to: try disk.availableBytes(at: "/"), .reserved)
     #expect(try disk.availableBytes(at: "/") == 0)
 
-    for term in 2...40 as ClosedRange<UInt64> { try await Self.take(.vote(term), open, &model) }
+    for term in 2...40 as ClosedRange<UInt64> { try await open.take(.vote(term), updating: &model) }
     // What was accepted before is written where the reserve was.
-    try await Self.take(.append(term: 40, sizes: [3000, 3000]), open, &model)
-    try await Self.take(.truncate(after: model.next.previous?.previous ?? 0), open, &model)
-    try await Self.take(.append(term: 41, sizes: [10]), open, &model)
+    try await open.take(.append(term: 40, sizes: [3000, 3000]), updating: &model)
+    try await open.take(.truncate(after: model.next.previous?.previous ?? 0), updating: &model)
+    try await open.take(.append(term: 41, sizes: [10]), updating: &model)
     #expect(open.store.log.shortage != nil)
     let left = disk.copy()
     left.crash(.dropUnsynced)
-    let other = try await Self.open(left, allocation)
-    #expect(try await other.contents() == model, "what was reported is there")
-    await other.store.close()
+    #expect(
+      try await Self.open(left, allocation).readAndClose() == model, "what was reported is there")
 
-    try await Self.take(.purge(through: try #require(model.last)), open, &model)
-    try await Self.take(.vote(50), open, &model)
+    try await open.take(.purge(through: try #require(model.last)), updating: &model)
+    try await open.take(.vote(50), updating: &model)
     try filler.truncate(to: 0)
     try await Self.awaitRoom(open)
     #expect(try disk.status(of: Self.reserve)?.size == Self.reserveSize)
-    try await Self.take(.append(term: 50, sizes: [100, 5]), open, &model)
+    try await open.take(.append(term: 50, sizes: [100, 5]), updating: &model)
     await open.store.close()
     let again = try await Self.open(disk, allocation)
     #expect(try await again.contents() == model)
@@ -104,7 +95,7 @@ struct FullDiskTests {
     let again = try await Self.open(disk, .prewritten)
     #expect(try await again.contents() == model)
     #expect(again.store.log.shortage != nil)
-    try await Self.take(.vote(9), again, &model)
+    try await again.take(.vote(9), updating: &model)
     await again.store.close()
     disk.capacity = 200_000
     let last = try await Self.open(disk, .prewritten)
@@ -123,9 +114,7 @@ struct FullDiskTests {
     var failure: StorageError?
     while failure == nil {
       do throws(StorageError) {
-        let step = Step.append(term: 1, sizes: [700])
-        try await open.take(step, next: model.next, after: model)
-        model = model.after(step)
+        try await open.take(.append(term: 1, sizes: [700]), updating: &model)
       } catch {
         failure = error
       }
@@ -184,18 +173,20 @@ struct FullDiskTests {
       let filler = try disk.open(root + "/filler", .createNew)
       while (try? filler.write([UInt8](repeating: 1, count: 4096), at: try filler.size())) != nil {}
       #expect(try disk.availableBytes(at: root) == 0)
-      for term in 2...9 as ClosedRange<UInt64> { try await Self.take(.vote(term), open, &model) }
-      try await Self.take(.append(term: 9, sizes: [300_000]), open, &model)
+      for term in 2...9 as ClosedRange<UInt64> {
+        try await open.take(.vote(term), updating: &model)
+      }
+      try await open.take(.append(term: 9, sizes: [300_000]), updating: &model)
       let purged = try #require(model.entries.dropLast().last?.logID)
-      try await Self.take(.purge(through: purged), open, &model)
-      try await Self.take(.vote(10), open, &model)
+      try await open.take(.purge(through: purged), updating: &model)
+      try await open.take(.vote(10), updating: &model)
       await open.store.close()
       let again = try await Self.open(
         disk, .prewritten, directory: root + "/node", reserveSize: 1 << 20, segmentSize: 1 << 20)
       #expect(try await again.contents() == model)
       try filler.truncate(to: 0)
       try await Self.awaitRoom(again)
-      try await Self.take(.append(term: 10, sizes: [10]), again, &model)
+      try await again.take(.append(term: 10, sizes: [10]), updating: &model)
       await again.store.close()
     }
   }

@@ -1,16 +1,18 @@
 import RaftFiles
 import RaftStoreTesting
 
-/// A file system with a gate before each operation, by kinds, where a device may stall.
+/// A simulated file system with a gate before each operation, by kinds, where a device may stall.
 ///
 /// Writes pass theirs when they are done: what a write that stalls leaves can be seen.
 struct GatedFileSystem: ForwardingFileSystem {
-  let base: any FileSystem
+  let simulated = SimulatedFileSystem(journal: .nothing)
   let syncs = Gate()
   let writes = Gate()
   let reads = Gate()
   /// What concerns names and sizes.
   let others = Gate()
+
+  var base: any FileSystem { self.simulated }
 
   func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
     self.others.pass()

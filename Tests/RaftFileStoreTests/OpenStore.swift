@@ -2,6 +2,7 @@ import Raft
 import RaftFileStore
 import RaftFiles
 import RaftStoreTesting
+import TestPace
 import Testing
 
 /// A file store under test, used step by step.
@@ -21,10 +22,7 @@ struct OpenStore {
     let disk = SimulatedFileSystem(journal: .nothing)
     let open = try await OpenStore.open(disk, segmentSize: segmentSize, allocation: allocation)
     var model = StoreModel()
-    for step in steps {
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
+    for step in steps { try await open.take(step, updating: &model) }
     let left = isClosed ? disk : disk.copy()
     await open.store.close()
     return (left, model)
@@ -95,6 +93,23 @@ struct OpenStore {
     }
   }
 
+  /// Takes a step, and applies it to the model if it succeeds.
+  func take(_ step: Step, updating model: inout StoreModel) async throws(StorageError) {
+    try await self.take(step, next: model.next, after: model)
+    model = model.after(step)
+  }
+
+  /// Reads all that the store holds, and closes it even if that fails.
+  func readAndClose() async throws -> StoreModel {
+    var model = StoreModel()
+    try await withCleanup {
+      model = try await self.contents()
+    } cleanup: {
+      await self.store.close()
+    }
+    return model
+  }
+
   /// All that the store holds, read back.
   func contents() async throws -> StoreModel {
     var model = StoreModel(
@@ -116,5 +131,12 @@ struct OpenStore {
       #expect(content == Step.content(snapshot.meta.lastLogID))
     }
     return model
+  }
+}
+
+extension IOCompletion {
+  /// A completion that nobody waits for.
+  static var ignored: IOCompletion {
+    IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
   }
 }

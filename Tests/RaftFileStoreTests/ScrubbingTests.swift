@@ -17,11 +17,7 @@ struct ScrubbingTests {
         segmentSize: 2048, sealDelay: nil, scrubRate: 1 << 30))
     let open = OpenStore(store: store, loaded: try await store.log.load())
     var model = StoreModel()
-    for _ in 0..<20 {
-      let step = Step.append(term: 1, sizes: [100])
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
+    for _ in 0..<20 { try await open.take(.append(term: 1, sizes: [100]), updating: &model) }
     #expect(try await store.log.verify().damage == [])
     #expect(store.log.damage == [])
     let (reports, report) = AsyncStream.makeStream(of: StorageError.self)

@@ -8,6 +8,7 @@ import Testing
 @Suite("The files of a log are set aside, used again, and passed over at a start")
 struct SegmentTests {
   private static let log = "/data/node/log"
+  private static let longLog = [Step](repeating: .append(term: 1, sizes: [100]), count: 1000)
 
   /// Appends so many entries of 100 bytes, each by itself, and purges all but the last few.
   private static func fill(
@@ -15,15 +16,12 @@ struct SegmentTests {
   ) async throws -> StoreModel {
     var model = model
     for _ in 0..<count {
-      let step = Step.append(term: 1, sizes: [100])
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
+      try await open.take(.append(term: 1, sizes: [100]), updating: &model)
       guard let kept, let last = model.last?.index.rawValue, last > kept, last % 4 == 0 else {
         continue
       }
-      let purge = Step.purge(through: LogID(term: 1, node: 1, index: LogIndex(last - kept)))
-      try await open.take(purge, next: model.next, after: model)
-      model = model.after(purge)
+      try await open.take(
+        .purge(through: LogID(term: 1, node: 1, index: LogIndex(last - kept))), updating: &model)
     }
     return model
   }
@@ -41,9 +39,8 @@ struct SegmentTests {
     #expect(after.filter { $0.hasSuffix(".spare") }.count <= 16)
     #expect(disk.journal.count > created)
     await open.store.close()
-    let again = try await OpenStore.open(disk, segmentSize: 4096, allocation: .prewritten)
-    #expect(try await again.contents() == model)
-    await again.store.close()
+    let reopened = try await OpenStore.open(disk, segmentSize: 4096, allocation: .prewritten)
+    #expect(try await reopened.readAndClose() == model)
     let grown = try await OpenStore.open(disk, segmentSize: 4096, allocation: .asWritten)
     #expect(try await grown.contents() == model)
     #expect(try disk.names(in: Self.log).allSatisfy { $0.hasSuffix(".log") })
@@ -62,14 +59,11 @@ struct SegmentTests {
     var model = try await Self.fill(open, from: StoreModel(), count: 900, keeping: nil)
     let count = try disk.names(in: Self.log).count
     #expect(count > 20)
-    let purge = Step.purge(through: LogID(term: 1, node: 1, index: 895))
-    try await open.take(purge, next: model.next, after: model)
-    model = model.after(purge)
+    try await open.take(.purge(through: LogID(term: 1, node: 1, index: 895)), updating: &model)
     await open.store.close()
     #expect(try spares() == (allocation == .prewritten ? 16 : 0))
-    let again = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
-    #expect(try await again.contents() == model)
-    await again.store.close()
+    let reopened = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
+    #expect(try await reopened.readAndClose() == model)
     #expect(try spares() == 0)
   }
 
@@ -80,18 +74,16 @@ struct SegmentTests {
     "Files that are kept for use again are given back before the disk is full",
     arguments: [SegmentAllocation.prewritten, .asWritten], PurgeStage.allCases)
   func givesBack(_ allocation: SegmentAllocation, _ stage: PurgeStage) async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
+    let disk = GatedFileSystem()
     let open = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
     var model = try await Self.fill(open, from: StoreModel(), count: 400, keeping: nil)
     // Nothing is left for files that grow, and the batch is longer than a file that was kept.
     func fillDisk() throws {
-      base.capacity = try base.names(in: Self.log).reduce(1 << 10) {
-        $0 + (try #require(try base.status(of: "\(Self.log)/\($1)")).size)
+      disk.simulated.capacity = try disk.simulated.names(in: Self.log).reduce(1 << 10) {
+        $0 + (try #require(try disk.simulated.status(of: "\(Self.log)/\($1)")).size)
       }
     }
     let log = open.store.log
-    let unheard = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
     let purged = LogID(term: 1, node: 1, index: 395)
     if stage == .done {
       log.purge(through: purged)
@@ -108,30 +100,26 @@ struct SegmentTests {
       await disk.syncs.arrival(syncs + 1)
       if stage == .behindEntries {
         let small = Step.append(term: 1, sizes: [100])
-        _ = log.append(try #require(small.slice(from: model.next)), completion: unheard)
+        _ = log.append(try #require(small.slice(from: model.next)), completion: .ignored)
         model = model.after(small)
       }
       log.purge(through: purged)
       let large = Step.append(term: 1, sizes: [20_000])
-      _ = log.append(try #require(large.slice(from: model.next)), completion: unheard)
+      _ = log.append(try #require(large.slice(from: model.next)), completion: .ignored)
       model = model.after(large)
       disk.syncs.open()
       try await voted
     }
     model = model.after(.vote(2)).after(.purge(through: purged))
-    let last = Step.append(term: 1, sizes: [stage == .done ? 20_000 : 100])
-    try await open.take(last, next: model.next, after: model)
-    model = model.after(last)
+    try await open.take(.append(term: 1, sizes: [stage == .done ? 20_000 : 100]), updating: &model)
     await open.store.close()
-    let again = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
-    #expect(try await again.contents() == model)
-    await again.store.close()
+    let reopened = try await OpenStore.open(disk, segmentSize: 4096, allocation: allocation)
+    #expect(try await reopened.readAndClose() == model)
   }
 
   @Test("A segment that is read while it is purged is not written over")
   func sparesReaders() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
+    let disk = GatedFileSystem()
     let open = try await OpenStore.open(
       disk, segmentSize: 4096, allocation: .prewritten, tailSize: 1)
     let model = try await Self.fill(open, from: StoreModel(), count: 30, keeping: nil)
@@ -146,7 +134,7 @@ struct SegmentTests {
     // write began.
     try await open.take(.vote(2), next: model.next, after: model)
     try await open.take(.vote(3), next: model.next, after: model)
-    let names = try base.names(in: Self.log)
+    let names = try disk.simulated.names(in: Self.log)
     #expect(!names.contains("00000000000000000001.log"))
     #expect(!names.contains("00000000000000000001.spare"), "\(names)")
     disk.reads.open()
@@ -156,10 +144,8 @@ struct SegmentTests {
 
   @Test("A start reads the newest file, and of the others what they say of themselves")
   func startsQuickly() async throws {
-    let disk = SimulatedFileSystem(journal: .nothing)
-    let open = try await OpenStore.open(disk, segmentSize: 8192, allocation: .prewritten)
-    let model = try await Self.fill(open, from: StoreModel(), count: 1000, keeping: nil)
-    await open.store.close()
+    let (disk, model) = try await OpenStore.disk(
+      after: Self.longLog, segmentSize: 8192, allocation: .prewritten)
     let segments = try disk.names(in: Self.log).count
     #expect(segments > 20)
     let counted = CountedFileSystem(base: disk)
@@ -173,10 +159,8 @@ struct SegmentTests {
 
   @Test("A node learns from the indexes who wrote what, and reads no more than it must")
   func outlinesQuickly() async throws {
-    let disk = SimulatedFileSystem(journal: .nothing)
-    let open = try await OpenStore.open(disk, segmentSize: 8192, allocation: .prewritten)
-    let model = try await Self.fill(open, from: StoreModel(), count: 1000, keeping: nil)
-    await open.store.close()
+    let (disk, model) = try await OpenStore.disk(
+      after: Self.longLog, segmentSize: 8192, allocation: .prewritten)
     let segments = try disk.names(in: Self.log).count
     let counted = CountedFileSystem(base: disk)
     let again = try await OpenStore.open(counted, segmentSize: 8192, allocation: .prewritten)
@@ -220,14 +204,11 @@ struct SegmentTests {
       disk, segmentSize: 1 << 20, allocation: .prewritten, tailSize: 1)
     for round in 1...400 {
       if round % 3 == 0, let last = model.last?.index.rawValue {
-        let cut = Step.truncate(after: LogIndex(last - min(last, chance.next(below: 12))))
-        try await open.take(cut, next: model.next, after: model)
-        model = model.after(cut)
+        try await open.take(
+          .truncate(after: LogIndex(last - min(last, chance.next(below: 12)))), updating: &model)
       }
       let sizes = (0...chance.next(below: 6)).map { _ in Int(chance.next(below: 2500)) }
-      let step = Step.append(term: UInt64(round), sizes: sizes)
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
+      try await open.take(.append(term: UInt64(round), sizes: sizes), updating: &model)
     }
     try await self.expectReads(open, model, &chance, seed)
     await open.store.close()
@@ -266,8 +247,7 @@ struct SegmentTests {
     for _ in 0..<60 {
       let step = Step.append(term: 1, sizes: [300])
       do throws(StorageError) {
-        try await open.take(step, next: model.next, after: model)
-        model = model.after(step)
+        try await open.take(step, updating: &model)
       } catch {
         failure = error
         break

@@ -14,10 +14,6 @@ struct StallTests {
     case name
   }
 
-  private static let ignored = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) {
-    _, _ in
-  }
-
   private static func gate(_ stall: Stall, of disk: GatedFileSystem) -> Gate {
     switch stall {
     case .write: disk.writes
@@ -30,14 +26,11 @@ struct StallTests {
     "Writes return at once, entries in memory are read, and all is durable when the disk goes on",
     arguments: Stall.allCases)
   func goesOn(_ stall: Stall) async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
+    let disk = GatedFileSystem()
     let open = try await OpenStore.open(disk, segmentSize: 700)
     let log = open.store.log
     var model = StoreModel()
-    let first = Step.append(term: 1, sizes: [500])
-    try await open.take(first, next: 0, after: model)
-    model = model.after(first)
+    try await open.take(.append(term: 1, sizes: [500]), updating: &model)
 
     let gate = Self.gate(stall, of: disk)
     let arrived = gate.count
@@ -56,25 +49,21 @@ struct StallTests {
     #expect(read.flatMap(StoreModel.items) == Array(model.entries[1...]))
     #expect(reported.load(ordering: .relaxed) == 0)
 
-    let vote = Step.vote(2)
+    let vote = Vote(leader: LeaderID(term: 2, node: 1), isCommitted: false)
     try await open.flush { completion in
       defer { gate.open() }
-      guard case .vote(let vote) = vote else { return .flushed }
       return log.save(vote, completion: completion)
     }
-    model = model.after(vote)
-    let left = base.copy()
+    model = model.after(.vote(vote))
+    let left = disk.simulated.copy()
     left.crash(.dropUnsynced)
     await open.store.close()
-    let again = try await OpenStore.open(left, segmentSize: 700)
-    #expect(try await again.contents() == model)
-    await again.store.close()
+    #expect(try await OpenStore.open(left, segmentSize: 700).readAndClose() == model)
   }
 
   @Test("What arrives while a large write is under way is written too, and shares its sync")
   func sharesSync() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
+    let disk = GatedFileSystem()
     let open = try await OpenStore.open(disk)
     let log = open.store.log
     let (arrived, syncs) = (disk.writes.count, disk.syncs.count)
@@ -83,44 +72,35 @@ struct StallTests {
     for size in [300_000, 10, 20] {
       let step = Step.append(term: 1, sizes: [size])
       let slice = try #require(step.slice(from: model.next))
-      #expect(log.append(slice, completion: Self.ignored) == .pending)
+      #expect(log.append(slice, completion: .ignored) == .pending)
       model = model.after(step)
       if size == 300_000 { await disk.writes.arrival(arrived + 1) }
     }
-    let vote = Step.vote(2)
+    let vote = Vote(leader: LeaderID(term: 2, node: 1), isCommitted: false)
     try await open.flush { completion in
       defer { disk.writes.open() }
-      guard case .vote(let vote) = vote else { return .flushed }
       return log.save(vote, completion: completion)
     }
-    model = model.after(vote)
+    model = model.after(.vote(vote))
     #expect(disk.syncs.count == syncs + 1)
-    let left = base.copy()
+    let left = disk.simulated.copy()
     left.crash(.dropUnsynced)
     await open.store.close()
-    let again = try await OpenStore.open(left)
-    #expect(try await again.contents() == model)
-    await again.store.close()
+    #expect(try await OpenStore.open(left).readAndClose() == model)
   }
 
   @Test("A read that stalls keeps neither writes nor reads from memory waiting")
   func readsAside() async throws {
-    let disk = GatedFileSystem(base: SimulatedFileSystem(journal: .nothing))
+    let disk = GatedFileSystem()
     let open = try await OpenStore.open(disk, segmentSize: 700, tailSize: 400)
     var model = StoreModel()
-    for _ in 0..<12 {
-      let step = Step.append(term: 1, sizes: [100])
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
+    for _ in 0..<12 { try await open.take(.append(term: 1, sizes: [100]), updating: &model) }
     let log = open.store.log
     let arrived = disk.reads.count
     disk.reads.shut()
     async let old = log.entries(from: 0, through: 0, byteLimit: 1)
     await disk.reads.arrival(arrived + 1)
-    let step = Step.append(term: 1, sizes: [10])
-    try await open.take(step, next: model.next, after: model)
-    model = model.after(step)
+    try await open.take(.append(term: 1, sizes: [10]), updating: &model)
     let new = try await log.entries(from: 12, through: 12, byteLimit: 1)
     #expect(new.flatMap(StoreModel.items) == Array(model.entries[12...]))
     disk.reads.open()
@@ -130,9 +110,8 @@ struct StallTests {
 
   @Test("A snapshot whose disk stalls keeps the log from nothing")
   func keepsLogGoing() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
-    let open = try await OpenStore.open(base)
+    let disk = GatedFileSystem()
+    let open = try await OpenStore.open(disk.simulated)
     await open.store.close()
     let again = try await OpenStore.open(disk)
     let arrived = disk.others.count

@@ -148,14 +148,10 @@ struct ViewTests {
       try await open.flush { open.store.log.append(slice, completion: $0) }
       model.entries += StoreModel.items(slice)
       positions.append(run.lastLogID)
-      let step = Step.append(term: UInt64(round), sizes: [300])
-      try await open.take(step, next: model.next, after: model)
-      model = model.after(step)
+      try await open.take(.append(term: UInt64(round), sizes: [300]), updating: &model)
     }
     // The last membership is cut off again.
-    let cut = Step.truncate(after: positions[4].index)
-    try await open.take(cut, next: model.next, after: model)
-    model = model.after(cut)
+    try await open.take(.truncate(after: positions[4].index), updating: &model)
     try await open.take(.append(term: 9, sizes: [400]), next: model.next, after: model)
     await open.store.close()
     for depth in [InspectionDepth.summary, .everything] {

@@ -8,15 +8,16 @@ import Testing
 struct WritingTests {
   private static let segment = "/data/node/log/00000000000000000001.log"
 
+  private let disk = GatedFileSystem()
+
   @Test("A hundred appends that arrive during a sync share one sync and one report")
   func commitsInGroups() async throws {
-    let disk = GatedFileSystem(base: SimulatedFileSystem(journal: .nothing))
-    let open = try await OpenStore.open(disk)
+    let open = try await OpenStore.open(self.disk)
     let log = open.store.log
     let step = Step.append(term: 1, sizes: [16])
     let slices = (0...100).compactMap { step.slice(from: LogIndex(UInt64($0))) }
     let (reports, report) = AsyncStream.makeStream(of: UInt64.self)
-    let before = (syncs: disk.syncs.count, writes: disk.writes.count)
+    let before = (syncs: self.disk.syncs.count, writes: self.disk.writes.count)
     func append(_ number: Int) {
       let io = IOID(sequence: UInt64(number), vote: .initial, logID: nil)
       let completion = IOCompletion(io: io) { io, error in
@@ -25,75 +26,68 @@ struct WritingTests {
       }
       #expect(log.append(slices[number], completion: completion) == .pending)
     }
-    disk.syncs.shut()
+    self.disk.syncs.shut()
     append(0)
-    await disk.syncs.arrival(before.syncs + 1)
+    await self.disk.syncs.arrival(before.syncs + 1)
     for number in 1...100 { append(number) }
-    disk.syncs.open()
+    self.disk.syncs.open()
     var seen: [UInt64] = []
     for await sequence in reports {
       seen.append(sequence)
       if sequence == 100 { break }
     }
     #expect(seen == [0, 100])
-    #expect(disk.syncs.count - before.syncs == 2)
-    #expect(disk.writes.count - before.writes == 2)
+    #expect(self.disk.syncs.count - before.syncs == 2)
+    #expect(self.disk.writes.count - before.writes == 2)
     await open.store.close()
   }
 
   @Test("What waits for the disk can be read at once")
   func readsWhatWaits() async throws {
-    let disk = GatedFileSystem(base: SimulatedFileSystem(journal: .nothing))
-    let open = try await OpenStore.open(disk, tailSize: 1)
+    let open = try await OpenStore.open(self.disk, tailSize: 1)
     let log = open.store.log
     let step = Step.append(term: 1, sizes: [16, 17, 18])
-    let ignored = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
     let slice = try #require(step.slice(from: 0))
-    let syncs = disk.syncs.count
-    disk.syncs.shut()
-    _ = log.append(slice, completion: ignored)
-    await disk.syncs.arrival(syncs + 1)
+    let syncs = self.disk.syncs.count
+    self.disk.syncs.shut()
+    _ = log.append(slice, completion: .ignored)
+    await self.disk.syncs.arrival(syncs + 1)
     let found = try await log.entries(from: 1, through: 9, byteLimit: 1 << 10)
     #expect(found.flatMap(StoreModel.items) == Array(StoreModel.items(slice)[1...]))
-    disk.syncs.open()
+    self.disk.syncs.open()
     await open.store.close()
   }
 
   @Test("A watermark alone writes nothing, rides along with the next write, and is kept by a close")
   func notesLazily() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
-    let open = try await OpenStore.open(disk)
+    let open = try await OpenStore.open(self.disk)
     let log = open.store.log
     let append = Step.append(term: 1, sizes: [1, 1, 1])
     try await open.take(append, next: 0, after: StoreModel())
-    let writes = disk.writes.count
+    let writes = self.disk.writes.count
     log.note(committed: LogID(term: 1, node: 1, index: 0))
-    #expect(disk.writes.count == writes)
+    #expect(self.disk.writes.count == writes)
     try await open.take(.vote(2), next: 3, after: StoreModel())
-    #expect(disk.writes.count == writes + 1)
-    let left = base.copy()
+    #expect(self.disk.writes.count == writes + 1)
+    let left = self.disk.simulated.copy()
     log.note(committed: LogID(term: 1, node: 1, index: 2))
     await open.store.close()
     let crashed = try await OpenStore.open(left)
     #expect(crashed.loaded.committed == LogID(term: 1, node: 1, index: 0))
     await crashed.store.close()
-    let closed = try await OpenStore.open(base)
+    let closed = try await OpenStore.open(self.disk.simulated)
     #expect(closed.loaded.committed == LogID(term: 1, node: 1, index: 2))
     await closed.store.close()
   }
 
   @Test("When nothing more is written, a seal vouches for the last write")
   func sealsWhenIdle() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
-    let open = try await OpenStore.open(disk, sealDelay: .milliseconds(1))
+    let open = try await OpenStore.open(self.disk, sealDelay: .milliseconds(1))
     let slice = try #require(Step.append(term: 1, sizes: [30]).slice(from: 0))
-    let ignored = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
-    let writes = disk.writes.count
-    _ = open.store.log.append(slice, completion: ignored)
-    await disk.writes.arrival(writes + 2)
-    let left = base.copy()
+    let writes = self.disk.writes.count
+    _ = open.store.log.append(slice, completion: .ignored)
+    await self.disk.writes.arrival(writes + 2)
+    let left = self.disk.simulated.copy()
     left.crash(.keepAll)
     let size = try #require(try left.status(of: Self.segment)).size
     try left.open(Self.segment, .readWrite).sync()
@@ -109,41 +103,36 @@ struct WritingTests {
 
   @Test("The seal brings the last commit mark to the file of a process that is then killed")
   func marksWhenIdle() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
-    let open = try await OpenStore.open(disk, sealDelay: .milliseconds(1))
+    let open = try await OpenStore.open(self.disk, sealDelay: .milliseconds(1))
     let slice = try #require(Step.append(term: 1, sizes: [30]).slice(from: 0))
-    let ignored = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in }
-    let (writes, syncs) = (disk.writes.count, disk.syncs.count)
-    disk.syncs.shut()
-    _ = open.store.log.append(slice, completion: ignored)
-    await disk.syncs.arrival(syncs + 1)
+    let (writes, syncs) = (self.disk.writes.count, self.disk.syncs.count)
+    self.disk.syncs.shut()
+    _ = open.store.log.append(slice, completion: .ignored)
+    await self.disk.syncs.arrival(syncs + 1)
     open.store.log.note(committed: LogID(term: 1, node: 1, index: 0))
-    disk.syncs.open()
-    await disk.writes.arrival(writes + 2)
-    let left = base.copy()
+    self.disk.syncs.open()
+    await self.disk.writes.arrival(writes + 2)
+    let left = self.disk.simulated.copy()
     left.crash(.keepAll)
     let again = try await OpenStore.open(left)
     #expect(again.loaded.committed == LogID(term: 1, node: 1, index: 0))
-    #expect(disk.syncs.count == syncs + 1)
+    #expect(self.disk.syncs.count == syncs + 1)
     await again.store.close()
     await open.store.close()
   }
 
   @Test("A segment that ends with a seal is synced before the next one vouches for it")
   func syncsSealBeforeRolling() async throws {
-    let base = SimulatedFileSystem(journal: .nothing)
-    let disk = GatedFileSystem(base: base)
-    let open = try await OpenStore.open(disk, segmentSize: 200, sealDelay: .milliseconds(1))
+    let open = try await OpenStore.open(self.disk, segmentSize: 200, sealDelay: .milliseconds(1))
     let first = try #require(Step.append(term: 1, sizes: [100]).slice(from: 0))
     let second = try #require(Step.append(term: 1, sizes: [10]).slice(from: 1))
-    let writes = disk.writes.count
+    let writes = self.disk.writes.count
     try await open.flush { open.store.log.append(first, completion: $0) }
-    await disk.writes.arrival(writes + 2)
+    await self.disk.writes.arrival(writes + 2)
     try await open.flush { open.store.log.append(second, completion: $0) }
-    base.crash(.dropUnsynced)
+    self.disk.simulated.crash(.dropUnsynced)
     await open.store.close()
-    let again = try await OpenStore.open(base)
+    let again = try await OpenStore.open(self.disk.simulated)
     #expect(again.loaded.last == LogID(term: 1, node: 1, index: 1))
     await again.store.close()
   }

@@ -4,6 +4,8 @@ import Testing
 
 @Suite("Faults of the simulated disk")
 struct FaultTests {
+  private let files = SimulatedFileSystem()
+
   @Test("A replaced file has the old bytes or the new ones, wherever the power is cut")
   func crashesEverywhere() throws {
     let start = SimulatedFileSystem()
@@ -32,10 +34,9 @@ struct FaultTests {
 
   @Test("The operation of a number fails, and only that one")
   func numbered() throws {
-    let files = SimulatedFileSystem()
-    let file = try files.make("/a", [1])
-    #expect(files.operationCount == 2)
-    files.fail(operation: 4, with: .noSpace)
+    let file = try self.files.make("/a", [1])
+    #expect(self.files.operationCount == 2)
+    self.files.fail(operation: 4, with: .noSpace)
     try file.write([2], at: 0)
     #expect(throws: FileError(.truncate, "/a", .noSpace)) { try file.truncate(to: 0) }
     try file.write([3], at: 1)
@@ -44,51 +45,47 @@ struct FaultTests {
 
   @Test("A fault waits for its kind of operation on its path")
   func waiting() throws {
-    let files = SimulatedFileSystem()
-    let (a, b) = (try files.make("/a", [1]), try files.make("/b", [1]))
-    files.failNext(.read, on: "b")
+    let (a, b) = (try self.files.make("/a", [1]), try self.files.make("/b", [1]))
+    self.files.failNext(.read, on: "b")
     #expect(try a.read(upTo: 1, at: 0) == [1])
     #expect(throws: FileError(.read, "/b", .ioError)) { try b.read(upTo: 1, at: 0) }
     #expect(try b.read(upTo: 1, at: 0) == [1])
-    files.failNext(.rename, with: .noSpace)
-    #expect(throws: FileError(.rename, "/a", .noSpace)) { try files.rename("/a", to: "/c") }
-    #expect(try files.names(in: "/") == ["a", "b"])
+    self.files.failNext(.rename, with: .noSpace)
+    #expect(throws: FileError(.rename, "/a", .noSpace)) { try self.files.rename("/a", to: "/c") }
+    #expect(try self.files.names(in: "/") == ["a", "b"])
   }
 
   @Test("A failed write leaves the first half of its bytes")
   func failedWrite() throws {
-    let files = SimulatedFileSystem()
-    let file = try files.make("/a", [1, 1, 1, 1])
-    files.failNext(.write)
+    let file = try self.files.make("/a", [1, 1, 1, 1])
+    self.files.failNext(.write)
     #expect(throws: FileError(.write, "/a", .ioError)) { try file.write([2, 2, 2, 2], at: 0) }
     #expect(try file.read(upTo: 9, at: 0) == [2, 2, 1, 1])
   }
 
   @Test("After a failed sync the bytes are readable, and no second sync makes them durable")
   func failedSync() throws {
-    let files = SimulatedFileSystem()
-    let file = try files.makeDurable("/a", [1, 1, 1, 1])
+    let file = try self.files.makeDurable("/a", [1, 1, 1, 1])
     try file.write([2, 2], at: 0)
-    files.failNext(.sync)
+    self.files.failNext(.sync)
     #expect(throws: FileError(.sync, "/a", .ioError)) { try file.sync() }
     try file.write([3], at: 3)
     try file.sync()
     #expect(try file.read(upTo: 9, at: 0) == [2, 2, 1, 3])
-    files.crash(.dropUnsynced)
-    #expect(try files.readFile(at: "/a") == [1, 1, 1, 3])
+    self.files.crash(.dropUnsynced)
+    #expect(try self.files.readFile(at: "/a") == [1, 1, 1, 3])
   }
 
   @Test("After a failed sync of a directory no second one makes the names durable")
   func failedDirectorySync() throws {
-    let files = SimulatedFileSystem()
-    try files.make("/a")
-    files.failNext(.syncDirectory)
-    #expect(throws: FileError(.syncDirectory, "/", .ioError)) { try files.syncDirectory("/") }
-    try files.make("/b")
-    try files.syncDirectory("/")
-    #expect(try files.names(in: "/") == ["a", "b"])
-    files.crash(.dropUnsynced)
-    #expect(try files.names(in: "/") == ["b"])
+    try self.files.make("/a")
+    self.files.failNext(.syncDirectory)
+    #expect(throws: FileError(.syncDirectory, "/", .ioError)) { try self.files.syncDirectory("/") }
+    try self.files.make("/b")
+    try self.files.syncDirectory("/")
+    #expect(try self.files.names(in: "/") == ["a", "b"])
+    self.files.crash(.dropUnsynced)
+    #expect(try self.files.names(in: "/") == ["b"])
   }
 
   @Test("A full disk takes what fits, and the size tells what it took")
@@ -128,15 +125,14 @@ struct FaultTests {
 
   @Test("A turned bit is found by every later read, also after a crash")
   func flips() throws {
-    let files = SimulatedFileSystem()
-    let file = try files.makeDurable("/a", [1, 2, 3])
-    try files.flip(bit: 7, at: 1, in: "/a")
+    let file = try self.files.makeDurable("/a", [1, 2, 3])
+    try self.files.flip(bit: 7, at: 1, in: "/a")
     #expect(try file.read(upTo: 9, at: 0) == [1, 130, 3])
     try file.write([4], at: 3)
     #expect(throws: FileError(.write, "/a", .tooShort(missing: 1))) {
-      try files.flip(bit: 0, at: 3, in: "/a")
+      try self.files.flip(bit: 0, at: 3, in: "/a")
     }
-    files.crash(.dropUnsynced)
-    #expect(try files.readFile(at: "/a") == [1, 130, 3])
+    self.files.crash(.dropUnsynced)
+    #expect(try self.files.readFile(at: "/a") == [1, 130, 3])
   }
 }

@@ -20,6 +20,12 @@ struct MachineTests {
     },
     observing: { machine in try await machine.rows() })
 
+  private let directory = PassingDirectory()
+
+  private func open() async throws -> RocksDBStore {
+    try await RocksDBStore.open(directory: self.directory.path, node: 1)
+  }
+
   @Test("The machine does what every machine must do", arguments: Self.suite.cases)
   func conforms(_ rule: StateMachineCase) async throws {
     try await rule.run()
@@ -27,8 +33,7 @@ struct MachineTests {
 
   @Test("What was applied is there after reopening, with how far it reaches")
   func reopening() async throws {
-    let directory = makeTemporaryDirectory()
-    var map = KeptMap(store: try await RocksDBStore.open(directory: directory, node: 1))
+    var map = KeptMap(store: try await self.open())
     #expect(try await map.recover() == nil)
     for number in 0..<20 as Range<UInt8> {
       _ = try map.apply(.init(key: [number], value: [number, 1]), in: context(UInt64(number)))
@@ -37,17 +42,15 @@ struct MachineTests {
     let rows = try await map.rows()
     #expect(rows.count == 19)
     await map.store.close()
-    map = KeptMap(store: try await RocksDBStore.open(directory: directory, node: 1))
+    map = KeptMap(store: try await self.open())
     #expect(try await map.recover() == LogID(term: 2, node: 1, index: 20))
     #expect(try await map.rows() == rows)
     await map.store.close()
-    try SystemFileSystem().removeAll(directory)
   }
 
   @Test("Notes are kept beside the rows until they are discarded")
   func notes() async throws {
-    let place = PassingDirectory()
-    var store = try await RocksDBStore.open(directory: place.path, node: 1)
+    var store = try await self.open()
     let position = { (index: LogIndex) in LogID(term: 1, node: 1, index: index) }
     try store.machine.apply([.put([7], under: [])], at: position(1))
     for index in 1...3 as ClosedRange<UInt8> {
@@ -56,7 +59,7 @@ struct MachineTests {
     try store.machine.commit(through: position(4), notes: [])
     try store.machine.sync(discardingNotesThrough: 1)
     await store.log.close()
-    store = try await RocksDBStore.open(directory: place.path, node: 1)
+    store = try await self.open()
     #expect(try store.machine.recover() == position(4))
     #expect(try store.machine.notes() == [[2], [3]])
     #expect(try await KeptMap(store: store).rows() == [MachineRow(key: [], value: [7])])
@@ -67,23 +70,20 @@ struct MachineTests {
 
   @Test("A restoration that was interrupted leaves a machine that holds nothing")
   func interruptedRestoration() async throws {
-    let directory = makeTemporaryDirectory()
-    var map = KeptMap(store: try await RocksDBStore.open(directory: directory, node: 1))
+    var map = KeptMap(store: try await self.open())
     _ = try map.apply(.init(key: [1], value: [1]), in: context(7))
     try map.table.clear()
     try map.table.fill([MachineRow(key: [2], value: [2])])
     await map.store.close()
-    map = KeptMap(store: try await RocksDBStore.open(directory: directory, node: 1))
+    map = KeptMap(store: try await self.open())
     #expect(try await map.recover() == nil)
     #expect(try await map.rows() == [])
     await map.store.close()
-    try SystemFileSystem().removeAll(directory)
   }
 
   @Test("A snapshot that ends within a row, or has another form, is refused and leaves nothing")
   func badContent() async throws {
-    let directory = makeTemporaryDirectory()
-    let map = KeptMap(store: try await RocksDBStore.open(directory: directory, node: 1))
+    let map = KeptMap(store: try await self.open())
     let meta = SnapshotMeta(
       lastLogID: context(9).logID,
       membership: LoggedMembership(
@@ -106,13 +106,11 @@ struct MachineTests {
     #expect(try await map.rows() == [MachineRow(key: [7], value: [8, 9])])
     #expect(try await map.recover() == meta.lastLogID)
     await map.store.close()
-    try SystemFileSystem().removeAll(directory)
   }
 
   @Test("A table whose store is closed refuses everything")
   func closed() async throws {
-    let directory = makeTemporaryDirectory()
-    let store = try await RocksDBStore.open(directory: directory, node: 1)
+    let store = try await self.open()
     let frozen = try store.machine.freeze()
     await store.close()
     func kind(_ body: () async throws -> Void) async -> StorageError.Kind? {
@@ -128,7 +126,6 @@ struct MachineTests {
     #expect(await kind { try store.machine.apply([], at: context(1).logID) } == .closed)
     #expect(await kind { _ = try store.machine.freeze() } == .closed)
     #expect(await kind { _ = try await frozen.rows(after: nil, atMost: 1) } == .closed)
-    try SystemFileSystem().removeAll(directory)
   }
 
   private func context(_ index: UInt64) -> ApplyContext {

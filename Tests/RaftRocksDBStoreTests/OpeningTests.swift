@@ -9,7 +9,8 @@ import Testing
 
 @Suite("A RocksDB store is opened for whom it belongs to, and whole")
 struct OpeningTests {
-  private let directory = makeTemporaryDirectory()
+  private let temporary = PassingDirectory()
+  private var directory: String { self.temporary.path }
 
   private func open(
     _ node: NodeID = 1, cluster: ClusterID? = nil
@@ -43,7 +44,6 @@ struct OpeningTests {
     try await self.open(3).close()
     #expect(RocksDBStore.node(in: self.directory) == 3)
     #expect(await self.refusal(3) == nil)
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   /// A store in which a few entries are durable.
@@ -77,7 +77,6 @@ struct OpeningTests {
     let other = try await self.open()
     #expect(other.incarnation != first.incarnation)
     await other.close()
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("Another node, and another cluster, are refused; a later generation is not")
@@ -89,7 +88,6 @@ struct OpeningTests {
     #expect(await self.refusal(cluster: ClusterID(high: 1, low: 3))?.kind == .foreign)
     #expect(await self.refusal(cluster: ClusterID(high: 1, low: 2, generation: 4)) == nil)
     #expect(await self.refusal() == nil)
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("While it is open nobody else opens it")
@@ -100,7 +98,6 @@ struct OpeningTests {
     #expect(refusal?.message.contains("process \(getpid())") == true)
     await store.close()
     #expect(await self.refusal() == nil)
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A database that was never finished is made anew")
@@ -114,7 +111,6 @@ struct OpeningTests {
     await again.close()
     #expect(try SystemFileSystem().status(of: mark) == nil)
     #expect(await self.refusal(2) == nil)
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A store of files is no place for a database, and a database that lost its head is damaged")
@@ -135,7 +131,6 @@ struct OpeningTests {
       }
       try SystemFileSystem().removeAll(copy)
     }
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A power cut may leave the end of an unfinished write without its middle")
@@ -164,7 +159,6 @@ struct OpeningTests {
     let again = try await self.open()
     #expect(try await again.log.load().last?.index == 2)
     await again.close()
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("What the database lost of what was synced is told, though RocksDB itself is content")
@@ -190,7 +184,6 @@ struct OpeningTests {
       #expect(error.message.contains("synced writes"))
     }
     try SystemFileSystem().removeAll(early)
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("Damage to any file is told when the store is opened or read, also to the sorted ones")
@@ -238,7 +231,6 @@ struct OpeningTests {
       }
     }
     #expect(sortedCount >= 4 && tried >= 150 && told > tried / 4)
-    try SystemFileSystem().removeAll(self.directory)
   }
 
   @Test("A device that refuses a write stops the store for good, with a typed error", .exitsProcess)

@@ -43,7 +43,7 @@ public enum RecoverySuite {
         let logID = bench.model.entry(index).logID
         try await bench.storeSnapshot(at: logID)
         bench.purge(through: index)
-        try await bench.expectRecovery(committed: logID, applied: logID)
+        try await bench.expectRecovery(applied: logID)
       }
     },
     rule(
@@ -60,7 +60,7 @@ public enum RecoverySuite {
       try await bench.expectRecovery(committed: noted, applied: before)
       let behind = bench.model.entry(9).logID
       try await bench.storeSnapshot(at: behind)
-      try await bench.expectRecovery(committed: behind, applied: behind)
+      try await bench.expectRecovery(applied: behind)
     },
   ]
 
@@ -97,8 +97,7 @@ public enum RecoverySuite {
       try await bench.storeSnapshot(at: logID, logged)
       bench.purge(throughPosition: logID)
       try await bench.expectRecovery(
-        committed: logID, applied: logID,
-        membership: .init(committed: logged, effective: logged))
+        applied: logID, membership: .init(committed: logged, effective: logged))
     },
     rule(
       "Memberships that the snapshot contains are taken from it alone",
@@ -111,8 +110,7 @@ public enum RecoverySuite {
       let logID = bench.model.entry(5).logID
       try await bench.storeSnapshot(at: logID, logged)
       try await bench.expectRecovery(
-        committed: logID, applied: logID,
-        membership: .init(committed: logged, effective: logged))
+        applied: logID, membership: .init(committed: logged, effective: logged))
     },
     rule("Memberships after the snapshot follow the one it contains", contract: lastTwo) {
       bench in
@@ -122,13 +120,11 @@ public enum RecoverySuite {
       try await bench.storeSnapshot(at: logID, first)
       let second = bench.appendLogged(Memberships.joint)
       try await bench.expectRecovery(
-        committed: logID, applied: logID,
-        membership: .init(committed: first, effective: second))
+        applied: logID, membership: .init(committed: first, effective: second))
       bench.append(count: 4)
       let third = bench.appendLogged(Memberships.dropping)
       try await bench.expectRecovery(
-        committed: logID, applied: logID,
-        membership: .init(committed: second, effective: third))
+        applied: logID, membership: .init(committed: second, effective: third))
     },
   ]
 
@@ -140,19 +136,19 @@ public enum RecoverySuite {
       bench.append(count: 10)
       let logID = bench.model.entry(13).logID
       try await bench.storeSnapshot(at: logID)
-      try await bench.expectRecovery(committed: logID, applied: logID)
+      try await bench.expectRecovery(applied: logID)
       bench.purge(through: 5)
-      try await bench.expectRecovery(committed: logID, applied: logID)
+      try await bench.expectRecovery(applied: logID)
     },
     rule("A log that ends before the snapshot is purged through it", contract: crash) { bench in
       bench.append(count: 10)
       let logID = LogID(term: 3, node: 2, index: 20)
       try await bench.storeSnapshot(at: logID)
       bench.model.purge(through: logID)
-      try await bench.expectRecovery(committed: logID, applied: logID)
+      try await bench.expectRecovery(applied: logID)
       bench.leader = LeaderID(term: 3, node: 2)
       bench.append(count: 3)
-      try await bench.expectRecovery(committed: logID, applied: logID)
+      try await bench.expectRecovery(applied: logID)
     },
     rule("Entries that contradict the snapshot are removed", contract: crash) { bench in
       bench.append(count: 10)
@@ -160,10 +156,10 @@ public enum RecoverySuite {
       try await bench.storeSnapshot(at: logID)
       bench.model.truncate(after: nil)
       bench.model.purge(through: logID)
-      try await bench.expectRecovery(committed: logID, applied: logID)
+      try await bench.expectRecovery(applied: logID)
       bench.leader = LeaderID(term: 3, node: 2)
       bench.append(count: 3)
-      try await bench.expectRecovery(committed: logID, applied: logID)
+      try await bench.expectRecovery(applied: logID)
     },
     rule(
       "A purged log without a snapshot is refused",

@@ -2,6 +2,8 @@ internal import Raft
 
 extension StoreBench {
   /// Runs a node's recovery on the stores, and expects the state of the model and these values.
+  ///
+  /// Without `committed`, the log must be committed exactly through `applied`.
   func expectRecovery(
     committed: LogID? = nil, applied: LogID? = nil, membership: MembershipState = .init()
   ) async throws {
@@ -17,7 +19,7 @@ extension StoreBench {
     try expect(found.snapshot, is: applied, "last position of the snapshot")
     try expect(found.applied, is: applied, "last position applied")
     try expect(recovery.snapshot?.meta.lastLogID, is: applied, "snapshot to restore")
-    try expect(found.committed, is: committed, "last committed position")
+    try expect(found.committed, is: committed ?? applied, "last committed position")
     try expect(
       found.membership.committed, is: membership.committed, "membership known to be committed")
     try expect(found.membership.effective, is: membership.effective, "effective membership")

@@ -27,9 +27,8 @@ struct CrashJudge {
       return
     }
     disk.crash(.dropUnsynced)
-    let again = try await self.life.open(disk)
-    #expect(try await again.contents() == found.after(step), "\(place), a second time")
-    await again.store.close()
+    #expect(
+      try await self.life.open(disk).readAndClose() == found.after(step), "\(place), a second time")
   }
 
   /// Lets the disk crash, then again before each operation of the start that follows.

@@ -43,17 +43,13 @@ struct LifeTests {
     let first = try await OpenStore.open(
       disk, segmentSize: Self.segmentSize, allocation: allocation)
     var model = StoreModel()
-    for step in Self.steps {
-      try await first.take(step, next: model.next, after: model)
-      model = model.after(step)
-    }
+    for step in Self.steps { try await first.take(step, updating: &model) }
     await first.store.close()
     let spares = try disk.names(in: "/data/node/log").filter { $0.hasSuffix(".spare") }
     #expect(spares.isEmpty == (allocation == .asWritten), "\(spares)")
-    let open = try await OpenStore.open(
+    let reopened = try await OpenStore.open(
       disk, segmentSize: Self.segmentSize, allocation: allocation)
-    #expect(try await open.contents() == model)
-    await open.store.close()
+    #expect(try await reopened.readAndClose() == model)
     let segments = try disk.names(in: "/data/node/log")
     #expect(segments.count < 3, "purged segments are removed: \(segments)")
     #expect(segments.first.map { $0 > "00000000000000000003" } == true, "\(segments)")

@@ -15,11 +15,8 @@ struct ReadFaultTests {
   ) async throws(StorageError) -> StoreModel {
     let open = try await life.open(disk)
     do {
-      let found = try await open.contents()
-      await open.store.close()
-      return found
+      return try await open.readAndClose()
     } catch {
-      await open.store.close()
       throw error as? StorageError ?? StorageError(.application, "\(error)")
     }
   }

@@ -42,8 +42,7 @@ struct SharedStoreTests {
 
   @Test("Writes that wait at the same time share one sync")
   func oneSync() async throws {
-    let disk = SimulatedFileSystem()
-    let gated = GatedFileSystem(base: disk)
+    let gated = GatedFileSystem()
     let life = try await SharedLife(on: gated)
     for group in UInt64(1)...10 { try await life.create(group) }
     gated.syncs.shut()
@@ -52,7 +51,7 @@ struct SharedStoreTests {
       _ = try life.log(group).adopt(
         ClusterID(high: 1, low: group),
         completion: IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in
-          result.keep(disk.operationCount)
+          result.keep(gated.simulated.operationCount)
         })
       return result
     }
