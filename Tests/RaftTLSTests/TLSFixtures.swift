@@ -57,7 +57,7 @@ func withServer(
   let folder = try TemporaryFolder(prefix: "raft-tls-")
   defer { folder.remove() }
   let loop = try EventLoop.start(named: "test-tls")
-  do {
+  try await withCleanup {
     let certificates = try Certificates(in: folder)
     var configuration = HTTPServer.Configuration()
     configuration.limits.bodyBytes = 32 << 20
@@ -74,11 +74,9 @@ func withServer(
           + (identity?.member.map(String.init) ?? "-"))
     }
     try await body(folder, certificates, loop, server.address)
-  } catch {
+  } cleanup: {
     await loop.shutdown()
-    throw error
   }
-  await loop.shutdown()
 }
 
 /// Asks until an answer has this text; returns the last one if none has it in time.

@@ -33,53 +33,48 @@ struct IncomingSnapshotsTests {
     }
   }
 
+  private let receiver = Receiver()
+  private let snapshots: IncomingSnapshots
+
+  init() {
+    self.snapshots = Self.incoming(self.receiver)
+  }
+
   static func incoming(_ receiver: Receiver) -> IncomingSnapshots {
     IncomingSnapshots { request throws(RequestError) in try await receiver.install(request) }
   }
 
+  private func send(_ content: [UInt8], at offset: UInt64) async throws -> PieceAnswer {
+    try await self.snapshots.take(Self.piece(at: offset, content), Sample.contact)
+  }
+
   @Test("Pieces that come in order are installed, and the last one is answered by that")
   func inOrder() async throws {
-    let receiver = Receiver()
-    let incoming = Self.incoming(receiver)
-    #expect(
-      try await incoming.take(Self.piece(at: 0, [1, 2]), Sample.contact) == .awaiting(offset: 2))
-    #expect(
-      try await incoming.take(Self.piece(at: 2, [3]), Sample.contact) == .awaiting(offset: 3))
-    #expect(
-      try await incoming.take(Self.piece(at: 3, [4, 5, 6]), Sample.contact)
-        == .done(Self.response))
-    #expect(receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
+    #expect(try await self.send([1, 2], at: 0) == .awaiting(offset: 2))
+    #expect(try await self.send([3], at: 2) == .awaiting(offset: 3))
+    #expect(try await self.send([4, 5, 6], at: 3) == .done(Self.response))
+    #expect(self.receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
   }
 
   @Test("A piece that comes twice, or too early, changes nothing")
   func outOfTurn() async throws {
-    let receiver = Receiver()
-    let incoming = Self.incoming(receiver)
-    #expect(
-      try await incoming.take(Self.piece(at: 2, [3]), Sample.contact) == .awaiting(offset: 0))
+    #expect(try await self.send([3], at: 2) == .awaiting(offset: 0))
     for _ in 0..<2 {
-      #expect(
-        try await incoming.take(Self.piece(at: 0, [1, 2]), Sample.contact)
-          == .awaiting(offset: 2))
+      #expect(try await self.send([1, 2], at: 0) == .awaiting(offset: 2))
     }
-    #expect(
-      try await incoming.take(Self.piece(at: 3, [4, 5, 6]), Sample.contact)
-        == .awaiting(offset: 2))
+    #expect(try await self.send([4, 5, 6], at: 3) == .awaiting(offset: 2))
     for _ in 0..<2 {
-      #expect(
-        try await incoming.take(Self.piece(at: 2, [3, 4, 5, 6]), Sample.contact)
-          == .done(Self.response))
+      #expect(try await self.send([3, 4, 5, 6], at: 2) == .done(Self.response))
     }
-    #expect(receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
+    #expect(self.receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
   }
 
   @Test("The last piece, sent again while the snapshot is installed, gets the same answer")
   func lastAgain() async throws {
     let release = AsyncStream.makeStream(of: Void.self)
-    let receiver = Receiver()
     let incoming = IncomingSnapshots { request throws(RequestError) in
       for await _ in release.stream { break }
-      return try await receiver.install(request)
+      return try await self.receiver.install(request)
     }
     let whole = Self.piece(at: 0, [1, 2, 3, 4, 5, 6])
     try await withThrowingTaskGroup(of: PieceAnswer.self) { group in
@@ -87,7 +82,7 @@ struct IncomingSnapshotsTests {
       release.continuation.yield()
       for try await answer in group { #expect(answer == .done(Self.response)) }
     }
-    #expect(receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
+    #expect(self.receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
   }
 
   @Test("A node that wants none of it answers at the next piece")
@@ -110,10 +105,9 @@ struct IncomingSnapshotsTests {
 
   @Test("After a failure the first piece begins anew")
   func anew() async throws {
-    let receiver = Receiver()
     let isBroken = Guarded(true)
     let incoming = IncomingSnapshots { request throws(RequestError) in
-      guard isBroken.withLock({ $0 }) else { return try await receiver.install(request) }
+      guard isBroken.withLock({ $0 }) else { return try await self.receiver.install(request) }
       throw .interrupted(StorageError(.io, "no space"))
     }
     let whole = Self.piece(at: 0, [1, 2, 3, 4, 5, 6])
@@ -128,23 +122,21 @@ struct IncomingSnapshotsTests {
 
   @Test("Pieces of different snapshots and senders do not mix, and few are taken at a time")
   func several() async throws {
-    let receiver = Receiver()
-    let incoming = Self.incoming(receiver)
     func contact(_ sender: NodeID) -> Contact {
       Contact(cluster: nil, sender: sender, receiver: 9)
     }
     for sender in 1...4 {
-      _ = try await incoming.take(
+      _ = try await self.snapshots.take(
         Self.piece(at: 0, [UInt8(sender), 0]), contact(NodeID(UInt64(sender))))
     }
     await #expect(throws: RequestError.busy) {
-      try await incoming.take(Self.piece(at: 0, [5]), contact(5))
+      try await self.snapshots.take(Self.piece(at: 0, [5]), contact(5))
     }
-    _ = try await incoming.take(Self.piece(at: 2, [7, 7, 7, 7]), contact(3))
-    #expect(receiver.contents.withLock { $0 } == [[3, 0, 7, 7, 7, 7]])
+    _ = try await self.snapshots.take(Self.piece(at: 2, [7, 7, 7, 7]), contact(3))
+    #expect(self.receiver.contents.withLock { $0 } == [[3, 0, 7, 7, 7, 7]])
     // Its place is free again.
     #expect(
-      try await incoming.take(Self.piece(at: 0, [5]), contact(5)) == .awaiting(offset: 1))
+      try await self.snapshots.take(Self.piece(at: 0, [5]), contact(5)) == .awaiting(offset: 1))
   }
 
   @Test("Who waits for a piece stops when it is cancelled")
