@@ -1,8 +1,8 @@
 package import Raft
 
-/// Takes requests that only the leader can carry out at any member, and retries them until a deadline.
+/// Forwards administrative requests from any member to the leader, with retries until a deadline.
 package struct Administration<Machine: StateMachine>: Sendable {
-  /// Each can be repeated without harm.
+  /// Each request is idempotent.
   package enum Request: Hashable, Sendable, Codable {
     case remove(NodeID)
     /// Makes a voter a learner.
@@ -42,7 +42,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     // The last attempt must not be too short to learn why the request fails.
     let rest = max(deadline - self.node.clock.now(), .milliseconds(500))
     let metrics = self.node.metrics
-    // A member that has removed itself may not hear of the next leader.
+    // A member that has removed itself may never learn of the next leader.
     if request == .remove(metrics.id), metrics.removedAt != nil { return nil }
     guard metrics.state != .leader else {
       return await self.carryOut(request, within: min(rest, Self.attempt))
@@ -99,7 +99,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     return nil
   }
 
-  /// Removes a member or takes its vote, unless the membership has changed since it was judged.
+  /// Removes a member or takes its vote, unless the membership has changed since the check.
   ///
   /// Otherwise two removals that each leave a majority could both pass.
   @discardableResult

@@ -1,6 +1,6 @@
 package import Raft
 
-/// What other servers say about their cluster, for a server that takes no part in it at the moment.
+/// What other servers say about their cluster, for a server that currently takes no part in it.
 package struct PeerSurvey: Sendable {
   /// Whether a cluster works without the server that asks.
   package enum Finding: Hashable, Sendable {
@@ -13,7 +13,7 @@ package struct PeerSurvey: Sendable {
 
   private let responses: [FormationStep.Response]
 
-  /// Greets the servers as an empty one would, which changes nothing there.
+  /// Sends the discovery message of an empty server, which has no effect on the receivers.
   package init(of addresses: [String], as member: Member, by caller: any ServiceCaller) async {
     self.responses = await Greeting(member: member, peers: [])
       .send(to: Set(addresses).sorted(), by: caller, within: Greeting.timeout)

@@ -1,7 +1,7 @@
 package import Raft
 
 extension Metrics {
-  /// Why this replica does not add to its group's redundancy; `nil` if it does, or is a learner for good.
+  /// Why this replica does not add to its group's redundancy; `nil` if it does, or stays a learner.
   ///
   /// It is judged by its log alone, and does not know whether it still has a leader.
   package func shortfall(as incarnation: Incarnation, mustVote: Bool = false) -> String? {
@@ -55,7 +55,7 @@ package struct Redundancy: Sendable {
     let present = hosting?.host.present
     let peers = metrics.replication.filter { peer in
       guard present?.contains(peer.id) != false else { return false }
-      // What a silent leader has last heard is old, but its host watches the other servers.
+      // A quiescent leader has no recent responses, but its host monitors the other servers.
       guard hosting?.isSilent != true else { return metrics.holdsLog(peer) }
       let age = peer.acknowledgedAt.map { max(now, $0).nanoseconds - $0.nanoseconds }
       return metrics.isCurrent(peer) && (hosting != nil || age ?? .max < limit)

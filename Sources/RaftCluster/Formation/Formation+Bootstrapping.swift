@@ -1,7 +1,7 @@
 package import Raft
 import RaftConcurrency
 
-/// Which server may bootstrap, as far as this one is concerned, if several are asked to.
+/// This server's vote on which server may bootstrap, if several are asked to.
 ///
 /// Each bootstrap has a random cluster ID, so this only keeps servers from ending up in a cluster
 /// without a majority; safety does not depend on it.
@@ -71,7 +71,7 @@ extension Formation {
     defer {
       self.choice.withLock { if isOver, $0.members == members { $0 = BootstrapChoice() } }
     }
-    // A candidate that cannot win must not keep the others from choosing another, so it looks first.
+    // Check first: a candidate that cannot win must not keep the others from choosing another.
     for isCandidate in [false, true] {
       if isCandidate { self.choice.withLock { $0.consider(id, as: id, at: clock.now()) } }
       guard self.choice.withLock({ $0.members == members }), let own = await self.greeting(),
@@ -90,7 +90,7 @@ extension Formation {
       let agreeing = responses.count { response in
         switch response.result {
         case .success(let other): other.cluster == nil && (!isCandidate || other.candidate == id)
-        // An earlier release chooses nobody.
+        // A server of an earlier release does not take part in the choice.
         case .failure(.unsupported): true
         case .failure: false
         }

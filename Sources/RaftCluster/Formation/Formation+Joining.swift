@@ -37,7 +37,7 @@ extension Formation {
 
   /// This server at its present address, if it has peers and is the only member, with another address.
   ///
-  /// It may be a copy, whose newcomers must not turn to the original.
+  /// Its data may be a copy, and servers that join it must not contact the original's address.
   func movedSoleMember(of membership: Membership) -> Member? {
     let address = self.member.address
     guard self.identity.peers.contains(address.lowercased()), membership.members.count == 1,

@@ -23,7 +23,7 @@ extension Formation {
       if let named = leader?.recipient,
         named.incarnation ?? own.member.incarnation != own.member.incarnation
       {
-        // It joins as a server with a lost disk does. One at another address has taken the ID for good.
+        // Rejoin as after a lost disk, unless a server at another address has taken over the ID.
         let isOwn = named.address == own.member.address && !metrics.hasCaughtUp
         if isOwn { self.state.withLock { $0.isSuperseded = true } } else { obstacle = .removed }
       }
@@ -46,7 +46,7 @@ extension Formation {
     return former.map { .formerCluster(of: $0.member) } ?? rivals.first.map { .stranger($0.member) }
   }
 
-  /// Greets the members that may have lost their disks, and all while there is no leader.
+  /// Sends discovery messages to members that may have lost their disks; to all without a leader.
   ///
   /// If all of their own peers are empty too, nothing else keeps them from a second bootstrap. A member
   /// that is held learns from the greeting that its cluster reaches it.

@@ -133,7 +133,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// What the server is in this state; it also notes whether it has been a member.
+  /// Describes the server in this state, and notes whether it has been a member.
   func standing(in metrics: Metrics) -> Standing {
     let incarnation = self.node.identity?.incarnation
     func isNamed(in logged: LoggedMembership) -> Bool {
@@ -294,7 +294,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     }
   }
 
-  /// Greets the servers at these addresses at once; the responses are in the same order.
+  /// Sends discovery messages to these addresses concurrently; the responses keep their order.
   func greet(_ addresses: [String], _ own: Greeting, within limit: Duration = Greeting.timeout)
     async -> [FormationStep.Response]
   {

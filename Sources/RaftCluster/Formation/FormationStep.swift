@@ -1,6 +1,6 @@
 import Raft
 
-/// What a server that is no member does after it has greeted all its peers.
+/// The next step of a server that is not a member, after a round of discovery with all its peers.
 ///
 /// A cluster is bootstrapped only if all peers respond that they are empty, and only by one of them.
 /// Its membership names their incarnations. An incarnation belongs to one cluster for ever, and any
@@ -21,7 +21,7 @@ enum FormationStep: Hashable, Sendable {
 
   /// How many rounds in a row must come to this step.
   ///
-  /// Members that are no peers get the time to say that there is a cluster, and the responses of one
+  /// Members outside the peer list need time to announce their cluster, and the responses of one
   /// round may be from before and after a bootstrap.
   var rounds: Int {
     switch self {

@@ -1,6 +1,6 @@
 package import Raft
 
-/// What servers tell each other in order to form a cluster, or to find one.
+/// The discovery message: the state that servers exchange to form a cluster, or to find one.
 struct Greeting: Hashable, Sendable, Codable {
   static let call = "hello"
   /// How long a greeting may take.

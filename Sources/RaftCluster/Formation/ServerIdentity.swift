@@ -1,6 +1,6 @@
 package import Raft
 
-/// What a server was told about itself and its cluster, which it compares with its stored membership.
+/// A server's configured address, peers and cluster name, to compare with its stored membership.
 package struct ServerIdentity: Sendable {
   /// The name of the cluster that the server is meant for.
   let name: String?

@@ -2,9 +2,9 @@ package import Raft
 package import RaftCollections
 import RaftSessions
 
-/// Which groups exist, and on which servers; the state machine that all hosts replicate.
+/// The registry of groups and of their servers: a state machine that all hosts replicate.
 ///
-/// Only this directory creates and removes replicas. Each gets an incarnation that is never given out
+/// Only the registry creates and removes replicas. Each gets an incarnation that is never given out
 /// again, so a replica that was removed, or lost, cannot come back empty under its old one.
 package struct GroupDirectory: SynchronousStateMachine, Codable {
   /// A replica of a group.
@@ -20,11 +20,11 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     package let number: UInt64
     /// The replicas that shall vote; none while the group is being removed.
     package var seats: [Seat]
-    /// The replicas that stay until the group's membership has no others than the seats.
+    /// The replicas that stay until the group's membership has only the assigned ones.
     package var leaving: [Seat] = []
     /// The first voters, any of which may bootstrap; none if the group is restored from a backup.
     package var founders: [Seat]
-    /// The revision of the directory that last changed the seats.
+    /// The revision of the registry that last changed the assignments.
     package var revision: UInt64
     /// While the group is being removed: how many replicas could not commit any more.
     package var harmlessCount: Int?
@@ -45,9 +45,9 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     case drain(NodeID, isDraining: Bool, avoiding: [NodeID])
     /// Forgets a server that has no replicas.
     case forget(NodeID)
-    /// Gives a corrupt replica a successor.
+    /// Replaces a corrupt replica with an empty one.
     case renew(String, Seat)
-    /// The group's committed membership has the seats of this revision.
+    /// The group's committed membership matches the assignments of this revision.
     case settle(String, revision: UInt64)
     /// The server has deleted its replica of a group that is being removed.
     case leave(String, Seat)
@@ -78,7 +78,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
   private static let changesMax = 2048
 
   package private(set) var groups = SortedMap<String, Group>()
-  /// The groups whose memberships may differ from their seats.
+  /// The groups whose memberships may differ from their assignments.
   package private(set) var unsettled = SortedMap<String, Bool>()
   /// How many changes of groups there have been.
   package private(set) var revision: UInt64 = 0
@@ -207,7 +207,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     }
     try self.check(servers, keeping: [])
     self.lastNumber += 1
-    // The first seat bootstraps, and so becomes the leader.
+    // The first assigned replica bootstraps, and so becomes the leader.
     let present = servers.filter { !avoided.contains($0) }.sorted()
     if !isRestored, !present.isEmpty {
       let first = present[Int(self.lastNumber % UInt64(present.count))]
@@ -267,7 +267,7 @@ package struct GroupDirectory: SynchronousStateMachine, Codable {
     self.put(group, named: name, isSettled: false)
   }
 
-  /// Notes that the server's replica of a group is gone; a seat gets an empty one.
+  /// Notes that the server's replica of a group is gone; an assigned one starts again empty.
   private mutating func replace(_ server: NodeID, in group: Group, named name: String) {
     guard (group.seats + group.leaving).contains(where: { $0.server == server }) else { return }
     var group = group

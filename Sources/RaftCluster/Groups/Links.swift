@@ -1,9 +1,9 @@
 package import Raft
 
-/// The pairs of working servers that cannot reach each other, as the pulses show them to one server.
+/// The pairs of working servers that cannot reach each other, according to host heartbeats.
 ///
-/// A link is *doubtful* as soon as one of its servers misses the other, which a third one still reaches.
-/// That also happens for a moment whenever a server dies or returns, so it is *broken* only if it lasts.
+/// A link is *doubtful* as soon as one of its servers cannot reach the other while a third can.
+/// That also happens briefly when a server dies or returns, so it is *broken* only if it lasts.
 /// A broken link stays doubtful for a while after it heals, so that an unsteady one moves no leaderships
 /// back and forth.
 package struct Links {
@@ -19,10 +19,10 @@ package struct Links {
   private var reporters: Set<NodeID> = []
   private var now = Instant(nanoseconds: 0)
 
-  /// - Parameter timeout: How long a server may take to respond to a pulse.
+  /// - Parameter timeout: How long a server may take to respond to a host heartbeat.
   package init(timeout: Duration) { self.patience = timeout * 2 + .seconds(1) }
 
-  /// Takes the servers that are present for this server, and for each other one that says so.
+  /// Updates the links from the servers that this server reaches, and that the others report.
   package mutating func note(_ reports: [NodeID: [NodeID]], at now: Instant) {
     (self.reporters, self.now) = (Set(reports.keys), now)
     let working = Set(reports.values.joined())

@@ -1,6 +1,6 @@
 package import Raft
 
-/// The next step of a leader towards the seats that the directory gives its group.
+/// A leader's next step to move its group to the servers that the registry assigns to it.
 ///
 /// New replicas are learners until they have caught up; one joint change then replaces the voters.
 package enum MoveStep: Hashable {
@@ -19,7 +19,7 @@ package enum MoveStep: Hashable {
     metrics.isCurrent(peer) && peer.matched.nextIndex + 100 >= metrics.lastLogID.nextIndex
   }
 
-  /// Chooses the step by the leader's metrics; the members have the seats' incarnations.
+  /// Chooses the step by the leader's metrics; the members have the assigned incarnations.
   ///
   /// - Parameter lost: The servers whose replicas were lost. Their successors vote as soon as they
   ///   can, since the rest of a move may wait for an absent server.

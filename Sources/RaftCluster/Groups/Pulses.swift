@@ -1,13 +1,14 @@
 package import Raft
 import RaftConcurrency
 
-/// The heartbeats between hosts, which stand in for those of all silent groups.
+/// The heartbeats between hosts, which replace those of all quiescent groups.
 ///
-/// Each server asks each other one regularly. One that does not respond, or whose disk hangs, is not
-/// *present*, and the nodes act on that. A node can also stop on a server that stays present, and a
-/// restarted follower only assumes that its leader is still there. So whenever a server returns, or its
-/// number changes, an *audit* asks it whether it still leads the groups that follow it. An audit also
-/// wakes the leaders of replicas that have failed here, which would otherwise go on counting on them.
+/// Each server polls each other one regularly. One that does not respond, or whose disk hangs, is
+/// not *present*, and the nodes act on that. A node can also stop on a server that stays present,
+/// and a restarted follower only assumes that its leader is still there. So whenever a server
+/// returns, or reports a start or a stopped node, an *audit* asks it whether it still leads the
+/// groups that follow it. An audit also wakes the leaders of replicas that have failed here, which
+/// would otherwise go on counting on them.
 package final class Pulses: Sendable {
   /// What a server says about itself.
   package struct Beat: Hashable, Sendable, Codable {
@@ -30,10 +31,10 @@ package final class Pulses: Sendable {
 
   private struct Peer {
     let member: Member
-    /// The last response, and since when all have said that it works.
+    /// The last response, and since when every response has reported a working server.
     var beat: Beat?
     var since = Instant.distantFuture
-    /// Ends the pause before the next pulse.
+    /// Ends the pause before the next heartbeat.
     var nudge = Promise<Void>()
     var task: Task<Void, Never>?
   }
@@ -56,7 +57,7 @@ package final class Pulses: Sendable {
 
   private static let (pulseCall, auditCall) = ("pulse", "audit")
   private static let claimsMax = 2000
-  /// How often an audit is repeated without a reason; an offer of silence can arrive after one.
+  /// How often an audit is repeated unprompted; an offer to quiesce can arrive after an audit.
   private static let auditInterval = Duration.seconds(60)
 
   private let host: NodeHost
@@ -77,7 +78,7 @@ package final class Pulses: Sendable {
     (self.host, self.caller, self.timeout, self.seed, self.own) = (host, caller, timeout, seed, own)
   }
 
-  /// The pause between two pulses.
+  /// The pause between two heartbeats.
   package var interval: Duration { self.timeout / 8 }
 
   /// The last responses of the other servers that are present.
@@ -114,7 +115,7 @@ package final class Pulses: Sendable {
     self.failed.withLock { if hasFailed { $0.insert(group) } else { $0.remove(group) } }
   }
 
-  /// Tells the host which servers are present; call it when this server's own ``Beat`` has changed.
+  /// Notifies the host of the present servers; call it when this server's ``Beat`` has changed.
   ///
   /// After a partition the others return one by one. The first waits a little for the rest, or the
   /// groups that they lead would elect new leaders.
@@ -174,7 +175,7 @@ package final class Pulses: Sendable {
     }
   }
 
-  /// Wakes the followers whose leader the server is not; `false` if it did not respond.
+  /// Wakes the followers that wrongly take the server for their leader; `false` without a response.
   private func audit(_ server: Member) async -> Bool {
     var claims = self.host.nodes.compactMap { node -> Claim? in
       guard !node.isLeader, let metrics = node.metrics, metrics.leader == server.id else {
@@ -197,7 +198,7 @@ package final class Pulses: Sendable {
 
   // MARK: Responding
 
-  /// Handles the pulse or the audit of another server.
+  /// Handles the heartbeat or the audit of another server.
   package func respond(to request: ServiceRequest) throws -> [UInt8]? {
     if request.name == Self.auditCall {
       return [UInt8](encoding: self.check(try request.body.decoded()))

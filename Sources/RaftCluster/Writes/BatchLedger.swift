@@ -1,7 +1,7 @@
 import Raft
 import RaftConcurrency
 
-/// A leader's replies to the batches that their origins may send again.
+/// Remembers a leader's replies to forwarded batches, so that a retry is not appended again.
 ///
 /// Memory suffices, since a leadership ends with its process.
 struct BatchLedger {

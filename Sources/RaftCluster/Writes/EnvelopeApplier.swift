@@ -2,9 +2,9 @@ import Raft
 import RaftCoordination
 import Synchronization
 
-/// Applies envelopes to the ``ServiceState``, and tells this server's writers the results.
+/// Applies envelopes to the ``ServiceState``, and returns the results to this server's writers.
 ///
-/// Only whoever has the node's machine may use it.
+/// Use it only with exclusive access to the node's machine.
 final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
   private(set) var state = ServiceState()
   let gauge = KeyService.Gauge()

@@ -1,6 +1,6 @@
 import Raft
 
-/// Envelopes that one leadership appends together and at most once, and no other does.
+/// A batch of forwarded writes, which only the addressed leadership appends, and at most once.
 struct ForwardedBatch: Hashable, Sendable {
   /// The name of the service call.
   static let call = "write"
@@ -17,11 +17,11 @@ struct ForwardedBatch: Hashable, Sendable {
   var envelopes: [[UInt8]] = []
 
   enum Reply: Hashable, Sendable {
-    /// The batch may be in the log, which tells the origin the rest.
+    /// The batch may be in the log; the origin learns the outcome by applying the log.
     case accepted
     /// It never enters the log.
     case rejected(ClusterError)
-    /// The receiver does not have this leadership, and cannot speak for an earlier copy.
+    /// The receiver does not have this leadership; the outcome of an earlier attempt is unknown.
     case notLeading
   }
 }

@@ -65,7 +65,7 @@ extension Forwarding {
       await clock.sleep(for: min(wait, .seconds(600)) + pause)
       guard var release = await self.removeExpiredKeys() else { return }
       if release <= clock.timestamp(), self.node.isLeader {
-        // No lock has this claim, and every release with envelopes can apply the command.
+        // A no-op: no lock has this claim, and every release with envelopes can apply the command.
         let idle = WriteEnvelope(coordination: .release(name: "", claim: 0))
         let _: Coordination.Response? = try? await self.submit(idle, version: 1, within: pause) {
           _ in
@@ -85,7 +85,7 @@ extension Forwarding {
         let keys = self.applier.state.keys
         let hasMore = keys.removeExpired(atMost: 1024)
         self.applier.measureKeys()
-        // With the machine, so that the next key starts another sweeper.
+        // While holding the machine, so that the next key starts another sweeper.
         if keys.count == 0 { self.stopSweeping(isClosed: false) }
         return (hasMore: hasMore && keys.count > 0, release: keys.nextRelease)
       }

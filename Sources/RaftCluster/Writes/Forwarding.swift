@@ -22,7 +22,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   let applier: EnvelopeApplier
   private let ledger = Guarded(BatchLedger())
 
-  /// Leads the outbox back to its owner without a reference cycle.
+  /// Lets the outbox call its owner without a reference cycle.
   private final class Sender: @unchecked Sendable {
     /// Set once, before the first write.
     weak var forwarding: Forwarding?
@@ -45,7 +45,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     ) {
       Task.detached(executorPreference: executor) { await sender.forwarding?.sendNextBatch() }
     }
-    // Weak, since the service holds the node, and that the applier.
+    // Weak, since the service holds the node, which holds the applier.
     self.applier = EnvelopeApplier(self.outbox) { [coder, weak keys] in Self.encode($0, coder, keys)
     }
     sender.forwarding = self
@@ -236,7 +236,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     (batch.cluster, batch.sender) = (metrics.cluster ?? batch.cluster, self.node.id)
     let body = batch.bytes
     var (isFirst, obstacle) = (true, "")
-    // Batches share the path with each other and with their copies, which must not crowd them out.
+    // Batches and their retries share the connection, so retries must not crowd out the rest.
     var patience = 2 + min(body.count >> 15, 8) + body.count >> 20
     let patienceMax = 4 * patience
     repeat {

@@ -1,13 +1,13 @@
 import Raft
 
-/// A hash table of the places of keys, which it knows only by 28 bits of their hashes.
+/// A hash table that maps 28 bits of a key's hash to the location of its record.
 ///
 /// It uses linear probing. A large one has 256 shards that are resized one at a time, so no call takes
 /// long. A copy shares the slots, and must not be used.
 struct KeyIndex {
   private struct Shard {
     private let block: MemoryBlock
-    /// 0, or a hash above a place.
+    /// 0 if free; otherwise a hash in the high bits and a location in the low bits.
     let slots: UnsafeMutableBufferPointer<UInt64>
     /// How many leading bits all hashes of the shard share.
     let sharedBits: UInt64
@@ -25,7 +25,7 @@ struct KeyIndex {
 
     func after(_ position: Int) -> Int { position + 1 == self.slots.count ? 0 : position + 1 }
 
-    /// The position of the first slot with this hash whose place matches, or else of a free one.
+    /// The position of the first slot with this hash whose location matches, or else of a free one.
     @inline(__always)
     func position(of hash: UInt64, where matches: (UInt64) -> Bool) -> Int {
       var position = self.home(of: hash)
@@ -55,7 +55,7 @@ struct KeyIndex {
     }
   }
 
-  /// Places are above 0, and at most this.
+  /// Locations are above 0, and at most this.
   private static var placeMask: UInt64 { 1 << 36 - 1 }
 
   private var shards: [Shard] = []
@@ -78,7 +78,7 @@ struct KeyIndex {
     return slot == 0 ? nil : slot & Self.placeMask
   }
 
-  /// Adds a place, or puts it instead of the one that matches.
+  /// Adds a location, or replaces the one that matches.
   mutating func set(_ place: UInt64, of hash: UInt64, replacing matches: (UInt64) -> Bool) {
     if self.shards.isEmpty { self.shards = [Shard(for: 0, sharedBits: 0)] }
     let number = self.shard(of: hash)
@@ -93,7 +93,7 @@ struct KeyIndex {
     whole.visit { self.set($0 & Self.placeMask, of: $0 & ~Self.placeMask) { _ in false } }
   }
 
-  /// Removes a place, unless it was replaced.
+  /// Removes a location, unless it was replaced.
   mutating func remove(_ place: UInt64, of hash: UInt64) {
     let number = self.shard(of: hash)
     let shard = self.shards[number]

@@ -33,7 +33,7 @@ package final class KeyService: Sendable {
   private let logger: NodeLogger
   private let state = Guarded(State())
 
-  /// Creates it for the node of a server, or of a host's directory.
+  /// Creates it for the node of a server, or of a host's registry.
   package init(
     _ node: RaftNode<some StateMachine>, caller: any ServiceCaller, keysMax: Int, logger: NodeLogger
   ) {
@@ -92,7 +92,7 @@ package final class KeyService: Sendable {
     return false
   }
 
-  /// Asks each member until it has confirmed once, so that it is no obstacle when it is down later.
+  /// Asks each member until it has confirmed once, so that it blocks nothing if it is down later.
   func run(beside node: RaftNode<some StateMachine>) async {
     for await _ in node.watch(\.effectiveMembership) {
       var pause = Duration.seconds(1)

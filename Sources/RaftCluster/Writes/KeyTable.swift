@@ -4,8 +4,8 @@ import RaftCollections
 /// The idempotency keys of recent writes, with their encoded responses.
 ///
 /// Which keys are live, and whether the table is full, depends on the log alone, and not on when expired
-/// keys are removed. Which responses it has may differ between builds, and changes only what a retry is
-/// told. Only whoever has the node's machine may use it.
+/// keys are removed. Which responses it has may differ between builds, and changes only the
+/// response to a retry. Use it only with exclusive access to the node's machine.
 final class KeyTable: @unchecked Sendable {
   struct Record: Sendable {
     let expiry: Expiry
@@ -171,7 +171,7 @@ final class KeyTable: @unchecked Sendable {
     return self.page(Int(place >> KeyPage.offsetBits) - 1).entry(at: offset).entry
   }
 
-  /// Appends an entry to the first lane that stays in order, and returns its place.
+  /// Appends an entry to the first lane that stays in order, and returns its location.
   private func append(_ entry: KeyPage.Entry) -> UInt64 {
     let time = entry.expiry.time
     let lane = self.lanes.firstIndex { $0.lastTime <= time } ?? self.lanes.count

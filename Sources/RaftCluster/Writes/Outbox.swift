@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// A write is in at most one batch that can still enter the log. It is queued again only if the leader
 /// rejected that batch for good, or if this server has applied an entry of a later leadership without
-/// having met the write. So it is applied at most once, and a queued write has had no effect.
+/// having applied the write. So it is applied at most once, and a queued write has had no effect.
 final class Outbox: Sendable {
   enum Outcome: Sendable {
     case applied(any Sendable)
@@ -47,7 +47,7 @@ final class Outbox: Sendable {
     var leadership: LeaderID?
     var inFlight: [Flight] = []
     var path = PeerPath()
-    /// Whether the sender waits for the moment at which a small batch is due.
+    /// Whether the sender waits for the time at which a small batch is due.
     var hasAlarm = false
     var lastBatch: UInt64 = 0
     /// All entries of leaderships before this one are applied.
@@ -281,7 +281,7 @@ final class Outbox: Sendable {
   /// Wakes another sender if writes are left that can be sent, or that need an alarm.
   func wakeIfNeeded() { self.update { _ in } }
 
-  /// When queued writes that wait for company are due; the caller must ``ring(at:)`` then.
+  /// When queued writes that wait for a fuller batch are due; the caller must ``ring(at:)`` then.
   func takeAlarm() -> Instant? {
     self.state.withLock { state in
       guard !state.hasAlarm, let leadership = state.leadership, leadership >= state.reached,
@@ -292,7 +292,7 @@ final class Outbox: Sendable {
     }
   }
 
-  /// Waits for this moment, and then wakes the sender.
+  /// Waits until this time, and then wakes the sender.
   func ring(at due: Instant) async {
     await self.clock.sleep(until: due)
     self.update { $0.hasAlarm = false }

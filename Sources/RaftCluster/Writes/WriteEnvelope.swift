@@ -1,7 +1,7 @@
 package import Raft
 package import RaftCoordination
 
-/// What precedes a command that was written at any server; FORMATS.md has the layout.
+/// The header before a command that was written at any server; FORMATS.md has the layout.
 package struct WriteEnvelope: Hashable, Sendable {
   /// An idempotency key.
   package struct Key: Hashable, Sendable {
