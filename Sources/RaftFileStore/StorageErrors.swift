@@ -30,7 +30,7 @@ extension StorageError {
     StorageError(.corrupted, Self.isDamaged(path) + what + Self.advice)
   }
 
-  /// The part of the message that describes the damage, without path and advice.
+  /// The part of the message that describes the corruption, without path and advice.
   func reason(of path: String) -> String {
     var message = self.message[...]
     if message.hasPrefix(Self.isDamaged(path)) { message.removeFirst(Self.isDamaged(path).count) }

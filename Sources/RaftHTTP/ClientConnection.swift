@@ -88,7 +88,7 @@ final class ClientConnection: ConnectionHandler {
 
   func connection(_ connection: Connection, didReceive bytes: RawSpan) {
     guard self.exchange != nil else {
-      // No request is open: these bytes must not become the answer to a later one.
+      // No request is open: these bytes must not become the response to a later one.
       self.discard()
       return self.pool.forget(self)
     }

@@ -1,4 +1,4 @@
-/// The error for an invalid message, with the status for the answer.
+/// The error for an invalid message, with the status for the response.
 package struct MalformedMessage: Error, Equatable {
   package let status: HTTPStatus
   package let reason: String

@@ -147,7 +147,7 @@ extension ServerConnection {
 
   /// Refuses a request, at once if the client comes for the first time.
   ///
-  /// One that does not stay away costs the server little: its next answer comes when it may return.
+  /// A client that retries too early costs little: its next response waits until it may return.
   private func turnAway(_ request: HTTPRequest) {
     let now = ContinuousClock.now
     guard let end = self.load.refusedUntil, end > now, !self.hasClientEnded else {

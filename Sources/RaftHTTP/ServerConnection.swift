@@ -42,7 +42,7 @@ final class ServerConnection: ConnectionHandler {
   private var parser: RequestParser
   var head: RequestHead?
   var body: [UInt8] = []
-  /// Input after the request that is being answered.
+  /// Input after the request that is being handled.
   var pending: [UInt8] = []
   var isParsing = false
   var hasClientEnded = false
@@ -51,7 +51,7 @@ final class ServerConnection: ConnectionHandler {
   var deadline: MovingDeadline?
   /// Whether the deadline belongs to a request that is arriving.
   var isRequestTimed = false
-  /// The number of the present request, to recognize late answers to earlier ones.
+  /// The number of the present request, to recognize late responses to earlier ones.
   var requestNumber = 0
   var task: Task<Void, Never>?
   /// How the connection uses what its server limits.
@@ -104,7 +104,7 @@ final class ServerConnection: ConnectionHandler {
     self.holdPending()
   }
 
-  /// Parses requests until the input is used up, or a request waits for its answer.
+  /// Parses requests until the input is used up, or a request waits for its response.
   func parse(_ input: UnsafeRawBufferPointer) {
     var offset = 0
     self.isParsing = true
@@ -179,7 +179,7 @@ final class ServerConnection: ConnectionHandler {
     switch self.phase {
     case .idle: self.closeIdle()
     case .receiving, .upgraded: connection.close()
-    // Usually the client has disconnected. One that only finished sending still gets its answer.
+    // Usually the client has disconnected. One that only finished sending still gets its response.
     case .responding: if !self.admitPostponed() { self.task?.cancel() }
     case .flushing, .closing: break
     }

@@ -2,7 +2,7 @@ package import RaftSockets
 
 /// Another protocol that a port offers for connections that begin with HTTP (RFC 9110 §7.8).
 package struct Upgrade: Sendable {
-  /// The answer to a request for the protocol.
+  /// The response to a request for the protocol.
   package enum Answer {
     /// The connection changes to the protocol; the fields are sent with the response.
     case accepted(any UpgradedConnection, HTTPHeaders)

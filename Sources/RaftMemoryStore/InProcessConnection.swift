@@ -98,7 +98,7 @@ final class InProcessConnection: AppendStreaming {
     }
   }
 
-  /// Sends a request and waits for its answer.
+  /// Sends a request and waits for its response.
   private func ask<Response: Sendable>(
     within limit: Duration,
     _ question: @escaping @Sendable (NodeDoor) async throws(RequestError) -> Response
@@ -115,7 +115,7 @@ final class InProcessConnection: AppendStreaming {
     }
   }
 
-  /// Begins a call, and waits until it is answered, the connection is closed, or the time is over.
+  /// Begins a call, and waits for its response, the close of the connection, or the timeout.
   private func call<Response: Sendable>(
     within limit: Duration,
     _ begin: (@escaping @Sendable (Result<Response, TransportError>) -> Void) -> Void
@@ -150,7 +150,7 @@ final class InProcessConnection: AppendStreaming {
     return try result.get()
   }
 
-  /// Loses the answer if the link back is cut.
+  /// Loses the response if the link back is cut.
   private func answer<Response>(
     _ result: Result<Response, RequestError>
   ) -> Result<Response, TransportError> {

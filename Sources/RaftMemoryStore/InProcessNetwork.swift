@@ -104,7 +104,7 @@ public final class InProcessNetwork: Sendable {
     }
   }
 
-  /// Whether an answer arrives.
+  /// Whether a response arrives.
   func isOpen(from id: NodeID, to asker: NodeID) -> Bool {
     guard self.isCut.load(ordering: .acquiring) else { return true }
     return self.state.withLock { !$0.cut.contains(Way(from: id, to: asker)) }

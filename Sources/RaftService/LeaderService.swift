@@ -25,7 +25,7 @@ public import ServiceLifecycle
 /// **Fencing.** Another node may already lead, and do the same work, while this one does not know it
 /// yet. What must not happen twice has to go through `Leadership.write(_:)` of the handle that the work
 /// gets: the write is refused if the leadership is over. For an effect outside of the cluster, first
-/// write that you are about to cause it, and cause it only if the answer allows it.
+/// write that you are about to cause it, and cause it only if the response allows it.
 ///
 /// In a service group, put it behind the server: groups end their last service first, so the work ends
 /// before the leadership is handed over.

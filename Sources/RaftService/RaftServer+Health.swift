@@ -28,8 +28,8 @@ extension RaftServer {
   /// Passes if the server can serve, and gives its cluster its share of redundancy.
   ///
   /// It is a member with contact to a leader, has its vote unless it is a learner for good, and is not
-  /// shutting down. It has applied all that was committed when it first heard the leader, and is at
-  /// most five seconds behind.
+  /// shutting down. It has applied all that was committed when the leader first reached it, and is
+  /// at most five seconds behind.
   public var readiness: ProbeResult {
     get async {
       if let host { return await host.readiness }

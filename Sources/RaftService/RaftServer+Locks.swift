@@ -14,7 +14,7 @@ public struct HeldLock<Machine: StateMachine>: Sendable {
 
   /// Writes as ``RaftServer/write(_:key:within:)`` does, but only while the lock is held.
   ///
-  /// - Throws: `ClusterError`, of the kind `lockLost` if the lease had ended at the command's place
+  /// - Throws: `ClusterError`, of the kind `lockLost` if the lease had ended at the command's index
   ///   in the log.
   @discardableResult
   public func write(

@@ -1,7 +1,7 @@
 /// Makes a connection: resolves the name, then tries its addresses in order.
 ///
 /// Confined to its loop. Each address gets an equal share of the remaining time, so an address that
-/// never answers leaves time for the next one.
+/// never responds leaves time for the next one.
 package final class ConnectOperation: LoopResident {
   package typealias Completion = (Result<Connection, SocketError>) -> Void
 

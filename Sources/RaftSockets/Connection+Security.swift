@@ -103,7 +103,7 @@ extension Connection {
     let waiting = self.unsealed
     self.unsealed = []
     if !waiting.isEmpty { _ = self.seal(waiting, [], with: channel) }
-    // Also tells the handler that there is room again.
+    // Also notifies the handler that there is room again.
     self.flush()
   }
 

@@ -98,7 +98,7 @@ public final class Connection {
     self.isOpen && self.writing == .open && self.waitingBytes < self.writeLimit
   }
 
-  /// Lets the system end the connection if the peer's machine does not answer for about fifteen
+  /// Lets the system end the connection if the peer's machine does not respond for about fifteen
   /// seconds.
   package func watchForDeadPeer() {
     raft_watch_for_dead_peer(self.descriptor, 6, 3, 3, 15)

@@ -60,7 +60,7 @@ public struct ConnectionSecurity: Sendable {
   /// The client's side of a new connection; `nil` if it stays plain.
   ///
   /// - Parameters:
-  ///   - member: The member that must answer; `nil` for any server of this address.
+  ///   - member: The member that must respond; `nil` for any server of this address.
   ///   - isNeeded: Whether to encrypt in the mode `allow`, too.
   package func connect(
     to address: SocketAddress, member: UInt64?, isNeeded: Bool = false

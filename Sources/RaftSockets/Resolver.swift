@@ -75,7 +75,7 @@ final class Resolver: Sendable {
     return Ticket(host: host, number: number)
   }
 
-  /// Answers a request with `SocketError.cancelled`, unless it has its answer.
+  /// Fails a request with `SocketError.cancelled`, unless it has completed.
   ///
   /// A lookup that has not begun is dropped with its last request.
   func cancel(_ ticket: Ticket) {
@@ -133,7 +133,7 @@ final class Resolver: Sendable {
     }
   }
 
-  /// Rejects the waiting names if no thread is left to answer them.
+  /// Rejects the waiting names if no thread is left to resolve them.
   private func threadFailed(_ error: SocketError) {
     let rejected = self.state.withLock { state -> [Question] in
       state.threads -= 1

@@ -72,7 +72,7 @@ extension SocketError: CustomStringConvertible {
     case .outOfDescriptors:
       "no file descriptor is left: raise the limit (ulimit -n) or open fewer connections"
     case .system(let operation, let code):
-      "the system refused to \(operation): \(SocketError.text(of: code)) (errno \(code))"
+      "the system failed to \(operation): \(SocketError.text(of: code)) (errno \(code))"
     }
   }
 

@@ -6,7 +6,7 @@ import RaftStoreTesting
 import TestPace
 import Testing
 
-@Suite("Torn tails are cut, damage is refused", .longRun)
+@Suite("Torn tails are cut, corruption is rejected", .longRun)
 struct DamageTests {
   private static let log = "/data/node/log/"
   private static let first = log + "00000000000000000001.log"
@@ -112,7 +112,7 @@ struct DamageTests {
     #expect(try await Self.contents(left).get().last?.index == 1)
   }
 
-  @Test("Any byte of a sealed log turned is reported as damage, or makes no difference")
+  @Test("A flipped bit in any byte of a sealed log is reported as corruption, or is harmless")
   func findsDamage() async throws {
     let steps: [Step] = [
       .adopt(ClusterID(high: 3, low: 4)), .append(term: 1, sizes: [5, 6]), .vote(2),
@@ -137,7 +137,7 @@ struct DamageTests {
 
   // The start reads headers and indexes of complete segments. What is between is found when it is
   // read: entries at once, by whoever wants them, everything else when the log is verified.
-  @Test("Damage to a segment that another one follows is reported, wherever it is")
+  @Test("Corruption of any segment but the last is reported, wherever it is")
   func findsDamageInEarlierSegment() async throws {
     let steps: [Step] = (1...6).map { _ in .append(term: 1, sizes: [60]) } + [.vote(2)]
     let (disk, model) = try await Self.disk(after: steps + steps, segmentSize: 600)
@@ -172,7 +172,7 @@ struct DamageTests {
     #expect(try await Self.contents(disk).get() == model)
   }
 
-  @Test("A segment that is missing among others is damage")
+  @Test("A segment that is missing among others is corruption")
   func findsMissingSegment() async throws {
     let steps: [Step] = (1...9).map { _ in .append(term: 1, sizes: [60]) }
     let (disk, _) = try await Self.disk(after: steps, segmentSize: 500)

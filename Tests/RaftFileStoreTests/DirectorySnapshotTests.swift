@@ -93,7 +93,7 @@ struct DirectorySnapshotTests {
     #expect(try disk.names(in: "/machine") == [])
   }
 
-  @Test("Any changed or missing byte is told, and no directory is made")
+  @Test("Any changed or missing byte is reported, and no directory is made")
   func findsDamage() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     try disk.createDirectoryDurably("/state")

@@ -87,7 +87,7 @@ struct FailureTests {
     #expect(try await reopened.readAndClose() == model)
   }
 
-  @Test("A full disk is told from a broken one, and what was acknowledged is there after it")
+  @Test("A full disk is reported as full, and what was acknowledged is there after it")
   func reportsFullDisk() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     let open = try await OpenStore.open(disk)

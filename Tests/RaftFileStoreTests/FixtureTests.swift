@@ -8,7 +8,7 @@ import Testing
 /// Directories that earlier builds wrote are kept in `Fixtures`, and must be read for ever.
 @Suite("Directories of earlier versions are read")
 struct FixtureTests {
-  /// The life that each of the directories has: its log is cut and purged over several files.
+  /// The steps that produced each directory: its log is cut and purged over several files.
   static let steps: [Step] = [
     .adopt(ClusterID(high: 1, low: 2)),
     .vote(1),

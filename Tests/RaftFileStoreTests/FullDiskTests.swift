@@ -6,7 +6,7 @@ import RaftStoreTesting
 import TestPace
 import Testing
 
-@Suite("A full disk is told before it is too late, and the log goes on when there is space again")
+@Suite("A full disk is reported in time, and the log goes on when there is space again")
 struct FullDiskTests {
   private static let reserve = "/data/node/RESERVE"
   private static let reserveSize = 20_000

@@ -1,6 +1,6 @@
 import RaftPlatform
 
-/// A place where threads wait while it is shut, and where a test sees them arrive.
+/// A barrier that blocks threads while it is shut, and lets a test wait for their arrival.
 final class Gate: @unchecked Sendable {
   private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
   private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)

@@ -4,11 +4,11 @@ import RaftFiles
 import RaftStoreTesting
 import Testing
 
-@Suite("Cold files are read again, and damage is told")
+@Suite("Cold files are read again, and corruption is reported")
 struct ScrubbingTests {
   private static let first = "/data/node/log/00000000000000000001.log"
 
-  @Test("What decays while the log is open is reported, with the file, the place and the entry")
+  @Test("What decays while the log is open is reported, with the file, the offset and the entry")
   func reports() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     let store = try await FileStore.open(

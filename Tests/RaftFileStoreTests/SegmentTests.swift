@@ -130,7 +130,7 @@ struct SegmentTests {
     await disk.reads.arrival(reads + 1)
     try await open.take(
       .purge(through: LogID(term: 1, node: 1, index: 28)), next: model.next, after: model)
-    // The first report tells that the purge is durable; what follows it was done when the second
+    // The first report shows that the purge is durable; what follows it was done when the second
     // write began.
     try await open.take(.vote(2), next: model.next, after: model)
     try await open.take(.vote(3), next: model.next, after: model)

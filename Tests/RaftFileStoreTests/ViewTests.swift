@@ -162,7 +162,7 @@ struct ViewTests {
     }
   }
 
-  @Test("Damage is told with its file, its place, the entry before it, and what is lost")
+  @Test("Corruption is reported with its file, offset, preceding entry, and what is lost")
   func tellsDamage() async throws {
     let steps: [Step] = (1...6).map { _ in .append(term: 1, sizes: [200]) }
     let (disk, _) = try await Self.disk(after: steps, segmentSize: 1400)
@@ -199,7 +199,7 @@ struct ViewTests {
     #expect(try view.entries(from: next, through: 9, byteLimit: 0).first?.first == next)
   }
 
-  @Test("Any flipped byte of a file with records is told by a full look, and the rest is shown")
+  @Test("Any flipped byte of a file with records is found by a full scan, and the rest is shown")
   func findsAnyDamage() async throws {
     let (disk, model) = try await Self.disk(after: FixtureTests.steps)
     for name in try disk.names(in: Self.log) {

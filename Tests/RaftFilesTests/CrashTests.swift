@@ -192,7 +192,7 @@ struct CrashTests {
     #expect(try self.files.readFile(at: "/a") == [1])
   }
 
-  @Test("A copy lives by itself, and has neither the locks nor the faults of its original")
+  @Test("A copy is independent, and has neither the locks nor the faults of its original")
   func copies() throws {
     let file = try self.files.make("/a", [1])
     let lock = try self.files.lock("/lock")

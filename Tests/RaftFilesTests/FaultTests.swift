@@ -88,7 +88,7 @@ struct FaultTests {
     #expect(try self.files.names(in: "/") == ["b"])
   }
 
-  @Test("A full disk takes what fits, and the size tells what it took")
+  @Test("A full disk takes what fits, and the size shows what it took")
   func fullDisk() throws {
     let files = SimulatedFileSystem(capacity: 10)
     let file = try files.make("/a", [1, 2, 3, 4])
@@ -123,7 +123,7 @@ struct FaultTests {
     #expect(try files.availableBytes(at: "/") == 10)
   }
 
-  @Test("A turned bit is found by every later read, also after a crash")
+  @Test("A flipped bit is found by every later read, also after a crash")
   func flips() throws {
     let file = try self.files.makeDurable("/a", [1, 2, 3])
     try self.files.flip(bit: 7, at: 1, in: "/a")

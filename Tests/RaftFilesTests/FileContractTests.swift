@@ -22,7 +22,7 @@ struct FileContractTests {
   }
 
   @Test(
-    "A read past the end returns what there is, and an exact one tells what is missing",
+    "A read past the end returns what there is, and an exact one reports what is missing",
     arguments: Disk.allCases)
   func readsPastTheEnd(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
@@ -79,7 +79,7 @@ struct FileContractTests {
     }
   }
 
-  @Test("A handle for reading refuses to change the file", arguments: Disk.allCases)
+  @Test("A read-only handle cannot change the file", arguments: Disk.allCases)
   func readOnly(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
       let path = "\(root)/a"

@@ -150,7 +150,7 @@ struct FileSystemContractTests {
     }
   }
 
-  @Test("A status tells a file with its size, a directory, and nothing", arguments: Disk.allCases)
+  @Test("A status reports a file with its size, a directory, or nothing", arguments: Disk.allCases)
   func status(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
       try files.make("\(root)/a", [1, 2, 3])
@@ -200,7 +200,7 @@ struct FileSystemContractTests {
     }
   }
 
-  @Test("The free space is told of what exists", arguments: Disk.allCases)
+  @Test("Free space is reported only for paths that exist", arguments: Disk.allCases)
   func availableBytes(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
       let available = try files.availableBytes(at: root)

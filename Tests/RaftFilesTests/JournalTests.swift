@@ -32,7 +32,7 @@ struct JournalTests {
     #expect(self.files.journal.count == 11)
   }
 
-  @Test("A journal keeps as much as it is told")
+  @Test("A journal keeps as many events as its retention says")
   func retention() throws {
     for retention in [FileJournal.Retention.nothing, .latest(3), .everything] {
       let files = SimulatedFileSystem(journal: retention)

@@ -8,7 +8,7 @@ struct HTTPClientFaultTests {
   private let loop = LoopPerTest.loop
   static let ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
-  /// Answers one request, then reads a second and closes without a word.
+  /// Responds to one request, then reads a second and closes without a response.
   static let answerOnceThenDrop: ScriptedServer.Script = { connection in
     _ = try await connection.readRequest()
     try await connection.write(ok)
@@ -112,7 +112,7 @@ struct HTTPClientFaultTests {
     await serving.shutdown()
   }
 
-  @Test("The time for a request covers the wait for an answer, and for a connection")
+  @Test("The time for a request covers the wait for a response, and for a connection")
   func timeouts() async throws {
     let server = try await ScriptedServer(on: self.loop) { connection in
       _ = try await connection.readRequest()
@@ -128,7 +128,7 @@ struct HTTPClientFaultTests {
     }
     let waiting = Task { try await client.send(request, to: address) }
     await #expect(throws: HTTPClientError.overloaded(address, waiting: 1)) {
-      // The place in the queue is taken by this request or by the one before.
+      // The slot in the queue is taken by this request or by the one before.
       try await withThrowingTaskGroup(of: HTTPResponse.self) { group in
         for _ in 0..<2 {
           group.addTask { try await client.send(request, to: address) }

@@ -37,7 +37,7 @@ struct HTTPClientTests {
     #expect(await server.statistics.connectionsAccepted == 3)
   }
 
-  @Test("Many concurrent requests share the connections that are allowed, each with its answer")
+  @Test("Many concurrent requests share the connections that are allowed, each with its response")
   func concurrency() async throws {
     let server = try await self.loop.serve { request in
       HTTPResponse(body: request.body)
@@ -71,7 +71,7 @@ struct HTTPClientTests {
     #expect(response.body == body)
   }
 
-  @Test("A body that the server refuses early is answered, though it was not read to its end")
+  @Test("The client gets an early rejection, though its body was not read to the end")
   func earlyRefusal() async throws {
     let server = try await self.loop.serve(.init(limits: HTTPLimits(bodyBytes: 1000))) { _ in
       .init()

@@ -38,7 +38,7 @@ extension EventLoop {
   }
 }
 
-/// A server whose connections each play one script; the last script serves all further ones.
+/// A server whose connections each run one script; the last script serves all further ones.
 final class ScriptedServer: Sendable {
   typealias Script = @Sendable (AsyncConnection) async throws -> Void
 

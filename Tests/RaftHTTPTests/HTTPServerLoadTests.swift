@@ -65,7 +65,7 @@ struct HTTPServerLoadTests {
       let start = ContinuousClock.now
       try await insistent.write(Self.write + Self.write)
       #expect(try await insistent.readText().hasPrefix(Self.refused))
-      // The second request gets to the handler although the first client's is not answered.
+      // The second request gets to the handler although the first client's has no response.
       await gate.reached(by: 2)
       #expect(start.duration(to: .now) >= .milliseconds(900))
       #expect(await server.statistics.overloads == 1)

@@ -12,7 +12,7 @@ struct HTTPServerTests {
   }
 
   @Test(
-    "Pipelined requests are answered in order, wherever handlers begin",
+    "Pipelined requests get their responses in order, wherever handlers begin",
     arguments: [HTTPServer.HandlerStart.onPool, .onLoop])
   func pipelining(start: HTTPServer.HandlerStart) async throws {
     let gate = Gate()
@@ -36,7 +36,7 @@ struct HTTPServerTests {
     #expect(await server.statistics.requests == 3)
   }
 
-  @Test("Many pipelined requests are all answered, beyond what is kept unread")
+  @Test("All pipelined requests get responses, even more than the input buffer holds")
   func longPipeline() async throws {
     let server = try await self.loop.serve { _ in
       .text("x")
@@ -51,7 +51,7 @@ struct HTTPServerTests {
     #expect(try await all.split(separator: "HTTP/1.1 200 OK").count == 200)
   }
 
-  @Test("A request over HTTP/1.0 is answered and the connection closed, unless kept alive")
+  @Test("An HTTP/1.0 connection is closed after the response, unless it is kept alive")
   func oldVersion() async throws {
     let server = try await self.loop.serve { _ in .init() }
     let text = try await rawExchange(
@@ -108,7 +108,7 @@ struct HTTPServerTests {
     }
   }
 
-  @Test("A client that waits for the word to go on gets it, or a refusal in its place")
+  @Test("A client that expects 100 Continue gets it, or a rejection instead")
   func goAhead() async throws {
     let limits = HTTPLimits(bodyBytes: 10)
     let server = try await self.loop.serve(.init(limits: limits)) { Self.describe($0) }
@@ -128,7 +128,7 @@ struct HTTPServerTests {
   }
 
   @Test(
-    "A request that cannot be served is answered once, and nothing behind it is read",
+    "A request that cannot be served gets one response, and nothing behind it is read",
     arguments: [
       ("GET / HTTP/1.1\r\n\r\n", "400 Bad Request"),
       ("GET / HTTP/3.0\r\nHost: a\r\n\r\n", "505 HTTP Version Not Supported"),

@@ -8,7 +8,7 @@ struct HTTPServerTimeTests {
   private let loop = LoopPerTest.loop
 
   @Test(
-    "A request that does not arrive in time is answered with 408",
+    "A request that does not arrive in time gets a 408 response",
     arguments: ["GET", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nab"])
   func requestTimeout(text: String) async throws {
     let configuration = HTTPServer.Configuration(requestTimeout: .milliseconds(30))
@@ -17,7 +17,7 @@ struct HTTPServerTimeTests {
     #expect(answer.hasPrefix("HTTP/1.1 408 Request Timeout\r\n"))
   }
 
-  @Test("A connection without a request is closed without a word")
+  @Test("A connection without a request is closed without a response")
   func idleTimeout() async throws {
     let server = try await self.loop.serve(.init(idleTimeout: .milliseconds(30))) { _ in .init() }
     let connection = try await connect(to: server.address, on: self.loop)
@@ -25,7 +25,7 @@ struct HTTPServerTimeTests {
     #expect(await server.statistics.refusals == 0)
   }
 
-  @Test("A handler that takes too long is cancelled and answered for with 503")
+  @Test("A handler that takes too long is cancelled, and the client gets a 503 response")
   func handlerTimeout() async throws {
     let (cancelled, mark) = AsyncStream.makeStream(of: Void.self)
     let server = try await self.loop.serve(.init(handlerTimeout: .milliseconds(30))) { _ in
@@ -40,7 +40,7 @@ struct HTTPServerTimeTests {
     for await _ in cancelled {}
   }
 
-  @Test("A client that ends its side cancels the handler, and gets what that answers")
+  @Test("A client that ends its side cancels the handler, and gets the handler's response")
   func endedClient() async throws {
     let server = try await self.loop.serve { _ in
       await waitForCancellation()

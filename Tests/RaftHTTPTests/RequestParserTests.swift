@@ -154,7 +154,7 @@ struct RequestParserTests {
     "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n" + body
   }
 
-  @Test("A malformed request is answered with its status and reason", arguments: malformed)
+  @Test("A malformed request is rejected with its status and reason", arguments: malformed)
   func status(text: String, status: Int, reason: String) {
     let reading = readRequests([Array(text.utf8)], limits: RequestParserTests.small)
     #expect(reading.error?.status.code == status)

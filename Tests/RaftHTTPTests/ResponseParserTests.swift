@@ -54,7 +54,7 @@ struct ResponseParserTests {
   static let limits = HTTPLimits(
     startLineBytes: 200, headerBytes: 200, headerCount: 4, bodyBytes: 20)
 
-  @Test("A response is read with its body, whichever way its end is told", arguments: cases)
+  @Test("A response is read with its body, whichever way its end is marked", arguments: cases)
   func bodies(text: String, method: HTTPMethod, status: Int, body: String) {
     let reading = readResponse([Array(text.utf8)], to: method, limits: ResponseParserTests.limits)
     #expect(reading.error == nil)

@@ -33,7 +33,7 @@ struct MemorySnapshotStoreTests {
     #expect(lengths == [300, 100_000, 1])
   }
 
-  @Test("A writer that has committed or was abandoned refuses to go on")
+  @Test("A writer that has committed or was abandoned rejects further use")
   func refusesAfterEnd() async throws {
     let store = MemorySnapshotStore()
     let committed = try await store.begin(self.meta)

@@ -2,7 +2,7 @@ import Raft
 import RaftMemoryStore
 import RaftStoreTesting
 
-/// The stores under test; their place is the objects themselves.
+/// The stores under test; their location is the objects themselves.
 struct MemoryStores: StoreFactory {
   let retention = StoreRetention.acrossReopening
 

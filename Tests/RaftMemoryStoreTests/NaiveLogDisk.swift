@@ -69,7 +69,7 @@ struct NaiveLogDisk: Sendable {
       guard let slice = self.entries[damage], !slice.payload(at: damage).isEmpty else { return }
       self.entries[damage] = LogFault.inverted(slice)
     default:
-      throw StorageError(.corrupted, "entry \(damage) is damaged")
+      throw StorageError(.corrupted, "entry \(damage) is corrupt")
     }
   }
 

@@ -77,7 +77,7 @@ struct NaiveSnapshotDisk: Sendable {
     case .damageIsTakenForAbsence: return nil
     case .damageIsHandedOut:
       return self.newest.map { NaiveSnapshot(meta: $0.meta, pieces: $0.pieces.reversed()) }
-    default: throw StorageError(.corrupted, "the snapshot is damaged")
+    default: throw StorageError(.corrupted, "the snapshot is corrupt")
     }
   }
 
@@ -102,7 +102,7 @@ struct NaiveSnapshotDisk: Sendable {
   }()
 }
 
-/// A sum that depends on every byte and its place.
+/// A sum that depends on every byte and its offset.
 private struct ContentSum {
   var value: UInt64 = 1
 

@@ -113,7 +113,7 @@ struct OpeningTests {
     #expect(await self.refusal(2) == nil)
   }
 
-  @Test("A store of files is no place for a database, and a database that lost its head is damaged")
+  @Test("A file store's directory is rejected, and so is a database without CURRENT or synced")
   func otherContent() async throws {
     let disk = SystemFileSystem()
     try disk.createDirectory(FilePath.joining(self.directory, "log"))
@@ -153,7 +153,7 @@ struct OpeningTests {
     #expect(try log.size() > bytes.count)
     try log.write([UInt8](repeating: 0, count: 1 << 18), at: 1 << 19)
     log.close()
-    // With the number of that write it would be a loss, and without it nobody was told of the write.
+    // If the synced count includes that write, it is lost; otherwise it was never acknowledged.
     #expect(await self.refusal()?.kind == .corrupted)
     try disk.replaceFile(at: count, with: before)
     let again = try await self.open()
@@ -161,7 +161,7 @@ struct OpeningTests {
     await again.close()
   }
 
-  @Test("What the database lost of what was synced is told, though RocksDB itself is content")
+  @Test("The loss of synced writes is reported, though RocksDB itself finds no error")
   func lostWrites() async throws {
     let early = makeTemporaryDirectory()
     let store = try await self.open()
@@ -186,7 +186,7 @@ struct OpeningTests {
     try SystemFileSystem().removeAll(early)
   }
 
-  @Test("Damage to any file is told when the store is opened or read, also to the sorted ones")
+  @Test("Corruption of any file, SST files too, is reported when the store is opened or read")
   func damagedFiles() async throws {
     let store = try await self.open()
     try await self.fill(store)
@@ -236,7 +236,7 @@ struct OpeningTests {
   @Test("A device that refuses a write stops the store for good, with a typed error", .exitsProcess)
   func failingDevice() async throws {
     await #expect(processExitsWith: .exitCode(17)) {
-      // Nothing this process writes may be larger: the system answers EFBIG, as a device might EIO.
+      // Nothing this process writes may be larger: the system returns EFBIG, as a device might EIO.
       signal(SIGXFSZ, SIG_IGN)
       let directory = makeTemporaryDirectory()
       let store = try await RocksDBStore.open(directory: directory, node: 1)

@@ -95,7 +95,7 @@ struct HostLinkTests {
         id: $0, matched: last, acknowledgedAt: nil, trouble: nil, phase: .replicating,
         replacedBy: nil)
     }
-    // Server 1 or 2 hears nothing from the other.
+    // Server 1 or 2 receives nothing from the other.
     let others = (id == 3 ? [1, 2] : [3]).map { (NodeID($0), isEven ? 100 : 0) }
     var balance = LeaderBalance(
       own: 100, others: Dictionary(uniqueKeysWithValues: others), isLeaving: isLeaving,

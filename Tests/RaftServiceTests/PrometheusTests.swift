@@ -17,7 +17,7 @@ struct PrometheusTests {
     #expect(board.text.contains("raft_write_batch_size_count 5\n"))
   }
 
-  @Test("Each measure has its own place, and a help line")
+  @Test("Each measure has its own index, and a help line")
   func places() {
     let board = MeasureBoard()
     var lines: [String] = []

@@ -186,7 +186,7 @@ struct RaftServerTests {
     }
   }
 
-  @Test("Others are told the name that it was given, not what it means on this machine")
+  @Test("A server advertises the host name that it was given, not the resolved address")
   func name() async throws {
     try await Self.withFolder { folder in
       let server = try await RaftServer(id: 1, machine: Tape(), at: "localhost:0", in: folder)

@@ -97,7 +97,7 @@ struct ServiceGroupTests {
     await #expect(throws: NodeFailure.self) { try await end.value }
     let last = try #require(log.entries.last { $0.metadata["raft.node"] == "1" })
     #expect(last.level == .error)
-    #expect(last.metadata["raft.reason"]?.description.contains("refuses everything") == true)
+    #expect(last.metadata["raft.reason"]?.description.contains("rejects everything") == true)
   }
 
   @Test("A node can still be run without a group")
@@ -129,7 +129,7 @@ struct ServiceGroupTests {
 /// A machine that fails with the first command.
 private struct Refuser: SynchronousStateMachine, FrozenState {
   struct Refusal: Error, CustomStringConvertible {
-    let description = "refuses everything"
+    let description = "rejects everything"
   }
 
   mutating func apply(_ command: [UInt8], in context: ApplyContext) throws -> Int {

@@ -150,7 +150,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A full connection refuses bytes and tells when it has room")
+  @Test("A full connection refuses bytes and reports when it has room")
   func backPressure() async throws {
     try await withLoop { loop in
       let (accepted, arrivals) = AsyncStream.makeStream(of: AsyncConnection.self)
@@ -194,7 +194,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A connection that reads nothing hears that the other side has broken it")
+  @Test("A connection that reads nothing notices that the other side has broken it")
   func resetWhilePaused() async throws {
     try await withLoop { loop in
       let (reasons, reason) = AsyncStream.makeStream(of: CloseReason.self)
@@ -213,7 +213,7 @@ struct ConnectionTests {
           }
         }
       }
-      // Closed with a byte that was not read, a socket answers with a reset.
+      // Closed with a byte that was not read, a socket sends a reset.
       while try await !loop.run({ client.onLoop.isStale }) {}
       try await loop.run { client.onLoop.close() }
       let isBroken =
@@ -237,7 +237,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A connection that the other side has closed is stale before the loop hears of it")
+  @Test("A connection that the other side has closed is stale before the loop notices")
   func stale() async throws {
     try await withLoop { loop in
       let serving = try EventLoop.start(named: "serving")

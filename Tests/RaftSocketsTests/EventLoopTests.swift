@@ -83,7 +83,7 @@ struct EventLoopTests {
     await loop.shutdown()
   }
 
-  @Test("A deadline that was moved is reached at its last place, once")
+  @Test("A deadline that was moved is reached at its latest setting, once")
   func movingDeadline() async throws {
     let loop = try EventLoop.start()
     let record = LoopConfined(Record(), to: loop)

@@ -49,7 +49,7 @@ final class CloseOnReceive: ConnectionHandler {
   func connectionDidClose(_ connection: Connection, because reason: CloseReason) {}
 }
 
-/// Tells why its connection was closed.
+/// Reports why its connection was closed.
 final class EndHandler: ConnectionHandler {
   private let closed: (CloseReason) -> Void
 
@@ -65,7 +65,7 @@ final class EndHandler: ConnectionHandler {
   }
 }
 
-/// Writes until its connection is full, and counts how often it hears of room.
+/// Writes until its connection is full, and counts how often it is notified of room.
 final class RoomHandler: ConnectionHandler {
   private(set) var taken = 0
   private(set) var timesRoomed = 0

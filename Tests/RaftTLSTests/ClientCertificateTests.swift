@@ -8,7 +8,7 @@ import RaftTLS
 import TestPace
 import Testing
 
-@Suite("An application's port admits whom it is told to", .realTime, .timeLimit(.minutes(5)))
+@Suite("An application's port admits configured clients", .realTime, .timeLimit(.minutes(5)))
 struct ClientCertificateTests {
   /// Calls the body with the responses to several clients, and the server's warnings.
   private func serve(

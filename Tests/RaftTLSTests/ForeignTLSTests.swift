@@ -25,7 +25,7 @@ final class Curl: HTTPRequestSender {
     _ request: HTTPRequest, to address: SocketAddress, within limit: Duration
   ) async throws(HTTPClientError) -> HTTPResponse {
     let number = self.count.add(1, ordering: .relaxed).newValue
-    let names = ["body", "head", "answer"].map { "\(self.folder)/\(number).\($0)" }
+    let names = ["body", "head", "response"].map { "\(self.folder)/\(number).\($0)" }
     let files = SystemFileSystem()
     defer { for name in names { try? files.remove(name) } }
     do {

@@ -49,7 +49,7 @@ extension TemporaryFolder {
   }
 }
 
-/// A loop with a server that answers who asks, and the certificates of its cluster.
+/// A loop with a server that returns the client's identity, and its cluster's certificates.
 func withServer(
   _ mode: ConnectionSecurity.Mode = .require,
   _ body: (TemporaryFolder, Certificates, EventLoop, SocketAddress) async throws -> Void
@@ -79,7 +79,7 @@ func withServer(
   }
 }
 
-/// Asks until an answer has this text; returns the last one if none has it in time.
+/// Asks until a response has this text; returns the last one if none has it in time.
 func repeated(until text: String, _ ask: () async throws -> String) async throws -> String? {
   let clock = ContinuousClock()
   let deadline = clock.now + .seconds(20).patient

@@ -78,7 +78,7 @@ struct TLSTests {
     }
   }
 
-  @Test("A certificate that has expired is refused, and the reason told")
+  @Test("A certificate that has expired is refused, and the reason is reported")
   func expired() async throws {
     try await withServer { _, certificates, loop, address in
       let client = HTTPClient(on: loop, try certificates.member(2, days: -1))
@@ -205,7 +205,7 @@ struct TLSTests {
       let plain = try await HTTPServer.bind(to: .loopback(port: 0), on: loop) { _ in .text("") }
       let client = HTTPClient(on: loop, try certificates.member(2))
       let error = await #expect(throws: HTTPClientError.self) {
-        // Byte 10, the number of an extension, ends its first line: the server answers at once.
+        // Byte 10, the number of an extension, ends its first line: the server responds at once.
         try await client.get(plain.address)
       }
       #expect(error?.delivery == .notSent)
@@ -236,7 +236,7 @@ extension HTTPClient {
     -> String
   {
     do throws(HTTPClientError) {
-      return "an answer: \(try await self.get(address, member: member))"
+      return "a response: \(try await self.get(address, member: member))"
     } catch {
       #expect(error.delivery == .notSent)
       return "\(error)"

@@ -152,12 +152,12 @@ extension BackupSite {
 
   package var file: String { "\(self.directory)/state.backup" }
 
-  /// The directory of the server at a place.
+  /// The directory of the server at an index.
   package func directory(_ name: String, at place: Int = 0) -> String {
     "\(self.directory)/\(name)-\(place + 1)"
   }
 
-  /// Starts the server at a place, among so many peers.
+  /// Starts the server at an index, among so many peers.
   package func start<Machine: StateMachine>(
     _ machine: Machine, in name: String, at place: Int = 0, of count: Int = 1,
     _ configure: (inout ServerOptions) -> Void = { _ in },

@@ -68,7 +68,7 @@ struct FolderOpening: Sendable {
     throw .damaged(self.layout.root, Self.isWithoutIdentity)
   }
 
-  /// The damage of a log without an identity file.
+  /// The corruption error for a log without an identity file.
   static let isWithoutIdentity = "the file IDENTITY is missing, though there is a log"
 
   /// Creates the parts of the store; writes the identity file first, and again when all parts

@@ -247,7 +247,7 @@ public final class FileLogStore: LogStore {
 
   /// Calls a closure once for each corruption that scrubbing finds or has already found.
   ///
-  /// The message names the file, the place and the affected entries. Reading a corrupt entry or
+  /// The message names the file, the offset and the affected entries. Reading a corrupt entry or
   /// snapshot fails; the node can be rebuilt from the cluster before that happens. The closure is
   /// called on a thread of the store, or immediately by this method, and must not block.
   public func reportDamage(to body: @escaping @Sendable (StorageError) -> Void) {

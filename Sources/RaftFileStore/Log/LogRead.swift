@@ -14,7 +14,7 @@ struct LogRead: Sendable {
   /// Reads and checks entries from the disk.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if the first entry is
-  ///   damaged. Damage to a later one ends the result before it.
+  ///   damaged. Corruption of a later one ends the result before it.
   func readBack(_ spans: [DiskIndex.Span]) throws(StorageError) -> [EntrySlice] {
     var answer = EntryAnswer(room: self.byteLimit)
     for span in spans where !answer.isFull {

@@ -22,8 +22,8 @@ struct RecoveredLog: Sendable {
 ///
 /// Acknowledged writes are never cut off: if a record is known to have been synced and cannot be
 /// read, recovery fails. Only the last segment is read completely: it begins with the state of the
-/// log, and each earlier segment ends with an index. Damage in earlier segments is found when they
-/// are read.
+/// log, and each earlier segment ends with an index. Corruption in earlier segments is found when
+/// they are read.
 struct LogRecovery {
   private let folder: SegmentFolder
   private let identity: FolderIdentity
@@ -61,7 +61,7 @@ struct LogRecovery {
     return recovered
   }
 
-  /// The damage if unpurged entries are missing before the first segment.
+  /// The corruption error if unpurged entries are missing before the first segment.
   static func missing(
     before base: LogID?, behind purged: LogID?, in layout: FolderLayout
   ) -> StoreDamage? {

@@ -57,7 +57,7 @@ struct LogTailReading: Sendable {
     self.isDetached = self.skippedCount > 1
   }
 
-  /// The damage of a segment whose prelude cannot be read.
+  /// The corruption error for a segment whose prelude cannot be read.
   static func stateIsLost(_ verdict: SegmentVerdict) -> String {
     "the records of the log's state at its beginning are lost (\(verdict))"
   }

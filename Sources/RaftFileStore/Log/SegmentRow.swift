@@ -45,7 +45,7 @@ struct SegmentRow {
     self.segments = segments
   }
 
-  /// The damage if the last segments of a log are missing.
+  /// The corruption error if the last segments of a log are missing.
   static func missing(
     behind row: [UInt64], _ identity: FolderIdentity, in layout: FolderLayout
   ) -> StoreDamage? {
@@ -57,7 +57,7 @@ struct SegmentRow {
         + "that other nodes may rely on")
   }
 
-  /// The damage of a log without files.
+  /// The corruption error for a log without files.
   static let isEmpty = "it holds no segment of the log, not even an empty one"
 
   /// Opens the segment with this number and reads its header.
@@ -92,7 +92,7 @@ struct SegmentRow {
     return SegmentFile(header, file: file, path: path, fileSystem: fileSystem)
   }
 
-  /// The damage of a segment with a successor that can be found without reading its records.
+  /// The corruption of a completed segment that can be found without reading its records.
   static func damage(
     of segment: SegmentFile, before next: SegmentFile
   ) throws(StorageError) -> StoreDamage? {
@@ -111,6 +111,6 @@ struct SegmentRow {
       "its records reach to byte \(end.offset) and through \(last), but it ends at byte \(size)")
   }
 
-  /// The damage of a segment that does not begin where the one before it ends.
+  /// The corruption error for a segment that does not begin where the one before it ends.
   static let isDisconnected = "it does not begin at the entry where the segment before it ends"
 }

@@ -3,7 +3,7 @@ internal import RaftCodec
 internal import RaftConcurrency
 internal import RaftFiles
 
-/// Reads the complete segments and the newest snapshot again and again, slowly, to find damage
+/// Reads the complete segments and the newest snapshot again and again, slowly, to find corruption
 /// while other nodes still have the data.
 ///
 /// Has its own thread, which ends with ``stop()`` or with the last reference.
@@ -47,10 +47,10 @@ final class Scrubber: Sendable {
     self.requestStop()
   }
 
-  /// The damage found so far, each once.
+  /// The corruption errors found so far, without duplicates.
   var damage: [StorageError] { self.state.withLock { $0.damage } }
 
-  /// Calls the closure for all damage, also for damage found earlier.
+  /// Calls the closure for each corruption error, including those found earlier.
   func report(to body: @escaping @Sendable (StorageError) -> Void) {
     let known = self.state.withLock { state in
       state.reports.append(body)
@@ -96,7 +96,7 @@ final class Scrubber: Sendable {
     return !Self.mustStop(within: Self.rest, state)
   }
 
-  /// Runs a read and notes the damage it finds; `false` if the scrubber must stop.
+  /// Runs a read and notes the corruption it finds; `false` if the scrubber must stop.
   private static func attempt(
     _ state: Monitor<State>, _ body: () throws(StorageError) -> Void
   ) -> Bool {

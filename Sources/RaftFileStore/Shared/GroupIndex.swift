@@ -5,7 +5,7 @@ internal import RaftCollections
 /// A record of a shared log, with its group.
 typealias GroupRecord = (group: UInt64, record: LogRecord)
 
-/// The state of one group in a shared log, and the places of its entries.
+/// The state of one group in a shared log, and the locations of its entries.
 ///
 /// The writer applies each record when it is durable, and a start each one that it reads; `FORMATS.md`
 /// has the rules.

@@ -7,7 +7,7 @@ struct FileSnapshot: StoredSnapshot {
   let meta: SnapshotMeta
   /// The path of the file, which may have been removed.
   let path: String
-  /// `nil` on the shelf of a group, since there may be more groups than descriptors.
+  /// `nil` in the catalog of a group, since there may be more groups than descriptors.
   private var file: (any File)?
   private let thread: WorkerThread
 

@@ -8,7 +8,7 @@ struct SnapshotShelf: Sendable {
   /// The paths of unreadable snapshots, in the order they were made.
   private var unreadable: [String] = []
 
-  /// An empty shelf.
+  /// An empty catalog.
   init() {}
 
   /// Treats a snapshot as unreadable.

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftCodec
 internal import RaftFiles
 
-/// Reads a log without changing it, and continues after damage where possible; blocks.
+/// Reads a log without changing it, and continues after corruption where possible; blocks.
 struct LogSurvey {
   /// A segment whose header could be read.
   private struct Surveyed {

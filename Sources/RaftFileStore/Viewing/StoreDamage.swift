@@ -9,7 +9,7 @@ public struct StoreDamage: Hashable, Sendable {
 
   /// The path of the corrupt file, or of the directory in which a file is missing.
   public let path: String
-  /// The offset of the corruption in the file, in bytes; `nil` if it has no single place.
+  /// The offset of the corruption in the file, in bytes; `nil` if it has no single offset.
   public let offset: Int?
   /// The last entry of the log before the corruption; `nil` if there is none, or for a snapshot.
   public internal(set) var lastReadable: LogID?
@@ -39,7 +39,7 @@ public struct StoreDamage: Hashable, Sendable {
 }
 
 extension StoreDamage: CustomStringConvertible {
-  /// The place, the reason, and the affected entries.
+  /// The location, the reason, and the affected entries.
   public var description: String {
     let place = self.offset.map { ", byte \($0)" } ?? ""
     let last = self.lastReadable.map { "; the last entry before it is \($0)" } ?? ""
@@ -49,7 +49,7 @@ extension StoreDamage: CustomStringConvertible {
 }
 
 extension StorageError {
-  /// The error of a store that meets this damage.
+  /// The error of a store that meets this corruption.
   init(_ damage: StoreDamage) {
     self = .damaged(damage.path, damage.reason)
   }

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftHTTP
 internal import RaftJSON
 
-/// The answer to an append: an outcome in the body, and header fields for the rest.
+/// The response to an append: an outcome in the body, and header fields for the rest.
 ///
 /// The body is `"Success"` if the logs agree through the end of the request,
 /// `{"PartialSuccess":LogID|null}` if through an earlier position, `"Conflict"`, or
@@ -47,7 +47,7 @@ extension AppendAnswer: JSONWritable {
     return headers
   }
 
-  /// Reads the answer to a request with entries after `previous` through `end`.
+  /// Reads the response to a request with entries after `previous` through `end`.
   init(
     json: JSONNode, headers: HTTPHeaders, previous: LogID?, end: LogID?
   ) throws(MessageFault) {

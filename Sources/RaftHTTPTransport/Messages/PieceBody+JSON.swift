@@ -48,7 +48,7 @@ extension PieceBody {
 }
 
 extension PieceAnswer: JSONShape {
-  /// Writes `{"next_offset":…}`, or the answer to the whole snapshot.
+  /// Writes `{"next_offset":…}`, or the response to the whole snapshot.
   package func write(to writer: inout JSONWriter) {
     switch self {
     case .awaiting(let offset): writer.object { $0.member("next_offset", offset) }

@@ -21,17 +21,17 @@ enum RaftHeader {
   /// The leadership rule of the sender's cluster; omitted while it is unknown.
   static let leadershipRule = "Raft-Leadership-Rule"
 
-  /// In the answer to an append: the receiver's incarnation.
+  /// In the response to an append: the receiver's incarnation.
   static let incarnation = "Raft-Incarnation"
   /// In a conflict: the position that the receiver's log does not contain.
   static let rejected = "Raft-Rejected"
   /// In a conflict: the last position where the logs may agree, or `null`.
   static let hint = "Raft-Hint"
-  /// In the answer to an append: an index, a colon, and the digest of the state after that entry.
+  /// In the response to an append: an index, a colon, and the digest of the state after that entry.
   static let digest = "Raft-Digest"
-  /// In the answer to an append: the age of the oldest unsynced write, in microseconds.
+  /// In the response to an append: the age of the oldest unsynced write, in microseconds.
   static let flushAge = "Raft-Flush-Age"
-  /// In the answer to an append: the receiver's time, version and pause, separated by colons.
+  /// In the response to an append: the receiver's time, version and pause, separated by colons.
   static let status = "Raft-Status"
 }
 

@@ -7,7 +7,7 @@ extension ReadBarrierRequest: JSONShape {
     writer.object { $0.member("accepts_lease", self.acceptsLease) }
   }
 
-  /// Reads a question; without `accepts_lease`, a quorum must confirm the leader.
+  /// Reads a request; without `accepts_lease`, a quorum must confirm the leader.
   public init(json: JSONNode) throws(JSONError) {
     self.init(acceptsLease: try json.optional("accepts_lease")?.bool() ?? false)
   }

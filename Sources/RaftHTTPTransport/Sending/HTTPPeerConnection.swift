@@ -82,7 +82,7 @@ final class HTTPPeerConnection: PeerConnection {
     self.closing.keep(())
   }
 
-  /// Sends a message and waits for the answer.
+  /// Sends a message and waits for the response.
   func send(
     _ body: [UInt8], on route: RaftRoute, _ contact: Contact, within limit: Duration
   ) async throws(TransportError) -> PeerReply {

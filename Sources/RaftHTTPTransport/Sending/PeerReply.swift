@@ -2,12 +2,12 @@ internal import Raft
 internal import RaftHTTP
 internal import RaftJSON
 
-/// A peer's answer to a message that it handled.
+/// A peer's response to a message that it handled.
 struct PeerReply {
   private let content: JSONNode
   private let headers: HTTPHeaders
 
-  /// Takes the content of `Ok`; throws if the peer answered anything else.
+  /// Takes the content of `Ok`; throws if the peer sent any other response.
   init(_ response: HTTPResponse, to route: RaftRoute) throws(TransportError) {
     guard response.status == .ok else { throw Self.failure(response, route) }
     let outcome: JSONVariant
@@ -30,7 +30,7 @@ struct PeerReply {
     }
   }
 
-  /// The answer, converted by `read`.
+  /// The response, converted by `read`.
   func content<Answer>(
     _ read: (JSONNode, HTTPHeaders) throws(MessageFault) -> Answer
   ) throws(TransportError) -> Answer {
@@ -41,7 +41,7 @@ struct PeerReply {
     }
   }
 
-  /// The answer as a type that needs no header fields.
+  /// The response as a type that needs no header fields.
   func content<Answer: JSONShape>(as type: Answer.Type) throws(TransportError) -> Answer {
     do throws(JSONError) {
       return try Answer(json: self.content)
@@ -78,7 +78,7 @@ struct PeerReply {
     return try? RequestError(json: content)
   }
 
-  /// The beginning of the peer's answer.
+  /// The beginning of the peer's response.
   private static func excerpt(_ bytes: ArraySlice<UInt8>) -> String {
     String(decoding: bytes.prefix(512), as: UTF8.self)
   }

@@ -5,7 +5,7 @@ public import RaftJSON
 /// Reading ignores unknown members, so later versions can add some.
 public protocol JSONShape: JSONWritable {
   /// Reads the value.
-  /// - Throws: `JSONError` with the place of the error. No input can cause more than an error.
+  /// - Throws: `JSONError` with the location of the error. No input can cause more than an error.
   init(json: JSONNode) throws(JSONError)
 }
 

@@ -10,7 +10,7 @@ extension MetricsReport.Peer {
     return max(0, next.distance(to: last.next))
   }
 
-  /// The lag; `nil` if the peer has not answered this leader, which then knows nothing of its log.
+  /// The lag; `nil` if the peer has not responded to this leader, so its log is unknown.
   package func knownLag(behind last: LogIndex) -> Int? {
     self.acknowledgedAt == nil && self.matched == nil && self.replacedBy == nil
       ? nil : self.lag(behind: last)

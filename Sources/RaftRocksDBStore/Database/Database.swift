@@ -46,8 +46,8 @@ final class Database: Sendable {
 
   /// Opens or creates the database in a directory; blocks.
   ///
-  /// - Throws: `StorageError` of kind `corrupted` if RocksDB finds damage, or if synced writes are
-  ///   missing.
+  /// - Throws: `StorageError` of kind `corrupted` if RocksDB finds corruption, or if synced writes
+  ///   are missing.
   init(
     openedAt directory: String, _ condition: Condition, _ configuration: RocksDBStoreConfiguration
   ) throws(StorageError) {
@@ -232,7 +232,7 @@ final class Database: Sendable {
   }
 }
 
-/// The tables of a database at one moment.
+/// The tables of a database at one point in time.
 ///
 /// While the view exists, overwritten rows keep taking space.
 final class View: Sendable {

@@ -76,8 +76,8 @@ struct DatabaseHandles: @unchecked Sendable {
     // Batches stay together in the sorted files, too.
     rocksdb_options_set_atomic_flush(options, 1)
     // A power cut can leave any parts of an unfinished write, even its end without its middle. So
-    // RocksDB's own log is read up to the first damage; `SyncedCount` detects if that loses synced
-    // writes.
+    // RocksDB's own log is read up to the first corruption; `SyncedCount` detects if that loses
+    // synced writes.
     rocksdb_options_set_wal_recovery_mode(options, Int32(rocksdb_point_in_time_recovery))
     // The most that a start has to read again.
     rocksdb_options_set_max_total_wal_size(options, UInt64(2 * configuration.writeBufferSize))

@@ -11,8 +11,8 @@ internal import RaftFiles
 /// lost writes that were reported as durable.
 ///
 /// While there are writes, the file is synced once a second, and again when the database is closed.
-/// After a power cut it may therefore miss damage to the last second of writes before a pause, until
-/// the system has written the file back. It never reports damage that does not exist.
+/// After a power cut it may therefore miss corruption of the last second of writes before a pause,
+/// until the system has written the file back. It never reports corruption that does not exist.
 struct SyncedCount: Sendable {
   private static let syncInterval = Duration.seconds(1)
   private static let slotCount = 2

@@ -5,8 +5,8 @@ internal import Raft
 enum LogReader {
   /// The entries from `first` on, up to the byte limit.
   ///
-  /// - Throws: `StorageError` of kind `corrupted` if the first entry is missing or damaged. Damage
-  ///   to a later one ends the result before it.
+  /// - Throws: `StorageError` of kind `corrupted` if the first entry is missing or damaged.
+  ///   Corruption of a later one ends the result before it.
   static func entries(
     from first: LogIndex, through last: LogIndex, byteLimit: Int, in database: Database
   ) throws(StorageError) -> [EntrySlice] {

@@ -118,7 +118,7 @@ final class CommandRules: StatementRules {
     }
     if traits.changesSchema {
       let text = String(cString: sqlite3_sql(statement))
-      // The authorizer is not told of foreign keys and new names.
+      // The authorizer is not notified of foreign keys and new names.
       guard sqlite3_strlike("%\\_raft\\_%", text, UInt32(UInt8(ascii: "\\"))) != 0 else {
         throw SQLiteError(.rejected, "names with '\(Self.prefix)' are reserved for the library")
       }

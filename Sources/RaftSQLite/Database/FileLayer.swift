@@ -26,7 +26,7 @@ final class FileLayer: @unchecked Sendable {
   private(set) var names = (writer: "", reader: "")
   /// The time of the writing connection, in milliseconds since 1970; only its thread uses this.
   var now: Int64 = 0
-  /// Is told by how much a temporary file of the writing connection grows; `false` forbids it.
+  /// Receives the growth of a temporary file of the writing connection; `false` forbids it.
   var admitsGrowth: (Int) -> Bool = { _ in true }
   /// The checksums of the pages in the write-ahead log by their offsets, as far as this process wrote
   /// them.
@@ -80,7 +80,7 @@ final class FileLayer: @unchecked Sendable {
 
   // MARK: Checksums
 
-  /// The last bytes of a page: a checksum of its content and place, and a bit that makes them not 0.
+  /// The last bytes of a page: a checksum of content and offset, and a bit that makes them not 0.
   private static func seal(of page: UnsafeRawBufferPointer, at offset: Int) -> UInt64 {
     let content = UnsafeRawBufferPointer(rebasing: page.dropLast(Self.reservedSize))
     let number = UInt32(truncatingIfNeeded: offset / Self.pageSize)
@@ -99,7 +99,7 @@ final class FileLayer: @unchecked Sendable {
 
   // MARK: Frozen states
 
-  /// Tells a frozen file of each page before it changes, as long as the object exists.
+  /// Notifies a frozen file of each page before it changes, as long as the object exists.
   func add(_ file: FrozenFile) {
     self.observers.withLock { $0 = $0.filter { $0.file != nil } + [Observer(file: file)] }
   }

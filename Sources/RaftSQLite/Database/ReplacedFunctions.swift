@@ -15,7 +15,7 @@ final class ReplacedFunctions {
     ("sqlite_compileoption_get", 1), ("sqlite_compileoption_used", 1), ("fts5_source_id", 0),
     ("fts3_tokenizer", 1), ("fts3_tokenizer", 2),
   ]
-  /// The functions that take modifiers of a time, with the place of the first.
+  /// The functions that take modifiers of a time, with the index of the first.
   private static let dated = [
     ("date", 1), ("time", 1), ("datetime", 1), ("julianday", 1), ("unixepoch", 1), ("strftime", 2),
   ]

@@ -75,7 +75,7 @@ public struct SQLiteMachine<Command: SQLiteCommand>: DurableStateMachine {
   ///
   /// - Parameters:
   ///   - directory: The server's directory, so that the database moves with its log.
-  ///   - logger: Is told of servers with another version of SQLite.
+  ///   - logger: Receives warnings about servers with another version of SQLite.
   public init(in directory: String, logger: NodeLogger = .standardError()) {
     self.store = SQLiteStore(in: directory)
     self.logger = logger

@@ -3,7 +3,7 @@ import RaftCluster
 import RaftConcurrency
 import RaftFileStore
 
-/// Whether a host is fit for its groups; it is what the host's pulses tell the others.
+/// Whether a host is fit for its groups; the host's heartbeats report it to the others.
 final class HostHealth: Sendable {
   struct State {
     /// Whether the stored replicas run.

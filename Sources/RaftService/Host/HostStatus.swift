@@ -23,7 +23,7 @@ public struct HostStatus: Hashable, Sendable, Codable {
     /// The worst thing that this server knows about it.
     public internal(set) var problem: String?
 
-    /// The place of the group in a list that has the problems first.
+    /// The rank of the group in a list that has the problems first.
     package var rank: (Int, String) {
       (self.isUnavailable ? 0 : self.problem != nil ? 1 : 2, self.name)
     }

@@ -214,7 +214,7 @@ extension RaftHost {
         // The last attempt must not be too short to learn why it is rejected.
         return try await self.order(command(), until: max(deadline, self.clock.now() + .seconds(1)))
       } catch {
-        // A server enters the directory a moment after it has become a member.
+        // A server enters the registry shortly after it has become a member.
         guard
           error.kind == .unavailable
             || self.servers.contains(where: { error == GroupDirectory.hasNotJoined($0.id) })

@@ -9,7 +9,7 @@ extension RaftHost {
   private static var movesMax: Int { 64 }
   private static var transfersMax: Int { 256 }
 
-  /// Takes the groups that this server leads towards their seats, until the task is cancelled.
+  /// Moves the groups that this server leads to their assigned servers, until it is cancelled.
   func place() async {
     let busy = Guarded<Set<UInt64>>([])
     while !Task.isCancelled {

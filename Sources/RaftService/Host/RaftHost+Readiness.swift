@@ -6,8 +6,8 @@ import RaftFileStore
 
 /// What the leaders of groups have said about replicas that cannot show that they are current.
 ///
-/// A silent replica gets no message after a restart, and an empty one cannot tell a group that will
-/// fill it from one that is broken.
+/// A quiescent replica gets no message after a restart, and an empty one cannot tell a group that
+/// will fill it from one that is broken.
 struct ReplicaChecks {
   /// The replicas that have had all that their leaders had applied.
   var confirmed: [UInt64: Incarnation] = [:]
@@ -31,7 +31,7 @@ extension RaftHost {
 
   /// Passes if the server can serve, and each of its replicas is a current voter of its group.
   ///
-  /// Trouble elsewhere does not count: a group that has no leader or whose machine has failed, and a
+  /// Other problems do not count: a group that has no leader or whose machine has failed, and a
   /// directory without a majority. It shows in ``status`` and ``canStop(_:within:)``.
   public var readiness: ProbeResult {
     get async { ProbeResult(failure: await self.reasonAgainstReadiness()) }

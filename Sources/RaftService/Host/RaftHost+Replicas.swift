@@ -46,12 +46,12 @@ struct ReplicaTable<Machine: StateMachine> {
   var corrupt: Set<UInt64> = []
   /// The replicas that have failed and are restarted, until they have worked for a while.
   var retries: [UInt64: ReplicaRetry] = [:]
-  /// For replicas whose incarnation is destroyed: that of their seat when this process first saw it.
+  /// For replicas whose incarnation is destroyed: the assigned one when this process first saw it.
   var presumed: [UInt64: Incarnation] = [:]
   /// The corrupt replicas that are known to wait for a majority.
   var waiting: Set<Incarnation> = []
 
-  /// The incarnation of a replica; if it is unknown, it may be the seat's, which must not be used again.
+  /// A replica's incarnation; an unknown one may be the assigned one, which must not be reused.
   mutating func incarnation(of replica: Replica, at seat: GroupDirectory.Seat) -> Incarnation {
     if let known = replica.log.identity?.incarnation ?? self.presumed[replica.log.group] {
       return known
@@ -324,7 +324,7 @@ extension RaftHost {
     }
   }
 
-  /// The seats as members of a group.
+  /// The assigned replicas as members of a group.
   func members(of seats: [GroupDirectory.Seat]) -> [Member] {
     let servers = self.servers
     return seats.map { seat in

@@ -83,7 +83,7 @@ extension RaftHost {
     try result?.get()
   }
 
-  /// Keeps the connections and the pulses in line with the members of the directory.
+  /// Keeps the connections and the host heartbeats in line with the registry's members.
   private func watchServers() async {
     guard await self.opened.value() != nil else { return }
     await withDiscardingTaskGroup { group in

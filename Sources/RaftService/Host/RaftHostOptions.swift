@@ -8,7 +8,7 @@ import RaftTCPTransport
 public struct RaftHostOptions: Sendable {
   /// The port, encryption, logger and shutdown of the host.
   ///
-  /// Its `configuration` is that of the directory of groups.
+  /// Its `configuration` is that of the registry of groups.
   public var server: ServerOptions
   /// The timeouts, limits and policies of each group.
   ///
@@ -44,7 +44,7 @@ public struct RaftHostOptions: Sendable {
     self.server = ServerOptions(address: address)
     (self.server.peers, self.server.logger) = (peers, .standardError(level: .notice))
     self.replicaCount = min(3, max(1, try self.server.peerAddresses().count))
-    // Pulses notice a dead server sooner than heartbeats could.
+    // Host heartbeats detect a dead server sooner than a group's could.
     let interval = Duration.milliseconds(250)
     self.server.configuration.heartbeatInterval = interval
     self.configuration = self.server.configuration

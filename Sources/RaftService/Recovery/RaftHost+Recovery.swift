@@ -59,7 +59,7 @@ extension RaftHost {
       throw ClusterError(.invalid, "\(UnsafeRecoveryError.noReason)")
     }
     try await self.verifyDatabase(of: group.number)
-    // A former replica loses its seat, and is deleted when the group has settled without it.
+    // A former replica is unassigned, and is deleted when the group has settled without it.
     let kept = group.seats.filter { seat in
       seat.server == id
         || reports[seat.server] == ReplicaReport(incarnation: seat.incarnation)
@@ -248,7 +248,7 @@ extension RaftHost {
     return reports.withLock { $0 }
   }
 
-  /// Responds with the report on the replica that has a seat; one that does not exist yet is empty.
+  /// Responds with the report on the assigned replica; one that does not exist yet is empty.
   func report(on number: UInt64, _ request: ServiceRequest) async throws -> [UInt8] {
     let question: ReplicaReport.Question = try request.body.decoded()
     guard question.directory == self.directory.node.metrics.cluster, self.opened.current != nil

@@ -16,7 +16,7 @@ final class StoreBench {
   var leader = LeaderID(term: 1, node: 1)
 
   private(set) var completions = CompletionRecorder()
-  /// What a power cut would have left at each moment; set by ``cutEverywhere()``.
+  /// What a power cut would have left at each point; set by ``cutEverywhere()``.
   var past: PowerCutRecord?
   let device: StoreDevice
   /// How long a store may take to report; `nil` for no limit.
@@ -42,7 +42,7 @@ final class StoreBench {
     self.model = LogModel(self.loaded)
   }
 
-  /// The result of `load` of a new store at another place.
+  /// The result of `load` of a new store at another location.
   func loadedElsewhere() async throws -> StoredLog {
     try await self.askingAnother()
   }

@@ -35,7 +35,7 @@ public struct StoreCase: Sendable, Identifiable {
     self.body = body
   }
 
-  /// Tests stores of this factory at a new place.
+  /// Tests stores of this factory at a new location.
   ///
   /// `limit` is the longest wait for a store to report that a write is durable. With `nil` the case
   /// waits without a limit and uses no clock.

@@ -24,14 +24,14 @@ public enum StoreRetention: Hashable, Sendable {
 
 /// Makes the stores for the suites.
 ///
-/// Each case gets its own place, opens, uses and closes stores there, perhaps several times, and
-/// then has the place removed. Cases may run at the same time.
+/// Each case gets its own location, opens, uses and closes stores there, perhaps several times, and
+/// then has the location removed. Cases may run at the same time.
 ///
 /// To get more cases, also conform to ``CrashingStoreFactory``, ``FailingStoreFactory`` or
 /// ``DamagingStoreFactory``, if the power can be cut, the device can fail, or its bytes can be
 /// changed.
 ///
-/// For stores in memory, the objects themselves are the place:
+/// For stores in memory, the objects themselves are the location:
 ///
 /// ```swift
 /// struct MemoryStores: StoreFactory {
@@ -53,15 +53,15 @@ public protocol StoreFactory: Sendable {
   /// How long the stores keep their data.
   var retention: StoreRetention { get }
 
-  /// Makes an empty place.
+  /// Makes an empty location.
   func makePlace() async throws -> Place
 
-  /// Opens the stores at a place, with the data that earlier ones left there.
+  /// Opens the stores at a location, with the data that earlier ones left there.
   ///
-  /// Called once for a new place, and again whenever a case has closed the stores. The log store
+  /// Called once for a new location, and again whenever a case has closed the stores. The log store
   /// must not be loaded yet.
   func openStores(at place: Place) async throws -> StorePair
 
-  /// Removes the place and its data; its stores are closed.
+  /// Removes the location and its data; its stores are closed.
   func removePlace(_ place: Place) async throws
 }

@@ -2,23 +2,23 @@
 ///
 /// The cases of ``PowerCutSuite`` use the stores without interruption. After each call and at each
 /// report they take a copy of what a power cut would leave at that time, and later open each copy
-/// like any place.
+/// like any location.
 ///
 /// For a store on a ``SimulatedFileSystem``, the copy is a copy of the disk after a simulated
 /// crash. For a store on the machine's own disk it may be a copy of its files, which shows what
 /// remains when the process ends.
 public protocol CrashingStoreFactory: StoreFactory {
-  /// Copies what a power cut at this time would leave of a place.
+  /// Copies what a power cut at this time would leave of a location.
   ///
   /// The stores at `place` stay open and may be writing. Called from any thread, also within their
-  /// reports. Where the result depends on chance, use the seed. If log and snapshots are on two
+  /// reports. Where the result is random, use the seed. If log and snapshots are on two
   /// devices, copy the log first: a snapshot is durable before the log is purged.
   func remains(of place: Place, seed: UInt64) throws -> Place
 }
 
 /// Stores whose device can be made to fail.
 public protocol FailingStoreFactory: StoreFactory {
-  /// Lets every later write and sync to the device of this place fail.
+  /// Lets every later write and sync to the device of this location fail.
   func breakDevice(of place: Place)
 
   /// Repairs the device; earlier failures stay.
@@ -47,16 +47,16 @@ public enum StoreTrial: Hashable, Sendable {
   }
 }
 
-/// The parts of a factory that change a place from outside; `nil` if it does not have them.
+/// The parts of a factory that change a location from outside; `nil` if it does not have them.
 struct StoreDevice: Sendable {
   /// Copies what a power cut leaves; takes a seed.
   var cut: (@Sendable (UInt64) throws -> StoreRemains)?
   /// Lets the device fail, or repairs it.
   var setBroken: (@Sendable (Bool) -> Void)?
-  /// Changes bytes in copies of the place.
+  /// Changes bytes in copies of the location.
   var damage: StoreDamage?
 
-  /// The device of a place.
+  /// The device of a location.
   init<Factory: StoreFactory>(of place: Factory.Place, made by: Factory) {
     self.cut = (by as? any CrashingStoreFactory)?.cutter(of: place)
     self.setBroken = (by as? any FailingStoreFactory)?.breaker(of: place)
@@ -64,7 +64,7 @@ struct StoreDevice: Sendable {
   }
 }
 
-/// What a power cut left of a place.
+/// What a power cut left of a location.
 struct StoreRemains: Sendable {
   let open: @Sendable () async throws -> StorePair
   let remove: @Sendable () async throws -> Void

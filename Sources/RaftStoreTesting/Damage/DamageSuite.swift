@@ -48,7 +48,7 @@ extension StoreBench {
   /// The greatest number of changed bytes in one case.
   private static let damagesMax = 600
 
-  /// Damages the log, and expects an error or one of these models.
+  /// Corrupts the log, and expects an error or one of these models.
   fileprivate func expectLogDamageTold(_ possible: [LogModel]) async throws {
     try await self.expectTold(.log) { stores in
       let found = try await PowerCutFinding(stores.log)
@@ -56,7 +56,7 @@ extension StoreBench {
     }
   }
 
-  /// Damages the snapshots, and expects an error or this snapshot.
+  /// Corrupts the snapshots, and expects an error or this snapshot.
   fileprivate func expectSnapshotDamageTold(_ meta: SnapshotMeta, content: [UInt8]) async throws {
     try await self.expectTold(.snapshots) { stores in
       guard let latest = try await stores.snapshots.latest() else {
@@ -93,7 +93,7 @@ extension StoreBench {
     }
   }
 
-  /// Opens the stores and runs the body; an error about damage is accepted.
+  /// Opens the stores and runs the body; a corruption error is accepted.
   private static func look(
     into copy: StoreRemains, _ look: (StorePair) async throws -> Void
   ) async throws {

@@ -14,11 +14,11 @@ public protocol DamagingStoreFactory: StoreFactory {
   /// How many bytes a closed store has.
   func byteCount(of medium: StoreMedium, at place: Place) throws -> Int
 
-  /// Copies a place with closed stores, and changes the byte at this offset.
+  /// Copies a location with closed stores, and changes the byte at this offset.
   func copy(of place: Place, damaging medium: StoreMedium, at offset: Int) throws -> Place
 }
 
-/// The functions to damage the bytes of a place.
+/// The functions that corrupt the bytes at a location.
 struct StoreDamage: Sendable {
   let byteCount: @Sendable (StoreMedium) throws -> Int
   let damaged: @Sendable (StoreMedium, Int) throws -> StoreRemains

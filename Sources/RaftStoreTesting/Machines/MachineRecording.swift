@@ -2,7 +2,7 @@ internal import Raft
 
 /// What one build of a state machine did; applications keep its bytes, as FORMATS.md describes them.
 struct MachineRecording: Codable, Sendable {
-  /// A place in the log, and the rules in force there.
+  /// A position in the log, and the rules in force there.
   struct Position: Codable {
     var logID: String
     var time: UInt64

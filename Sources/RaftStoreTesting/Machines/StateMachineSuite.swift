@@ -44,7 +44,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
     }
   }
 
-  /// A bench for each version that histories begin under.
+  /// A fixture for each version that histories begin under.
   var benches: [MachineBench<Machine, State>] {
     Set([1, Machine.version - 1, Machine.version]).filter { $0 >= 1 }.sorted().map { version in
       var bench = self.bench

@@ -1,9 +1,9 @@
 internal import Raft
 import RaftConcurrency
 
-/// The steps of a run of stores, and what a power cut would have left at each moment.
+/// The steps of a run of stores, and what a power cut would have left at each point.
 final class PowerCutRecord: Sendable {
-  /// A moment at which the power could have been cut.
+  /// A point at which the power could have been cut.
   struct Moment: Sendable {
     /// A description for messages.
     let name: String
@@ -69,7 +69,7 @@ final class PowerCutRecord: Sendable {
     self.state.withLock { $0.snapshot = max($0.snapshot ?? logID, logID) }
   }
 
-  /// Copies what a power cut at this moment would leave.
+  /// Copies what a power cut at this point would leave.
   func cut(_ name: String) {
     let (acknowledged, snapshot, seed) = self.state.withLock { state in
       state.seed += 1
@@ -86,13 +86,13 @@ final class PowerCutRecord: Sendable {
     }
   }
 
-  /// All moments in order.
+  /// All crash points in order.
   func moments() throws -> [Moment] {
     if let failure = self.state.withLock({ $0.failure }) { throw failure }
     return self.state.withLock { $0.moments }
   }
 
-  /// The possible content of the log after a power cut at this moment.
+  /// The possible content of the log after a power cut at this point.
   func possibleModels(at moment: Moment) -> ArraySlice<LogModel> {
     self.state.withLock { $0.models[moment.acknowledged...] }
   }

@@ -26,7 +26,7 @@ extension StoreBench {
     try await self.expectContents()
   }
 
-  /// Runs a node's recovery on the stores, and expects an error about damage.
+  /// Runs a node's recovery on the stores, and expects a corruption error.
   func expectRefusal() async throws {
     let expected = "the error \"corrupted\" when a node starts over the stores"
     do {

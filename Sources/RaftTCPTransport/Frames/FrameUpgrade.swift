@@ -13,8 +13,8 @@ enum FrameUpgrade {
   static let path = "/frames"
   /// The field with the longest body of a frame that the server accepts.
   static let bytesMaxField = "Raft-Frame-Bytes-Max"
-  /// The field by which a client asks for the member's status in answers to appends; other clients
-  /// cannot read it.
+  /// The field by which a client asks for the member's status in responses to appends; other
+  /// clients cannot read it.
   static let statusField = "Raft-Accept-Status"
 
   /// The result of the request.
@@ -22,7 +22,7 @@ enum FrameUpgrade {
     case accepted(frameBytesMax: Int)
     /// The server does not support frames.
     case unknown
-    /// The answer is invalid.
+    /// The response is invalid.
     case refused(String)
   }
 
@@ -34,7 +34,7 @@ enum FrameUpgrade {
     return Array("\(text)\r\n".utf8)
   }
 
-  /// The head of the server's answer, as it arrives.
+  /// The head of the server's response, as it arrives.
   struct Reply {
     private var head: [UInt8] = []
     private static let bytesMax = 16 << 10

@@ -1,8 +1,8 @@
 internal import Raft
 internal import RaftCodec
 
-// In frames, the question is called *read index*, and an answer may leave the position out. A leader
-// always has one.
+// In frames, the request is called *read index*, and a response may leave the position out. A
+// leader always has one.
 
 extension ReadIndexRequest {
   init(_ request: ReadBarrierRequest) {

@@ -4,16 +4,16 @@ internal import RaftConcurrency
 internal import RaftHTTP
 internal import RaftSockets
 
-/// The server's side of a connection with frames: hands messages to the node and sends its answers.
+/// The server's side of a connection with frames: passes messages to the node, and responds.
 ///
-/// Confined to its event loop. Messages are handed over in the order of their arrival. Answers are
-/// sent as the node gives them, those of one turn of the loop in one write.
+/// Confined to its event loop. Messages are handed over in the order of their arrival. Responses
+/// are sent as the node gives them, those of one turn of the loop in one write.
 final class FrameService: UpgradedConnection {
   private let connection: Connection
   private let port: PortFacts
   /// The message header from the request for frames.
   private let greeting: Contact
-  /// Whether the client reads the member's status in answers to appends.
+  /// Whether the client reads the member's status in responses to appends.
   var sendsStatus = false
   private var reader: FrameReader
   private var answers = ByteWriter()
@@ -201,7 +201,7 @@ final class FrameService: UpgradedConnection {
     self.connection.pauseReading()
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
   private func answer(
     _ exchange: UInt64, _ message: WireMessage, of group: UInt64, releasing byteCount: Int

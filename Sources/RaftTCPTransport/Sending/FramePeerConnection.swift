@@ -156,7 +156,7 @@ final class FramePeerConnection: AppendStreaming {
 }
 
 extension WireMessage {
-  /// The error for a message that is not the expected answer.
+  /// The error for a message that is not the expected response.
   fileprivate var failure: TransportError {
     guard case .refusal(let refusal) = self else {
       return .malformed("an unexpected response of the kind \(self.kind)")

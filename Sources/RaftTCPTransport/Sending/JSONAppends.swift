@@ -56,7 +56,7 @@ final class JSONAppends: Sendable {
     }
   }
 
-  /// Sends the request and reports the result; returns whether it was answered.
+  /// Sends the request and reports the result; returns whether the peer responded.
   @discardableResult
   private func exchange(_ request: AppendRequest, _ reply: AppendReply) async -> Bool {
     let limit = Self.timeout * (1 + request.entries.reduce(0) { $0 + $1.byteCount } >> 20)

@@ -7,14 +7,14 @@ internal import RaftSockets
 /// failure.
 ///
 /// Confined to its event loop. Messages are sent in the order of the calls, and each gets one
-/// answer. A peer has several lanes, so that heartbeats never wait behind entries.
+/// response. A peer has several lanes, so that heartbeats never wait behind entries.
 final class Lane: ConnectionHandler, LoopResident {
   enum Stage {
     case closed
     /// The last attempt failed; this timer starts the next one.
     case pausing(TimerID)
     case dialing(ConnectOperation)
-    /// Connected; the request for frames is not answered yet.
+    /// Connected; the request for frames has no response yet.
     case asking(Connection, FrameUpgrade.Reply)
     case open(Connection)
   }
@@ -26,10 +26,10 @@ final class Lane: ConnectionHandler, LoopResident {
   private var waiting: [UInt64: Question] = [:]
   /// The message header for the request for frames.
   private var greeting: Contact?
-  /// Messages that wait for their answers, by exchange.
+  /// Messages that wait for their responses, by exchange.
   private var asked: [UInt64: Question] = [:]
   private var exchanges: UInt64 = 0
-  /// How many connections were tried since the last answer to a message.
+  /// How many connections were tried since the last response to a message.
   private var attempts = 0
   /// The reason of the last failure; the same reason is logged only once in a row.
   private var lastTrouble: String?
@@ -38,18 +38,18 @@ final class Lane: ConnectionHandler, LoopResident {
   private var isEnded = false
   private let gatherer = FrameGatherer()
 
-  /// The greatest number of messages that wait for answers, or for the connection.
+  /// The greatest number of messages that wait for responses, or for the connection.
   ///
   /// All groups of a host may campaign at once.
   private var questionsMax: Int { self.peer.isShared ? 1 << 17 : 4096 }
-  /// How long a peer may take to accept the bytes of a message, and to answer any message.
+  /// How long a peer may take to accept the bytes of a message, and to respond to any.
   static let silenceMax = Duration.seconds(10)
   /// After how long without messages the connection is closed; shorter than the peer's own limit.
   private static let idleMax = Duration.seconds(60)
 
   /// Creates a closed lane.
   ///
-  /// - Parameter silenceMax: How long the peer may take to answer any message; `nil` if each
+  /// - Parameter silenceMax: How long the peer may take to respond to any message; `nil` if each
   ///   message has a time limit of its own.
   init(to peer: PeerFacts, silenceMax: Duration? = Lane.silenceMax) {
     self.peer = peer
@@ -57,7 +57,7 @@ final class Lane: ConnectionHandler, LoopResident {
     self.reader = FrameReader(bodyBytesMax: Self.answerBytesMax)
   }
 
-  /// The longest body of an answer.
+  /// The longest body of a response.
   private static let answerBytesMax = 1 << 20
 
   private var loop: EventLoop { self.peer.loop }
@@ -129,7 +129,7 @@ final class Lane: ConnectionHandler, LoopResident {
   // MARK: Connecting
 
   private func dial() {
-    // If the loop has ended, closing the lane answers the waiting messages.
+    // If the loop has ended, closing the lane fails the waiting messages.
     guard (try? self.loop.adopt(self)) != nil else { return self.close() }
     self.attempts += 1
     let operation = ConnectOperation(
@@ -162,7 +162,7 @@ final class Lane: ConnectionHandler, LoopResident {
     connection.write(FrameUpgrade.request(to: self.peer.address, from: greeting))
   }
 
-  /// Handles the answer to the request for frames.
+  /// Handles the response to the request for frames.
   private func answered(_ reply: FrameUpgrade.Outcome, _ connection: Connection) {
     switch reply {
     case .accepted(let frameBytesMax):
@@ -242,7 +242,7 @@ final class Lane: ConnectionHandler, LoopResident {
           self.lastTrouble = nil
           self.asked.removeValue(forKey: frame.exchange)?.answer(.success(frame.message))
         }
-        // The answer may have closed the connection.
+        // The response may have closed the connection.
         guard connection.isOpen else { return }
         self.silence?.move(to: self.asked.isEmpty ? Self.idleMax : self.silenceMax)
       } catch {
@@ -291,11 +291,11 @@ final class Lane: ConnectionHandler, LoopResident {
     }
   }
 
-  /// Handles the end of an open connection; the outcome of messages without an answer is unknown.
+  /// Handles the end of an open connection; the outcome of messages without a response is unknown.
   private func lost(_ reason: String, isTrouble: Bool) {
     self.silence?.end()
     if isTrouble { self.report(reason) }
-    // Pause if the peer accepts connections but never answers.
+    // Pause if the peer accepts connections but never responds.
     if self.attempts == 0 { self.stage = .closed } else { self.pause() }
     self.answerAsked(.connectionLost(reason))
   }
@@ -310,7 +310,7 @@ final class Lane: ConnectionHandler, LoopResident {
 
   // MARK: Closing
 
-  /// Forgets a message; its answer is ignored.
+  /// Forgets a message; its response is ignored.
   func giveUp(_ exchange: UInt64) {
     self.asked[exchange] = nil
     self.waiting[exchange] = nil

@@ -44,7 +44,7 @@ final class PeerFacts {
     self.speaksJSON = !offersFrames
   }
 
-  /// Encrypts a new connection, which only this member can then answer.
+  /// Encrypts a new connection, so that only this member can respond.
   func secure(_ connection: Connection) {
     guard let channel = self.security?.connect(to: self.address, member: self.id.rawValue)
     else { return }

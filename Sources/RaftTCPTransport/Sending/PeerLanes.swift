@@ -25,7 +25,7 @@ final class PeerLanes {
     self.json = JSONAppends(over: json)
     self.signals = Lane(to: peer)
     self.entries = Lane(to: peer)
-    // The last piece is answered only when the peer has installed the snapshot.
+    // The peer responds to the last piece only when it has installed the snapshot.
     self.snapshots = Lane(to: peer, silenceMax: nil)
   }
 
@@ -68,7 +68,7 @@ final class PeerLanes {
 }
 
 extension LoopConfined<PeerLanes> {
-  /// Sends a message over one of the lanes and waits for the answer; `nil` if the peer does not
+  /// Sends a message over one of the lanes and waits for the response; `nil` if the peer does not
   /// support frames.
   func ask(
     _ content: Question.Content, _ contact: Contact,

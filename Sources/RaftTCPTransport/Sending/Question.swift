@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftCodec
 
-/// A message to a peer, with the closure that takes the answer.
+/// A message to a peer, with the closure that takes the response.
 struct Question {
   /// The message.
   enum Content {
@@ -17,10 +17,10 @@ struct Question {
   let answer: (Result<WireMessage, LaneFailure>) -> Void
 }
 
-/// Why a message got no answer.
+/// Why a message got no response.
 enum LaneFailure: Error {
   /// The peer does not support frames: the message may be sent as JSON.
   case speaksJSON
-  /// The message could not be sent, or its answer was lost.
+  /// The message could not be sent, or its response was lost.
   case failed(TransportError)
 }

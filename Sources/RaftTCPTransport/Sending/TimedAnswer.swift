@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftCodec
 internal import RaftSockets
 
-/// Resumes a continuation with the answer, or with `timedOut` after a time limit.
+/// Resumes a continuation with the response, or with `timedOut` after a time limit.
 final class TimedAnswer {
   private var continuation: UnsafeContinuation<Result<WireMessage, LaneFailure>, Never>?
   private let loop: EventLoop

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftConcurrency
 internal import RaftStoreTesting
 
-/// A message that reached a server, with its answer, which is still to be given.
+/// A message that reached a server, with the function that sends its response.
 enum Arrival: Sendable {
   case append(AppendRequest, PendingAnswer<AppendResponse>)
   case vote(VoteRequest, Contact, PendingAnswer<VoteResponse>)
@@ -45,7 +45,7 @@ enum Arrival: Sendable {
     Deviation(expected: "\(kind) arrives at the peer", found: "\(self.kind) arrives")
   }
 
-  /// Answers with an error, unless there was an answer.
+  /// Responds with an error, unless a response was sent.
   func fail(_ error: RequestError) {
     switch self {
     case .append(_, let answer): answer(.failure(error))
@@ -57,7 +57,7 @@ enum Arrival: Sendable {
   }
 }
 
-/// The function that answers a message; only the first call counts.
+/// The function that responds to a message; only the first call counts.
 final class PendingAnswer<Response: Sendable>: Sendable {
   private let send: Guarded<PeerMessage.Answer<Response>?>
 

@@ -45,7 +45,7 @@ final class Call<Response: Sendable>: Sendable {
     }
   }
 
-  /// Waits for the answer; throws a deviation if there is none.
+  /// Waits for the response; throws a deviation if there is none.
   func answer() async throws -> Response {
     switch try await self.result() {
     case .success(let response): return response

@@ -20,7 +20,7 @@ enum MessageKind: CaseIterable, Sendable {
     }
   }
 
-  /// Sends a message of this kind, and returns the answer in words.
+  /// Sends a message of this kind, and returns the response in words.
   func send(
     over connection: any PeerConnection, within limit: Duration
   ) async throws(TransportError) -> String {
@@ -84,7 +84,7 @@ extension TransportBench {
 }
 
 extension Arrival {
-  /// Gives a plain answer.
+  /// Sends a plain response.
   func succeed() {
     let vote = VoteResponse(vote: Samples.vote, isGranted: true, lastLogID: nil)
     switch self {

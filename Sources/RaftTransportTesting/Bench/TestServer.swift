@@ -10,12 +10,12 @@ final class TestServer: Sendable {
   private let arrivals: Inbox<Arrival>
   /// The peers of which a connection has ended.
   let ended: Inbox<NodeID>
-  /// All messages so far, to answer them at the end; `nil` when the server stops.
+  /// All messages so far, to respond to them at the end; `nil` when the server stops.
   private let known: Guarded<[Arrival]?>
   private let task: Task<Void, Never>
   private let patience: Duration
 
-  /// Opens a server; its node answers nothing by itself.
+  /// Opens a server; its node sends no responses by itself.
   init(
     _ id: NodeID, waitingAtMost patience: Duration,
     opening open: (RaftNode<SilentMachine>) async throws -> TransportDoor
@@ -84,7 +84,7 @@ final class TestServer: Sendable {
   /// Takes the next message; `nil` if none arrives within this pause.
   func next(after pause: Duration) async -> Arrival? { await self.arrivals.next(within: pause) }
 
-  /// Answers each message that arrives, until the returned task is cancelled.
+  /// Responds to each message that arrives, until the returned task is cancelled.
   func answerAll(_ answer: @escaping @Sendable (Arrival) -> Void) -> Task<Void, Never> {
     Task {
       while !Task.isCancelled {
@@ -94,7 +94,7 @@ final class TestServer: Sendable {
     }
   }
 
-  /// Closes the door; what has no answer yet gets the one of a node that stops.
+  /// Closes the endpoint, and fails pending messages as a stopping node does.
   func stop() async {
     for arrival in self.known.withLock({ $0.take() }) ?? [] { arrival.fail(Self.stopped) }
     await self.door.close()

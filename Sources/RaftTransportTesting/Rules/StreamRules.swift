@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftStoreTesting
 
-/// Appends that are sent without waiting for earlier answers, for connections that can.
+/// Appends that are sent without waiting for earlier responses, for connections that can.
 enum StreamRules {
   static let cases = [
     Self.order, Self.ownAnswers, Self.failures, Self.refusals, Self.heartbeats, Self.closing,
@@ -10,7 +10,7 @@ enum StreamRules {
   private static let orderly = "Appends arrive in the order of the calls"
   private static let once = "The response, or the failure, goes to the reply, exactly once"
 
-  /// After how long no further append is expected while others have no answer.
+  /// After how long no further append is expected while others have no response.
   private static let pause = Duration.milliseconds(100)
 
   private typealias Reply = (number: Int, result: Result<AppendResponse, TransportError>)
@@ -36,7 +36,7 @@ enum StreamRules {
       [Samples.entries(from: UInt64(100 + number), [payload])], session: UInt64(number))
   }
 
-  /// An answer that belongs to one append.
+  /// A response that belongs to one append.
   private static func response(to number: Int) -> AppendResponse {
     AppendResponse(
       outcome: .matched(through: Samples.position(UInt64(100 + number))),
@@ -64,7 +64,7 @@ enum StreamRules {
   ) { bench, connection, peer, replies in
     let count = 5
     try await Self.stream(0..<count, over: connection, replies, on: bench)
-    // The transport may send the next append only when one is answered.
+    // The transport may send the next append only when one has its response.
     var held: [(Int, PendingAnswer<AppendResponse>)] = []
     var answered = 0
     while answered < count {
@@ -172,7 +172,7 @@ enum StreamRules {
     try await call.answer()
   }
 
-  /// Expects one reply for each append, and no more until a later message is answered.
+  /// Expects one reply for each append, and no more until a later message has its response.
   private static func expectReplies(
     _ count: Int, in replies: Inbox<Reply>, over connection: any AppendStreaming,
     to peer: TestServer, on bench: TransportBench

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftStoreTesting
 
-/// Calls whose answer does not come.
+/// Calls whose response does not come.
 enum TimeRules {
   static let cases = [Self.silence, Self.lateAnswers, Self.cut]
 
@@ -118,7 +118,7 @@ enum TimeRules {
 }
 
 extension TransportBench {
-  /// Sends messages until one is answered: a connection may need some attempts after a failure.
+  /// Sends messages until one succeeds: a connection may need some attempts after a failure.
   func succeed(_ kind: MessageKind, over connection: any PeerConnection) async throws {
     let end = ContinuousClock.now + self.patience
     var outcome = "nothing"

@@ -3,7 +3,7 @@ import RaftFileStore
 import RaftStoreTesting
 import Testing
 
-/// Looks at what a crash has left, and expects what the life allows.
+/// Looks at what a crash has left, and expects what the run allows.
 struct CrashJudge {
   let life: CrashLife
   private let models: [StoreModel]
@@ -15,7 +15,7 @@ struct CrashJudge {
     self.models = life.models
   }
 
-  /// Lets the disk of this moment crash, and expects that all that was reported is there, nothing
+  /// Crashes the disk of this point, and expects that all that was reported is there, nothing
   /// that was not begun is, and that the store takes more and keeps it.
   mutating func expect(_ moment: CrashLife.Moment, after mode: CrashMode) async throws {
     let place = "\(self.life.name), before operation \(moment.operation), \(mode)"

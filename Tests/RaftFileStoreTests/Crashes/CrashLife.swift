@@ -5,12 +5,12 @@ import RaftStoreTesting
 import Synchronization
 import Testing
 
-/// One life of a store, step by step, with a crash just before each of its file operations.
+/// One run of a store, step by step, with a crash just before each of its file operations.
 ///
-/// The life is lived once: before each operation the disk is copied, together with what is reported
-/// as durable at that moment. So each operation is a crash point exactly once.
+/// The steps run once: before each operation the disk is copied, together with what is reported
+/// as durable at that time. So each operation is a crash point exactly once.
 struct CrashLife: Sendable, CustomTestStringConvertible {
-  /// A moment at which the machine might have crashed.
+  /// A point at which the machine might have crashed.
   struct Moment: Sendable {
     /// The number of the file operation that comes next.
     let operation: Int
@@ -23,7 +23,7 @@ struct CrashLife: Sendable, CustomTestStringConvertible {
     let snapshot: LogID?
   }
 
-  /// What the life has come to, as the threads of the store see it.
+  /// The progress of the run, as the threads of the store see it.
   private final class Progress: Sendable {
     struct State: Sendable {
       var acknowledged = 0
@@ -74,7 +74,7 @@ struct CrashLife: Sendable, CustomTestStringConvertible {
       tailSize: 1)
   }
 
-  /// Lives from the first opening to the close; all moments on the way, and the last one.
+  /// Runs from the first opening to the close; returns all crash points, and the final state.
   func live() async throws -> [Moment] {
     let disk = SimulatedFileSystem(journal: .nothing)
     let progress = Progress()
@@ -84,14 +84,14 @@ struct CrashLife: Sendable, CustomTestStringConvertible {
     return progress.state.withLock { $0.moments }
   }
 
-  /// How many operations the life has, from the first directory on.
+  /// How many operations the run has, from the first directory on.
   func countOperations() async throws -> Int {
     let disk = SimulatedFileSystem(journal: .nothing)
     try await self.live(on: disk, Progress())
     return disk.operationCount
   }
 
-  /// Lives on a disk that fails at this operation; where the life ended.
+  /// Runs on a disk that fails at this operation; returns the state in which the run ended.
   func live(failingAt operation: Int, with fault: FileFault) async throws -> Moment {
     let disk = SimulatedFileSystem(journal: .nothing)
     let progress = Progress()

@@ -13,7 +13,7 @@ enum CrashScale {
     self.current == .whole ? whole : part
   }
 
-  /// Tells how many cases a test has judged; `make crash-suite` adds them up.
+  /// Reports how many cases a test has judged; `make crash-suite` adds them up.
   static func report(_ count: Int, of name: String) {
     guard self.current == .whole else { return }
     print("cases \(count) of \(name)")

@@ -9,7 +9,7 @@ import Testing
 /// A part of this runs with all tests; `make crash-suite` runs the whole.
 @Suite("Crash suite: decay of every byte that holds the log together, and of any others", .longRun)
 struct DamageSuiteTests {
-  /// The places in a segment's file where records stand, by what stands there.
+  /// The offsets of the records in a segment's file, by their content.
   private struct Map {
     /// Everything but the payloads of entries: headers, votes, indexes and what else there is.
     var structure: [Int] = []
@@ -35,7 +35,7 @@ struct DamageSuiteTests {
   }
 
   @Test(
-    "A turned bit is told with its file, or makes no difference",
+    "A flipped bit is reported with its file, or makes no difference",
     arguments: [SegmentAllocation.prewritten, .asWritten])
   func flips(_ allocation: SegmentAllocation) async throws {
     let seeds = CrashScale.count(part: 0, whole: 1)

@@ -3,11 +3,11 @@ import RaftFileStore
 import RaftStoreTesting
 import Testing
 
-@Suite("A life of a store, from its first file to many")
+@Suite("A run of a store, from its first file to many")
 struct LifeTests {
   static let segmentSize = 700
 
-  /// A short life of a node: it is bootstrapped, votes, writes, is overruled, takes a snapshot,
+  /// A short run of a node: it is bootstrapped, votes, writes, is overruled, takes a snapshot,
   /// purges, goes on, and fills several segments.
   static let steps: [Step] = [
     .adopt(ClusterID(high: 1, low: 2)),
@@ -36,7 +36,7 @@ struct LifeTests {
   ]
 
   @Test(
-    "The life without a crash fills segments, and is found as it was left",
+    "The run without a crash fills segments, and is found as it was left",
     arguments: [SegmentAllocation.asWritten, .prewritten])
   func livesUndisturbed(_ allocation: SegmentAllocation) async throws {
     let disk = SimulatedFileSystem(journal: .nothing)

@@ -22,7 +22,7 @@ struct ReadFaultTests {
   }
 
   @Test(
-    "A read that fails or ends early is told, never taken for an end, and harms nothing",
+    "A read that fails or ends early is reported, never taken for an end, and harms nothing",
     arguments: Self.lives, [ReadFault.failed, .short])
   func readsFail(_ life: CrashLife, _ fault: ReadFault) async throws {
     let moments = try await life.live()

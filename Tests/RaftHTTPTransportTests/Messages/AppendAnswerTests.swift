@@ -6,7 +6,7 @@ import Testing
 
 @testable import RaftHTTPTransport
 
-@Suite("Answers to appends")
+@Suite("Responses to appends")
 struct AppendAnswerTests {
   private static func expect(
     _ response: AppendResponse, end: LogID? = Sample.logID(5), is text: String,
@@ -44,7 +44,7 @@ struct AppendAnswerTests {
       is: #""Conflict""#, ["Raft-Rejected": "null", "Raft-Hint": Sample.logIDText(2)])
   }
 
-  @Test("Without headers, as openraft's servers answer, a conflict lies where the request began")
+  @Test("Without headers, as from openraft's servers, a conflict is at the start of the request")
   func plainConflict() throws {
     let root = try JSONDocument(#""Conflict""#).root
     func outcome(_ previous: LogID?) throws -> AppendOutcome {
@@ -59,7 +59,7 @@ struct AppendAnswerTests {
     #expect(try outcome(nil) == .conflict(rejected: nil, hint: nil))
   }
 
-  @Test("A later vote stands in the answer")
+  @Test("The response carries a higher vote")
   func higherVote() throws {
     try Self.expect(
       AppendResponse(outcome: .higherVote(Sample.vote)),
@@ -88,7 +88,7 @@ struct AppendAnswerTests {
   }
 
   @Test(
-    "Answers that make no sense are refused",
+    "Responses that make no sense are refused",
     arguments: [
       (#""Conflict""#, ["Raft-Rejected": "null"]),
       (#""Conflict""#, ["Raft-Rejected": "null", "Raft-Hint": "7"]), (#""Maybe""#, [:]),

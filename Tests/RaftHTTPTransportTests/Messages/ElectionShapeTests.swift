@@ -36,7 +36,7 @@ struct ElectionShapeTests {
     }
   }
 
-  @Test("The answer says whether the vote was granted")
+  @Test("The response says whether the vote was granted")
   func voteResponse() throws {
     try expect(
       VoteResponse(vote: Sample.vote, isGranted: true, lastLogID: Sample.logID(3)),
@@ -114,7 +114,7 @@ struct ElectionShapeTests {
         """)
   }
 
-  @Test("The answer to a snapshot is a vote")
+  @Test("The response to a snapshot is a vote")
   func snapshotResponse() throws {
     try expect(SnapshotResponse(vote: Sample.vote), is: #"{"vote":\#(Sample.voteText)}"#)
     try expect(

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Refused messages in JSON")
 struct RequestErrorShapeTests {
-  @Test("A message for somebody else is answered with who was meant")
+  @Test("The response to a misdirected message names the intended receiver")
   func refusals() throws {
     try expect(
       ContactRefusal.unknownProtocol(version: 2, newestKnown: 1),

@@ -19,7 +19,7 @@ struct ConnectionTests {
       VoteRequest(vote: Sample.vote, lastLogID: nil), contact: Sample.contact, within: Self.limit)
   }
 
-  /// What becomes of a question for a vote.
+  /// The outcome of a vote request.
   private static func outcome(
     _ connection: any PeerConnection
   ) async -> Result<VoteResponse, TransportError> {
@@ -30,7 +30,7 @@ struct ConnectionTests {
     }
   }
 
-  /// The error that a question for a vote ends with when it is answered so.
+  /// The error of a vote request that gets this response.
   private static func error(_ answer: HTTPResponse) async throws -> TransportError? {
     var result: TransportError?
     try await CannedServer.with(answer) { canned in
@@ -87,9 +87,9 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A server that does not know the question of a read does not support it")
+  @Test("A server that does not know read barrier requests reports them as unsupported")
   func unknownRead() async throws {
-    // What released servers answer for all paths that they do not know.
+    // The response of released servers for all paths that they do not know.
     try await CannedServer.with(.text("not found", .notFound)) { canned in
       await #expect(throws: TransportError.unsupported("POST /read-barrier: not found")) {
         try await canned.connection.readBarrier(
@@ -101,7 +101,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("The answer to an append is read with its headers")
+  @Test("The response to an append is read with its headers")
   func appendAnswer() async throws {
     let answer = HTTPResponse(
       .ok, headers: ["Raft-Incarnation": "000000000000000b"], body: Array(#"{"Ok":"Success"}"#.utf8)
@@ -150,7 +150,7 @@ struct ConnectionTests {
     #expect(try await Self.error(.json(text, HTTPStatus(status))) == .remote(quoted))
   }
 
-  @Test("Answers of other servers tell what they are")
+  @Test("Responses of other kinds of servers are recognized")
   func strangers() async throws {
     #expect(
       try await Self.error(.text("not found", .notFound)) == .unsupported("POST /vote: not found"))
@@ -203,7 +203,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("Without an answer the time runs out")
+  @Test("Without a response the time runs out")
   func timeout() async throws {
     try await CannedServer.with(nil) { canned in
       await #expect(throws: TransportError.timedOut) {
@@ -212,7 +212,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A connection that breaks before the answer is lost")
+  @Test("A connection that breaks before the response is lost")
   func lost() async throws {
     try await CannedServer.with(nil) { canned in
       async let answer = Self.outcome(canned.connection)

@@ -8,7 +8,7 @@ import Testing
 
 @testable import RaftHTTPTransport
 
-@Suite("What the raft port answers", .realTime, .serialized)
+@Suite("Responses of the raft port", .realTime, .serialized)
 struct HandlerTests {
   private static let cluster = ClusterID(high: 0, low: 7)
   private static let member = Member(id: 1, address: "127.0.0.1:1")
@@ -36,7 +36,7 @@ struct HandlerTests {
   private static let voteBody =
     #"{"vote":{"leader_id":{"term":0,"node_id":2},"committed":false},"last_log_id":null}"#
 
-  @Test("A message is answered with 200 and Ok", arguments: [RaftRoute.vote, .preVote])
+  @Test("The response to a message has status 200 and Ok", arguments: [RaftRoute.vote, .preVote])
   func answered(_ route: RaftRoute) async throws {
     try await Self.withNode { node, handler in
       let response = await handler.respond(to: Self.request(route, Self.voteBody, Self.contact))
@@ -64,7 +64,7 @@ struct HandlerTests {
     }
   }
 
-  @Test("Messages for another cluster, node or life are refused with 421")
+  @Test("Messages for another cluster, node or incarnation are refused with 421")
   func refused() async throws {
     try await Self.withNode { _, handler in
       func refusal(_ change: (inout Contact) -> Void) async throws -> String {
@@ -103,7 +103,7 @@ struct HandlerTests {
     }
   }
 
-  @Test("What makes no sense is told where it does not")
+  @Test("The error for an invalid message names the invalid part")
   func malformed() async throws {
     try await Self.withNode { _, handler in
       let anonymous = await handler.respond(
@@ -171,7 +171,7 @@ struct HandlerTests {
     }
   }
 
-  @Test("A stopped node answers that it does not run")
+  @Test("A stopped node responds that it does not run")
   func stopped() async throws {
     try await Self.withNode { node, handler in
       await node.shutdown()

@@ -16,7 +16,7 @@ struct ErrorShapeTests {
   private static let withoutQuorum =
     #"{"ForwardToLeader":{"leader_id":null,"leader_node":null,"reason":"NoQuorum"}}"#
 
-  @Test("An answer says whether it went well")
+  @Test("A response says whether the request succeeded")
   func envelope() throws {
     typealias Answer = Envelope<JSON, WriteError>
     try expect(Answer.success(["value": nil]), is: #"{"Ok":{"value":null}}"#)
@@ -63,7 +63,7 @@ struct ErrorShapeTests {
     try expect(WriteError.stopped(.shutdown), is: #"{"Fatal":"Stopped"}"#)
   }
 
-  @Test("Reads say which nodes were heard")
+  @Test("Reads say which nodes responded")
   func reads() throws {
     try expect(ReadError.notLeader(Self.hint), is: Self.forward)
     try expect(

@@ -31,7 +31,7 @@ struct MembershipShapeTests {
         """)
   }
 
-  @Test("An api address that is empty is told from none")
+  @Test("An api address that is empty differs from none")
   func emptyAPIAddress() throws {
     try expect(
       NumberedMember(Member(id: 1, address: "a", metadata: ["api": ""])),

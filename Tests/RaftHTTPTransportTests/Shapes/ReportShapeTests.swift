@@ -3,7 +3,7 @@ import RaftHTTPTransport
 import RaftJSON
 import Testing
 
-@Suite("Answers of the application's port in JSON")
+@Suite("Responses of the application's port in JSON")
 struct ReportShapeTests {
   private static let follower = """
     {"running_state":{"Ok":null},"id":2,"current_term":3,\
@@ -39,7 +39,7 @@ struct ReportShapeTests {
     #expect(try read(MetricsReport.self, Self.follower).role == .replica)
   }
 
-  @Test("A leader's metrics tell of each peer when it answered and what it holds")
+  @Test("A leader's metrics show when each peer responded and what it holds")
   func leader() throws {
     var report = try read(MetricsReport.self, Self.follower)
     report.state = .leader
@@ -82,7 +82,7 @@ struct ReportShapeTests {
     try expect(report, is: text)
   }
 
-  @Test("A leader's metrics tell what keeps a peer from getting what it lacks")
+  @Test("A leader's metrics show what keeps a peer from getting what it lacks")
   func troubles() throws {
     var report = try read(MetricsReport.self, Self.follower)
     report.id = 1
@@ -181,7 +181,7 @@ struct ReportShapeTests {
         .replacing(#""Follower""#, with: #""Shutdown""#))
   }
 
-  @Test("A write is answered with its place and what the machine said")
+  @Test("The response to a write has its log position and the machine's result")
   func writeResponse() throws {
     try expect(
       ClientWriteResponse<JSON>(

@@ -48,7 +48,7 @@ struct IncomingSnapshotsTests {
     try await self.snapshots.take(Self.piece(at: offset, content), Sample.contact)
   }
 
-  @Test("Pieces that come in order are installed, and the last one is answered by that")
+  @Test("Pieces in order are installed, and the response to the last one has the result")
   func inOrder() async throws {
     #expect(try await self.send([1, 2], at: 0) == .awaiting(offset: 2))
     #expect(try await self.send([3], at: 2) == .awaiting(offset: 3))
@@ -69,7 +69,7 @@ struct IncomingSnapshotsTests {
     #expect(self.receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
   }
 
-  @Test("The last piece, sent again while the snapshot is installed, gets the same answer")
+  @Test("The last piece, sent again while the snapshot is installed, gets the same response")
   func lastAgain() async throws {
     let release = AsyncStream.makeStream(of: Void.self)
     let incoming = IncomingSnapshots { request throws(RequestError) in
@@ -85,7 +85,7 @@ struct IncomingSnapshotsTests {
     #expect(self.receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
   }
 
-  @Test("A node that wants none of it answers at the next piece")
+  @Test("A node that does not need the snapshot says so at the next piece")
   func unwanted() async throws {
     let answered = AsyncStream.makeStream(of: Void.self)
     let incoming = IncomingSnapshots { _ throws(RequestError) in
@@ -94,7 +94,7 @@ struct IncomingSnapshotsTests {
     }
     _ = try await incoming.take(Self.piece(at: 0, [1]), Sample.contact)
     for await _ in answered.stream { break }
-    // The node's answer goes its way behind the call; pieces are taken until it is there.
+    // The node's response arrives asynchronously; pieces are accepted until then.
     var answer = PieceAnswer.awaiting(offset: 1)
     while answer == .awaiting(offset: 1) {
       answer = try await incoming.take(Self.piece(at: 2, [3]), Sample.contact)
@@ -134,7 +134,7 @@ struct IncomingSnapshotsTests {
     }
     _ = try await self.snapshots.take(Self.piece(at: 2, [7, 7, 7, 7]), contact(3))
     #expect(self.receiver.contents.withLock { $0 } == [[3, 0, 7, 7, 7, 7]])
-    // Its place is free again.
+    // Its slot is free again.
     #expect(
       try await self.snapshots.take(Self.piece(at: 0, [5]), contact(5)) == .awaiting(offset: 1))
   }

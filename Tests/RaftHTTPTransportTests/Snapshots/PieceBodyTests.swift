@@ -61,7 +61,7 @@ struct PieceBodyTests {
     ) { try PieceBody(body: Array("{}".utf8)) }
   }
 
-  @Test("An answer says where to go on, or what came of it")
+  @Test("A response says where to go on, or what came of it")
   func answers() throws {
     let answers: [(PieceAnswer, String)] = [
       (.awaiting(offset: 7), #"{"next_offset":7}"#),

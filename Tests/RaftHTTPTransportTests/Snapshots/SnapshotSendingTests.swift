@@ -99,7 +99,7 @@ struct SnapshotSendingTests {
     }
   }
 
-  @Test("Messages that are lost, and answers that are, cost their piece alone")
+  @Test("After a lost message or response, only that piece is sent again")
   func lossy() async throws {
     let fates: @Sendable (Int) -> Fate = { number in
       [2: .requestLost, 4: .answerLost, 5: .requestLost, 12: .answerLost][number] ?? .served

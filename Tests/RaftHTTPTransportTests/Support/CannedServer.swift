@@ -6,7 +6,7 @@ import TestPace
 
 @testable import RaftHTTPTransport
 
-/// A raft port that gives one answer to everything, or none, and a transport to reach it with.
+/// A raft port that gives one response to everything, or none, and a transport to reach it with.
 struct CannedServer {
   let server: HTTPServer
   let connection: any PeerConnection
@@ -19,7 +19,7 @@ struct CannedServer {
     return nil
   }
 
-  /// Runs the body with a server; it answers with `answer`, or never if that is nil.
+  /// Runs the body with a server; it responds with `answer`, or never if that is nil.
   static func with(
     _ answer: HTTPResponse?, bodyBytesMax: Int = HTTPLimits.replication.bodyBytes,
     serverBodyBytesMax: Int = HTTPLimits.replication.bodyBytes,

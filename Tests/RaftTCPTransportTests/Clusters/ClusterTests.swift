@@ -124,7 +124,7 @@ struct ClusterTests {
       let other = try #require(servers.first { $0.node.id != leader.id }?.member)
       try await leader.addLearner(Member(id: 9, address: other.address), admission: .atOnce)
       let metrics = try await leader.wait(
-        for: WaitCondition("refused") { $0.refusals[9] != nil }, within: RaftServer.limit)
+        for: WaitCondition("rejected") { $0.refusals[9] != nil }, within: RaftServer.limit)
       let report = MetricsReport(metrics, at: Timestamp(nanoseconds: .max))
       #expect(
         report.peers?.first { $0.id == 9 }?.trouble == """
@@ -153,7 +153,7 @@ struct ClusterTests {
     }
   }
 
-  @Test("A transfer from a leader of the past is answered with the vote that stands")
+  @Test("The response to a transfer request of a former leader has the current vote")
   func staleTransfer() async throws {
     try await withServers(2, using: .http) { servers in
       let leader = try await found(servers)

@@ -10,7 +10,7 @@ import Testing
 
 @Suite("What becomes of messages to a peer", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct PeerTests {
-  /// What a server answers that is asked for frames, and what is said of it.
+  /// An invalid response to the request for frames, and the reason that is logged.
   struct Nonsense: CustomTestStringConvertible, Sendable {
     let testDescription: String
     let answer: String
@@ -34,7 +34,7 @@ struct PeerTests {
     ]
   }
 
-  @Test("A peer that answers nonsense is unreachable", arguments: Nonsense.all)
+  @Test("A peer that responds with nonsense is unreachable", arguments: Nonsense.all)
   func nonsense(_ peer: Nonsense) async throws {
     try await StagedPeer.with { connection in
       _ = try await connection.read()
@@ -64,7 +64,7 @@ struct PeerTests {
     }
   }
 
-  /// Reads frames and answers those that `answer` returns something for.
+  /// Reads frames, and responds to those for which `answer` returns a message.
   private static func serve(
     _ connection: AsyncConnection, _ answer: (Frame) async throws -> WireMessage?
   ) async throws {
@@ -103,7 +103,7 @@ struct PeerTests {
     }
   }
 
-  @Test("An answer of another kind, or none at all, is told from a lost one")
+  @Test("A response of another kind, or an invalid one, is distinguished from a lost one")
   func wrongAnswers() async throws {
     try await StagedPeer.with { connection in
       _ = try await connection.read()
@@ -131,13 +131,13 @@ struct PeerTests {
     }
   }
 
-  @Test("A server from before reads of followers refuses the question, and stays connected")
+  @Test("A server from before reads of followers refuses the request, and stays connected")
   func readsOfFollowers() async throws {
     try await StagedPeer.with { connection in
       _ = try await connection.read()
       try await connection.write(StagedPeer.consent)
       try await Self.serve(connection) { frame in
-        // So servers answer all messages that are known to the format, and to nobody else.
+        // Servers respond like this to kinds that the format defines but they do not handle.
         guard case .readIndex = frame.message else { return .voteReply(Self.granted) }
         return .refusal(.unsupported("messages of the kind \(frame.message.kind)"))
       }
@@ -153,7 +153,7 @@ struct PeerTests {
     }
   }
 
-  @Test("Each answer to the question of a read is read as it is meant")
+  @Test("Each response to a read barrier request is decoded correctly")
   func readAnswers() async throws {
     let barrier = LogID(leader: Sample.vote.leader, index: 3)
     let answers: [ReadIndexReply] = [
@@ -228,7 +228,7 @@ struct PeerTests {
     }
   }
 
-  @Test("Each message is answered once, whatever the peer and the clock do", arguments: 1...4)
+  @Test("Each message completes exactly once, whatever the peer and the clock do", arguments: 1...4)
   func onceEach(_ seed: UInt64) async throws {
     let random = Guarded(SeededGenerator(seed: seed))
     /// A number below `bound`.
@@ -251,7 +251,7 @@ struct PeerTests {
         for number in 0..<count {
           group.addTask {
             if number.isMultiple(of: 2) {
-              // Many time limits end just when an answer comes.
+              // Many time limits end just when a response comes.
               _ = try? await staged.vote(within: .microseconds(Int64(draw(4000))))
               answers.withLock { $0[number] += 1 }
             } else {

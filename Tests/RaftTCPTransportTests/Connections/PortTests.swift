@@ -38,9 +38,9 @@ struct PortTests {
         bytes: Array("GET / HTTP/1.1\r\n\r\n and so on and on".utf8),
         reason: "it sent an invalid message: a frame at byte 0"),
       Broken(
-        testDescription: "a damaged header", bytes: RawFrame.damaged(at: 9), reason: "checksum"),
+        testDescription: "a corrupt header", bytes: RawFrame.damaged(at: 9), reason: "checksum"),
       Broken(
-        testDescription: "a damaged body", bytes: RawFrame.damaged(at: 40), reason: "checksum"),
+        testDescription: "a corrupt body", bytes: RawFrame.damaged(at: 40), reason: "checksum"),
       Broken(
         testDescription: "a newer frame", bytes: RawFrame.changed(4, to: 2), reason: "version 2"),
       Broken(
@@ -108,17 +108,17 @@ struct PortTests {
       await server.lines.next(with: "it sent an unknown message")
       try await peer.connection.write(RawFrame.changed(5, to: 200))
       guard case .refusal(.unsupported)? = try await peer.nextMessage() else {
-        Issue.record("a message of an unknown kind is not refused as such")
+        Issue.record("a message of an unknown kind is not rejected as such")
         return
       }
-      // One that is known, but is no question.
+      // One that is known, but is no request.
       try await peer.connection.write(RawFrame.bytes(.snapshotProgress(0)))
       #expect(
         try await peer.nextMessage()
           == .refusal(.unsupported("messages of the kind snapshotProgress")))
       try await peer.connection.write(RawFrame.bytes())
       guard case .refusal(.contact(.wrongIncarnation))? = try await peer.nextMessage() else {
-        Issue.record("a message after those is not heard")
+        Issue.record("a message after those is not handled")
         return
       }
       await peer.connection.close()
@@ -142,13 +142,13 @@ struct PortTests {
     }
   }
 
-  @Test("A peer that never reads its answers is let go")
+  @Test("A peer that never reads its responses is disconnected")
   func neverReads() async throws {
     try await Self.besideCluster { server, loop in
       let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
       let question = RawFrame.bytes(.snapshotProgress(0))
       let many = Array(repeatElement(question, count: 2000).joined())
-      // The network holds some of the answers, and the port a mebibyte.
+      // The network holds some of the responses, and the port a mebibyte.
       while (try? await peer.connection.write(many)) != nil {}
       await server.lines.next(with: "node 1 at 127.0.0.1:")
       await peer.connection.close()

@@ -35,7 +35,7 @@ struct RawPeer {
       guard case .accepted = outcome else { throw TransportError.unsupported("\(outcome)") }
       return
     }
-    throw TransportError.connectionLost("before the answer")
+    throw TransportError.connectionLost("before the response")
   }
 
   /// The next message of the server.
@@ -69,7 +69,7 @@ enum RawFrame {
     return writer.takeBytes()
   }
 
-  /// The frame with another byte at this place of the header, and the checksum that belongs to it.
+  /// The frame with another byte at this offset of the header, and the checksum that belongs to it.
   static func changed(_ place: Int, to value: UInt8) -> [UInt8] {
     var bytes = self.bytes()
     bytes[place] = value

@@ -16,7 +16,7 @@ struct StagedPeer {
   let connection: FramePeerConnection
   let lines: Lines
 
-  /// Runs the body; each connection to the peer plays the script, and is closed after it.
+  /// Runs the body; each connection to the peer runs the script, and is closed after it.
   static func with(
     _ script: @escaping Script, _ body: (StagedPeer) async throws -> Void
   ) async throws {

@@ -9,9 +9,9 @@ final class FaultyConnection: AppendStreaming {
     /// An append that waits for the next one.
     var held: (AppendRequest, AppendReply)?
     var streamCount = 0
-    /// The first answer to a vote request.
+    /// The first response to a vote request.
     var vote: VoteResponse?
-    /// Ends when the last streamed append is answered.
+    /// Ends when the last streamed append has its response.
     var lastAppend: Task<Void, Never>?
     var isClosed = false
     /// Whether a large message is under way.
@@ -61,7 +61,7 @@ final class FaultyConnection: AppendStreaming {
     case (.hidesWhyAMessageWasRefused, .refused(let refusal)): .remote("\(refusal)")
     case (.takesABusyNodeForUnreachable, .remote(let reason)): .unreachable(reason)
     case (.takesADownPeerForAnOldOne, .unreachable(let reason)): .unsupported(reason)
-    case (.saysThatAnUnansweredMessageWasNotSent, .timedOut): .unreachable("no answer came")
+    case (.saysThatAnUnansweredMessageWasNotSent, .timedOut): .unreachable("no response came")
     case (.saysThatAReceivedMessageWasNotSent, .connectionLost(let reason)): .unreachable(reason)
     default: error
     }
@@ -118,7 +118,7 @@ final class FaultyConnection: AppendStreaming {
     }
   }
 
-  /// Gives the answer that a call got too late to the next call.
+  /// Gives the response that a call got too late to the next call.
   private func lateVote(
     _ request: VoteRequest, _ contact: Contact, _ limit: Duration
   ) async throws(TransportError) -> VoteResponse {
