@@ -244,7 +244,8 @@ let package = Package(
       on: [
         "RaftCollections", "Raft", "RaftEngine", "RaftMemoryStore", "RaftFileStore", "RaftFiles",
         "RaftConcurrency", "RaftHTTP", "RaftJSON", "RaftSockets", "RaftCommandLine", "RaftServing",
-        "RaftService", "CRaftBench", .rocksDB("RaftRocksDBStore"), .rocksDB("CRocksDB"),
+        "RaftService", "RaftStoreTesting", "CRaftBench", .rocksDB("RaftRocksDBStore"),
+        .rocksDB("CRocksDB"),
       ]),
     // Servers run with the library raft-faults before the system's; this program is without it.
     program(

@@ -1,5 +1,5 @@
 // The application of check-machine-upgrade; `-D SECOND` builds its second version, and
-// `-D WITHOUT_PEERS` its first one for the library of 7dc0d24.
+// `-D WITHOUT_PEERS` its first one for the library of 0.2.0.
 import RaftHTTP
 import RaftService
 

@@ -169,7 +169,7 @@ extension SessionMachine {
       writer.write(self.nanoseconds(lifetime))
     case .once(let command, let place):
       writer.write(self.mark)
-      // Release 7dc0d24 reads a lookup as closing a session that does not exist, which has the same
+      // Release 0.2.0 reads a lookup as closing a session that does not exist, which has the same
       // effect on the table.
       writer.write(place.isLookup ? Kind.close : Kind.once)
       if place.isLookup { writer.write(UInt64.max) }

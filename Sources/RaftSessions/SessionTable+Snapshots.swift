@@ -74,7 +74,7 @@ extension SessionTable {
         return nil
       }
     } catch {
-      // Of a response that it could not encode, release 7dc0d24 wrote only the layout's version.
+      // Of a response that it could not encode, release 0.2.0 wrote only the layout's version.
       let salvaged = try? self.sessions(in: piece) { reader in
         guard try reader.read(UInt8.self) == 1 else { throw error }
         return nil

@@ -114,7 +114,7 @@ struct KeptResponseTests {
   }
 
   @Test(
-    "Stored snapshots open with a response that was discarded, or lost by 7dc0d24",
+    "Stored snapshots open with a response that was discarded, or lost by 0.2.0",
     arguments: ["00", "01"])
   func stored(response: String) async throws {
     var replica = try Replica(Sum())

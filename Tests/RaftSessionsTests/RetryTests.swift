@@ -29,7 +29,7 @@ struct RetryTests {
     #expect(replica.machine.machine.count == 1)
   }
 
-  @Test("The retry of a command that 7dc0d24 encoded is recognized")
+  @Test("The retry of a command that 0.2.0 encoded is recognized")
   func releasedFingerprint() throws {
     struct Command: Codable {
       var z = Data([1, 2])

@@ -27,7 +27,7 @@ struct CertificateNameTests {
   }
 
   @Test(
-    "Clients and servers check names; the certificates are shaped like those of 7dc0d24",
+    "Clients and servers check names; the certificates are shaped like those of 0.2.0",
     arguments: [
       ("URI:raft://orders/1", "URI:raft://orders", "hello admin"),
       ("URI:raft://orders/1", "URI:raft://orders/2,DNS:localhost", "hello admin"),

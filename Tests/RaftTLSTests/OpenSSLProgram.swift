@@ -7,7 +7,7 @@ import Testing
 
 /// Makes certificates with the program openssl, each in a directory of its name.
 struct OpenSSLProgram {
-  /// The extensions that `raftctl` of 7dc0d24 gave to members and to clients.
+  /// The extensions that `raftctl` of 0.2.0 gave to members and to clients.
   static let released = [
     "basicConstraints=critical,CA:FALSE", "keyUsage=critical,digitalSignature",
     "extendedKeyUsage=serverAuth,clientAuth", "subjectKeyIdentifier=none",

@@ -42,8 +42,8 @@ static void give_up(const char *what, const char *path) {
   abort();
 }
 
-static void medium_path(char *path, const char *folder, ino_t number) {
-  snprintf(path, PATH_MAX, "%s/%s/%ju", medium, folder, (uintmax_t)number);
+static void medium_path(char *path, const char *directory, ino_t number) {
+  snprintf(path, PATH_MAX, "%s/%s/%ju", medium, directory, (uintmax_t)number);
 }
 
 static struct file *find(ino_t number) {
@@ -100,27 +100,27 @@ static void bring(struct file *file, int descriptor) {
   file->to = 0;
 }
 
-static void make_folder(const char *path) {
+static void make_directory(const char *path) {
   if (mkdir(path, 0700) != 0 && errno != EEXIST) give_up("cannot make", path);
 }
 
 // Puts the names of a directory of the disk into the medium's; `is_whole`: and all that is below,
 // with its content, as at the first start on files that are there.
-static void bring_names(const char *folder, bool is_whole) {
+static void bring_names(const char *directory, bool is_whole) {
   char path[PATH_MAX], target[PATH_MAX], object[PATH_MAX], unfinished[PATH_MAX];
-  snprintf(target, PATH_MAX, "%s/tree%s", medium, folder + strlen(data));
-  make_folder(target);
+  snprintf(target, PATH_MAX, "%s/tree%s", medium, directory + strlen(data));
+  make_directory(target);
   snprintf(unfinished, PATH_MAX, "%s/unfinished", medium);
-  DIR *stream = opendir(folder);
+  DIR *stream = opendir(directory);
   if (stream == NULL) return;
   for (struct dirent *entry; (entry = readdir(stream)) != NULL;) {
     if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0) continue;
-    snprintf(path, PATH_MAX, "%s/%s", folder, entry->d_name);
-    snprintf(target, PATH_MAX, "%s/tree%s/%s", medium, folder + strlen(data), entry->d_name);
+    snprintf(path, PATH_MAX, "%s/%s", directory, entry->d_name);
+    snprintf(target, PATH_MAX, "%s/tree%s/%s", medium, directory + strlen(data), entry->d_name);
     struct stat status, there, kept;
     if (lstat(path, &status) != 0) continue;
     if (S_ISDIR(status.st_mode)) {
-      make_folder(target);
+      make_directory(target);
       if (is_whole) bring_names(path, true);
       continue;
     }
@@ -145,15 +145,15 @@ static void bring_names(const char *folder, bool is_whole) {
 }
 
 // Takes names from the medium that the directory has no more.
-static void drop_names(const char *folder) {
+static void drop_names(const char *directory) {
   char path[PATH_MAX], target[PATH_MAX];
-  snprintf(target, PATH_MAX, "%s/tree%s", medium, folder + strlen(data));
+  snprintf(target, PATH_MAX, "%s/tree%s", medium, directory + strlen(data));
   DIR *stream = opendir(target);
   if (stream == NULL) return;
   for (struct dirent *entry; (entry = readdir(stream)) != NULL;) {
     struct stat status;
-    snprintf(path, PATH_MAX, "%s/%s", folder, entry->d_name);
-    snprintf(target, PATH_MAX, "%s/tree%s/%s", medium, folder + strlen(data), entry->d_name);
+    snprintf(path, PATH_MAX, "%s/%s", directory, entry->d_name);
+    snprintf(target, PATH_MAX, "%s/tree%s/%s", medium, directory + strlen(data), entry->d_name);
     if (lstat(path, &status) != 0 && errno == ENOENT) unlink(target);
   }
   closedir(stream);
@@ -190,13 +190,13 @@ static bool prepare(void) {
   struct stat status;
   snprintf(path, PATH_MAX, "%s/tree", medium);
   bool is_new = stat(path, &status) != 0;
-  make_folder(medium);
+  make_directory(medium);
   if (stat(medium, &status) != 0) give_up("cannot look at", medium);
   device = status.st_dev;
   for (int place = 0; place < 3; place++) {
-    static const char *const folders[] = {"objects", "live", "failed"};
-    snprintf(path, PATH_MAX, "%s/%s", medium, folders[place]);
-    make_folder(path);
+    static const char *const directories[] = {"objects", "live", "failed"};
+    snprintf(path, PATH_MAX, "%s/%s", medium, directories[place]);
+    make_directory(path);
   }
   if (is_new) {
     bring_names(data, true);

@@ -1,5 +1,5 @@
 extension ItemSource {
-  /// The item as the releases 971217d and 7dc0d24 write it.
+  /// The item as the releases 0.1.0 and 0.2.0 write it.
   ///
   /// - Parameter depth: The number of containers around the item.
   /// - Throws: ``CodingFault`` if they cannot read such a value.

@@ -6,7 +6,7 @@ public struct PayloadWriter: Sendable {
   @usableFromInline var buffer: [UInt8] = []
   /// Why the last command cannot be encoded.
   @usableFromInline package var refusal: String?
-  /// Whether ``encode(_:)`` writes only what the releases 971217d and 7dc0d24 can read.
+  /// Whether ``encode(_:)`` writes only what the releases 0.1.0 and 0.2.0 can read.
   @usableFromInline package var writesReleasedForm = false
   /// Whether ``encode(_:)`` sorts sets and dictionaries, so that equal values have equal bytes.
   @usableFromInline package var isCanonical = false

@@ -1,7 +1,7 @@
 /// Takes the bytes of a frozen state.
 public struct SnapshotSink: Sendable {
   private let writer: any SnapshotWriter
-  /// Whether values are written so that the releases 971217d and 7dc0d24 can read them.
+  /// Whether values are written so that the releases 0.1.0 and 0.2.0 can read them.
   package var writesReleasedForm = false
   /// How many bytes are collected for one write.
   package var pieceBytes = 1 << 16
