@@ -9,6 +9,9 @@ public enum Founding: Hashable, Sendable {
   case notNew(last: LogID?, vote: Vote)
 }
 
+/// The usual name for ``Founding``.
+public typealias BootstrapResult = Founding
+
 extension RaftNode {
   /// Bootstraps a cluster with these members at this server's first start, and does nothing at
   /// later ones; a program calls it at every start.

@@ -32,6 +32,9 @@ public enum PeerTrouble: Hashable, Sendable {
   case lostData(confirmed: LogIndex)
 }
 
+/// The usual name for ``PeerTrouble``.
+public typealias PeerFault = PeerTrouble
+
 /// What a leader does with a peer whose log lacks confirmed entries.
 public enum LogReversionPolicy: Hashable, Sendable, CaseIterable {
   /// The leader reports ``PeerTrouble/lostData(confirmed:)`` and does not count the peer.

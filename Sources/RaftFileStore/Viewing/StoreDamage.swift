@@ -38,6 +38,9 @@ public struct StoreDamage: Hashable, Sendable {
   }
 }
 
+/// The usual name for ``StoreDamage``.
+public typealias StoreCorruption = StoreDamage
+
 extension StoreDamage: CustomStringConvertible {
   /// The location, the reason, and the affected entries.
   public var description: String {

@@ -24,6 +24,9 @@ public struct TransportDoor: Sendable {
   }
 }
 
+/// The usual name for ``TransportDoor``.
+public typealias TransportEndpoint = TransportDoor
+
 /// Makes the transports for the suite.
 ///
 /// Each case gets a network of its own, opens two or three servers in it, perhaps one of them
