@@ -223,7 +223,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
 
   /// Creates the replica of a group, which shares the port and the options of the host's own server.
   init(
-    _ node: RaftNode<Machine>, beside host: RaftServer<GroupDirectory>, caller: any ServiceCaller,
+    _ node: RaftNode<Machine>, beside host: RaftServer<GroupRegistry>, caller: any ServiceCaller,
     logger: NodeLogger
   ) {
     (self.node, self.member, self.shared) = (node, host.member, host.shared)

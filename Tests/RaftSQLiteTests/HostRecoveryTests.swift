@@ -75,10 +75,10 @@ struct HostRecoveryTests {
       if isCorrupt { try Self.corrupt(path) }
       for place in 1...2 { try SystemFileSystem().removeAll("\(site.directory)/\(place)") }
       let store = try await FileStore.open(directory: site.directory + "/0/directory", node: 1)
-      let directory = try await UnsafeRecovery.examine(
+      let registry = try await UnsafeRecovery.examine(
         1, logStore: store.log, snapshotStore: store.snapshots)
-      try await directory.perform(
-        acknowledging: .everythingAfterMayBeLost(directory.lastLogID), reason: "Ann")
+      try await registry.perform(
+        acknowledging: .everythingAfterMayBeLost(registry.lastLogID), reason: "Ann")
 
       try await Self.withHosts(site) { hosts in
         var found: GroupRecovery?

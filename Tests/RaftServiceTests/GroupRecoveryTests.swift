@@ -123,7 +123,7 @@ struct GroupRecoveryTests {
   }
 
   @Test("After a recovery of the directory, the other hosts keep the writes that only they have")
-  func directory() async throws {
+  func registry() async throws {
     try await HostGroup.with(4) { hosts in
       let groups: [String: [NodeID]] = ["a": [2, 3, 4], "b": [1, 2, 3]]
       for (name, servers) in groups {

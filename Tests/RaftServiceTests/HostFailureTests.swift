@@ -16,9 +16,9 @@ struct HostFailureTests {
   func halfRemoved() async throws {
     try await HostGroup.with { hosts in
       try await hosts.stop(2)
-      try await hosts[1].directory.read(within: Self.limit) { _ in }
+      try await hosts[1].registry.read(within: Self.limit) { _ in }
       // As after a crash between the two steps of a removal.
-      try await hosts[1].directory.write(.forget(3), within: Self.limit)
+      try await hosts[1].registry.write(.forget(3), within: Self.limit)
       try await hosts.until { $0[1].readiness.description == "the server is being removed" }
       try await hosts.start(2)
       try await hosts.stop(3)
@@ -54,7 +54,7 @@ struct HostFailureTests {
   @Test("A restore that never ended is named as the problem")
   func unrestored() async throws {
     try await HostGroup.with(1) { hosts in
-      try await hosts[1].directory.write(
+      try await hosts[1].registry.write(
         .create("a", on: [1], count: 1, avoiding: [], isRestored: true), within: Self.limit)
       try await hosts.until { $0[0].groups.first?.problem?.contains("restore") == true }
     }

@@ -19,13 +19,13 @@ struct HostLinkTests {
     try await HostGroup.with { hosts in
       let names = (0..<6).map { "g\($0)" }
       for name in names { try await hosts[1].createGroup(name, within: Self.limit) }
-      try await hosts[1].directory.transferLeadership(to: 1, within: Self.limit)
+      try await hosts[1].registry.transferLeadership(to: 1, within: Self.limit)
       try await hosts.until { $0.allSatisfy { $0.leaderCount == 2 } }
       for (id, other) in [(1, NodeID(2)), (2, 1)] {
         try hosts[id].network.connect(to: hosts[id].servers.filter { $0.id != other })
       }
       try await hosts.until { $0.map(\.leaderCount) == [0, 0, 6] }
-      try await PeerGroup.until { try hosts[3].directory.node.isLeader }
+      try await PeerGroup.until { try hosts[3].registry.node.isLeader }
       for name in names {
         for id in 1...3 { try await hosts.write(id, to: name, at: id) }
       }

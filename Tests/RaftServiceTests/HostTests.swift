@@ -131,13 +131,13 @@ struct HostTests {
     try await HostGroup.with(2) { hosts in
       let (host, store) = (try hosts[1], try hosts[2].store.incarnation)
       try await host.createGroup("a", on: [1], within: Self.limit)
-      try await host.directory.write(.forget(2), within: Self.limit)
-      let end = host.directory.node.metrics.lastLogID.nextIndex + 6
+      try await host.registry.write(.forget(2), within: Self.limit)
+      let end = host.registry.node.metrics.lastLogID.nextIndex + 6
       async let creation = host.createGroup("b", on: [1, 2], within: Self.limit)
       async let move: Void = host.moveGroup("a", to: [2], within: Self.limit)
       // Each attempt is an entry.
-      try await PeerGroup.until { host.directory.node.metrics.applied.nextIndex >= end }
-      try await host.directory.write(.register(2, store: store.rawValue), within: Self.limit)
+      try await PeerGroup.until { host.registry.node.metrics.applied.nextIndex >= end }
+      try await host.registry.write(.register(2, store: store.rawValue), within: Self.limit)
       #expect(try await (creation, move).0)
       for name in ["a", "b"] { #expect(try await hosts.write(7, to: name, at: 2) == 1) }
     }
@@ -222,7 +222,7 @@ struct HostTests {
       }
       let number = try await hosts[1].lookUp("a", within: Self.limit).number
       #expect(
-        try await hosts[1].directory.write(.remove("a", number: number - 1), within: Self.limit)
+        try await hosts[1].registry.write(.remove("a", number: number - 1), within: Self.limit)
           == .unchanged)
       await #expect(throws: StorageError.self) {
         try await hosts[1].createGroup("b", restoring: hosts.directory + "/none")
@@ -256,9 +256,9 @@ struct HostTests {
   func lostFounder() async throws {
     try await HostGroup.with { hosts in
       try await hosts.stop(1, losingDisk: true)
-      let order = GroupDirectory.Command.create(
+      let order = GroupRegistry.Command.create(
         "a", on: [1, 2, 3], count: 3, avoiding: [2, 3], isRestored: false)
-      try await hosts[2].directory.write(order, within: Self.limit)
+      try await hosts[2].registry.write(order, within: Self.limit)
       // The others let server 1 bootstrap first; meanwhile they vote.
       for (voter, candidate) in [(2, 3), (3, 2)] {
         let node = try await hosts[voter].group("a", within: Self.limit).node

@@ -238,7 +238,7 @@ struct ReadinessTests {
       #expect(try hosts[1].failuresTolerated == 0)
 
       for id in [3, 2] { try await hosts.stop(id) }
-      try await PeerGroup.until { try await !hosts[1].directory.node.hasLeaderContact }
+      try await PeerGroup.until { try await !hosts[1].registry.node.hasLeaderContact }
       #expect(try await hosts[1].readiness.passes)
       try await hosts.stop(1)
       try await hosts.start(1)

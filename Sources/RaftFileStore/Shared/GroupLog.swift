@@ -12,9 +12,9 @@ package final class GroupLog: LogStore, @unchecked Sendable {
   var queue = LogQueue()
   var index: GroupIndex
   /// Whether the next batch, or the next one with commit marks, takes this queue.
-  var listing = Listing.none
+  var listing = QueueRegistration.none
 
-  enum Listing { case none, marks, writes }
+  enum QueueRegistration { case none, marks, writes }
 
   init(_ group: UInt64, _ index: GroupIndex, in log: SharedLog) {
     (self.group, self.index, self.log) = (group, index, log)

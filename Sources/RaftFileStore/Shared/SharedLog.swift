@@ -88,7 +88,7 @@ final class SharedLog: Sendable {
           throw StorageError(.foreign, "group \(log.group) belongs to cluster \(own)")
         }
         _ = try log.queue.add(operation, completion: completion)
-        let listing: GroupLog.Listing = log.queue.isIdle ? .marks : .writes
+        let listing: GroupLog.QueueRegistration = log.queue.isIdle ? .marks : .writes
         guard exchange(&log.listing, with: listing) != listing else { return false }
         guard listing == .writes else {
           state.withMarks.append(log)

@@ -23,11 +23,11 @@ final class HostHealth: Sendable {
   }
 
   let state = Guarded(State())
-  private let node: RaftNode<GroupDirectory>
+  private let node: RaftNode<GroupRegistry>
   private let store: SharedStore
   private let limit: Duration?
 
-  init(_ node: RaftNode<GroupDirectory>, _ store: SharedStore, limit: Duration?) {
+  init(_ node: RaftNode<GroupRegistry>, _ store: SharedStore, limit: Duration?) {
     (self.node, self.store, self.limit) = (node, store, limit)
   }
 

@@ -54,25 +54,25 @@ public struct HostStatus: Hashable, Sendable, Codable {
 extension RaftHost {
   /// Fails if the directory's node or the disk has failed, so that only a restart helps.
   public var liveness: ProbeResult {
-    self.failure.current.map { ProbeResult(failure: "\($0)") } ?? self.directory.liveness
+    self.failure.current.map { ProbeResult(failure: "\($0)") } ?? self.registry.liveness
   }
 
   /// What this server knows; no group is woken.
   public var status: HostStatus {
     get async {
-      let directory = (try? await self.directory.node.read { $0 }) ?? GroupDirectory()
+      let registry = (try? await self.registry.node.read { $0 }) ?? GroupRegistry()
       let (present, replicas) = (self.nodes.present, self.replicas.withLock { $0.all })
       var groups: [HostStatus.Group] = []
-      for (name, group) in directory.groups {
+      for (name, group) in registry.groups {
         var status = HostStatus.Group(name: name, servers: group.seats.map(\.server).sorted())
         await status.describe(
           replicas[group.number], of: group,
-          isMoving: directory.unsettled[name] != nil, present: present)
+          isMoving: registry.unsettled[name] != nil, present: present)
         groups.append(status)
       }
       return HostStatus(
         id: self.member.id, readiness: await self.readiness,
-        isDraining: directory.isDraining(self.member.id),
+        isDraining: registry.isDraining(self.member.id),
         present: present, groupCount: groups.count, replicaCount: replicas.count,
         leaderCount: self.nodes.leaderCount, awakeCount: self.nodes.awakeCount,
         problemCount: groups.count { $0.problem != nil },
@@ -96,14 +96,14 @@ extension RaftHost {
       page.gauge(
         "raft_groups_memory_bytes", self.nodes.memory.size - self.nodes.memory.free,
         "Memory of waiting writes and recent entries.")
-      return await self.directory.prometheusText + page.text
+      return await self.registry.prometheusText + page.text
     }
   }
 }
 
 extension HostStatus.Group {
   fileprivate mutating func describe<Machine>(
-    _ replica: ReplicaTable<Machine>.Replica?, of group: GroupDirectory.Group, isMoving: Bool,
+    _ replica: ReplicaTable<Machine>.Replica?, of group: GroupRegistry.Group, isMoving: Bool,
     present: [NodeID]
   ) async {
     guard group.harmlessCount == nil else {

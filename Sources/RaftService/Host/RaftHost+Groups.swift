@@ -8,8 +8,8 @@ extension RaftHost {
   /// Creates a group, unless it exists; writes to it wait for its first leader.
   ///
   /// - Parameters:
-  ///   - name: 1 to 256 bytes without control characters. Names are compared as Swift strings: letter
-  ///     case matters, but not how Unicode composes a letter.
+  ///   - name: 1 to 256 bytes without control characters. Names are compared as Swift strings:
+  ///     letter case matters, but not how Unicode composes a letter.
   ///   - servers: The servers of its replicas, which must be among ``servers``; by default the
   ///     ``RaftHostOptions/replicaCount`` least used.
   ///   - limit: How long to retry, also while too few servers have joined.
@@ -28,11 +28,12 @@ extension RaftHost {
 
   /// Creates a group with the state of a backup; this server gets one of its replicas.
   ///
-  /// If the backup cannot be used, the group is removed again. After a crash or `outcomeUnknown` it may
-  /// exist, with the whole backup or without a leader: remove it before you repeat the call. Neither the
-  /// limit nor a cancellation interrupts the reading of the backup.
+  /// If the backup cannot be used, the group is removed again. After a crash or `outcomeUnknown` it
+  /// may exist, with the whole backup or without a leader: remove it before you repeat the call.
+  /// Neither the limit nor a cancellation interrupts the reading of the backup.
   ///
-  /// - Throws: `ClusterError`, also if the group exists; `StorageError` if the backup cannot be used.
+  /// - Throws: `ClusterError`, also if the group exists; `StorageError` if the backup cannot be
+  ///   used.
   public func createGroup(
     _ name: String, restoring path: String, within limit: Duration = .seconds(300)
   )
@@ -74,7 +75,7 @@ extension RaftHost {
       .create(name, on: servers, count: count, avoiding: self.absent, isRestored: isRestored)
     }
     // This server may still run the replica of a former group with the name.
-    let number = try await self.directory.read(.local) { $0.groups[name]?.number }
+    let number = try await self.registry.read(.local) { $0.groups[name]?.number }
     while let former = self.replicas.withLock({ $0.running[name]?.node.hosting?.group }),
       former < number ?? 0
     {
@@ -89,11 +90,11 @@ extension RaftHost {
     return self.servers.map(\.id).filter { !present.contains($0) }
   }
 
-  /// Removes a group with all its data; when the method returns, after a second or so, the group commits
-  /// no more writes and serves no linearizable reads.
+  /// Removes a group with all its data; when the method returns, after a second or so, the group
+  /// commits no more writes and serves no linearizable reads.
   ///
-  /// Servers that are down delete their replicas when they return. The call waits for a majority of the
-  /// replicas, and during a move for all; drain and remove a server that is gone for good.
+  /// Servers that are down delete their replicas when they return. The call waits for a majority of
+  /// the replicas, and during a move for all; drain and remove a server that is gone for good.
   ///
   /// - Returns: `false` if there was no such group, or its removal had begun before.
   @discardableResult
@@ -108,8 +109,9 @@ extension RaftHost {
   {
     try Self.check(name)
     let deadline = self.clock.now() + limit
-    let isNew = try await self.order(.remove(name, number: number), until: deadline) == .done
-    try await self.wait(until: deadline, GroupDirectory.isBeingRemoved(name).message) {
+    let isNew =
+      try await self.writeToRegistry(.remove(name, number: number), until: deadline) == .done
+    try await self.wait(until: deadline, GroupRegistry.isBeingRemoved(name).message) {
       $0.groups[name]?.harmlessCount == nil
     }
     return isNew
@@ -118,7 +120,8 @@ extension RaftHost {
   /// Moves the replicas of a group to exactly these servers, while the group takes writes.
   ///
   /// The number of replicas may change. The move continues after a timeout or a crash; another call
-  /// replaces it. While the voters change, the group needs a majority of the old and of the new ones.
+  /// replaces it. While the voters change, the group needs a majority of the old and of the new
+  /// ones.
   public func moveGroup(
     _ name: String, to servers: [NodeID], within limit: Duration = .seconds(300)
   )
@@ -130,7 +133,7 @@ extension RaftHost {
     try await self.wait(until: deadline, "the group '\(name)' is still moving") {
       $0.unsettled[name] == nil
     }
-    let seats = try await self.directory.read(.local) { $0.groups[name]?.seats ?? [] }
+    let seats = try await self.registry.read(.local) { $0.groups[name]?.seats ?? [] }
     guard Set(seats.map(\.server)) == Set(servers) else {
       throw ClusterError(.outcomeUnknown, "the group '\(name)' was moved again, or removed")
     }
@@ -145,7 +148,8 @@ extension RaftHost {
     async throws(ClusterError)
   {
     let deadline = self.clock.now() + limit
-    try await self.order(.drain(id, isDraining: true, avoiding: self.absent), until: deadline)
+    try await self.writeToRegistry(
+      .drain(id, isDraining: true, avoiding: self.absent), until: deadline)
     try await self.wait(until: deadline, "server \(id) still has replicas") { !$0.needs(id) }
   }
 
@@ -153,30 +157,32 @@ extension RaftHost {
   public func resumeServer(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
-    try await self.order(
+    try await self.writeToRegistry(
       .drain(id, isDraining: false, avoiding: []), until: self.clock.now() + limit)
   }
 
   /// Removes a server without replicas from the cluster; it rejoins only with an empty directory.
   ///
   /// The removal is rejected if the servers that remain and respond would be no majority. After
-  /// `outcomeUnknown`, the server may be a member that gets no replicas and is not ready. Repeat the
-  /// call, or restart the server to keep it.
+  /// `outcomeUnknown`, the server may be a member that gets no replicas and is not ready. Repeat
+  /// the call, or restart the server to keep it.
   public func removeServer(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError)
   {
     let deadline = self.clock.now() + limit
-    let (store, isDraining, isNeeded) = try await self.directory.read(within: limit) {
+    let (store, isDraining, isNeeded) = try await self.registry.read(within: limit) {
       ($0.store(of: id), $0.isDraining(id), $0.needs(id))
     }
-    // A server that is forgotten is not ready, so a removal that the leader would reject does not begin.
-    while !isNeeded, case let rest = self.directory.node.voterIDs.filter({ $0 != id }),
+    // A server that is forgotten is not ready, so a removal that the leader would reject does not
+    // begin.
+    while !isNeeded, case let rest = self.registry.node.voterIDs.filter({ $0 != id }),
       !rest.isEmpty, rest.count(where: self.nodes.present.contains) <= rest.count / 2
     {
       try await self.pause(until: deadline, ClusterError.tooFewVoters(without: id).message)
     }
-    try await self.order(.forget(id), until: max(deadline, self.clock.now() + .seconds(1)))
-    do { try await self.directory.removeMember(id, within: deadline - self.clock.now()) } catch {
+    try await self.writeToRegistry(
+      .forget(id), until: max(deadline, self.clock.now() + .seconds(1)))
+    do { try await self.registry.removeMember(id, within: deadline - self.clock.now()) } catch {
       if !error.mayHaveTakenEffect, await self.readmit(id, store, isDraining) { throw error }
       throw ClusterError(
         .outcomeUnknown,
@@ -188,36 +194,39 @@ extension RaftHost {
   private func readmit(_ id: NodeID, _ store: Incarnation?, _ isDraining: Bool) async -> Bool {
     guard let store else { return true }
     let deadline = self.clock.now() + .seconds(5)
-    guard (try? await self.order(.register(id, store: store.rawValue), until: deadline)) != nil
+    guard
+      (try? await self.writeToRegistry(.register(id, store: store.rawValue), until: deadline))
+        != nil
     else { return false }
-    let drain = GroupDirectory.Command.drain(id, isDraining: isDraining, avoiding: self.absent)
-    return (try? await self.order(drain, until: deadline)) != nil
+    let drain = GroupRegistry.Command.drain(id, isDraining: isDraining, avoiding: self.absent)
+    return (try? await self.writeToRegistry(drain, until: deadline)) != nil
   }
 
   /// Writes to the directory.
   @discardableResult
-  func order(_ command: GroupDirectory.Command, until deadline: Instant)
-    async throws(ClusterError) -> GroupDirectory.Response
+  func writeToRegistry(_ command: GroupRegistry.Command, until deadline: Instant)
+    async throws(ClusterError) -> GroupRegistry.Response
   {
-    let response = try await self.directory.write(command, within: deadline - self.clock.now())
+    let response = try await self.registry.write(command, within: deadline - self.clock.now())
     if case .rejected(let error) = response { throw error }
     return response
   }
 
   /// Writes a command that needs servers, and retries while they are joining.
   @discardableResult
-  private func assign(until deadline: Instant, _ command: () -> GroupDirectory.Command)
-    async throws(ClusterError) -> GroupDirectory.Response
+  private func assign(until deadline: Instant, _ command: () -> GroupRegistry.Command)
+    async throws(ClusterError) -> GroupRegistry.Response
   {
     while true {
       do {
         // The last attempt must not be too short to learn why it is rejected.
-        return try await self.order(command(), until: max(deadline, self.clock.now() + .seconds(1)))
+        return try await self.writeToRegistry(
+          command(), until: max(deadline, self.clock.now() + .seconds(1)))
       } catch {
         // A server enters the registry shortly after it has become a member.
         guard
           error.kind == .unavailable
-            || self.servers.contains(where: { error == GroupDirectory.hasNotJoined($0.id) })
+            || self.servers.contains(where: { error == GroupRegistry.hasNotJoined($0.id) })
         else { throw error }
         try await self.pause(until: deadline, error.message, for: .milliseconds(100))
       }
@@ -226,9 +235,9 @@ extension RaftHost {
 
   func wait(
     until deadline: Instant, _ reason: String,
-    for isDone: @escaping @Sendable (GroupDirectory) -> Bool
+    for isDone: @escaping @Sendable (GroupRegistry) -> Bool
   ) async throws(ClusterError) {
-    while (try? await self.directory.node.read(isDone)) != true {
+    while (try? await self.registry.node.read(isDone)) != true {
       try await self.pause(until: deadline, reason, .outcomeUnknown, for: .milliseconds(20))
     }
   }

@@ -13,10 +13,10 @@ extension RaftHost {
   func place() async {
     let busy = Guarded<Set<UInt64>>([])
     while !Task.isCancelled {
-      let change = self.directoryChange.withLock { $0 }
+      let change = self.registryChange.withLock { $0 }
       await self.replaceCorruptReplicas()
-      let numbers = try? await self.directory.node.read { directory in
-        directory.unsettled.compactMap { directory.groups[$0.key]?.number }
+      let numbers = try? await self.registry.node.read { registry in
+        registry.unsettled.compactMap { registry.groups[$0.key]?.number }
       }
       let led = (numbers ?? []).filter { number in
         self.nodes.node(of: number)?.isLeader == true && !busy.withLock { $0.contains(number) }
@@ -38,8 +38,8 @@ extension RaftHost {
     }
     let states = Dictionary(
       uniqueKeysWithValues: nodes.map { ($0.hosting?.group, ($0, $0.metrics)) })
-    let groups = try? await self.directory.read { directory in
-      directory.unsettled.compactMap { name, _ in directory.groups[name].map { (name, $0) } }
+    let groups = try? await self.registry.read { registry in
+      registry.unsettled.compactMap { name, _ in registry.groups[name].map { (name, $0) } }
     }
     let present = self.nodes.present
     // A learner that is down, or waits for one that is, must not hold up the other moves.
@@ -78,7 +78,7 @@ extension RaftHost {
         } else if (try? await node.linearizableRead()) != nil,
           (try? await node.withState(\.effectiveMembership.logID)) == expected
         {
-          _ = try? await self.directory.write(
+          _ = try? await self.registry.write(
             step == .done
               ? .settle(name, revision: group.revision) : .rebuilt(name, revision: group.revision))
         }
@@ -142,8 +142,8 @@ extension RaftHost {
       }
       // A server that is cut off from the directory's leader would learn of no new group.
       balance = LeaderBalance(own: 1, others: others, isLeaving: false, evensOut: false)
-      if let successor = balance.successor(in: self.directory.node.metrics, over: links) {
-        _ = try? await self.directory.node.transferLeadership(to: successor)
+      if let successor = balance.successor(in: self.registry.node.metrics, over: links) {
+        _ = try? await self.registry.node.transferLeadership(to: successor)
       }
     }
   }

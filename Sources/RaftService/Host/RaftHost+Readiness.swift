@@ -19,7 +19,7 @@ extension RaftHost {
   /// A replica that may not be a current voter.
   private struct Suspect {
     let name: String
-    let group: GroupDirectory.Group
+    let group: GroupRegistry.Group
     /// Why it is none; `nil` if only its leader knows.
     let shortfall: String?
     let applied: UInt64
@@ -53,33 +53,33 @@ extension RaftHost {
   public func canStop(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> ProbeResult
   {
-    try await self.directory.canStop(id, within: limit)
+    try await self.registry.canStop(id, within: limit)
   }
 
   /// How many more servers may fail before the directory or a group stops, of those that this server
   /// leads; `nil` if it leads none.
-  public var failuresTolerated: Int? { self.directory.failuresTolerated }
+  public var failuresTolerated: Int? { self.registry.failuresTolerated }
 
   private func reasonAgainstReadiness() async -> String? {
     if let failure = self.failure.current { return "\(failure)" }
     let state = self.health.state.withLock { $0 }
     // Stored groups work without the directory, once it is clear that no election is to be awaited.
     let isLate = state.openedAt.map { $0 + self.electionLimit <= self.clock.now() } ?? false
-    if let reason = await self.directory.replica.reasonAgainstReadiness(
+    if let reason = await self.registry.replica.reasonAgainstReadiness(
       needsLeader: !state.isCurrent && !isLate)
     {
       return reason
     }
     guard !state.isForgotten else { return "the server is being removed" }
-    let hasDirectory = await self.directory.node.hasLeaderContact
-    guard state.isOpen, state.isCurrent || !hasDirectory,
-      let directory = try? await self.directory.node.read({ $0 })
+    let hasRegistry = await self.registry.node.hasLeaderContact
+    guard state.isOpen, state.isCurrent || !hasRegistry,
+      let registry = try? await self.registry.node.read({ $0 })
     else { return "the server is starting its groups" }
     guard self.health.beat.isWorking else { return "the disk has stalled" }
-    if !hasDirectory, await !self.hasWorkingGroup() {
-      return await self.directory.replica.reasonAgainstReadiness()
+    if !hasRegistry, await !self.hasWorkingGroup() {
+      return await self.registry.replica.reasonAgainstReadiness()
     }
-    let suspects = self.suspects(in: directory, since: state.firstRevision)
+    let suspects = self.suspects(in: registry, since: state.firstRevision)
     guard let suspect = await self.lacking(among: suspects) else { return nil }
     return "the replica of '\(suspect.name)' \(suspect.shortfall ?? "is catching up")"
   }
@@ -92,7 +92,7 @@ extension RaftHost {
     return false
   }
 
-  private func suspects(in directory: GroupDirectory, since revision: UInt64?) -> [Suspect] {
+  private func suspects(in registry: GroupRegistry, since revision: UInt64?) -> [Suspect] {
     let id = self.member.id
     let (replicas, retries) = self.replicas.withLock { ($0.all, $0.retries) }
     let confirmed = self.checks.withLock { checks in
@@ -101,7 +101,7 @@ extension RaftHost {
       }
       return checks.confirmed
     }
-    return directory.groups.compactMap { name, group in
+    return registry.groups.compactMap { name, group in
       // The group does not rely on a replica that a move is still filling.
       guard let seat = group.seats.first(where: { $0.server == id }),
         !group.arriving.contains(id) || group.lost.contains(id),
@@ -144,7 +144,7 @@ extension RaftHost {
       return nil
     }
     let present = self.nodes.present
-    let responses = await self.directory.survey(
+    let responses = await self.registry.survey(
       self.servers.filter { present.contains($0.id) }, of: suspects.map(\.group.number),
       within: self.options.configuration.electionTimeoutMin / 2)
     let leaders = Dictionary(
@@ -182,7 +182,7 @@ extension RaftHost {
   }
 
   func groups(on server: NodeID) async -> [(UInt64, String)] {
-    let groups = try? await self.directory.node.read { $0.groups }
+    let groups = try? await self.registry.node.read { $0.groups }
     return (groups ?? SortedMap()).compactMap { name, group in
       let isThere = (group.seats + group.leaving).contains { $0.server == server }
       return isThere && group.harmlessCount == nil ? (group.number, "the group '\(name)'") : nil

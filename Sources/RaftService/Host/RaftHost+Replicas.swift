@@ -9,7 +9,7 @@ import RaftTCPTransport
 /// What the directory says about a group; without a record, it has no replica here.
 struct ReplicaOrder: Sendable {
   let number: UInt64
-  var record: (name: String, group: GroupDirectory.Group)?
+  var record: (name: String, group: GroupRegistry.Group)?
   /// Whether it is no order of the directory, but only restarts a replica that has failed.
   var isRetry = false
 }
@@ -52,7 +52,7 @@ struct ReplicaTable<Machine: StateMachine> {
   var waiting: Set<Incarnation> = []
 
   /// A replica's incarnation; an unknown one may be the assigned one, which must not be reused.
-  mutating func incarnation(of replica: Replica, at seat: GroupDirectory.Seat) -> Incarnation {
+  mutating func incarnation(of replica: Replica, at seat: GroupRegistry.Seat) -> Incarnation {
     if let known = replica.log.identity?.incarnation ?? self.presumed[replica.log.group] {
       return known
     }
@@ -91,7 +91,7 @@ extension RaftHost {
         self.options)
       _ = node.join(self.nodes, as: group)
       replica = Replica(
-        log: log, server: RaftServer(node, beside: self.directory, caller: view, logger: logger))
+        log: log, server: RaftServer(node, beside: self.registry, caller: view, logger: logger))
     } catch {
       replica = Replica(log: log, server: nil)
       self.replicas.withLock { $0.all[group] = replica }
@@ -132,13 +132,13 @@ extension RaftHost {
   // MARK: Following the directory
 
   /// Keeps the replicas in line with the directory, until the task is cancelled.
-  func followDirectory() async {
+  func followRegistry() async {
     guard await self.register() else { return }
     let id = self.member.id
     var revision: UInt64?
-    for await _ in self.directory.node.watch(\.applied) {
+    for await _ in self.registry.node.watch(\.applied) {
       guard
-        let (orders, next, isDraining, store) = try? await self.directory.node.read({ [revision] in
+        let (orders, next, isDraining, store) = try? await self.registry.node.read({ [revision] in
           (self.orders(in: $0, after: revision), $0.revision, $0.isDraining(id), $0.store(of: id))
         })
       else { continue }
@@ -146,7 +146,7 @@ extension RaftHost {
       await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.submit($0) }
       await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.submit($0) }
       revision = next
-      self.directoryChange.withLock { exchange(&$0, with: Promise()) }.keep(())
+      self.registryChange.withLock { exchange(&$0, with: Promise()) }.keep(())
       self.health.state.withLock {
         $0.firstRevision = $0.firstRevision ?? next
         ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
@@ -160,16 +160,16 @@ extension RaftHost {
   private func register() async -> Bool {
     let (id, store) = (self.member.id, self.store.incarnation)
     while !Task.isCancelled {
-      if let directory = try? await self.directory.read({ $0 }) {
-        guard directory.store(of: id) != store else { return true }
-        guard self.store.groups.isEmpty || self.isOldCopy(in: directory) else {
+      if let registry = try? await self.registry.read({ $0 }) {
+        guard registry.store(of: id) != store else { return true }
+        guard self.store.groups.isEmpty || self.isOldCopy(in: registry) else {
           // Following this directory would delete all replicas.
           let reason =
             "the cluster does not know the groups of this server: they belong to another one"
           self.failure.keep(StorageError(.foreign, "\(reason), or the server was removed"))
           return false
         }
-        _ = try? await self.directory.write(.register(id, store: store.rawValue))
+        _ = try? await self.registry.write(.register(id, store: store.rawValue))
       }
       await self.clock.sleep(for: .milliseconds(20))
     }
@@ -177,32 +177,32 @@ extension RaftHost {
   }
 
   /// Whether this disk is a copy from before its replacement, and no group needs what it has.
-  private func isOldCopy(in directory: GroupDirectory) -> Bool {
+  private func isOldCopy(in registry: GroupRegistry) -> Bool {
     let (id, stored) = (self.member.id, Set(self.store.groups.map(\.group)))
-    guard self.directory.node.identity?.wasMember == true, directory.store(of: id) != nil else {
+    guard self.registry.node.identity?.wasMember == true, registry.store(of: id) != nil else {
       return false
     }
-    return directory.groups.allSatisfy { _, group in
+    return registry.groups.allSatisfy { _, group in
       let others = group.seats.count { $0.server != id && !group.lost.contains($0.server) }
       return !stored.contains(group.number) || others * 2 > group.seats.count || group.seats.isEmpty
     }
   }
 
-  private func orders(in directory: GroupDirectory, after revision: UInt64?) -> [Order] {
+  private func orders(in registry: GroupRegistry, after revision: UInt64?) -> [Order] {
     var orders: [UInt64: Order] = [:]
-    func note(_ name: String, _ group: GroupDirectory.Group) {
+    func note(_ name: String, _ group: GroupRegistry.Group) {
       orders[group.number] = Order(number: group.number, record: (name, group))
     }
-    if let changes = revision.flatMap(directory.changes(after:)) {
+    if let changes = revision.flatMap(registry.changes(after:)) {
       for change in changes { orders[change.number] = Order(number: change.number) }
       for change in changes {
-        if let group = directory.groups[change.name] { note(change.name, group) }
+        if let group = registry.groups[change.name] { note(change.name, group) }
       }
     } else {
       for number in self.replicas.withLock({ Array($0.all.keys) }) {
         orders[number] = Order(number: number)
       }
-      for (name, group) in directory.groups { note(name, group) }
+      for (name, group) in registry.groups { note(name, group) }
     }
     return orders.values.sorted { $0.number < $1.number }
   }
@@ -248,8 +248,8 @@ extension RaftHost {
       Task {
         // A leader's lease may rest on this replica's promise, and must end before the name is free.
         await self.clock.sleep(for: self.options.configuration.effectivePromise)
-        while (try? await self.directory.write(.leave(name, seat))) == nil,
-          self.directory.replica.stopping.current == nil
+        while (try? await self.registry.write(.leave(name, seat))) == nil,
+          self.registry.replica.stopping.current == nil
         {
           await self.clock.sleep(for: .milliseconds(100))
         }
@@ -259,7 +259,7 @@ extension RaftHost {
     await self.create(name, group, seat)
   }
 
-  private func create(_ name: String, _ group: GroupDirectory.Group, _ seat: GroupDirectory.Seat)
+  private func create(_ name: String, _ group: GroupRegistry.Group, _ seat: GroupRegistry.Seat)
     async
   {
     if self.replicas.withLock({ $0.all[group.number] == nil }) {
@@ -274,10 +274,10 @@ extension RaftHost {
   }
 
   /// Lets the replica write the first entry of its group, if it is a founder and has none.
-  func scheduleBootstrap(of group: GroupDirectory.Group, at seat: GroupDirectory.Seat) {
+  func scheduleBootstrap(of group: GroupRegistry.Group, at seat: GroupRegistry.Seat) {
     guard let place = group.founders.firstIndex(of: seat),
       let node = self.replicas.withLock({ $0.all[group.number] })?.server?.node,
-      node.metrics.lastLogID == nil, let own = self.directory.node.metrics.cluster
+      node.metrics.lastLogID == nil, let own = self.registry.node.metrics.cluster
     else { return }
     // All founders name the same incarnations, so each may bootstrap; the others do if the first is down.
     let cluster = ClusterID(high: own.high, low: own.low ^ group.number)
@@ -325,7 +325,7 @@ extension RaftHost {
   }
 
   /// The assigned replicas as members of a group.
-  func members(of seats: [GroupDirectory.Seat]) -> [Member] {
+  func members(of seats: [GroupRegistry.Seat]) -> [Member] {
     let servers = self.servers
     return seats.map { seat in
       let address = servers.first { $0.id == seat.server }?.address ?? ""

@@ -79,7 +79,7 @@ extension RaftHost {
     await self.start(replica.log)
     // A follower starts silent, and its leader has given it up.
     self.nodes.wake([number])
-    guard let group = try? await self.directory.node.read({ try? $0.group(name) }),
+    guard let group = try? await self.registry.node.read({ try? $0.group(name) }),
       group.number == number,
       let seat = group.seats.first(where: {
         $0.server == self.member.id && $0.incarnation == incarnation

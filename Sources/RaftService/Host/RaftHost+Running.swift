@@ -11,20 +11,20 @@ extension RaftHost {
   ///
   /// - Throws: `NodeFailure` if the disk or the directory failed; the work's error, unless it was cancelled.
   public func run(alongside work: (@Sendable () async throws -> Void)? = nil) async throws {
-    try await self.run(work) { try await self.directory.run(alongside: $0) }
+    try await self.run(work) { try await self.registry.run(alongside: $0) }
   }
 
   /// Runs the groups and the work until SIGTERM or SIGINT.
   public func runUntilTerminated(alongside work: (@Sendable () async throws -> Void)? = nil)
     async throws
   {
-    try await self.run(work) { try await self.directory.runUntilTerminated(alongside: $0) }
+    try await self.run(work) { try await self.registry.runUntilTerminated(alongside: $0) }
   }
 
   /// Shuts the server down in order; see ``RaftServer/shutdown()``.
   public func shutdown() async {
-    if await self.directory.closeIfNeverRan() { return await self.close() }
-    await self.directory.shutdown()
+    if await self.registry.closeIfNeverRan() { return await self.close() }
+    await self.registry.shutdown()
   }
 
   private func run(
@@ -37,7 +37,7 @@ extension RaftHost {
 
   private func serve(_ work: (@Sendable () async throws -> Void)?) async throws {
     self.network.serve(self)
-    self.directory.host = self
+    self.registry.host = self
     self.store.observe { [nodes] in
       nodes.node(of: $0)?.buildSnapshot()
     } damage: { [logger] in
@@ -45,12 +45,12 @@ extension RaftHost {
     }
     // In tasks of their own, which the cancellation of the work does not reach before their turn.
     let steward = Task {
-      await self.directory.waitWhileHeld()
+      await self.registry.waitWhileHeld()
       await self.openReplicas()
       await withDiscardingTaskGroup { group in
         // The first probe must not be the one that begins the wait for groups without a leader.
         group.addTask { try? await self.waitUntilReady(within: .seconds(600)) }
-        group.addTask { await self.followDirectory() }
+        group.addTask { await self.followRegistry() }
         group.addTask { await self.retryReplicas() }
         group.addTask { await self.place() }
         group.addTask { await self.balance() }
@@ -66,7 +66,7 @@ extension RaftHost {
     let ended = Promise<Void>()
     let stop = Task {
       // Work that outlasts `drainTimeout` does not hold up the groups.
-      _ = await ended.race { await self.directory.replica.releasing.value() }
+      _ = await ended.race { await self.registry.replica.releasing.value() }
       steward.cancel()
       await steward.value
       await self.stopReplicas()
@@ -88,7 +88,7 @@ extension RaftHost {
     guard await self.opened.value() != nil else { return }
     await withDiscardingTaskGroup { group in
       group.addTask {
-        for await logged in self.directory.node.watch(\.effectiveMembership) {
+        for await logged in self.registry.node.watch(\.effectiveMembership) {
           self.network.connect(to: logged.membership?.members ?? [])
           self.pulses.watch(logged.membership?.members ?? [])
         }
@@ -147,7 +147,7 @@ extension RaftHost {
 
   private func close() async {
     self.network.close()
-    self.directory.host = nil
+    self.registry.host = nil
     await self.store.close()
   }
 }

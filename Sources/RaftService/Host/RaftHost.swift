@@ -28,7 +28,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
 
   let options: RaftHostOptions
   /// The server of the directory, which also has the port.
-  let directory: RaftServer<GroupDirectory>
+  let registry: RaftServer<GroupRegistry>
   let store: SharedStore
   let nodes: NodeHost
   let network: GroupNetwork
@@ -38,7 +38,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let replicas = Guarded(ReplicaTable<Machine>())
   let checks = Guarded(ReplicaChecks())
   /// Kept, and replaced, when the replicas have followed the next change of the directory.
-  let directoryChange = Guarded(Promise<Void>())
+  let registryChange = Guarded(Promise<Void>())
   /// Kept when the stored replicas run.
   let opened = Promise<Void>()
   /// Kept with the reason if the host cannot go on.
@@ -95,7 +95,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     let id = try id ?? options.server.nodeID(in: path)
     let own = try await FileStore.open(directory: path, node: id)
     let directory = try await RaftServer(
-      id: id, machine: GroupDirectory(), logStore: own.log, snapshotStore: own.snapshots,
+      id: id, machine: GroupRegistry(), logStore: own.log, snapshotStore: own.snapshots,
       options: options.server)
     do {
       self.nodes = try NodeHost(
@@ -108,7 +108,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
       await directory.shutdown()
       throw error
     }
-    (self.options, self.directory, self.makeNode) = (options, directory, makeNode)
+    (self.options, self.registry, self.makeNode) = (options, directory, makeNode)
     self.network = GroupNetwork(over: directory.transport, for: self.nodes)
     self.health = HostHealth(
       directory.node, self.store, limit: options.configuration.diskStallLimit)
@@ -119,17 +119,17 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   }
 
   /// This server, with the address at which the others reach it.
-  public var member: Member { self.directory.member }
+  public var member: Member { self.registry.member }
 
   /// All servers that have joined, as far as this one knows.
   public var servers: [Member] {
-    self.directory.node.metrics.effectiveMembership.membership?.members ?? []
+    self.registry.node.metrics.effectiveMembership.membership?.members ?? []
   }
 
   /// The thread that serves the sockets and runs all nodes; see ``RaftServer/executor``.
-  public var executor: any TaskExecutor { self.directory.executor }
+  public var executor: any TaskExecutor { self.registry.executor }
 
-  var logger: NodeLogger { self.directory.logger }
+  var logger: NodeLogger { self.registry.logger }
   var clock: any NodeClock { self.nodes.clock }
 
   /// This server's replica of a group, which takes writes and reads as a single server does.
@@ -145,12 +145,12 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   {
     if let server = try await self.runningReplica(of: name) { return server }
     let deadline = self.clock.now() + limit
-    var (group, change): (GroupDirectory.Group?, Promise<Void>?)
+    var (group, change): (GroupRegistry.Group?, Promise<Void>?)
     while true {
       if let server = try await self.runningReplica(of: name) { return server }
       // Stored replicas need no directory.
       if change.map({ $0.current != nil }) ?? true, self.opened.current != nil {
-        change = self.directoryChange.withLock { $0 }
+        change = self.registryChange.withLock { $0 }
         group = try await self.lookUp(name, within: deadline - self.clock.now())
       }
       if let group {
@@ -169,13 +169,13 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   private func runningReplica(of name: String) async throws(ClusterError) -> RaftServer<Machine>? {
     let (server, id) = (self.replicas.withLock { $0.running[name] }, self.member.id)
     guard server?.node.hosting?.isOutsider == true,
-      let group = try? await self.directory.node.read({ try? $0.group(name) }),
+      let group = try? await self.registry.node.read({ try? $0.group(name) }),
       group.arriving.contains(id) || group.leaving.contains(where: { $0.server == id })
     else { return server }
     throw self.redirection(to: group, named: name)
   }
 
-  private func redirection(to group: GroupDirectory.Group, named name: String) -> ClusterError {
+  private func redirection(to group: GroupRegistry.Group, named name: String) -> ClusterError {
     let servers = self.serving(group).map { "\($0)" }.joined(separator: ", ")
     return ClusterError(.misdirected, "the group '\(name)' is on the servers \(servers)")
   }
@@ -190,7 +190,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     return self.servers.filter { ids.contains($0.id) }
   }
 
-  private func serving(_ group: GroupDirectory.Group) -> [NodeID] {
+  private func serving(_ group: GroupRegistry.Group) -> [NodeID] {
     let (seats, present) = (group.seats.map(\.server), self.nodes.present)
     let former = (seats + group.leaving.map(\.server).filter(present.contains)).filter {
       !group.arriving.contains($0)
@@ -199,10 +199,10 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   }
 
   func lookUp(_ name: String, within limit: Duration) async throws(ClusterError)
-    -> GroupDirectory.Group
+    -> GroupRegistry.Group
   {
     try Self.check(name)
-    return try await self.directory.read(within: limit) { directory in
+    return try await self.registry.read(within: limit) { directory in
       Result { () throws(ClusterError) in try directory.group(name) }
     }.get()
   }
@@ -223,7 +223,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     until deadline: Instant, _ reason: @autoclosure () -> String,
     _ kind: ClusterError.Kind = .unavailable, for time: Duration = .milliseconds(5)
   ) async throws(ClusterError) {
-    guard self.directory.replica.stopped.current == nil, !Task.isCancelled else {
+    guard self.registry.replica.stopped.current == nil, !Task.isCancelled else {
       throw ClusterError(
         kind, Task.isCancelled ? "the task was cancelled" : "this server has stopped")
     }

@@ -37,7 +37,7 @@ struct MajorityCheck {
     let moved = self.options?.relocation?.moves.map(\.to) ?? []
     let others = ((self.members ?? []) + moved).filter { $0.id != self.node }
     let addresses = peers + others.map(\.address) + self.leaders + (further ?? [])
-    let transport = try TCPTransport(for: GroupDirectory.self, self.options?.transport ?? .init())
+    let transport = try TCPTransport(for: GroupRegistry.self, self.options?.transport ?? .init())
     let survey = await PeerSurvey(
       of: addresses.filter { $0 != own }, as: Member(id: self.node ?? 0, address: own ?? ""),
       by: transport)

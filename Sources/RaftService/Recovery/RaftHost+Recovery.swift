@@ -65,18 +65,18 @@ extension RaftHost {
         || reports[seat.server] == ReplicaReport(incarnation: seat.incarnation)
           && !group.founders.contains(seat)
     }.map(\.server)
-    let draining = try await self.directory.read(.local) { directory in
-      group.leaving.map(\.server).filter(directory.isDraining)
+    let draining = try await self.registry.read(.local) { registry in
+      group.leaving.map(\.server).filter(registry.isDraining)
     }
     let servers = (group.seats + group.leaving).map(\.server).filter { !draining.contains($0) }
       .prefix(max(group.seats.count, reports[id]?.configurations.last?.count ?? 0))
-    try await self.order(.move(name, to: kept.isEmpty ? [id] : kept), until: deadline)
+    try await self.writeToRegistry(.move(name, to: kept.isEmpty ? [id] : kept), until: deadline)
     do {
       try await self.continueReplica(of: group.number, acknowledgement, reason, until: deadline)
       self.logger.log(.warning, "group recovered", ["group": name, "reason": reason])
       if Set(servers) != Set(kept) {
         try await self.wait(until: deadline, "it has not settled") { $0.unsettled[name] == nil }
-        try await self.order(.move(name, to: Array(servers)), until: deadline)
+        try await self.writeToRegistry(.move(name, to: Array(servers)), until: deadline)
       } else {
         try await self.group(name).read(within: deadline - self.clock.now()) { _ in }
       }
@@ -101,9 +101,9 @@ extension RaftHost {
 
   private func examine(_ name: String, _ lost: [NodeID], _ limit: Duration)
     async throws(ClusterError)
-    -> (recovery: GroupRecovery, group: GroupDirectory.Group, reports: Reports)
+    -> (recovery: GroupRecovery, group: GroupRegistry.Group, reports: Reports)
   {
-    let group: GroupDirectory.Group
+    let group: GroupRegistry.Group
     do { group = try await self.lookUp(name, within: limit) } catch {
       guard error.kind == .unavailable else { throw error }
       throw ClusterError(
@@ -199,10 +199,10 @@ extension RaftHost {
   func replaceCorruptReplicas() async {
     let (id, numbers) = (self.member.id, self.replicas.withLock { $0.corrupt })
     guard !numbers.isEmpty,
-      let groups = try? await self.directory.read({ directory in
+      let groups = try? await self.registry.read({ registry in
         // A move that is under way must end first.
-        directory.groups.filter {
-          numbers.contains($0.value.number) && directory.unsettled[$0.key] == nil
+        registry.groups.filter {
+          numbers.contains($0.value.number) && registry.unsettled[$0.key] == nil
         }.map { ($0.key, $0.value) }
       })
     else { return }
@@ -222,7 +222,7 @@ extension RaftHost {
           + "release. If the majority is lost for good, recover the group, or remove and restore it"
         return self.logger.log(.error, "waiting for a majority", ["group": name, "reason": reason])
       }
-      guard (try? await self.directory.write(.renew(name, seat))) == .done else { return }
+      guard (try? await self.registry.write(.renew(name, seat))) == .done else { return }
       self.replicas.withLock { _ = $0.waiting.remove(seat.incarnation) }
       self.logger.log(.warning, "rebuilding after corruption", ["group": name])
     }
@@ -231,12 +231,12 @@ extension RaftHost {
   // MARK: Reports
 
   /// The reports of those servers that respond.
-  private func reports(of seats: [GroupDirectory.Seat], in number: UInt64) async -> Reports {
+  private func reports(of seats: [GroupRegistry.Seat], in number: UInt64) async -> Reports {
     let reports = Guarded(Reports())
     await seats.forEach(atOnce: 16) { seat in
-      let cluster = self.directory.node.metrics.cluster
+      let cluster = self.registry.node.metrics.cluster
       let body = [UInt8](
-        encoding: ReplicaReport.Question(directory: cluster, seat: seat.incarnation))
+        encoding: ReplicaReport.Question(registry: cluster, seat: seat.incarnation))
       let response =
         seat.server == self.member.id
         ? try? await self.report(on: number, ServiceRequest(name: ReplicaReport.call, body: body))
@@ -251,7 +251,7 @@ extension RaftHost {
   /// Responds with the report on the assigned replica; one that does not exist yet is empty.
   func report(on number: UInt64, _ request: ServiceRequest) async throws -> [UInt8] {
     let question: ReplicaReport.Question = try request.body.decoded()
-    guard question.directory == self.directory.node.metrics.cluster, self.opened.current != nil
+    guard question.registry == self.registry.node.metrics.cluster, self.opened.current != nil
     else { throw ClusterError(.unavailable, "the server is starting, or of another cluster") }
     var report = ReplicaReport(incarnation: question.seat)
     guard let replica = self.replicas.withLock({ $0.all[number] }),

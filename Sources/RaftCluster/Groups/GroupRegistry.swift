@@ -6,7 +6,7 @@ import RaftSessions
 ///
 /// Only the registry creates and removes replicas. Each gets an incarnation that is never given out
 /// again, so a replica that was removed, or lost, cannot come back empty under its old one.
-package struct GroupDirectory: SynchronousStateMachine, Codable {
+package struct GroupRegistry: SynchronousStateMachine, Codable {
   /// A replica of a group.
   package struct Seat: Hashable, Sendable, Codable {
     package let server: NodeID
