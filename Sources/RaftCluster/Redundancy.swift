@@ -6,7 +6,8 @@ extension Metrics {
   /// It is judged by its log alone, and does not know whether it still has a leader.
   package func shortfall(as incarnation: Incarnation, mustVote: Bool = false) -> String? {
     guard let membership = self.effectiveMembership.membership, self.removedAt == nil,
-      let member = membership.member(self.id), membership.names(incarnation, as: self.id)
+      let member = membership.member(self.id),
+      membership.acceptsIncarnation(incarnation, as: self.id)
     else { return "is not a member of a cluster" }
     if self.isRolledBack {
       return "runs on an old copy of its data, and waits to be refilled; without peers, empty its "
@@ -16,7 +17,7 @@ extension Metrics {
     let committed = self.committedMembership.membership
     let votes =
       committed?.configurations[0].contains(self.id) == true
-      && committed?.names(incarnation, as: self.id) == true
+      && committed?.acceptsIncarnation(incarnation, as: self.id) == true
     let shallVote = mustVote || member.isPromotedWhenCaughtUp || membership.isVoter(self.id)
     guard votes || !shallVote, self.flushed.logID.nextIndex >= self.dueIndex ?? 0 else {
       return "is catching up"
@@ -107,8 +108,8 @@ extension RaftNode {
     return metrics.isCurrent || !standing.hasLeaderContact ? nil : "the server is catching up"
   }
 
-  /// Whether the machine has the cluster's state, if perhaps an old one, and not its initial state or a
-  /// part of what it is being filled with.
+  /// Whether the machine has the cluster's state, if perhaps an old one, and not its initial state
+  /// or a part of what it is being filled with.
   package var isFilled: Bool {
     let metrics = self.metrics
     return metrics.hasCaughtUp || self.identity?.wasMember == true && metrics.applied != nil

@@ -106,7 +106,7 @@ public struct LeaderService<Machine: StateMachine>: Service {
       do {
         return try await self.work(leadership)
       } catch {
-        guard isPassing(error) else { throw error }
+        guard isTransient(error) else { throw error }
         // The quorum may never come back, and the server stops only after this service.
         await cancelWhenGracefulShutdown {
           _ = await self.node.metricsUpdates.first {

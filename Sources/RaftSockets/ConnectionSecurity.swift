@@ -61,7 +61,7 @@ public struct ConnectionSecurity: Sendable {
   ///
   /// - Parameters:
   ///   - member: The member that must respond; `nil` for any server of this address.
-  ///   - isNeeded: Whether to encrypt in the mode `allow`, too.
+  ///   - isNeededAsCandidate: Whether to encrypt in the mode `allow`, too.
   package func connect(
     to address: SocketAddress, member: UInt64?, isNeeded: Bool = false
   ) -> (any SecureChannel)? {

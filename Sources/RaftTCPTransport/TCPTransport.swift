@@ -62,7 +62,7 @@ public final class TCPTransport: Transport {
   private let shared: LoopConfined<PeerFacts.SharedState>
   private let http: HTTPClient
   private let json: HTTPTransport
-  private let pace: SnapshotPace
+  private let pace: SnapshotRateLimiter
   /// The further groups of the port, if it is a host's.
   let groups = Guarded<GroupNetwork?>(nil)
 
@@ -100,7 +100,7 @@ public final class TCPTransport: Transport {
       over: self.http, for: machine,
       snapshotBytesPerSecondMax: configuration.snapshotBytesPerSecondMax,
       bodyBytesMax: configuration.messageBytesMax)
-    self.pace = SnapshotPace(bytesPerSecondMax: configuration.snapshotBytesPerSecondMax)
+    self.pace = SnapshotRateLimiter(bytesPerSecondMax: configuration.snapshotBytesPerSecondMax)
   }
 
   /// The thread that serves the sockets, as an executor for other tasks.

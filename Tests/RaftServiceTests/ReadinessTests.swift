@@ -11,7 +11,7 @@ struct ReadinessTests {
   private static let limit = PeerGroup.limit
 
   /// Passes heartbeats on, but no entries while the flag is set.
-  private struct Starving: PassingConnection {
+  private struct Starving: ForwardingConnection {
     let base: any PeerConnection
     let isStarving: Guarded<Bool>
 

@@ -11,7 +11,7 @@ struct NetworkTests {
 
   private func append(to node: NodeID, entryCount: UInt64) -> Packet {
     let entries = log((0..<entryCount).map { id(1, 1, $0) })
-    let sent = Sent(peer: node, session: 1, message: 1, at: Instant(nanoseconds: 0))
+    let sent = SentRequest(peer: node, session: 1, message: 1, at: Instant(nanoseconds: 0))
     return Packet(
       from: 1, fromLife: 1, to: node, life: 0, content: .append(self.header, entries[...], sent))
   }

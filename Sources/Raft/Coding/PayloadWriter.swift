@@ -7,7 +7,7 @@ public struct PayloadWriter: Sendable {
   /// Why the last command cannot be encoded.
   @usableFromInline package var refusal: String?
   /// Whether ``encode(_:)`` writes only what the releases 0.1.0 and 0.2.0 can read.
-  @usableFromInline package var writesReleasedForm = false
+  @usableFromInline package var writesLegacyEncoding = false
   /// Whether ``encode(_:)`` sorts sets and dictionaries, so that equal values have equal bytes.
   @usableFromInline package var isCanonical = false
   /// Whether the caller decodes the whole command afterwards, so that its parts need no check.
@@ -89,7 +89,7 @@ public struct PayloadWriter: Sendable {
       let hasNewForms = try ItemWriter.append(
         value, to: &self.buffer, depthMax: depthMax, isCanonical: self.isCanonical)
       if hasNewForms,
-        self.writesReleasedForm || SnapshotEncoding.current.get()?.writesReleasedForm == true
+        self.writesLegacyEncoding || SnapshotEncoding.current.get()?.writesLegacyEncoding == true
       {
         try self.convertToReleasedForm(from: start)
       }

@@ -6,11 +6,11 @@ import RaftConcurrency
 package final class SnapshotEncoding: Sendable {
   static let current = TaskLocal<SnapshotEncoding?>(wrappedValue: nil)
 
-  let writesReleasedForm: Bool
+  let writesLegacyEncoding: Bool
   let failure = Guarded<String?>(nil)
 
   private init(writesReleasedForm: Bool) {
-    self.writesReleasedForm = writesReleasedForm
+    self.writesLegacyEncoding = writesReleasedForm
   }
 
   /// Runs `freeze`, or `write(to:)` of its result.

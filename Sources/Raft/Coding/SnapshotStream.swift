@@ -57,7 +57,8 @@ package struct SnapshotStream {
     if parts.isBatch { bytes.reserveCapacity(parts.byteLimit + parts.byteLimit / 8) }
     do {
       if try ItemWriter.append(value, to: &bytes, parts: parts),
-        self.sink.writesReleasedForm || SnapshotEncoding.current.get()?.writesReleasedForm == true
+        self.sink.writesLegacyEncoding
+          || SnapshotEncoding.current.get()?.writesLegacyEncoding == true
       {
         let item = try ItemSource(bytes, 1..<bytes.count).releasedForm(depth: parts.path.count)
         bytes = [ItemLayout.version] + item

@@ -7,10 +7,10 @@ extension EngineDriver {
     self.followClocks()
     guard let offset = self.clocks.offset else { return nil }
     let own = core.clock.timestamp()
-    if ClockLedger.time(offset: offset, own: own, at: self.now) == own { return own }
+    if ClusterClock.time(offset: offset, own: own, at: self.now) == own { return own }
     // This node's clock is wrong or was just set, or this turn has taken long, so compare again.
-    self.reviewClocks()
-    return ClockLedger.time(offset: self.clocks.offset ?? offset, own: own, at: core.clock.now())
+    self.compareClocks()
+    return ClusterClock.time(offset: self.clocks.offset ?? offset, own: own, at: core.clock.now())
   }
 
   /// The timestamp for an entry without a command; the epoch unless a majority confirms the time.
@@ -38,12 +38,12 @@ extension EngineDriver {
       self.clocks.note(logged: self.engine.lastTimestamp, at: self.now)
     }
     if leadership != nil, self.clocks.offset == nil || self.clocks.reviewDue <= self.now {
-      self.reviewClocks()
+      self.compareClocks()
     }
   }
 
   @inline(never)
-  private mutating func reviewClocks() {
+  private mutating func compareClocks() {
     guard let membership = self.engine.effective else { return }
     let core = self.core
     let (before, wasLogAhead) = (self.clocks.skews, self.clocks.isLogAhead)

@@ -17,10 +17,10 @@ extension EngineDriver {
     case .input(.transferAnswered(nil, from: let peer, under: let vote)):
       self.step(.transferAnswered(nil, from: peer, under: vote))
       // The transfer target is unreachable, perhaps as the whole cluster stops, so do not wait.
-      if self.isDeparting { self.failure = .shutdown }
+      if self.isTransferringBeforeShutdown { self.failure = .shutdown }
     case .input(let input):
       self.step(input)
-    case .worked(let input):
+    case .workerReport(let input):
       self.hear(input)
     case .append(let request, let reply):
       self.receive(request, reply)
@@ -111,8 +111,8 @@ extension EngineDriver {
       self.failure = failure
       return
     }
-    guard !self.isDeparting else { return }
-    self.isDeparting = true
+    guard !self.isTransferringBeforeShutdown else { return }
+    self.isTransferringBeforeShutdown = true
     let limit = min(configuration.effectiveTransferTimeout, configuration.shutdownTimeout / 2)
     Departure(limit: limit).begin(in: &self)
   }

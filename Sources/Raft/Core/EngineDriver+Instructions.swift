@@ -15,9 +15,9 @@ extension EngineDriver {
   mutating func execute(_ instruction: consuming Instruction) {
     switch consume instruction {
     case .saveVote(let vote, let io):
-      self.settle(self.store.save(vote, completion: self.core.completion(of: io)), io)
+      self.handleDurability(self.store.save(vote, completion: self.core.completion(of: io)), io)
     case .adoptCluster(let cluster, let io):
-      self.settle(self.store.adopt(cluster, completion: self.core.completion(of: io)), io)
+      self.handleDurability(self.store.adopt(cluster, completion: self.core.completion(of: io)), io)
     case .appendProposed(let run, let io):
       self.appendProposed(run, io)
     case .appendReceived(let first, let last, let io):
@@ -68,7 +68,7 @@ extension EngineDriver {
 
   private var store: any LogStore { self.core.logStore }
 
-  private mutating func settle(_ durability: Durability, _ io: IOID) {
+  private mutating func handleDurability(_ durability: Durability, _ io: IOID) {
     if case .flushed = durability { self.flushed(io) }
   }
 
@@ -90,14 +90,14 @@ extension EngineDriver {
       self.core.instruments.appended(
         run, opened: opened, taken: self.now, at: self.core.clock.now())
     }
-    self.settle(durability, io)
+    self.handleDurability(durability, io)
   }
 
   private mutating func appendReceived(from first: LogIndex, through last: LogIndex, _ io: IOID) {
     for place in self.incoming.indices {
       guard let slice = self.incoming[place].clamped(from: first, through: last) else { continue }
       guard slice.first == first, slice.last == last else { break }
-      self.settle(self.append(slice, writers: [], io), io)
+      self.handleDurability(self.append(slice, writers: [], io), io)
       return
     }
     preconditionFailure("the message does not hold \(first)...\(last): \(self.incoming)")
@@ -124,9 +124,11 @@ extension EngineDriver {
 
   private mutating func apply(through logID: LogID) {
     let last = logID.index
-    if let missing = self.tail.passMissing(through: last) { self.core.worker.applyStored(missing) }
+    if let missing = self.tail.skipEntriesNotInMemory(through: last) {
+      self.core.worker.applyStored(missing)
+    }
     guard self.tail.unapplied <= last, !self.applyInline(through: last) else { return }
-    let items = self.tail.handOver(through: last)
+    let items = self.tail.takeAllToApply(through: last)
     guard !items.isEmpty else { return }
     for place in items.indices { self.tellCommitted(items[place], through: last) }
     let free = self.core.hosting?.host.memory.share ?? .max
@@ -154,13 +156,13 @@ extension EngineDriver {
     else { return false }
     var applied = MachineWorker.Applied(
       until: self.now.advanced(byNanoseconds: Self.inlineApplyTimeMax))
-    while applied.goesOn, let item = self.tail.handNext(through: last) {
+    while applied.canContinue, let item = self.tail.takeNextToApply(through: last) {
       self.tellCommitted(item, through: last)
       worker.applyInline(item, &applied)
       self.keepRoom(of: consume item)
     }
     if applied.hasFailed {
-      if let pause = worker.standing.pause {
+      if let pause = worker.workerState.pause {
         self.note(pause)
       } else {
         self.failure = worker.failure
@@ -199,7 +201,7 @@ extension EngineDriver {
   /// The machine already has the writers of a batch that was applied in part.
   private mutating func leave(_ rest: EntrySlice, through last: LogIndex) {
     var items = [LogTail.Item(slice: rest, writers: [])]
-    while let item = self.tail.handNext(through: last) {
+    while let item = self.tail.takeNextToApply(through: last) {
       self.tellCommitted(item, through: last)
       items.append(item)
     }

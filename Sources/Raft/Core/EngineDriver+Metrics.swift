@@ -1,14 +1,14 @@
 extension EngineDriver {
   /// Publishes the state at the end of a turn in the metrics.
   mutating func publish() {
-    self.settleStates()
+    self.pruneDigests()
     self.closeForgottenLinks()
     let trouble = self.presentStorageTrouble()
     var isNews = false
     let clock = self.core.wallClock
     let picture = self.engine.picture()
     self.catchUp.note(
-      committed: picture.hasHeardLeadersCommit ? picture.committedAnywhere : nil,
+      committed: picture.hasHeardLeadersCommit ? picture.clusterCommitIndex : nil,
       applied: self.engine.applied, contactEnd: picture.leaderContactEnd, at: self.now)
     var isRollbackNews = false
     let changed = self.core.board.update { metrics in
@@ -74,7 +74,7 @@ extension Metrics {
     Self.put(storageTrouble, &self.storageTrouble, .flushed, &changed)
     Self.put(engine.committed, &self.committed, .committed, &changed)
     Self.put(engine.committedHeard, &self.committedHeard, .committed, &changed)
-    Self.put(picture.committedAnywhere, &self.clusterCommitted, .committed, &changed)
+    Self.put(picture.clusterCommitIndex, &self.clusterCommitted, .committed, &changed)
     // A paused node stores snapshots without restoring them.
     if !engine.isPaused { Self.put(engine.applied, &self.applied, .applied, &changed) }
     Self.put(engine.snapshot, &self.snapshot, .snapshot, &changed)

@@ -68,7 +68,7 @@ extension EngineDriver {
     to id: NodeID, _ header: AppendHeader, through last: LogIndex, message: UInt64,
     isSized: Bool
   ) {
-    let sent = Sent(
+    let sent = SentRequest(
       peer: id, session: header.session, message: message, at: self.now, promise: header.promise)
     guard let link = self.link(to: id) else {
       self.core.post(.input(.peerFailed(.unreachable, sent)))
@@ -108,7 +108,7 @@ extension EngineDriver {
 
   mutating func sendHeartbeat(to id: NodeID, _ header: AppendHeader, message: UInt64) {
     guard let link = self.link(to: id) else { return }
-    let sent = Sent(
+    let sent = SentRequest(
       peer: id, session: header.session, message: message, at: self.now, promise: header.promise)
     let contact = self.contact(to: id)
     if let stream = link.stream {
@@ -167,7 +167,7 @@ extension EngineDriver {
   }
 
   mutating func sendSnapshot(to id: NodeID, _ vote: Vote, session: UInt64, message: UInt64) {
-    let sent = Sent(peer: id, session: session, message: message, at: self.now)
+    let sent = SentRequest(peer: id, session: session, message: message, at: self.now)
     guard let link = self.link(to: id) else {
       self.core.post(.input(.peerFailed(.unreachable, sent)))
       return

@@ -14,7 +14,7 @@ extension EngineDriver {
   /// It counts only if it comes from the member's current incarnation and is for an entry that this
   /// leader knows to be committed. So a peer cannot evict other digests by reporting indexes that
   /// do not exist.
-  mutating func compare(_ digest: StateDigest, _ sent: Sent, by incarnation: Incarnation?) {
+  mutating func compare(_ digest: StateDigest, _ sent: SentRequest, by incarnation: Incarnation?) {
     guard !self.states.knows(digest, of: sent.peer), self.engine.isLeader,
       let progress = self.engine.lead?.progress(of: sent.peer), progress.session == sent.session,
       progress.replacedBy == nil,
@@ -26,7 +26,7 @@ extension EngineDriver {
 
   /// At the end of a turn, drops the digests of removed members, or of all peers unless this node
   /// leads.
-  mutating func settleStates() {
+  mutating func pruneDigests() {
     guard case .leading = self.engine.role else {
       self.states.forgetPeers()
       return
@@ -36,7 +36,7 @@ extension EngineDriver {
     self.states.keep { membership?.member($0) != nil }
   }
 
-  private mutating func tell(_ changes: [StateLedger.Change]) {
+  private mutating func tell(_ changes: [DigestTracker.Change]) {
     guard !changes.isEmpty else { return }
     let events = changes.map { change -> NodeEvent.Change in
       switch change {

@@ -2,7 +2,7 @@ extension EngineDriver {
   /// Raises the machine version to at least this one before the leader's next entry; `false` if
   /// that must be retried later.
   mutating func raiseVersion(to version: Int) throws(WriteError) -> Bool {
-    switch self.engine.prospect(ofVersion: version) {
+    switch self.engine.availability(ofVersion: version) {
     case .available:
       self.step(.versionWanted(version))
       self.execute()
@@ -16,11 +16,13 @@ extension EngineDriver {
   }
 
   /// Notes what a peer's response says about its software and its clock.
-  mutating func noteStatus(_ status: MemberStatus?, _ sent: Sent, by incarnation: Incarnation?) {
+  mutating func noteStatus(
+    _ status: MemberStatus?, _ sent: SentRequest, by incarnation: Incarnation?
+  ) {
     let support = PeerSupport(
       machineVersion: status?.machineVersion ?? self.assumedVersions[sent.peer] ?? 1,
       isAnnounced: status != nil, isPaused: status?.isPaused ?? false)
-    guard let isNews = self.engine.isNews(support, sent, by: incarnation) else { return }
+    guard let isNews = self.engine.isSupportChanged(support, sent, by: incarnation) else { return }
     if isNews { self.step(.supportLearned(support, of: sent.peer)) }
     self.clocks.note(status?.time, of: sent.peer, readBetween: sent.at, and: self.now)
   }

@@ -4,8 +4,10 @@ extension EngineDriver {
   /// Gives an input to the engine, and reports the changes to watchers.
   mutating func takeWatched(_ input: Input) {
     // The baseline is stale if the previous steps had no watcher.
-    if !self.evidence.describes(&self.engine) { self.evidence = EventEvidence(self.engine) }
-    self.engine.take(input, at: self.now)
+    if !self.eventBaseline.describes(&self.engine) {
+      self.eventBaseline = EventBaseline(self.engine)
+    }
+    self.engine.stepUnchecked(input, at: self.now)
     var changes: [NodeEvent.Change] = []
     switch input {
     case .snapshotBuilt(let meta): changes.append(.snapshotBuilt(through: meta.lastLogID))
@@ -15,8 +17,8 @@ extension EngineDriver {
     case .snapshotInstalled(let logID): changes.append(.snapshotInstalled(through: logID))
     default: break
     }
-    if !self.evidence.describes(&self.engine) {
-      changes += self.evidence.changes(to: EventEvidence(self.engine))
+    if !self.eventBaseline.describes(&self.engine) {
+      changes += self.eventBaseline.changes(to: EventBaseline(self.engine))
     }
     self.tell(changes)
   }

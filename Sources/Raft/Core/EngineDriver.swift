@@ -19,11 +19,11 @@ struct EngineDriver {
   /// The requests that wait for the engine's response, by ticket.
   var questions: [UInt64: Question] = [:]
   /// The request being handled; it moves to `questions` only if its response has to wait.
-  var asked: Question?
+  var currentRequest: Question?
   /// Its request ID, or 0; comparing `asked` with `nil` would copy the request.
   var askedTicket: UInt64 = 0
   /// The engine's state as last reported to watchers of events.
-  var evidence = EventEvidence()
+  var eventBaseline = EventBaseline()
   /// The reads that wait for the leader, or for the machine.
   var reads = WaitingReads()
   /// The received snapshot that the engine is deciding on.
@@ -33,7 +33,7 @@ struct EngineDriver {
   /// The store's error while its disk is nearly full.
   var shortage: StorageError?
   /// The state digests of this node and, on a leader, of its peers.
-  var states: StateLedger
+  var states: DigestTracker
   /// The vote of the newest write that is known to be durable.
   var durableVote: Vote
   private var durableWrite: UInt64 = 0
@@ -56,7 +56,7 @@ struct EngineDriver {
   /// Responses that are deferred to the end of the turn, so that the metrics agree with them.
   var answers: [@Sendable () -> Void] = []
   /// Whether the node stops as soon as its leadership is transferred.
-  var isDeparting = false
+  var isTransferringBeforeShutdown = false
   /// How many of the worker's reports of installed snapshots the core has handled.
   var installsHeard: UInt64 = 0
   /// How many bytes of entries the worker has applied, as far as the engine knows.
@@ -72,7 +72,7 @@ struct EngineDriver {
   /// The versions of peers that announce none, as far as the application knows them.
   var assumedVersions: [NodeID: UInt16] = [:]
   /// The wall clocks of the members.
-  var clocks: ClockLedger
+  var clocks: ClusterClock
   var catchUp = CatchUp()
   var batch = Mailbox.Batch()
   /// An empty array whose memory the writers of the next batch use.
@@ -100,7 +100,7 @@ struct EngineDriver {
   init(_ core: RaftCore, _ recovery: Recovery) throws(StorageError) {
     self.core = core
     self.incarnation = recovery.incarnation
-    self.states = StateLedger(
+    self.states = DigestTracker(
       of: core.id, aligningTo: UInt64(core.configuration.digestInterval))
     self.now = core.clock.now()
     self.clockRead = self.now
@@ -108,8 +108,8 @@ struct EngineDriver {
     self.inlineApplyFrom = self.now
     self.observer = core.observer.withLock { $0 }
     let time = core.clock.timestamp()
-    self.pause = core.worker.standing.pause
-    self.clocks = ClockLedger(of: core.id)
+    self.pause = core.worker.workerState.pause
+    self.clocks = ClusterClock(of: core.id)
     var configuration = core.configuration.engine
     configuration.machineVersion = core.machineVersion
     self.isHosted = core.hosting != nil
@@ -141,7 +141,7 @@ struct EngineDriver {
     }
     self.step(.elapsed)
     self.execute()
-    self.settle()
+    self.finishTurn()
   }
 
   /// Takes all that waits in the mailbox for the next turn; `false` if it is empty.
@@ -162,11 +162,11 @@ struct EngineDriver {
   /// Handles the batch that was taken, then publishes the results.
   mutating func turn(of core: RaftCore) {
     self.work(of: core)
-    self.settle()
+    self.finishTurn()
   }
 
   /// Publishes the metrics, sends the responses, and sets the next deadline.
-  mutating func settle() {
+  mutating func finishTurn() {
     self.followClocks()
     self.publish()
     self.sendAnswers()
@@ -226,7 +226,7 @@ struct EngineDriver {
       }
       self.handle(consume event)
       self.execute()
-      self.keepAsked()
+      self.storeCurrentRequest()
     }
     if !self.batch.writes.ends.isEmpty, self.failure == nil { self.proposeWrites(of: core) }
   }
@@ -260,7 +260,7 @@ struct EngineDriver {
       return
     }
     self.recorder?.begin(input, at: self.now)
-    self.engine.take(input, at: self.now)
+    self.engine.stepUnchecked(input, at: self.now)
     self.recorder?.end(&self.engine)
   }
 
@@ -275,17 +275,17 @@ struct EngineDriver {
     self.observer?(input)
     self.recorder?.begin(input, at: self.now)
     let evidence =
-      self.core.configuration.invariantChecks.areOn ? InvariantEvidence(self.engine) : nil
+      self.core.configuration.invariantChecks.areOn ? InvariantBaseline(self.engine) : nil
     if self.core.events.isWatched {
       self.takeWatched(input)
     } else {
-      self.engine.take(input, at: self.now)
+      self.engine.stepUnchecked(input, at: self.now)
     }
     if self.isHosted { self.core.hosting?.record(input, &self.engine, at: self.now) }
     if self.isMeasuring { self.measure(after: input) }
     self.recorder?.end(&self.engine)
     guard let evidence else { return }
-    do throws(InvariantBreach) {
+    do throws(InvariantViolation) {
       try self.engine.check(since: evidence)
     } catch {
       self.core.halt(error)
@@ -304,21 +304,21 @@ struct EngineDriver {
 
   /// Registers a request, and returns the ID under which the engine will respond to it.
   mutating func ticket(for question: consuming Question) -> Ticket {
-    self.keepAsked()
+    self.storeCurrentRequest()
     self.tickets += 1
-    self.asked = consume question
+    self.currentRequest = consume question
     self.askedTicket = self.tickets
     return Ticket(self.tickets)
   }
 
   @inline(__always)
-  private mutating func keepAsked() {
+  private mutating func storeCurrentRequest() {
     guard self.askedTicket != 0 else { return }
-    self.moveAsked()
+    self.moveCurrentRequest()
   }
 
-  private mutating func moveAsked() {
-    self.questions[self.askedTicket] = self.asked.take()
+  private mutating func moveCurrentRequest() {
+    self.questions[self.askedTicket] = self.currentRequest.take()
     self.askedTicket = 0
   }
 
@@ -328,7 +328,7 @@ struct EngineDriver {
       return self.questions.removeValue(forKey: ticket.number)
     }
     self.askedTicket = 0
-    return self.asked.take()
+    return self.currentRequest.take()
   }
 
   mutating func execute() {
@@ -368,7 +368,7 @@ struct EngineDriver {
 
   /// The snapshot that this request offered.
   mutating func offer(_ ticket: Ticket) -> SnapshotRequest? {
-    self.keepAsked()
+    self.storeCurrentRequest()
     guard case .request(let offer as SnapshotOffer)? = self.questions[ticket.number] else {
       return nil
     }
@@ -377,7 +377,7 @@ struct EngineDriver {
 
   /// Removes all requests that wait for a response, oldest first.
   mutating func takeQuestions() -> [Question] {
-    self.keepAsked()
+    self.storeCurrentRequest()
     defer { self.questions = [:] }
     return self.questions.sorted { $0.key < $1.key }.map(\.value)
       + self.reads.takeAll().map { .request($0) }

@@ -3,7 +3,7 @@ enum Event: Sendable {
   /// An input that the engine gets as it is.
   case input(Input)
   /// A report of the machine's worker.
-  case worked(Input)
+  case workerReport(Input)
   /// A leader sent an append or a heartbeat.
   case append(AppendRequest, AppendReplyTo)
   /// A request for the engine; if a leadership is given, it is rejected unless that is this node's
@@ -26,7 +26,7 @@ enum Event: Sendable {
   /// A peer rejected a message of this node.
   case refused(by: NodeID, ContactRefusal)
   /// A peer responded to an append or a heartbeat.
-  case appendAnswered(AppendResponse, Sent)
+  case appendAnswered(AppendResponse, SentRequest)
   /// The digest of the machine's state after an entry at which replicas are compared.
   case digested(StateDigest)
   /// Forces a turn, for example to publish the current state to a new observer.
@@ -57,7 +57,8 @@ extension Event {
     switch self {
     case .append(_, let reply): reply(.failure(.stopped(failure)))
     case .request(let request, _): request.stop(failure, isBegun: false)
-    case .input, .worked, .snapshotReceived, .receptionFailed, .stop, .watched, .appendAnswered,
+    case .input, .workerReport, .snapshotReceived, .receptionFailed, .stop, .watched,
+      .appendAnswered,
       .refused, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }

@@ -23,9 +23,9 @@ final class JobQueue<Job: Sendable>: Sendable {
     /// No thread: the worker waits.
     case waiting
     /// A guest is working.
-    case visited
+    case borrowed
     /// A guest is working, and must wake the worker when it leaves.
-    case called
+    case borrowedWithWakeup
   }
 
   private let state = Guarded(State())
@@ -37,10 +37,10 @@ final class JobQueue<Job: Sendable>: Sendable {
     while true {
       switch self.phase.load(ordering: .relaxed) {
       case .working: preconditionFailure("a worker waits and works")
-      case .called: return nil
-      case .visited:
+      case .borrowedWithWakeup: return nil
+      case .borrowed:
         let called = self.phase.compareExchange(
-          expected: .visited, desired: .called, ordering: .acquiringAndReleasing)
+          expected: .borrowed, desired: .borrowedWithWakeup, ordering: .acquiringAndReleasing)
         if called.exchanged { return nil }
       case .waiting:
         let woken = self.phase.compareExchange(
@@ -78,14 +78,14 @@ final class JobQueue<Job: Sendable>: Sendable {
   /// waits and the queue is empty.
   func enter() -> Bool {
     self.phase.compareExchange(
-      expected: .waiting, desired: .visited, ordering: .acquiringAndReleasing
+      expected: .waiting, desired: .borrowed, ordering: .acquiringAndReleasing
     ).exchanged
   }
 
   /// Ends the guest's work, and wakes the worker if there are jobs.
   func leave() {
     let left = self.phase.compareExchange(
-      expected: .visited, desired: .waiting, ordering: .acquiringAndReleasing)
+      expected: .borrowed, desired: .waiting, ordering: .acquiringAndReleasing)
     guard !left.exchanged else { return }
     let waiter = self.state.withLock { state -> UnsafeContinuation<Void, Never>? in
       self.phase.store(.working, ordering: .releasing)

@@ -122,7 +122,7 @@ struct LogTail {
 
   /// Skips the next entries to apply, through this index, that are not in memory, and returns their
   /// range; the worker reads them from the store.
-  mutating func passMissing(through last: LogIndex) -> ClosedRange<LogIndex>? {
+  mutating func skipEntriesNotInMemory(through last: LogIndex) -> ClosedRange<LogIndex>? {
     let start = self.unapplied
     precondition(last >= start, "\(last) was handed over before: the next one is \(start)")
     let first = self.first
@@ -133,7 +133,7 @@ struct LogTail {
 
   /// Takes the next entries to apply, all from one batch and none after this index, with the
   /// batch's writers; `nil` if none are left.
-  mutating func handNext(through last: LogIndex) -> Item? {
+  mutating func takeNextToApply(through last: LogIndex) -> Item? {
     guard self.unapplied <= last else { return nil }
     let place = self.place(of: self.unapplied)
     guard place < self.items.count,
@@ -148,9 +148,9 @@ struct LogTail {
   }
 
   /// Takes all entries through this index that were not yet passed to the machine.
-  mutating func handOver(through last: LogIndex) -> [Item] {
+  mutating func takeAllToApply(through last: LogIndex) -> [Item] {
     var handed: [Item] = []
-    while let item = self.handNext(through: last) { handed.append(item) }
+    while let item = self.takeNextToApply(through: last) { handed.append(item) }
     return handed
   }
 

@@ -49,7 +49,7 @@ final class Mailbox: Sendable {
     /// Whether a guest is running a turn.
     var hasGuest = false
     /// For how many more wakeups guests are not admitted, after a slow turn.
-    var guestless = 0
+    var taskOnlyTurns = 0
     /// After this many turns on the threads of single writers, the core's task runs one.
     ///
     /// Only a turn on the task reveals whether there are concurrent writers, whose commands could
@@ -65,7 +65,7 @@ final class Mailbox: Sendable {
     var isBlocked = false
     /// Copied from the terms of the committed membership.
     var machineVersion = 1
-    var needsReleasedForms = true
+    var needsLegacyEncoding = true
     /// Whether the core takes messages; it does not while it recovers.
     var isServing = false
     /// Why the mailbox is closed; set once.
@@ -74,7 +74,7 @@ final class Mailbox: Sendable {
     var budget: Budget?
 
     /// Whether there is something that the core would take now.
-    var hasNews: Bool {
+    var hasPendingWork: Bool {
       !self.batch.events.isEmpty || (!self.batch.writes.ends.isEmpty && !self.areWritesHeld)
     }
 
@@ -87,7 +87,7 @@ final class Mailbox: Sendable {
 
     /// Chooses the thread that runs the next turn; none is needed if the core is already working.
     mutating func wake() -> Wake {
-      guard self.waiter != nil, !self.hasGuest, self.hasNews else { return .nobody }
+      guard self.waiter != nil, !self.hasGuest, self.hasPendingWork else { return .nobody }
       if TurnChain.isOpen, let runner = self.admitGuest() {
         TurnChain.add(runner)
         return .nobody
@@ -97,7 +97,7 @@ final class Mailbox: Sendable {
 
     /// The same for a writer that waits for its response: its own thread may run the turn.
     mutating func wakeForWriter() -> Wake {
-      if self.loneWriters > 0, self.waiter != nil, !self.hasGuest, self.hasNews {
+      if self.loneWriters > 0, self.waiter != nil, !self.hasGuest, self.hasPendingWork {
         self.loneWriters -= 1
         if let runner = self.admitGuest() { return .here(runner) }
       }
@@ -105,14 +105,14 @@ final class Mailbox: Sendable {
     }
 
     /// Lets writers run turns themselves if the core's task has just taken a batch of only one.
-    mutating func noteCompany(of writers: Int) {
+    mutating func recordBatchSize(of writers: Int) {
       guard writers > 0, !self.hasGuest else { return }
       self.loneWriters = writers == 1 ? Self.loneWritersMax : 0
     }
 
     private mutating func admitGuest() -> TurnRunner? {
-      guard self.guestless == 0 else {
-        self.guestless -= 1
+      guard self.taskOnlyTurns == 0 else {
+        self.taskOnlyTurns -= 1
         return nil
       }
       self.hasGuest = self.runner != nil
@@ -131,7 +131,7 @@ final class Mailbox: Sendable {
       switch self {
       case .nobody: break
       case .task(let waiter): waiter.resume()
-      case .here(let runner): runner.guestTurns()
+      case .here(let runner): runner.runTurnsOnCaller()
       }
     }
   }
@@ -192,7 +192,7 @@ final class Mailbox: Sendable {
     encode: (inout PayloadWriter, Int) -> Void
   ) -> WriteError? {
     self.add { state throws(WriteError) in
-      state.batch.writes.payloads.writesReleasedForm = state.needsReleasedForms
+      state.batch.writes.payloads.writesLegacyEncoding = state.needsLegacyEncoding
       try self.encode(
         count, into: &state.batch.writes, room: try self.room(&state), encode)
       let last = state.batch.writes.ends.count - 1
@@ -215,7 +215,7 @@ final class Mailbox: Sendable {
   {
     var writes = WriteBatch()
     let room = try self.state.withLock { state throws(WriteError) in
-      writes.payloads.writesReleasedForm = state.needsReleasedForms
+      writes.payloads.writesLegacyEncoding = state.needsLegacyEncoding
       return try self.room(&state)
     }
     try self.encode(count, into: &writes, room: room, encode)
@@ -232,7 +232,7 @@ final class Mailbox: Sendable {
   func adopt(_ terms: Membership.Terms) {
     self.state.withLock { state in
       state.machineVersion = terms.machineVersion
-      state.needsReleasedForms = terms.needsReleasedForms
+      state.needsLegacyEncoding = terms.needsLegacyEncoding
     }
   }
 
@@ -313,14 +313,14 @@ final class Mailbox: Sendable {
       state.holdsWrites = holdingWrites
       state.isBlocked = !batch.writes.ends.isEmpty
       if state.isBlocked { state.pendingBytes += batch.writes.memoryByteCount }
-      guard state.hasNews else { return false }
+      guard state.hasPendingWork else { return false }
       guard !state.areWritesHeld else {
         swap(&state.batch.events, &batch.events)
         return true
       }
       swap(&state.batch, &batch)
       state.pendingBytes += batch.writes.memoryByteCount
-      state.noteCompany(of: batch.writes.writers.count)
+      state.recordBatchSize(of: batch.writes.writers.count)
       return true
     }
   }
@@ -329,7 +329,7 @@ final class Mailbox: Sendable {
   func wait() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let hasWork = self.state.withLock { state in
-        guard !state.hasNews else { return true }
+        guard !state.hasPendingWork else { return true }
         state.waiter = continuation
         return false
       }
@@ -343,13 +343,13 @@ final class Mailbox: Sendable {
   func leave(isTaskNeeded: Bool, isSlow: Bool) {
     let waiter = self.state.withLock { state in
       state.hasGuest = false
-      if isSlow { state.guestless = Self.guestlessTurns }
-      return isTaskNeeded || state.hasNews ? state.waiter.take() : nil
+      if isSlow { state.taskOnlyTurns = Self.taskOnlyTurnsAfterSlowTurn }
+      return isTaskNeeded || state.hasPendingWork ? state.waiter.take() : nil
     }
     waiter?.resume()
   }
 
-  private static let guestlessTurns = 100
+  private static let taskOnlyTurnsAfterSlowTurn = 100
 
   /// Closes the mailbox, and returns what it contained.
   func close(_ failure: NodeFailure) -> Batch {

@@ -8,7 +8,7 @@ final class PeerLink: Sendable {
     let contact: Contact
     let header: AppendHeader
     let through: LogIndex
-    let sent: Sent
+    let sent: SentRequest
     /// The role of the peer, on which the form of the entries depends.
     let role: Member.Role
     /// The entries; empty if they must be read from the store.
@@ -21,7 +21,7 @@ final class PeerLink: Sendable {
   struct Heartbeat: Sendable {
     let contact: Contact
     let header: AppendHeader
-    let sent: Sent
+    let sent: SentRequest
   }
 
   let id: NodeID
@@ -103,7 +103,7 @@ final class PeerLink: Sendable {
     if self.stream == nil { await self.exchange(request, append.sent, core) }
   }
 
-  private func exchange(_ request: AppendRequest, _ sent: Sent, _ core: RaftCore) async {
+  private func exchange(_ request: AppendRequest, _ sent: SentRequest, _ core: RaftCore) async {
     let reply = AppendReply(to: core, sent).withoutOverlap
     do {
       let response = try await self.connection.append(

@@ -51,7 +51,7 @@ extension RaftCore {
 
   /// Ends the process because of a violated invariant, and prints where the last steps are
   /// recorded.
-  func halt(_ breach: InvariantBreach) -> Never {
+  func halt(_ breach: InvariantViolation) -> Never {
     var text = "node \(self.id) broke an invariant: \(breach.evidence)"
     if self.configuration.flightRecords > 0 {
       if let path = self.configuration.flightRecording {

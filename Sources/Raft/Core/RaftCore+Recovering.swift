@@ -7,7 +7,7 @@ extension RaftCore {
       recovery = try await Recovery(
         logStore: self.logStore, snapshotStore: self.snapshotStore, role: self.configuration.role,
         kept: kept)
-      try recovery.requireMemory()
+      try recovery.checkVoteAndMembership()
     } catch {
       throw .storage(error)
     }
@@ -18,12 +18,12 @@ extension RaftCore {
       self.log(.warning, "server would not start with an empty log", ["reason": objection])
     }
     self.openApplyMarker()
-    let position = MachineWorker.Position(applied: nil, membership: .none, kept: kept)
+    let position = MachineWorker.Position(applied: nil, membership: .none, persisted: kept)
     while let snapshot = recovery.snapshot {
       do throws(NodeFailure) {
         return (recovery, try await self.worker.take(snapshot, position))
       } catch {
-        if self.worker.standing.pause != nil { break }
+        if self.worker.workerState.pause != nil { break }
         guard let next = await self.recovery(recovery, without: snapshot, after: error, kept) else {
           throw error
         }

@@ -30,7 +30,7 @@ final class RaftCore: Sendable {
   let snapshotFailures = Guarded((count: 0, reason: ""))
   let machine: any UntypedMachine
   let worker: MachineWorker
-  let notices: Notices
+  let notices: CallbackQueue
   let extensions = Extensions()
   /// The group that the node's messages name.
   let group = Atomic<UInt64>(0)
@@ -72,7 +72,7 @@ final class RaftCore: Sendable {
   init(
     id: NodeID, configuration: Configuration, logStore: any LogStore,
     snapshotStore: any SnapshotStore, transport: any Transport, clock: any NodeClock,
-    seed: UInt64, machine: any UntypedMachine, applying: EntryApplying, notices: Notices
+    seed: UInt64, machine: any UntypedMachine, applying: EntryApplying, notices: CallbackQueue
   ) {
     self.id = id
     self.configuration = configuration
@@ -155,7 +155,7 @@ final class RaftCore: Sendable {
   }
 
   /// Sends the core a peer's response to an append, or the error.
-  func hear(_ result: Result<AppendResponse, TransportError>, to sent: Sent) {
+  func hear(_ result: Result<AppendResponse, TransportError>, to sent: SentRequest) {
     switch result {
     case .success(let response):
       self.post(.appendAnswered(response, sent))

@@ -181,7 +181,7 @@ package struct Recovery: Sendable {
   /// need not have voted.
   ///
   /// - Throws: ``StorageError`` with kind ``StorageError/Kind/corrupted``.
-  package func requireMemory() throws(StorageError) {
+  package func checkVoteAndMembership() throws(StorageError) {
     if let last = self.stated, last.leader.term > 0 {
       guard let vote = self.engine.vote else { throw Inconsistency.voteMissing(last: last).error }
       guard vote.leader >= last.leader else {

@@ -36,7 +36,7 @@ final class TurnChain {
     // Taken out one by one, so that no runner is copied.
     var runners: [TurnRunner] = []
     swap(&runners, &self.runners)
-    while let runner = runners.popLast() { runner.guestTurn() }
+    while let runner = runners.popLast() { runner.runTurnOnCaller() }
     swap(&runners, &self.runners)
   }
 }

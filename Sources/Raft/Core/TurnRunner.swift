@@ -39,7 +39,7 @@ final class TurnRunner: @unchecked Sendable {
       } else {
         self.driver.pointee.turn(of: self.core)
       }
-      if self.driver.pointee.answeredCount >= Self.crowd { await Task.yield() }
+      if self.driver.pointee.answeredCount >= Self.yieldThreshold { await Task.yield() }
     }
   }
 
@@ -50,14 +50,14 @@ final class TurnRunner: @unchecked Sendable {
 
   /// After responding to at least this many writers, the core yields to them: most write again at
   /// once, and the next batch then contains all their commands.
-  private static let crowd = 8
+  private static let yieldThreshold = 8
 
   // MARK: Turns on calling threads
 
   /// Runs one turn in place of the core's waiting task, and wakes the task if there is more to do.
   ///
   /// The mailbox must have admitted the calling thread.
-  func guestTurn() {
+  func runTurnOnCaller() {
     let hasWork = self.driver.pointee.take(by: self, of: self.core)
     if hasWork { self.driver.pointee.turn(of: self.core) }
     self.leave(isSlow: hasWork && self.driver.pointee.isSlow())
@@ -67,7 +67,7 @@ final class TurnRunner: @unchecked Sendable {
   /// this process.
   ///
   /// The results are published once, at the end. The mailbox must have admitted the calling thread.
-  func guestTurns() {
+  func runTurnsOnCaller() {
     let chain = self.chain
     var turns = 0
     var isSlow = false
@@ -78,7 +78,7 @@ final class TurnRunner: @unchecked Sendable {
       chain.run { self.driver.pointee.work(of: self.core) }
       isSlow = self.driver.pointee.isSlow()
     }
-    if turns > 0 { self.driver.pointee.settle() }
+    if turns > 0 { self.driver.pointee.finishTurn() }
     self.leave(isSlow: isSlow)
   }
 

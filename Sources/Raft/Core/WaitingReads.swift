@@ -5,7 +5,7 @@ struct WaitingReads {
     let number: UInt64
     let leadership: LeaderID
     let sentAt: Instant
-    var reads: [CurrentRead]
+    var reads: [LinearizableRead]
 
     /// The request accepts a lease only if all of its reads do.
     var request: ReadBarrierRequest {
@@ -16,11 +16,11 @@ struct WaitingReads {
   /// Reads whose read index is known.
   struct Granted {
     let permit: ReadPermit
-    var reads: [CurrentRead]
+    var reads: [LinearizableRead]
   }
 
   /// Reads for which no request has been sent yet.
-  private var unasked: [CurrentRead] = []
+  private var unasked: [LinearizableRead] = []
   /// The requests in flight, oldest first; all go to the same leadership.
   private var questions: [Question] = []
   private var granted: [Granted] = []
@@ -32,7 +32,7 @@ struct WaitingReads {
   private var firstEnd = Instant.distantFuture
   private var questionCount: UInt64 = 0
   /// The round trip of successful requests.
-  var path = PeerPath()
+  var path = PeerFlowControl()
   /// When the next request may be sent, if it waits only for those in flight.
   private var nextQuestion = Instant.distantFuture
 
@@ -46,7 +46,7 @@ struct WaitingReads {
     return min(self.firstEnd, self.pause?.end ?? .distantFuture, self.nextQuestion)
   }
 
-  mutating func add(_ read: CurrentRead) {
+  mutating func add(_ read: LinearizableRead) {
     self.unasked.append(read)
     self.firstEnd = min(self.firstEnd, read.deadline)
   }
@@ -63,8 +63,8 @@ struct WaitingReads {
     }
     guard !self.unasked.isEmpty, self.pause?.leadership != leadership else { return nil }
     if let oldest = self.questions.first, let newest = self.questions.last {
-      guard self.path.isFar else { return nil }
-      let due = PeerPath.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
+      guard self.path.isHighLatency else { return nil }
+      let due = PeerFlowControl.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
       guard due <= now else {
         self.nextQuestion = due
         return nil
@@ -79,7 +79,7 @@ struct WaitingReads {
   }
 
   /// Removes the reads without a read index, and abandons the requests in flight.
-  mutating func takeUnserved() -> [CurrentRead] {
+  mutating func takeUnserved() -> [LinearizableRead] {
     defer {
       self.questions = []
       self.unasked = []
@@ -106,7 +106,7 @@ struct WaitingReads {
   // MARK: Responses
 
   /// Notes the position for these reads.
-  mutating func grant(_ permit: ReadPermit, to reads: [CurrentRead]) {
+  mutating func grant(_ permit: ReadPermit, to reads: [LinearizableRead]) {
     for read in reads { self.firstEnd = min(self.firstEnd, read.deadline) }
     guard self.granted.last?.permit != permit else {
       self.granted[self.granted.count - 1].reads += reads
@@ -127,7 +127,7 @@ struct WaitingReads {
   ///
   /// - Parameter next: On a leader, confirmed reads wait for the machine without a timeout. They
   ///   are checked again at this time, in case the node has stepped down.
-  mutating func takeExpired(at now: Instant, lookingAgain next: Instant?) -> [CurrentRead] {
+  mutating func takeExpired(at now: Instant, lookingAgain next: Instant?) -> [LinearizableRead] {
     if let pause = self.pause, pause.end <= now { self.pause = nil }
     self.nextQuestion = .distantFuture
     guard self.firstEnd <= now else { return [] }
@@ -147,15 +147,15 @@ struct WaitingReads {
     return expired
   }
 
-  mutating func takeAll() -> [CurrentRead] {
+  mutating func takeAll() -> [LinearizableRead] {
     defer { self.granted = [] }
     return self.granted.flatMap(\.reads) + self.takeUnserved()
   }
 }
 
-extension [CurrentRead] {
+extension [LinearizableRead] {
   /// Removes and returns the reads that meet a condition.
-  fileprivate mutating func take(where isMeant: (CurrentRead) -> Bool) -> [CurrentRead] {
+  fileprivate mutating func take(where isMeant: (LinearizableRead) -> Bool) -> [LinearizableRead] {
     let taken = self.filter(isMeant)
     if !taken.isEmpty { self.removeAll(where: isMeant) }
     return taken

@@ -151,7 +151,7 @@ extension FlightFacts {
     self.set(logID, at: 0)
   }
 
-  private init(_ kind: FlightKind, _ sent: Sent) {
+  private init(_ kind: FlightKind, _ sent: SentRequest) {
     self.init(kind)
     self.set(peer: sent.peer)
     self.words[0] = sent.session
@@ -194,7 +194,7 @@ extension FlightFacts {
     self.set(place: request.lastLogID, index: 3, term: 4)
   }
 
-  private init(_ outcome: AppendOutcome, to sent: Sent) {
+  private init(_ outcome: AppendOutcome, to sent: SentRequest) {
     self.init(.appendAnswered, sent)
     switch outcome {
     case .matched(let logID):

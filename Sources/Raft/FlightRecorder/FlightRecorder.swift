@@ -79,7 +79,7 @@ struct FlightRecorder {
   mutating func end(_ engine: inout Engine) {
     var half = Half(
       self.record + FlightLayout.Record.role, salt: FlightLayout.stateSalt &+ self.sequence)
-    let (state, hasLeader) = engine.standing()
+    let (state, hasLeader) = engine.stateAndLeader()
     half.add(
       UInt64(state.rawValue) | (engine.vote.isCommitted ? 1 << 8 : 0) | (hasLeader ? 1 << 9 : 0)
         | engine.instructions.summary.rawValue << 16)

@@ -189,7 +189,7 @@ private enum CodableState<Machine: StateMachine & Codable>: FrozenState {
     case .encoded(let encoded, _):
       writer.buffer = try encoded.checked()
       do {
-        if writer.writesReleasedForm { try writer.convertToReleasedForm(from: 0) }
+        if writer.writesLegacyEncoding { try writer.convertToReleasedForm(from: 0) }
       } catch {
         throw EncodingError.unwritable("\(Machine.self): \(error)")
       }

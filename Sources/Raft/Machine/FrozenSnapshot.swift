@@ -102,7 +102,7 @@ extension RaftCore {
   func frozenSnapshot() async throws(StorageError) -> FrozenSnapshot {
     let worker = self.worker
     let result = try await self.withMachine { () -> Result<MachineWorker.Frozen, StorageError> in
-      guard let meta = worker.standing.position.snapshotMeta else {
+      guard let meta = worker.workerState.position.snapshotMeta else {
         return .failure(StorageError(.missing, "this server has not applied its log yet"))
       }
       do { return .success(try await worker.freeze(as: meta)) } catch {

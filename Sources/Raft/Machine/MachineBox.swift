@@ -5,7 +5,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   // would find nothing.
   @exclusivity(unchecked) @usableFromInline var machine: Machine
   @usableFromInline let writers = WriterQueue()
-  @usableFromInline let notices = Notices()
+  @usableFromInline let notices = CallbackQueue()
   /// The responses so far for a writer of several commands.
   @exclusivity(unchecked) @usableFromInline var responses: [Machine.Response] = []
   /// The machine version and the library's feature level that are in force at the next entry.
@@ -154,14 +154,14 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
           responses = []
         }
       } else {
-        self.answer(PlacedWriter(writer, from: first), response, at: index)
+        self.answer(IndexedWriter(writer, from: first), response, at: index)
       }
       if offset == writer.last { next += 1 }
     }
   }
 
   @inlinable
-  func answer(_ writer: PlacedWriter, _ response: Machine.Response, at index: LogIndex) {
+  func answer(_ writer: IndexedWriter, _ response: Machine.Response, at index: LogIndex) {
     switch writer.form {
     case .single:
       writer.token.continuation(for: Machine.Response.self).resume(returning: .success(response))
@@ -256,7 +256,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   }
 
   @usableFromInline
-  func refuse(_ writers: [PlacedWriter]) {
+  func refuse(_ writers: [IndexedWriter]) {
     for writer in writers {
       self.refuse(writer.form, writer.token, .outcomeUnknown)
     }

@@ -22,7 +22,7 @@ extension MachineWorker {
     }
 
     /// Whether further entries can be applied.
-    var goesOn: Bool { self.rest == nil && !self.hasFailed }
+    var canContinue: Bool { self.rest == nil && !self.hasFailed }
   }
 
   /// After how many entries the clock is read for the first time, and then each time.
@@ -37,8 +37,8 @@ extension MachineWorker {
   ///   after a snapshot before it learns of the snapshot.
   func enter(heard installs: UInt64) -> Bool {
     guard self.applying.inline != nil, self.queue.enter() else { return false }
-    guard self.standing.failure == nil, self.standing.installs == installs,
-      !self.isSuperseded(self.standing.position.applied)
+    guard self.workerState.failure == nil, self.workerState.installs == installs,
+      !self.isSuperseded(self.workerState.position.applied)
     else {
       self.queue.leave()
       return false
@@ -50,7 +50,7 @@ extension MachineWorker {
   /// is idle, and the machine in memory.
   func enterForReading() -> Bool {
     guard self.durability == nil, self.queue.enter() else { return false }
-    guard self.standing.failure == nil else {
+    guard self.workerState.failure == nil else {
       self.queue.leave()
       return false
     }
@@ -58,12 +58,12 @@ extension MachineWorker {
   }
 
   /// Why the core could not apply an entry; to be read before ``leave(_:)``.
-  var failure: NodeFailure? { self.standing.failure }
+  var failure: NodeFailure? { self.workerState.failure }
 
   /// Returns the machine to the worker, and completes the results.
   func leave(_ applied: inout Applied) {
-    applied.last = self.standing.position.applied
-    applied.workerByteCount = self.standing.byteCount
+    applied.last = self.workerState.position.applied
+    applied.workerByteCount = self.workerState.byteCount
     self.queue.leave()
   }
 
@@ -76,7 +76,7 @@ extension MachineWorker {
     do throws(NodeFailure) {
       try self.applyUntilEnd(item, &next, &applied)
     } catch {
-      self.standing.failure = error
+      self.workerState.failure = error
       applied.hasFailed = true
       self.machine.refuse(Array(item.writers[next...]), .outcomeUnknown)
       return
@@ -106,20 +106,20 @@ extension MachineWorker {
         }
         applied.stretch = Self.laterStretch
       }
-      let stop = self.digestIndex(in: part, after: self.standing.position.timestamp)
+      let stop = self.digestIndex(in: part, after: self.workerState.position.timestamp)
       let rest = self.cut(&part, after: applied.stretch, or: stop)
-      self.standing.position.expect(part)
-      if self.standing.position.kept == nil {
+      self.workerState.position.expect(part)
+      if self.workerState.position.persisted == nil {
         try self.applySlice(part, item.writers, &next)
-      } else if let news = try self.standing.position.news(in: part) {
+      } else if let news = try self.workerState.position.unappliedEntries(in: part) {
         try self.applySlice(news, item.writers, &next)
       }
-      self.standing.position.passed(part)
+      self.workerState.position.markApplied(part)
       applied.stretch -= part.count
       applied.byteCount += part.byteCount
       if stop == part.last,
         let digest = self.digest(
-          self.standing.position.applied, kept: self.standing.position.kept)
+          self.workerState.position.applied, kept: self.workerState.position.persisted)
       {
         applied.digests.append(digest)
       }

@@ -5,7 +5,7 @@ extension MachineWorker {
   func recover() async throws(NodeFailure) -> (kept: LogID?, objection: (any Error)?) {
     let objection = Guarded<(any Error)?>(nil)
     do {
-      let kept = try await VolatileRecovery.objection.withValue(objection) {
+      let kept = try await VolatileRecovery.startupError.withValue(objection) {
         try await self.initialStates.run {
           guard let durability else { return try await self.machine.recover() }
           return try await durability.recover(self.machine)
@@ -28,9 +28,9 @@ extension MachineWorker {
   ) async throws(NodeFailure) -> Position {
     let meta = snapshot.meta
     try self.adopt(meta.membership.membership, at: meta.lastLogID.index)
-    guard let kept = position.kept, kept.index >= meta.lastLogID.index else {
+    guard let kept = position.persisted, kept.index >= meta.lastLogID.index else {
       guard !self.isMark(meta) else {
-        throw .storage(Inconsistency.machineBehind(position.kept, mark: meta.lastLogID).error)
+        throw .storage(Inconsistency.machineBehind(position.persisted, mark: meta.lastLogID).error)
       }
       try await self.restore(snapshot, by: self.machine.restore)
       return Position(
@@ -42,7 +42,7 @@ extension MachineWorker {
     if let durability { try await self.restore(snapshot, by: durability.restoreMemory) }
     return Position(
       applied: meta.lastLogID, membership: meta.membership, timestamp: meta.timestamp,
-      kept: kept == meta.lastLogID ? nil : kept)
+      persisted: kept == meta.lastLogID ? nil : kept)
   }
 
   /// Replaces the machine's state, or a part of it, by a stored snapshot.
@@ -85,20 +85,20 @@ extension MachineWorker.Position {
   }
 
   /// Notes that these entries are applied.
-  mutating func passed(_ slice: EntrySlice) {
+  mutating func markApplied(_ slice: EntrySlice) {
     if let membership = slice.chunk.run.membership {
       self.membership = LoggedMembership(logID: slice.lastLogID, membership: membership)
     }
     self.timestamp = slice.chunk.run.timestamp
     self.applied = slice.lastLogID
-    if let kept = self.kept, slice.last >= kept.index { self.kept = nil }
+    if let kept = self.persisted, slice.last >= kept.index { self.persisted = nil }
   }
 
   /// The entries that the machine has not already persisted; `nil` if there are none.
   ///
   /// - Throws: ``NodeFailure`` if the machine has persisted entries of a different leadership.
-  func news(in slice: EntrySlice) throws(NodeFailure) -> EntrySlice? {
-    guard let kept = self.kept, slice.first <= kept.index else { return slice }
+  func unappliedEntries(in slice: EntrySlice) throws(NodeFailure) -> EntrySlice? {
+    guard let kept = self.persisted, slice.first <= kept.index else { return slice }
     let leader = slice.chunk.run.leader
     guard slice.last < kept.index ? leader <= kept.leader : leader == kept.leader else {
       let found = LogID(leader: leader, index: min(slice.last, kept.index))
@@ -139,8 +139,8 @@ extension MachineWorker {
 
   /// Pauses applying: the machine is no longer used, but the node keeps running.
   private func pause(_ pause: ApplyPause) -> NodeFailure {
-    self.standing.pause = pause
-    self.standing.failure = pause.failure
+    self.workerState.pause = pause
+    self.workerState.failure = pause.failure
     self.machine.close()
     return pause.failure
   }

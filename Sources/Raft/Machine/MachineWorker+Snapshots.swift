@@ -17,8 +17,8 @@ extension MachineWorker {
     /// Writes the content, unless a value cannot be read back.
     func write(to writer: any SnapshotWriter) async throws {
       var sink = SnapshotSink(writer)
-      sink.writesReleasedForm = self.meta.needsReleasedForms
-      try await SnapshotEncoding.checking(writesReleasedForm: sink.writesReleasedForm) {
+      sink.writesLegacyEncoding = self.meta.needsLegacyEncoding
+      try await SnapshotEncoding.checking(writesReleasedForm: sink.writesLegacyEncoding) {
         try await self.state.write(to: sink)
       }
     }
@@ -37,7 +37,7 @@ extension MachineWorker {
 
   /// Freezes the whole state.
   func freeze(as meta: SnapshotMeta) async throws -> Frozen {
-    let state = try await SnapshotEncoding.checking(writesReleasedForm: meta.needsReleasedForms) {
+    let state = try await SnapshotEncoding.checking(writesReleasedForm: meta.needsLegacyEncoding) {
       try await self.initialStates.run { try await self.machine.freeze() }
     }
     return Frozen(state, as: meta)
@@ -51,7 +51,7 @@ extension MachineWorker {
     guard let durability else { return nil }
     do { try durability.sync() } catch { throw .storage(error) }
     // After a downgrade, an older release would send a mark to its peers as if it were the state.
-    return meta.needsReleasedForms ? nil : Frozen(durability.freezeMemory(), as: meta)
+    return meta.needsLegacyEncoding ? nil : Frozen(durability.freezeMemory(), as: meta)
   }
 
   func buildSnapshot(
@@ -73,7 +73,7 @@ extension MachineWorker {
       defer {
         self.builds.wrappingSubtract(1, ordering: .releasing)
         // An empty job wakes the worker, so that it sees that the build has ended.
-        if self.hosting != nil { self.add(.lend(Loan(lend: {}, refuse: {}))) }
+        if self.hosting != nil { self.add(.lend(MachineAccess(lend: {}, refuse: {}))) }
       }
       do {
         let permit = try await self.hosting?.host.snapshotBuilds.take()
@@ -89,7 +89,9 @@ extension MachineWorker {
   }
 
   /// Replaces the snapshot that a durable machine has just restored by a mark, to free its space.
-  func settle(on snapshot: SnapshotMeta, _ report: (Event) -> Void) async throws(NodeFailure) {
+  func replaceWithMark(_ snapshot: SnapshotMeta, _ report: (Event) -> Void)
+    async throws(NodeFailure)
+  {
     guard let durability else { return }
     var meta = snapshot
     (meta.byteCount, meta.contentHash) = (0, 0)
@@ -118,13 +120,13 @@ extension MachineWorker {
 extension MachineWorker.Position {
   /// The description of a snapshot here; `nil` while the machine is ahead of the applied entries.
   var snapshotMeta: SnapshotMeta? {
-    guard let applied = self.applied, self.kept == nil else { return nil }
+    guard let applied = self.applied, self.persisted == nil else { return nil }
     return SnapshotMeta(lastLogID: applied, membership: self.membership, timestamp: self.timestamp)
   }
 }
 
 extension SnapshotMeta {
-  fileprivate var needsReleasedForms: Bool {
-    self.membership.membership?.terms.needsReleasedForms ?? true
+  fileprivate var needsLegacyEncoding: Bool {
+    self.membership.membership?.terms.needsLegacyEncoding ?? true
   }
 }

@@ -15,13 +15,13 @@ final class MachineWorker: Sendable {
     /// Notify the writers of entries from this index on that the outcome is unknown.
     case abandon(from: LogIndex)
     /// Give the application access to the machine.
-    case lend(Loan)
+    case lend(MachineAccess)
     /// Take a digest if no entry has been applied for a while.
     case digestIfIdle
   }
 
   /// An access to the machine by the application; exactly one of the functions is called, once.
-  struct Loan: Sendable {
+  struct MachineAccess: Sendable {
     let lend: @Sendable () async -> Void
     let refuse: @Sendable () -> Void
   }
@@ -34,11 +34,11 @@ final class MachineWorker: Sendable {
     var timestamp = Timestamp.epoch
     /// The last entry that the machine had persisted when it was opened, as long as that is ahead
     /// of `applied`; commands through it are not applied again.
-    var kept: LogID?
+    var persisted: LogID?
   }
 
   /// The state of the worker.
-  struct Standing {
+  struct WorkerState {
     var position: Position
     /// Why no more entries are applied and access to the machine is rejected.
     var failure: NodeFailure?
@@ -70,7 +70,7 @@ final class MachineWorker: Sendable {
   @exclusivity(unchecked) nonisolated(unsafe) var hosting: HostedNode?
   /// Used by the worker from taking a job until it asks for the next, and by guests between
   /// ``JobQueue/enter()`` and ``JobQueue/leave()``: never by both.
-  @exclusivity(unchecked) nonisolated(unsafe) var standing = Standing(
+  @exclusivity(unchecked) nonisolated(unsafe) var workerState = WorkerState(
     position: Position(applied: nil, membership: .none))
   /// The memory of entries that were handed over and are not yet applied, in bytes.
   private let backlog = Atomic<Int>(0)
@@ -154,13 +154,15 @@ final class MachineWorker: Sendable {
     defer { self.durability?.store.close() }
     self.durability?.store.observeFailures { report(.stop(.storage($0))) }
     do {
-      if let snapshot, self.standing.failure == nil { try await self.settle(on: snapshot, report) }
+      if let snapshot, self.workerState.failure == nil {
+        try await self.replaceWithMark(snapshot, report)
+      }
     } catch {
-      self.standing.failure = error
+      self.workerState.failure = error
       report(.stop(error))
     }
-    self.standing.position = start
-    if self.standing.failure == nil { self.tellDigest(start, report) }
+    self.workerState.position = start
+    if self.workerState.failure == nil { self.tellDigest(start, report) }
     guard self.hosting != nil else { return await self.serve(report) }
     self.startComparisonOnDemand(report)
     // A task retains its peak stack memory, so each burst of jobs gets a new task and an idle group
@@ -181,20 +183,20 @@ final class MachineWorker: Sendable {
       while !isHosted || !self.queue.isEmpty || self.builds.load(ordering: .acquiring) > 0,
         let job = await self.queue.next()
       {
-        guard self.standing.failure == nil else {
+        guard self.workerState.failure == nil else {
           self.refuse(job)
-          if self.standing.pause != nil { self.skip(job, report) }
+          if self.workerState.pause != nil { self.skip(job, report) }
           continue
         }
-        var position = self.standing.position
+        var position = self.workerState.position
         do throws(NodeFailure) {
           try await self.work(job, &position, &group, report)
         } catch {
-          self.standing.failure = error
-          report(self.standing.pause.map(Event.paused) ?? .stop(error))
-          if self.standing.pause != nil { self.skip(job, report) }
+          self.workerState.failure = error
+          report(self.workerState.pause.map(Event.paused) ?? .stop(error))
+          if self.workerState.pause != nil { self.skip(job, report) }
         }
-        self.standing.position = position
+        self.workerState.position = position
       }
       if !isHosted {
         self.machine.close()
@@ -211,7 +213,7 @@ final class MachineWorker: Sendable {
     case .apply: self.backlog.store(0, ordering: .relaxed)
     case .buildSnapshot: report(.input(.snapshotBuildFailed))
     case .install(let snapshot):
-      report(.worked(.snapshotInstalled(through: snapshot.meta.lastLogID)))
+      report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
     case .applyStored, .abandon, .lend, .digestIfIdle: break
     }
   }
@@ -240,9 +242,9 @@ final class MachineWorker: Sendable {
       try await self.buildSnapshot(position, &group, report)
     case .install(let snapshot):
       position = try await self.take(snapshot, position)
-      try await self.settle(on: snapshot.meta, report)
-      self.standing.installs += 1
-      report(.worked(.snapshotInstalled(through: snapshot.meta.lastLogID)))
+      try await self.replaceWithMark(snapshot.meta, report)
+      self.workerState.installs += 1
+      report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
       self.tellDigest(position, report)
     case .abandon(let index):
       self.machine.abandon(from: index)
@@ -281,13 +283,13 @@ final class MachineWorker: Sendable {
     throws(NodeFailure)
   {
     guard let applied = position.applied else { return }
-    if let durability, position.kept == nil {
+    if let durability, position.persisted == nil {
       do { try durability.commit(through: applied) } catch {
         throw self.failure(of: "the end of the batch at \(applied)", error)
       }
     }
-    self.standing.byteCount += UInt64(byteCount)
-    report(.worked(.applied(through: applied, byteCount: byteCount)))
+    self.workerState.byteCount += UInt64(byteCount)
+    report(.workerReport(.applied(through: applied, byteCount: byteCount)))
   }
 
   private func forget(_ item: LogTail.Item) {
@@ -308,7 +310,7 @@ final class MachineWorker: Sendable {
       let stop = self.digestIndex(in: part, after: position.timestamp)
       let rest = self.cut(&part, after: .max, or: stop)
       try await self.apply(part, &position)
-      if stop != nil, let digest = self.digest(position.applied, kept: position.kept) {
+      if stop != nil, let digest = self.digest(position.applied, kept: position.persisted) {
         report(.digested(digest))
       }
       guard let rest else { return }
@@ -319,14 +321,14 @@ final class MachineWorker: Sendable {
   private func apply(_ slice: EntrySlice, _ position: inout Position) async throws(NodeFailure) {
     position.expect(slice)
     try self.adopt(slice.chunk.run.membership, at: slice.first)
-    let news = try position.news(in: slice)
+    let news = try position.unappliedEntries(in: slice)
     do {
-      if let kept = position.kept { try self.durability?.replay(slice, through: kept.index) }
+      if let kept = position.persisted { try self.durability?.replay(slice, through: kept.index) }
       if let news { try await self.applying.waiting(news) }
     } catch {
       throw self.failure(applying: news ?? slice, error)
     }
-    position.passed(slice)
+    position.markApplied(slice)
   }
 
   /// Applies entries of the log store, on the task that owns the machine.

@@ -8,7 +8,7 @@ import RaftConcurrency
 package enum VolatileRecovery {
   private static let isDefault = TaskLocal<Guarded<Bool>?>(wrappedValue: nil)
   /// Set by a starting node, to collect an error that stops it only if its log is empty.
-  static let objection = TaskLocal<Guarded<(any Error)?>?>(wrappedValue: nil)
+  static let startupError = TaskLocal<Guarded<(any Error)?>?>(wrappedValue: nil)
 
   /// Notes that the default of `recover()` runs.
   package static func noteDefault() { self.isDefault.get()?.withLock { $0 = true } }
@@ -28,7 +28,7 @@ package enum VolatileRecovery {
     let (position, isDefault) = try await self.recover(&machine)
     guard position == nil else { throw error }
     guard !isDefault else { return }
-    guard let objection = self.objection.get() else { throw error }
+    guard let objection = self.startupError.get() else { throw error }
     objection.withLock { $0 = error }
   }
 }

@@ -4,7 +4,7 @@ import Synchronization
 
 /// A writer whose commands were passed to the machine.
 @usableFromInline
-struct PlacedWriter: Sendable {
+struct IndexedWriter: Sendable {
   /// The range of its commands in the log.
   @usableFromInline let first: LogIndex
   @usableFromInline let last: LogIndex
@@ -28,7 +28,7 @@ struct PlacedWriter: Sendable {
 @usableFromInline
 final class WriterQueue: Sendable {
   private struct State {
-    var writers = Deque<PlacedWriter>()
+    var writers = Deque<IndexedWriter>()
     var isClosed = false
   }
 
@@ -46,7 +46,7 @@ final class WriterQueue: Sendable {
   func add(_ writers: [Writer], from first: LogIndex) -> Bool {
     self.state.withLock { state in
       guard !state.isClosed else { return false }
-      for writer in writers { state.writers.append(PlacedWriter(writer, from: first)) }
+      for writer in writers { state.writers.append(IndexedWriter(writer, from: first)) }
       self.count.store(state.writers.count, ordering: .releasing)
       return true
     }
@@ -54,7 +54,7 @@ final class WriterQueue: Sendable {
 
   /// The writer of the entry at this index, if there is one; it is removed with its last entry.
   @usableFromInline
-  func writer(at index: LogIndex) -> PlacedWriter? {
+  func writer(at index: LogIndex) -> IndexedWriter? {
     self.state.withLock { state in
       guard !state.writers.isEmpty, state.writers[0].first <= index else { return nil }
       guard state.writers[0].last == index else { return state.writers[0] }
@@ -73,7 +73,7 @@ final class WriterQueue: Sendable {
   /// Removes the writers of entries from this index on, also those whose first entries are before
   /// it.
   @usableFromInline
-  func takeAll(from index: LogIndex) -> [PlacedWriter] {
+  func takeAll(from index: LogIndex) -> [IndexedWriter] {
     self.state.withLock { state in
       let taken = Array(state.writers.drop { $0.last < index })
       for _ in taken { state.writers.removeLast() }
@@ -84,7 +84,7 @@ final class WriterQueue: Sendable {
 
   /// Removes all writers, and accepts no more.
   @usableFromInline
-  func close() -> [PlacedWriter] {
+  func close() -> [IndexedWriter] {
     self.state.withLock { $0.isClosed = true }
     return self.takeAll(from: 0)
   }

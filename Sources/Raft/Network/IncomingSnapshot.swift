@@ -88,8 +88,8 @@ final class IncomingSnapshot: SnapshotReader {
     return value
   }
 
-  /// Waits for the next change or the cancellation of the task; returns at once if `isNeeded` is
-  /// false.
+  /// Waits for the next change or the cancellation of the task; returns at once if
+  /// `isNeededAsCandidate` is false.
   private func waitForChange(while isNeeded: (State) -> Bool) async {
     let number = self.state.withLock { state in
       state.nextWaiter += 1

@@ -18,7 +18,7 @@ extension RaftNode {
   /// running the node; for tests of transports.
   ///
   /// Messages are accepted as soon as this function returns, until the returned task is cancelled.
-  package func handMessages(
+  package func forwardMessages(
     to handler: @escaping @Sendable (PeerMessage) -> Void
   ) -> Task<Void, Never> {
     let core = self.core

@@ -52,13 +52,13 @@ package struct SnapshotSender: Sendable {
   package typealias Exchange =
     (PieceBody, _ limit: Duration) async throws(TransportError) -> PieceAnswer
 
-  private let pace: SnapshotPace
+  private let pace: SnapshotRateLimiter
   private let patience: PiecePatience
   /// Whether this node has closed the connection.
   private let isClosed: @Sendable () -> Bool
 
   package init(
-    at pace: SnapshotPace, _ patience: PiecePatience = .standard,
+    at pace: SnapshotRateLimiter, _ patience: PiecePatience = .standard,
     isClosed: @escaping @Sendable () -> Bool
   ) {
     self.pace = pace
@@ -114,7 +114,7 @@ package struct SnapshotSender: Sendable {
       do throws(TransportError) {
         return try await exchange(piece, piece.isLast ? limit : min(limit, self.patience.piece))
       } catch {
-        guard error.isPassing, !self.isClosed(), !Task.isCancelled,
+        guard error.isTransient, !self.isClosed(), !Task.isCancelled,
           clock.now + self.patience.pause < end
         else { throw error }
         try? await clock.sleep(for: self.patience.pause)
@@ -125,7 +125,7 @@ package struct SnapshotSender: Sendable {
 
 extension TransportError {
   /// Whether the failure is transient, so that a retry may succeed.
-  fileprivate var isPassing: Bool {
+  fileprivate var isTransient: Bool {
     switch self {
     case .unreachable, .connectionLost, .timedOut: true
     case .refused, .remote, .tooLarge, .unsupported, .malformed: false

@@ -114,11 +114,11 @@ public protocol AppendStreaming: PeerConnection {
 public struct AppendReply: Sendable {
   /// The core that sent the append; storing it avoids allocating a closure for each reply.
   private let core: RaftCore?
-  private var sent: Sent?
+  private var sent: SentRequest?
   /// The closure of any other reply.
   private let report: (@Sendable (Result<AppendResponse, TransportError>) -> Void)?
 
-  init(to core: RaftCore, _ sent: Sent) {
+  init(to core: RaftCore, _ sent: SentRequest) {
     self.core = core
     self.sent = sent
     self.report = nil

@@ -10,8 +10,8 @@ extension RaftNode {
   package func currentSnapshot() async throws(StorageError) -> any StoredSnapshot {
     let core = self.core
     guard core.worker.durability == nil else { return try await core.frozenSnapshot() }
-    let position = try await core.withMachine { core.worker.standing.position }
-    guard let applied = position.applied, position.kept == nil else {
+    let position = try await core.withMachine { core.worker.workerState.position }
+    guard let applied = position.applied, position.persisted == nil else {
       throw StorageError(.missing, "this server has not applied its log yet")
     }
     let deadline = core.clock.now() + self.configuration.snapshotTimeout
@@ -58,7 +58,7 @@ extension RaftNode {
       ?? ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
     let membership = try Membership(voters: members, terms: terms)
     // A machine with a database may have the state of an interrupted restore.
-    let kept = try await core.withMachine { core.worker.standing.position.kept }
+    let kept = try await core.withMachine { core.worker.workerState.position.persisted }
     let index = UnsafeRecovery.index(
       after: max(backup.meta.lastLogID.index, kept?.index ?? 0), at: core.clock.timestamp())
     let logID = LogID(leader: LeaderID(term: 0, node: self.id), index: index)
@@ -79,7 +79,7 @@ extension RaftCore {
     async throws(StorageError) -> Value
   {
     let value = await withUnsafeContinuation { (reply: UnsafeContinuation<Value?, Never>) in
-      let loan = MachineWorker.Loan(
+      let loan = MachineWorker.MachineAccess(
         lend: { reply.resume(returning: await body()) }, refuse: { reply.resume(returning: nil) })
       if !self.worker.add(.lend(loan)) { loan.refuse() }
     }

@@ -16,7 +16,7 @@ extension RaftNode {
       return body(box.machine)
     }
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
-      MachineWorker.Loan(lend: { resume(body(box.machine)) }, refuse: { resume(nil) })
+      MachineWorker.MachineAccess(lend: { resume(body(box.machine)) }, refuse: { resume(nil) })
     }
   }
 
@@ -35,13 +35,13 @@ extension RaftNode {
   ) async throws(ReadError) -> Value {
     let box = self.box
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
-      MachineWorker.Loan(
+      MachineWorker.MachineAccess(
         lend: { resume(await body(&box.machine)) }, refuse: { resume(nil) })
     }
   }
 
   private func lend<Value: Sendable>(
-    _ loan: (@escaping @Sendable (Value?) -> Void) -> MachineWorker.Loan
+    _ loan: (@escaping @Sendable (Value?) -> Void) -> MachineWorker.MachineAccess
   ) async throws(ReadError) -> Value {
     guard self.configuration.role == .replica else { throw .witness }
     let value = await withUnsafeContinuation {

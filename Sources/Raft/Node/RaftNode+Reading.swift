@@ -40,7 +40,7 @@ extension RaftNode {
   ) async throws(ReadError) -> ReadPermit {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
-      self.core.send(CurrentRead(wish: wish, deadline: deadline, reply: continuation))
+      self.core.send(LinearizableRead(wish: wish, deadline: deadline, reply: continuation))
     }
     return try result.get()
   }

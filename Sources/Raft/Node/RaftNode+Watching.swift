@@ -48,7 +48,7 @@ extension RaftNode {
   /// something.
   public var clusterTime: Timestamp? {
     self.core.clusterOffset.withLock { $0 }.map {
-      ClockLedger.time(offset: $0, own: self.core.clock.timestamp(), at: self.core.clock.now())
+      ClusterClock.time(offset: $0, own: self.core.clock.timestamp(), at: self.core.clock.now())
     }
   }
 

@@ -67,7 +67,7 @@ public struct Relocation: Hashable, Sendable {
     let recovery: Recovery
     do throws(StorageError) {
       recovery = try await Recovery(logStore: logStore, snapshotStore: snapshotStore, role: nil)
-      try recovery.requireMemory()
+      try recovery.checkVoteAndMembership()
     } catch {
       throw .storage(error)
     }

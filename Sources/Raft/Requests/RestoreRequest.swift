@@ -51,7 +51,7 @@ struct RestoreRequest: Request {
       return nil
     } catch {
       if case .storage(let error) = error { return error }
-      return StorageError(.foreign, worker.standing.pause?.reason ?? "\(error)")
+      return StorageError(.foreign, worker.workerState.pause?.reason ?? "\(error)")
     }
   }
 

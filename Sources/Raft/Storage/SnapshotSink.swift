@@ -2,7 +2,7 @@
 public struct SnapshotSink: Sendable {
   private let writer: any SnapshotWriter
   /// Whether values are written so that the releases 0.1.0 and 0.2.0 can read them.
-  package var writesReleasedForm = false
+  package var writesLegacyEncoding = false
   /// How many bytes are collected for one write.
   package var pieceBytes = 1 << 16
 
@@ -59,7 +59,7 @@ public struct SnapshotSink: Sendable {
   /// An empty writer for bytes of this snapshot.
   package func makeWriter() -> PayloadWriter {
     var writer = PayloadWriter()
-    writer.writesReleasedForm = self.writesReleasedForm
+    writer.writesLegacyEncoding = self.writesLegacyEncoding
     return writer
   }
 }

@@ -58,7 +58,7 @@ extension RaftCore {
     var (recovery, position) = start
     let membership = recovery.engine.membership.effective
     guard let entry = membership.recoveryEntry, entry == recovery.engine.log.last,
-      entry.leader.node == self.id, self.worker.standing.pause == nil,
+      entry.leader.node == self.id, self.worker.workerState.pause == nil,
       membership.membership?.member(self.id)?.incarnation == recovery.incarnation
     else { return start }
     // With snapshots turned off, the machine and the snapshot store may not support them, and the
@@ -73,11 +73,11 @@ extension RaftCore {
     }
     do {
       try await self.worker.applyStored(0...entry.index, &position) { _ in }
-      self.worker.standing.byteCount = 0
+      self.worker.workerState.byteCount = 0
     } catch {
       // A single voter does not lead while paused, so the log stays unchanged for a build that can
       // apply it.
-      guard self.worker.standing.pause == nil else { return start }
+      guard self.worker.workerState.pause == nil else { return start }
       throw error
     }
     let index = UnsafeRecovery.index(after: entry.index, at: self.clock.timestamp())
@@ -87,7 +87,7 @@ extension RaftCore {
     guard let snapshot = try await self.writeSnapshot(meta) else {
       // The machine built no snapshot, so the log is kept; its commands are not applied again.
       position = start.1
-      position.kept = entry
+      position.persisted = entry
       return (recovery, position)
     }
     do {

@@ -80,7 +80,7 @@ public struct UnsafeRecovery: Sendable {
     let found: Recovery
     do throws(StorageError) {
       found = try await Recovery(logStore: logStore, snapshotStore: snapshotStore)
-      try found.requireMemory()
+      try found.checkVoteAndMembership()
     } catch {
       throw error == Recovery.otherRole(than: .replica) ? .witness(node) : .storage(error)
     }
@@ -89,7 +89,7 @@ public struct UnsafeRecovery: Sendable {
     else { throw .noMembership(node) }
     guard let member = membership.member(node) else { throw .notMember(node, membership) }
     guard member.role == .replica else { throw .witness(node) }
-    guard membership.names(found.incarnation, as: node) else { throw .replaced(node) }
+    guard membership.acceptsIncarnation(found.incarnation, as: node) else { throw .replaced(node) }
     guard cluster.generation < .max else { throw .tooOften(cluster) }
     return UnsafeRecovery(
       node: node, cluster: cluster,

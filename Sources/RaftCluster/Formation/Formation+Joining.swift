@@ -75,7 +75,7 @@ extension Formation {
       return ClusterError(.invalid, "the server at \(rival.address) has the node ID \(member.id)")
     }
     // The member may only be restarting. The leader's peers show whether the operator has replaced it.
-    if let known, !membership.names(member.incarnation, as: member.id),
+    if let known, !membership.acceptsIncarnation(member.incarnation, as: member.id),
       case (let old, let new) = (known.address.lowercased(), member.address.lowercased()),
       old != new,
       own.peers.contains(old) || !own.peers.contains(new)

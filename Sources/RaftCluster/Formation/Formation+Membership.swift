@@ -3,7 +3,8 @@ import RaftConcurrency
 
 // What a server does while it is a member.
 extension Formation {
-  /// Finds out whether the majority is lost, or another server or cluster has taken this one's place.
+  /// Finds out whether the majority is lost, or another server or cluster has taken this one's
+  /// place.
   func watch(_ metrics: Metrics) async {
     guard let own = await self.greeting(), let membership = metrics.effectiveMembership.membership
     else { return }
@@ -14,7 +15,8 @@ extension Formation {
         .compactMap { try? $0.result.get() }
       // A successor that votes already shows only that this server's membership is out of date.
       let replaced = greetings.filter { $0.cluster != own.cluster || $0.isJoining || !$0.hasLog }
-        .map(\.member).filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
+        .map(\.member).filter { !membership.acceptsIncarnation($0.incarnation, as: $0.id) }.map(
+          \.id)
       if !membership.isQuorum(where: { !replaced.contains($0) }) { lost = replaced }
       if let recovered = greetings.first(where: { $0.hasLeftBehind(own) }) {
         obstacle = .leftBehind(by: recovered.member)
@@ -32,10 +34,12 @@ extension Formation {
     self.report(obstacle ?? lost.map(Obstacle.majority))
   }
 
-  /// The other cluster that counts on this server, and that it would have joined while it was empty.
+  /// The other cluster that counts on this server, and that it would have joined while it was
+  /// empty.
   ///
-  /// Only one with a leader makes the server unready. Otherwise a single server with an old disk could
-  /// take a healthy cluster out of service. Nor does the cluster that an unsafe recovery left behind.
+  /// Only one with a leader makes the server unready. Otherwise a single server with an old disk
+  /// could take a healthy cluster out of service. Nor does the cluster that an unsafe recovery left
+  /// behind.
   private func rivalry(_ own: Greeting) -> Obstacle? {
     let rivals = self.claims.filter {
       $0.cluster != own.cluster && $0.recipient?.incarnation != nil
@@ -48,8 +52,8 @@ extension Formation {
 
   /// Sends discovery messages to members that may have lost their disks; to all without a leader.
   ///
-  /// If all of their own peers are empty too, nothing else keeps them from a second bootstrap. A member
-  /// that is held learns from the greeting that its cluster reaches it.
+  /// If all of their own peers are empty too, nothing else keeps them from a second bootstrap. A
+  /// member that is held learns from the greeting that its cluster reaches it.
   func announce() async {
     let pending = Guarded<[NodeID: Instant]>([:])
     await withDiscardingTaskGroup { group in

@@ -31,7 +31,8 @@ package enum MoveStep: Hashable {
       return
     }
     let ids = wanted.map(\.id).sorted()
-    let replaced = wanted.filter { !membership.names($0.incarnation, as: $0.id) }.map(\.id)
+    let replaced = wanted.filter { !membership.acceptsIncarnation($0.incarnation, as: $0.id) }.map(
+      \.id)
     let surplus = membership.learners.filter { !ids.contains($0) }
     let missing = wanted.filter { !membership.isMember($0.id) }
     if !replaced.isEmpty || !surplus.isEmpty {
@@ -89,8 +90,8 @@ package struct LeaderBalance {
 
   /// The server that shall take over the group with these metrics, if any.
   ///
-  /// A server that reaches more of the group's members comes first, whatever the counts. For the counts
-  /// alone, a leadership goes only to a server that reaches them all.
+  /// A server that reaches more of the group's members comes first, whatever the counts. For the
+  /// counts alone, a leadership goes only to a server that reaches them all.
   package mutating func successor(in metrics: Metrics, over links: Links) -> NodeID? {
     guard metrics.hasQuorumContact, metrics.transferTarget == nil,
       let membership = metrics.effectiveMembership.membership, !membership.isJoint

@@ -46,7 +46,7 @@ final class Outbox: Sendable {
     /// The leadership to which batches go, and its batches that have no reply yet.
     var leadership: LeaderID?
     var inFlight: [Flight] = []
-    var path = PeerPath()
+    var path = PeerFlowControl()
     /// Whether the sender waits for the time at which a small batch is due.
     var hasAlarm = false
     var lastBatch: UInt64 = 0
@@ -73,7 +73,7 @@ final class Outbox: Sendable {
       guard self.queue.count <= 4 * self.inFlight.count, let oldest = self.inFlight.first,
         let newest = self.inFlight.last
       else { return Outbox.atOnce }
-      return PeerPath.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
+      return PeerFlowControl.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
     }
 
     /// Whether the sender has a batch to take, or an alarm to set.
@@ -236,7 +236,7 @@ final class Outbox: Sendable {
   func follow(_ leadership: LeaderID?) {
     self.update { state in
       guard state.leadership != leadership else { return }
-      (state.leadership, state.inFlight, state.path) = (leadership, [], PeerPath())
+      (state.leadership, state.inFlight, state.path) = (leadership, [], PeerFlowControl())
       (state.obstacle, state.isBackingOff) = (nil, false)
     }
   }

@@ -10,14 +10,15 @@ extension Engine {
       return
     }
     if lead.isCommitAwaited { self.tellWaitingPeers(&lead) }
-    guard self.noticeDue == nil, lead.isMissed(self.committed?.index) else { return }
-    self.noticeDue = self.now.advanced(byNanoseconds: self.configuration.commitNoticeDelay)
+    guard self.commitNoticeDue == nil, lead.needsCommitNotice(self.committed?.index) else { return }
+    self.commitNoticeDue = self.now.advanced(byNanoseconds: self.configuration.commitNoticeDelay)
   }
 
   /// Sends a heartbeat to each peer that has all entries and does not know the commit index.
   mutating func tellCommit(_ lead: inout Leadership) {
-    self.noticeDue = nil
-    for place in lead.progress.indices where lead.progress[place].misses(self.committed?.index) {
+    self.commitNoticeDue = nil
+    for place in lead.progress.indices
+    where lead.progress[place].needsCommitNotice(self.committed?.index) {
       self.sendHeartbeat(to: place, &lead)
     }
   }
@@ -25,7 +26,7 @@ extension Engine {
   /// Sends commit notices to this peer without the delay, because reads or forwarded writes wait
   /// there, until it has been sent a commit index that covers the whole log.
   mutating func commitAwaited(at peer: NodeID, byWriters: Bool) {
-    self.withLead { engine, lead in
+    self.withLeaderState { engine, lead in
       guard let place = lead.place(of: peer) else { return }
       let end = engine.log.last.nextIndex
       lead.progress[place].awaitedEnd = max(
@@ -38,7 +39,9 @@ extension Engine {
   private mutating func tellWaitingPeers(_ lead: inout Leadership) {
     lead.isCommitAwaited = false
     for place in lead.progress.indices where lead.progress[place].awaitedEnd > 0 {
-      if lead.progress[place].misses(self.committed?.index) { self.sendHeartbeat(to: place, &lead) }
+      if lead.progress[place].needsCommitNotice(self.committed?.index) {
+        self.sendHeartbeat(to: place, &lead)
+      }
       let end = max(lead.progress[place].awaitedEnd, self.log.last.nextIndex)
       if lead.progress[place].committedSent.nextIndex < end {
         lead.isCommitAwaited = true

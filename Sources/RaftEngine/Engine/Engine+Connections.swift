@@ -19,9 +19,9 @@ extension Engine {
   mutating func connectionEnded(with peer: NodeID) {
     guard !self.isLeader, peer == self.leader, self.leaderExpectedUntil != nil else { return }
     self.leaderExpectedUntil = nil
-    guard self.mayHurry else { return }
+    guard self.mayCampaignEarly else { return }
     let pause = self.configuration.heartbeatInterval
-    self.hurriedPause = pause
+    self.earlyElectionBackoff = pause
     let free = max(self.now, self.promise?.until ?? self.now)
     let wait = Int64.random(in: 0..<pause, using: &self.random)
     self.electionDue = min(self.electionDue, free.advanced(byNanoseconds: wait))
@@ -31,8 +31,8 @@ extension Engine {
   ///
   /// It does not if it should let others campaign first, or if pre-votes are off, since it could
   /// then depose a live leader.
-  private var mayHurry: Bool {
-    self.switches.areElectionsOn && self.switches.contains(.preVote) && !self.isShort
+  private var mayCampaignEarly: Bool {
+    self.switches.areElectionsOn && self.switches.contains(.preVote) && !self.isLowOnDiskSpace
       && !self.isPaused
       && self.configuration.electionPriority == .usual
   }
@@ -41,11 +41,11 @@ extension Engine {
   ///
   /// An early election is retried with a short backoff, because another voter's promise may expire
   /// slightly later than this node's.
-  mutating func awaitVotes() {
-    let pause = self.hurriedPause
+  mutating func scheduleElectionRetry() {
+    let pause = self.earlyElectionBackoff
     self.resetElectionTimer()
     guard let pause, pause < self.configuration.electionTimeoutMin else { return }
-    self.hurriedPause = 2 * pause
+    self.earlyElectionBackoff = 2 * pause
     let wait = Int64.random(in: pause..<2 * pause, using: &self.random)
     self.electionDue = min(self.electionDue, self.now.advanced(byNanoseconds: wait))
   }

@@ -13,7 +13,7 @@ extension Engine {
       if self.isPaused, self.effective?.voters == [self.id] { return false }
       if self.configuration.allowsSilence, !self.couldBeElected { return false }
       let mayCampaign =
-        (self.hasVote || (self.isNeeded && self.isLearner)) && self.stalledSince == nil
+        (self.hasVote || (self.isNeededAsCandidate && self.isLearner)) && self.stalledSince == nil
       guard case .following(let following) = self.role else { return mayCampaign }
       return mayCampaign && following.installing == nil
     }
@@ -23,12 +23,12 @@ extension Engine {
   private var hasVote: Bool {
     self.configuration.role == .replica && !self.isRemoved
       && (self.hasVote(by: self.membership.effective)
-        || !self.membership.isSettled && self.hasVote(by: self.membership.committed))
+        || !self.membership.isEffectiveCommitted && self.hasVote(by: self.membership.committed))
   }
 
   @inline(__always)
   private func hasVote(by logged: LoggedMembership) -> Bool {
-    self.means(logged) && !(logged.membership?.isWitness(self.id) ?? false)
+    self.isVoterIncarnation(logged) && !(logged.membership?.isWitness(self.id) ?? false)
   }
 
   /// Whether this node, with this incarnation, is a replica without a vote.
@@ -49,9 +49,9 @@ extension Engine {
   /// Earlier leaders may have left that uncommitted joint membership on a voter that every quorum
   /// needs, and later entries on this learner alone. Then only this learner can win (§4.2.2 lets
   /// every server campaign for such reasons).
-  mutating func noticeNeed(of request: VoteRequest) {
+  mutating func allowCampaignIfNeeded(of request: VoteRequest) {
     guard self.isLearner, self.log.last.isAfter(request.lastLogID) else { return }
-    self.isNeeded = true
+    self.isNeededAsCandidate = true
   }
 
   /// Campaigns now, or when this node's promise expires, unless a leader's message arrives first.
@@ -70,7 +70,7 @@ extension Engine {
       !self.expectsLeader(besides: nil)
     else { return }
     if self.switches.contains(.preVote), !self.skipsPreVote, !self.isAlone {
-      self.askForPreVotes()
+      self.requestPreVotes()
     } else {
       self.campaign(transferredFrom: nil)
     }
@@ -92,8 +92,8 @@ extension Engine {
   mutating func campaign(transferredFrom: Vote?) {
     self.vote = self.nextCampaignVote
     self.preVote = nil
-    self.isBehind = false
-    self.awaitVotes()
+    self.hasSeenLongerLog = false
+    self.scheduleElectionRetry()
     let io = self.saveVote()
     self.role = .campaigning(Campaign(askedAt: self.now, voteWrite: io.sequence))
     let request = VoteRequest(
@@ -112,20 +112,21 @@ extension Engine {
     campaign.granted.append(self.id)
     campaign.askedAt = self.now
     self.role = .campaigning(campaign)
-    self.leadIfChosen()
+    self.becomeLeaderIfElected()
   }
 
   mutating func voteAnswered(_ response: VoteResponse, from peer: NodeID, under asked: Vote) {
     guard case .campaigning(var campaign) = self.role, asked == self.vote else { return }
     if response.isGranted, response.vote == self.vote {
       guard let membership = self.effective, membership.isVoter(peer),
-        membership.names(response.incarnation, as: peer), !campaign.granted.contains(peer)
+        membership.acceptsIncarnation(response.incarnation, as: peer),
+        !campaign.granted.contains(peer)
       else { return }
       campaign.granted.append(peer)
       self.role = .campaigning(campaign)
-      self.leadIfChosen()
+      self.becomeLeaderIfElected()
     } else {
-      self.refused(by: response, of: peer)
+      self.refused(response, from: peer)
     }
   }
 
@@ -133,13 +134,14 @@ extension Engine {
   ///
   /// If the voter's log is longer, this node delays its next campaign once by
   /// ``EngineConfiguration/electionTimeoutMax``, so that nodes with longer logs campaign first.
-  mutating func refused(by response: VoteResponse, of peer: NodeID) {
-    self.heard(of: response.vote)
+  mutating func refused(_ response: VoteResponse, from peer: NodeID) {
+    self.heard(response.vote)
     if !response.isGranted, let logID = response.excludedBy { self.excluded(by: logID, peer) }
-    guard !response.isGranted, response.lastLogID.isAfter(self.log.last), !self.isBehind else {
+    guard !response.isGranted, response.lastLogID.isAfter(self.log.last), !self.hasSeenLongerLog
+    else {
       return
     }
-    self.isBehind = true
+    self.hasSeenLongerLog = true
     self.electionDue = self.electionDue.advanced(
       byNanoseconds: self.configuration.electionTimeoutMax)
   }
@@ -148,7 +150,7 @@ extension Engine {
   ///
   /// This node has not verified that a quorum elected that leader. The vote may also name this
   /// node's own former leadership, which it must never resume.
-  mutating func heard(of other: Vote) {
+  mutating func heard(_ other: Vote) {
     let vote = other.uncommitted
     guard vote != self.vote, Self.isPossible(vote), self.allows(vote, after: self.vote) else {
       return
@@ -170,8 +172,8 @@ extension Engine {
   /// The peer may have voted for another candidate of the same term and have no membership yet, so
   /// it does not know that a committed vote overrides its own (see ``allows(_:after:)``). It
   /// accepts only a higher term, so this leader campaigns again.
-  mutating func refused(behind vote: Vote) {
-    self.heard(of: vote)
+  mutating func refused(_ vote: Vote) {
+    self.heard(vote)
     guard self.isLeader, vote.term == self.vote.term, vote.leader != self.vote.leader,
       !vote.isCommitted, self.canCampaign
     else { return }
@@ -179,11 +181,11 @@ extension Engine {
     self.campaign(transferredFrom: nil)
   }
 
-  private mutating func leadIfChosen() {
+  private mutating func becomeLeaderIfElected() {
     guard case .campaigning(let campaign) = self.role, let membership = self.effective,
       membership.isQuorum(where: { campaign.granted.contains($0) })
     else { return }
-    self.beginLeading(contact: campaign.askedAt)
+    self.becomeLeader(contact: campaign.askedAt)
   }
 
   mutating func voteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
@@ -194,9 +196,9 @@ extension Engine {
     self.woken()
     self.isHeld = false
     let isTransfer = request.transferredFrom == self.vote && self.vote.isCommitted
-    let isFree = isTransfer || !self.isBound(against: sender.node)
+    let isFree = isTransfer || !self.isInLease(against: sender.node)
     let isGranted = isFree && self.isEligible(request)
-    if isFree, !isGranted { self.noticeNeed(of: request) }
+    if isFree, !isGranted { self.allowCampaignIfNeeded(of: request) }
     if isGranted, request.vote != self.vote {
       self.stepDown(for: request.vote)
       self.adopt(request.vote)
@@ -216,12 +218,12 @@ extension Engine {
   /// its vote (§3.6.1); a rolled-back node cannot check either, so it normally rejects.
   func isEligible(_ request: VoteRequest) -> Bool {
     request.lastLogID.isAtLeast(self.log.last) && self.allows(request.vote, after: self.vote)
-      && (!self.isRolledBack || self.needsNoMemory(toGrant: request))
+      && (!self.isRolledBack || self.isSafeAfterRollback(toGrant: request))
   }
 
   /// Whether this node must reject the candidate because of a live leader: it leads with quorum
   /// contact, has given a promise to another node, or still expects its leader.
-  func isBound(against candidate: NodeID) -> Bool {
+  func isInLease(against candidate: NodeID) -> Bool {
     self.isLeader
       ? self.hasQuorumContact
       : self.isPromised(to: candidate) || self.expectsLeader(besides: candidate)

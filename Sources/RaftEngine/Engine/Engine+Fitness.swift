@@ -32,14 +32,14 @@ extension Engine {
   /// Whether this node should avoid leading: its disk is nearly full or stalled, or it has paused
   /// applying.
   @inline(__always)
-  var isUnfit: Bool {
-    self.isShort || self.isPaused || self.stalledSince != nil || self.silence.isDiskHanging
+  var isUnhealthy: Bool {
+    self.isLowOnDiskSpace || self.isPaused || self.stalledSince != nil || self.silence.isDiskHanging
   }
 
   /// Notes that the disk became nearly full, or has space again.
   mutating func shortageChanged(_ isShort: Bool) {
-    guard isShort != self.isShort else { return }
-    self.isShort = isShort
+    guard isShort != self.isLowOnDiskSpace else { return }
+    self.isLowOnDiskSpace = isShort
     if isShort, case .following = self.role { self.resetElectionTimer() }
   }
 
@@ -48,12 +48,13 @@ extension Engine {
   /// When all have been tried, a leader with a stalled disk steps down, which needs no disk write.
   /// Any other keeps leading and retries later; a full disk still serves reads. If no other member
   /// can lead, this leader stays in either case.
-  mutating func handOverIfUnfit() {
-    guard self.isUnfit, !(self.effective?.isAlone(self.id) ?? true), var lead = self.takeLead()
+  mutating func transferIfUnhealthy() {
+    guard self.isUnhealthy, !(self.effective?.isAlone(self.id) ?? true),
+      var lead = self.takeLeaderState()
     else {
       if self.isLeader {
-        self.leaderships[0].declined = []
-        self.leaderships[0].asksAgainAt = nil
+        self.leaderships[0].triedTransferTargets = []
+        self.leaderships[0].transferRetryAt = nil
       }
       return
     }
@@ -61,22 +62,24 @@ extension Engine {
     let isStalled = self.stalledSince != nil
     if let transfer = lead.transfer {
       if isStalled { lead.transfer?.deadline = min(transfer.deadline, deadline) }
-      if !lead.declined.contains(transfer.target) { lead.declined.append(transfer.target) }
-    } else if let target = self.bestSuccessor(lead, except: lead.declined) {
-      lead.declined.append(target)
+      if !lead.triedTransferTargets.contains(transfer.target) {
+        lead.triedTransferTargets.append(transfer.target)
+      }
+    } else if let target = self.bestSuccessor(lead, except: lead.triedTransferTargets) {
+      lead.triedTransferTargets.append(target)
       lead.transfer = Transfer(target: target, deadline: deadline)
-      self.askToTakeOver(&lead)
+      self.sendTransferIfCaughtUp(&lead)
     } else if isStalled {
-      self.giveBack(lead)
+      self.restoreLeaderState(lead)
       self.stepDown(for: nil)
       self.resetElectionTimer()
       return
-    } else if let due = lead.asksAgainAt, due <= self.now {
-      lead.declined = []
-      lead.asksAgainAt = nil
-    } else if lead.asksAgainAt == nil {
-      lead.asksAgainAt = self.now.advanced(byNanoseconds: self.configuration.abandonAfter)
+    } else if let due = lead.transferRetryAt, due <= self.now {
+      lead.triedTransferTargets = []
+      lead.transferRetryAt = nil
+    } else if lead.transferRetryAt == nil {
+      lead.transferRetryAt = self.now.advanced(byNanoseconds: self.configuration.abandonAfter)
     }
-    self.giveBack(lead)
+    self.restoreLeaderState(lead)
   }
 }

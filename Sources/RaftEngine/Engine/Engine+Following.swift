@@ -24,18 +24,18 @@ extension Engine {
       self.respond(ticket, .append(.higherVote(self.vote)))
       return
     }
-    for place in runs.indices where !self.fits(runs[place].kind) {
+    for place in runs.indices where !self.acceptsEntryKind(runs[place].kind) {
       self.stopForRole(ticket)
       return
     }
     if self.silence.isSilent { self.endSilence(for: runs) }
-    self.give(promise: header.promise, to: sender.node)
-    if let heard = header.committed { self.hear(committed: heard) }
+    self.grantPromise(for: header.promise, to: sender.node)
+    if let heard = header.committed { self.hear(heard) }
     if let previous = header.previous {
       switch self.compare(previous) {
       case .same: break
       case .different:
-        if runs.isEmpty { self.heartbeatMissed(previous, header) }
+        if runs.isEmpty { self.detectRollback(previous, header) }
         let hint = self.log.lastLogID(notAfter: previous.index, ledAtMost: previous.leader)
         // A rejection also grants the promise, so it must wait until the vote is durable.
         self.respondToLeader(
@@ -47,21 +47,21 @@ extension Engine {
       }
     }
     for place in runs.indices {
-      guard self.take(runs[place]) else {
+      guard self.appendMissingEntries(runs[place]) else {
         self.diverged(at: runs[place].firstLogID, ticket)
         return
       }
     }
     let proven = runs.last?.lastLogID ?? header.previous
     self.respondToLeader(ticket, .matched(through: proven), relyingOn: proven)
-    self.believe(header.committed, proven: proven)
+    self.believe(header.committed, verifiedThrough: proven)
     self.checkRole(after: header)
     if header.promise == Silence.offer { self.acceptSilence(at: proven) }
   }
 
   /// Records the highest commit position seen from any leader, which may be beyond this log.
   @inline(__always)
-  mutating func hear(committed: LogID) {
+  mutating func hear(_ committed: LogID) {
     // Compares without `next`: a message may name the highest possible index.
     if let heard = self.committedHeard, heard.index >= committed.index { return }
     self.committedHeard = committed
@@ -71,11 +71,11 @@ extension Engine {
   ///
   /// A probe requests no promise and resets nothing. Its leader has lost quorum contact, so its
   /// followers, one of which may have the longest log, must be free to campaign (openraft#2080).
-  private mutating func give(promise duration: Int64, to leader: NodeID) {
+  private mutating func grantPromise(for duration: Int64, to leader: NodeID) {
     guard duration > 0 else { return }
     self.preVote = nil
-    self.isBehind = false
-    self.isNeeded = false
+    self.hasSeenLongerLog = false
+    self.isNeededAsCandidate = false
     self.resetElectionTimer()
     self.leaderExpectedUntil = self.now.advanced(byNanoseconds: self.configuration.leaderPatience)
     let until = self.now.advanced(byNanoseconds: duration)
@@ -87,7 +87,7 @@ extension Engine {
   /// These include the membership before the last one, since a leader appends a membership only
   /// when the one before it is committed.
   @inline(__always)
-  private var settled: LogIndex {
+  private var firstUncommittedIndex: LogIndex {
     max(self.committed.nextIndex, self.membership.committed.logID.nextIndex)
   }
 
@@ -105,7 +105,7 @@ extension Engine {
   func compare(_ logID: LogID) -> Comparison {
     if let purged = self.log.purged, logID.index < purged.index { return .same }
     if self.log.contains(logID) { return .same }
-    return logID.index < self.settled ? .contradiction : .different
+    return logID.index < self.firstUncommittedIndex ? .contradiction : .different
   }
 
   /// Appends the entries of a run that this log lacks, truncating any that conflict; `false`,
@@ -113,7 +113,7 @@ extension Engine {
   ///
   /// Matching entries are kept, also beyond the end of the run, since the message may be a delayed
   /// one (§3.5).
-  private mutating func take(_ run: EntryRun) -> Bool {
+  private mutating func appendMissingEntries(_ run: EntryRun) -> Bool {
     // Leader IDs never decrease along a log, so this finds contradictions with purged entries too.
     if let committed = self.committed, committed.index < run.last, run.leader < committed.leader {
       return false
@@ -121,7 +121,7 @@ extension Engine {
     var first = max(run.first, self.log.first)
     while first <= run.last, let end = self.log.last, first <= end.index {
       guard self.log.leader(at: first) == run.leader else {
-        guard first >= self.settled else { return false }
+        guard first >= self.firstUncommittedIndex else { return false }
         self.truncate(from: first)
         break
       }
@@ -147,7 +147,7 @@ extension Engine {
 
   /// Advances the commit index to the leader's, but not beyond the last entry that this message
   /// proved to match (transcript `commit-only-what-is-proven`).
-  private mutating func believe(_ committed: LogID?, proven: LogID?) {
+  private mutating func believe(_ committed: LogID?, verifiedThrough proven: LogID?) {
     guard let committed, let proven else { return }
     let index = min(committed.index, proven.index)
     guard index >= self.committed.nextIndex, let logID = self.log.logID(at: index) else { return }

@@ -6,14 +6,17 @@ extension Engine {
   ///
   /// Only the incarnation in the membership counts. If the membership names none, the first one
   /// that responded to this leader counts, and the leader adds it to the membership.
-  mutating func admits(_ incarnation: Incarnation?, at place: Int, _ lead: inout Leadership) -> Bool
-  {
+  mutating func acceptIncarnation(
+    _ incarnation: Incarnation?, at place: Int, _ lead: inout Leadership
+  ) -> Bool {
     if let known = lead.progress[place].incarnation, known != incarnation {
       lead.progress[place].replacedBy = incarnation
       return false
     }
-    if lead.progress[place].stated == nil, incarnation != nil { lead.isBindingDue = true }
-    lead.progress[place].stated = incarnation
+    if lead.progress[place].reportedIncarnation == nil, incarnation != nil {
+      lead.hasUnrecordedIncarnations = true
+    }
+    lead.progress[place].reportedIncarnation = incarnation
     lead.progress[place].replacedBy = nil
     return true
   }
@@ -29,11 +32,11 @@ extension Engine {
   /// The membership with the incarnations of all members that have responded to this leader.
   ///
   /// Known incarnations are never replaced, so every peer that counted toward a quorum still does.
-  func bound(_ membership: Membership, _ lead: Leadership) -> Membership {
+  func withKnownIncarnations(_ membership: Membership, _ lead: Leadership) -> Membership {
     var bound = membership
     for member in membership.members where member.incarnation == nil {
       let incarnation =
-        member.id == self.id ? self.incarnation : lead.progress(of: member.id)?.stated
+        member.id == self.id ? self.incarnation : lead.progress(of: member.id)?.reportedIncarnation
       if let incarnation { bound = bound.binding(member.id, to: incarnation) }
     }
     return bound
@@ -47,7 +50,7 @@ extension Engine {
   /// received from a leader. Every later membership names the incarnations of a majority of the
   /// voters that committed it, so such nodes cannot form a quorum there.
   @inline(__always)
-  func means(_ logged: LoggedMembership) -> Bool {
+  func isVoterIncarnation(_ logged: LoggedMembership) -> Bool {
     guard let membership = logged.membership, membership.isVoter(self.id) else { return false }
     if let named = membership.incarnation(of: self.id) { return named == self.incarnation }
     guard logged.logID?.index == 0, let heard = self.committedHeard else { return true }

@@ -1,5 +1,5 @@
 /// The engine's values before a step, with which the invariants compare the values after it.
-package struct InvariantEvidence: Hashable, Sendable {
+package struct InvariantBaseline: Hashable, Sendable {
   let vote: Vote
   let committed: LogID?
   let applied: LogID?
@@ -24,7 +24,7 @@ package struct InvariantEvidence: Hashable, Sendable {
 }
 
 /// A violated invariant: a bug in this library, or a fault of the hardware.
-package struct InvariantBreach: Error, Hashable, Sendable {
+package struct InvariantViolation: Error, Hashable, Sendable {
   /// The invariant that is violated, and the engine's state.
   package let evidence: String
 
@@ -36,8 +36,8 @@ package struct InvariantBreach: Error, Hashable, Sendable {
 extension Engine {
   /// Checks the invariants of a single state.
   ///
-  /// - Throws: ``InvariantBreach`` for the first violation.
-  package func check() throws(InvariantBreach) {
+  /// - Throws: ``InvariantViolation`` for the first violation.
+  package func check() throws(InvariantViolation) {
     try require(self.log.last.isAtLeast(self.committed), "committed beyond the log: \(self)")
     try require(self.committed.isAtLeast(self.applying), "applying what is not committed: \(self)")
     try require(self.applying.isAtLeast(self.applied), "applied what was not handed out: \(self)")
@@ -54,10 +54,10 @@ extension Engine {
       "a witness campaigns: \(self)")
     switch self.role {
     case .transitioning:
-      throw InvariantBreach("left in transition: \(self)")
+      throw InvariantViolation("left in transition: \(self)")
     case .leading:
       guard let lead = self.lead, self.leaderships.count == 1 else {
-        throw InvariantBreach("leads without its state: \(self)")
+        throw InvariantViolation("leads without its state: \(self)")
       }
       try require(
         self.vote.isCommitted && self.vote.leader.node == self.id, "leads without a vote: \(self)")
@@ -79,7 +79,7 @@ extension Engine {
     }
   }
 
-  private func check(_ lead: Leadership) throws(InvariantBreach) {
+  private func check(_ lead: Leadership) throws(InvariantViolation) {
     try require(
       lead.progress.count { $0.isGettingSnapshot } <= self.configuration.snapshotsSentMax,
       "sends too many snapshots: \(lead)")
@@ -95,17 +95,17 @@ extension Engine {
       )
       try require(progress.id != self.id, "tracks itself: \(progress)")
       try require(
-        !progress.hasLostData || !progress.countsForAnything,
+        !progress.hasLostData || !progress.countsTowardQuorum,
         "counts on a peer that lost data: \(progress)")
       try require(
-        progress.farewell != nil || progress.matched == nil
-          || self.effective?.names(progress.incarnation, as: progress.id) ?? true,
+        progress.pendingRemoval != nil || progress.matched == nil
+          || self.effective?.acceptsIncarnation(progress.incarnation, as: progress.id) ?? true,
         "counts another incarnation: \(progress)")
     }
   }
 
   /// Checks the invariants of the state, and that no value decreased since `before`.
-  package func check(since before: InvariantEvidence) throws(InvariantBreach) {
+  package func check(since before: InvariantBaseline) throws(InvariantViolation) {
     try self.check()
     try require(
       self.vote == before.vote || self.allows(self.vote, after: before.vote)
@@ -136,8 +136,8 @@ extension Engine {
 
 private func require(
   _ holds: Bool, _ evidence: @autoclosure () -> String
-) throws(InvariantBreach) {
-  guard holds else { throw InvariantBreach(evidence()) }
+) throws(InvariantViolation) {
+  guard holds else { throw InvariantViolation(evidence()) }
 }
 
 extension Engine: CustomStringConvertible {

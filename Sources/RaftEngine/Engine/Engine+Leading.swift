@@ -2,12 +2,12 @@ extension Engine {
   /// Becomes the leader after a quorum has granted its votes (§3.4).
   ///
   /// The first entry is a no-op: committing it also commits all entries of earlier terms (§3.6.2).
-  mutating func beginLeading(contact: Instant) {
+  mutating func becomeLeader(contact: Instant) {
     self.vote = self.vote.committed
     _ = self.saveVote()
     self.promise = nil
     self.preVote = nil
-    self.isBehind = false
+    self.hasSeenLongerLog = false
     let first = LogID(leader: self.vote.leader, index: self.log.last.nextIndex)
     var lead = Leadership(
       first: first, contact: contact,
@@ -16,7 +16,7 @@ extension Engine {
     self.trackNewPeers(&lead, next: first.index)
     self.append(
       kind: .blank, count: 1, byteCount: 0, timestamp: self.lastTimestamp, membership: nil, &lead)
-    self.giveBack(consume lead)
+    self.restoreLeaderState(consume lead)
   }
 
   /// Becomes a follower and responds to all pending requests; `vote` is the higher vote that caused
@@ -24,9 +24,9 @@ extension Engine {
   mutating func stepDown(for vote: Vote?) {
     switch self.role {
     case .leading:
-      guard let lead = self.takeLead() else { return }
+      guard let lead = self.takeLeaderState() else { return }
       self.role = .following(Following())
-      self.noticeDue = nil
+      self.commitNoticeDue = nil
       for read in lead.reads {
         self.respond(read.ticket, .readRefused(.notLeader))
       }
@@ -56,7 +56,7 @@ extension Engine {
       self.instructions.append(.refuseProposed(.notLeader))
       return
     }
-    self.withLead { engine, lead in
+    self.withLeaderState { engine, lead in
       if let target = lead.transfer?.target {
         engine.instructions.append(.refuseProposed(.transferring(to: target)))
       } else if !engine.hasContact(since: lead.contact) {
@@ -93,7 +93,7 @@ extension Engine {
     self.replicate(
       &lead,
       parcel: fits
-        ? Parcel(
+        ? ProposedRange(
           first: run.first, last: run.last,
           byteCount: byteCount + count * self.configuration.entryOverhead) : nil)
   }
@@ -130,7 +130,7 @@ extension Engine {
     guard let held, held >= lead.first.index, held >= self.committed.nextIndex else { return }
     let committed = LogID(leader: self.vote.leader, index: held)
     self.setCommitted(committed)
-    self.hear(committed: committed)
+    self.hear(committed)
     self.announceCommit(&lead)
     self.membershipCommitted(&lead)
     // The quorum may have shrunk to this node alone, and then no response would confirm the reads.
@@ -143,7 +143,7 @@ extension Engine {
       logID.index >= self.committed.nextIndex && self.log.last.isAtLeast(logID),
       "committed \(logID) after \(String(describing: self.committed)) in \(self.log)")
     self.committed = logID
-    if !self.membership.isSettled {
+    if !self.membership.isEffectiveCommitted {
       self.changeCommittedMembership { $0.commit(through: logID.index) }
     }
     self.instructions.append(.noteCommitted(logID))

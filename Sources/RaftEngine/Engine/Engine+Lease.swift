@@ -21,7 +21,7 @@ extension Engine {
   /// When the promise requested by this acknowledged message expires, on this node's clock; `nil`
   /// if it does not count toward the lease.
   @inline(__always)
-  func promiseEnd(_ sent: Sent, matched: LogIndex?) -> Instant? {
+  func promiseEnd(_ sent: SentRequest, matched: LogIndex?) -> Instant? {
     let agreed = self.membership.committed
     guard sent.promise > 0, let largest = agreed.membership?.terms.largestPromise,
       matched.nextIndex >= agreed.logID.nextIndex
@@ -57,7 +57,7 @@ extension Engine {
   /// The membership with this leader's configured promise, if that is longer than the agreed one.
   ///
   /// Until that membership is committed, the leader asks for the shorter promise.
-  func agreeing(_ membership: Membership) -> Membership {
+  func withConfiguredPromise(_ membership: Membership) -> Membership {
     guard let agreed = membership.terms.largestPromise, agreed < self.configuration.promise else {
       return membership
     }

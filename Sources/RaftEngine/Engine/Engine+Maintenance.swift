@@ -3,11 +3,12 @@
 extension Engine {
   /// Records the incarnations at once if those of all members are known; an incomplete set waits
   /// for the next heartbeat interval, which saves entries.
-  mutating func bindIfComplete(_ lead: inout Leadership) {
-    guard lead.isBindingDue, self.committed.isAtLeast(lead.first), let current = self.effective
+  mutating func recordIncarnationsIfComplete(_ lead: inout Leadership) {
+    guard lead.hasUnrecordedIncarnations, self.committed.isAtLeast(lead.first),
+      let current = self.effective
     else { return }
-    lead.isBindingDue = false
-    if self.bound(current, lead).members.allSatisfy({ $0.incarnation != nil }) {
+    lead.hasUnrecordedIncarnations = false
+    if self.withKnownIncarnations(current, lead).members.allSatisfy({ $0.incarnation != nil }) {
       self.maintainMembership(&lead)
     }
   }
@@ -18,7 +19,7 @@ extension Engine {
   /// Each such entry leaves less to update, so the leader does not append them forever.
   mutating func maintainMembership(_ lead: inout Leadership) {
     guard self.canMaintain(lead), let current = self.effective else { return }
-    let kept = self.kept(current, lead)
+    let kept = self.withLeaderUpdates(current, lead)
     let next = self.promotion(in: kept, lead) ?? kept
     guard next != current else { return }
     lead.isMaintaining = true
@@ -28,16 +29,16 @@ extension Engine {
   /// Whether this leader may start a membership change by itself now.
   @inline(__always)
   func canMaintain(_ lead: Leadership) -> Bool {
-    self.membership.isSettled && self.effective?.isJoint == false
+    self.membership.isEffectiveCommitted && self.effective?.isJoint == false
       && self.committed.isAtLeast(lead.first) && lead.deferredChanges.isEmpty
       && lead.transfer == nil && self.hasContact(since: lead.contact)
   }
 
   /// The membership with the incarnations, versions and promise that this leader knows; it adds
   /// them to every membership that it appends.
-  mutating func kept(_ membership: Membership, _ lead: Leadership) -> Membership {
-    let kept = self.agreeing(self.bound(membership, lead))
-    return self.configuration.machineVersion == nil ? kept : self.versioned(kept, lead)
+  mutating func withLeaderUpdates(_ membership: Membership, _ lead: Leadership) -> Membership {
+    let kept = self.withConfiguredPromise(self.withKnownIncarnations(membership, lead))
+    return self.configuration.machineVersion == nil ? kept : self.withKnownVersions(kept, lead)
   }
 
   /// The membership that starts the promotion of a marked learner that has caught up, if any.

@@ -28,7 +28,7 @@ extension Engine {
       ?? ClusterID(high: self.random.next(), low: self.random.next())
     terms.cluster = cluster
     var wanted = self.incarnation.map { wanted.binding(self.id, to: $0) } ?? wanted
-    wanted = self.versioned(wanted, nil)
+    wanted = self.withKnownVersions(wanted, nil)
     if self.configuration.machineVersion != nil {
       terms.featureLevel = Membership.Terms.initialFeatureLevel
     }
@@ -67,7 +67,7 @@ extension Engine {
       self.respond(wish.ticket, .membershipRefused(.noQuorum))
       return
     }
-    guard var lead = self.takeLead() else {
+    guard var lead = self.takeLeaderState() else {
       self.respond(wish.ticket, .membershipRefused(.notLeader))
       return
     }
@@ -78,7 +78,7 @@ extension Engine {
       // (Ongaro's correction of single-server changes, 2015).
       lead.deferredChanges.append(wish)
     }
-    self.giveBack(consume lead)
+    self.restoreLeaderState(consume lead)
   }
 
   private mutating func change(_ wish: Leadership.DeferredChange, _ lead: inout Leadership) {
@@ -93,7 +93,8 @@ extension Engine {
       lead.deferredChanges.append(wish)
       return
     }
-    guard let current = self.effective, self.membership.isSettled, !current.isJoint else {
+    guard let current = self.effective, self.membership.isEffectiveCommitted, !current.isJoint
+    else {
       self.respond(
         wish.ticket,
         .membershipRefused(
@@ -101,12 +102,12 @@ extension Engine {
       return
     }
     do throws(MembershipError) {
-      let next = try self.kept(current, lead)
+      let next = try self.withLeaderUpdates(current, lead)
         .applying(wish.change, retainingRemoved: wish.retainingRemoved)
       for progress in lead.progress
       where progress.replacedBy != nil && current.member(progress.id) != nil
         && !current.isVoter(progress.id) && next.isVoter(progress.id)
-        && next.names(progress.incarnation, as: progress.id)
+        && next.acceptsIncarnation(progress.incarnation, as: progress.id)
       {
         throw MembershipError.replacedMember(progress.id)
       }
@@ -134,7 +135,7 @@ extension Engine {
   /// Nothing is appended during a leadership transfer: the next leader does it (transcript
   /// `replaced-leader-hands-over`), or this one after the transfer is aborted.
   mutating func membershipCommitted(_ lead: inout Leadership) {
-    if self.membership.isSettled, let membership = self.effective,
+    if self.membership.isEffectiveCommitted, let membership = self.effective,
       let logID = self.membership.effective.logID
     {
       if membership.isJoint {
@@ -142,10 +143,11 @@ extension Engine {
         // The voters that committed the joint membership have reported their incarnations, so the
         // next membership names those of a majority, which may then campaign.
         self.propose(
-          self.kept(membership.leavingJoint(), lead), timestamp: self.lastTimestamp, &lead)
+          self.withLeaderUpdates(membership.leavingJoint(), lead), timestamp: self.lastTimestamp,
+          &lead)
       } else {
         lead.isMaintaining = false
-        self.dismissRemovedPeers(&lead)
+        self.markRemovedPeers(&lead)
         if let ticket = lead.changeTicket {
           lead.changeTicket = nil
           self.respond(ticket, .membershipChanged(logID, membership))

@@ -11,20 +11,20 @@ struct PreVote: Hashable {
 extension Engine {
   /// Asks all voters whether they would vote for this node; nothing is stored, since no vote
   /// changes.
-  mutating func askForPreVotes() {
+  mutating func requestPreVotes() {
     let request = VoteRequest(vote: self.nextCampaignVote, lastLogID: self.log.last)
-    self.isBehind = false
+    self.hasSeenLongerLog = false
     self.preVote = PreVote(vote: request.vote, granted: [self.id])
-    self.awaitVotes()
+    self.scheduleElectionRetry()
     for voter in self.effective?.voters ?? [] where voter != self.id {
       self.instructions.append(.requestPreVote(to: voter, request))
     }
-    self.campaignIfPromising()
+    self.campaignIfPreVoteWon()
   }
 
   /// Responds as it would to the vote request, but does not adopt the vote.
   ///
-  /// Only ``isNeeded`` and ``isHeld`` may change, and a quiescent node wakes up.
+  /// Only ``isNeededAsCandidate`` and ``isHeld`` may change, and a quiescent node wakes up.
   mutating func preVoteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
     guard Self.isWellFormed(request, from: sender) else {
       self.respond(ticket, .refused(.malformed))
@@ -32,9 +32,9 @@ extension Engine {
     }
     self.woken()
     self.isHeld = false
-    let isFree = !self.isBound(against: sender.node)
+    let isFree = !self.isInLease(against: sender.node)
     let isGranted = isFree && self.isEligible(request)
-    if isFree, !isGranted { self.noticeNeed(of: request) }
+    if isFree, !isGranted { self.allowCampaignIfNeeded(of: request) }
     self.respond(
       ticket,
       .vote(
@@ -51,18 +51,18 @@ extension Engine {
   ) {
     guard var preVote = self.preVote, preVote.vote == asked else { return }
     guard response.isGranted else {
-      self.refused(by: response, of: peer)
+      self.refused(response, from: peer)
       return
     }
-    guard self.effective?.names(response.incarnation, as: peer) ?? false,
+    guard self.effective?.acceptsIncarnation(response.incarnation, as: peer) ?? false,
       !preVote.granted.contains(peer)
     else { return }
     preVote.granted.append(peer)
     self.preVote = preVote
-    self.campaignIfPromising()
+    self.campaignIfPreVoteWon()
   }
 
-  private mutating func campaignIfPromising() {
+  private mutating func campaignIfPreVoteWon() {
     guard let preVote = self.preVote, self.canCampaign, !self.isPromised(to: nil),
       let membership = self.effective,
       membership.isQuorum(where: { preVote.granted.contains($0) })

@@ -5,7 +5,7 @@ extension Engine {
   /// If the reader accepts a lease and it holds, the read is confirmed at once. Otherwise a quorum
   /// must acknowledge messages that are sent after the request arrived.
   mutating func readRequested(_ wish: ReadWish, _ ticket: Ticket) {
-    guard var lead = self.takeLead() else {
+    guard var lead = self.takeLeaderState() else {
       self.respond(ticket, .readRefused(.notLeader))
       return
     }
@@ -19,23 +19,23 @@ extension Engine {
     } else {
       lead.reads.append(
         .init(
-          ticket: ticket, after: self.messages, logID: logID, wish: wish,
+          ticket: ticket, after: self.lastMessageNumber, logID: logID, wish: wish,
           deadline: self.now.advanced(byNanoseconds: wish.timeout)))
-      self.askForConfirmation(&lead)
+      self.requestReadRound(&lead)
       self.confirmReads(&lead)
     }
-    self.giveBack(consume lead)
+    self.restoreLeaderState(consume lead)
   }
 
   /// Requests a round of heartbeats for the pending reads.
   ///
   /// While a round is in flight, later reads share the next one, which starts early only if a voter
   /// has a high latency.
-  mutating func askForConfirmation(_ lead: inout Leadership) {
-    guard lead.readRound == nil || lead.nextReadRound <= self.now, lead.hasUnaskedReads else {
+  mutating func requestReadRound(_ lead: inout Leadership) {
+    guard lead.readRound == nil || lead.nextReadRound <= self.now, lead.hasReadsAwaitingRound else {
       return
     }
-    lead.readRound = self.messages
+    lead.readRound = self.lastMessageNumber
     self.isHeartbeatWanted = true
   }
 
@@ -56,7 +56,7 @@ extension Engine {
       lead.reads.removeFirst(ready.count)
       if let round = lead.readRound, round < confirmed {
         lead.readRound = nil
-        self.askForConfirmation(&lead)
+        self.requestReadRound(&lead)
       }
     }
     guard lead.reads.contains(where: { $0.wish.ageMax != nil }) else { return }

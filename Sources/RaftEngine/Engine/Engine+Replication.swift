@@ -8,19 +8,20 @@ extension Engine {
     let members = self.effective?.members ?? []
     lead.progress.removeAll { progress in
       guard let member = members.first(where: { $0.id == progress.id }) else { return false }
-      return progress.farewell != nil || progress.role != member.role
+      return progress.pendingRemoval != nil || progress.role != member.role
         || progress.address != member.address
         || progress.differs(from: member.incarnation)
     }
     for member in members where member.id != self.id {
       if let place = lead.progress.firstIndex(where: { $0.id == member.id }) {
-        lead.progress[place].named = member.incarnation
+        lead.progress[place].memberIncarnation = member.incarnation
         continue
       }
-      self.sessions += 1
+      self.lastSessionNumber += 1
       lead.progress.append(
         Progress(
-          id: member.id, at: member.address, named: member.incarnation, session: self.sessions,
+          id: member.id, at: member.address, named: member.incarnation,
+          session: self.lastSessionNumber,
           next: next, role: member.role))
     }
     lead.progress.sort { $0.id < $1.id }
@@ -31,7 +32,7 @@ extension Engine {
 
   /// Marks removed peers, to which the leader keeps sending until they learn that the removal is
   /// committed, for at most one election timeout.
-  mutating func dismissRemovedPeers(_ lead: inout Leadership) {
+  mutating func markRemovedPeers(_ lead: inout Leadership) {
     guard let membership = self.effective, let index = self.membership.effective.logID?.index
     else { return }
     let until = self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
@@ -39,18 +40,18 @@ extension Engine {
     where !membership.isMember(lead.progress[place].id) {
       lead.progress[place].removed(at: index, until: until)
     }
-    self.forgetDismissedPeers(&lead)
+    self.dropRemovedPeers(&lead)
   }
 
   /// Stops tracking removed peers that know of their removal, or whose deadline has passed.
-  mutating func forgetDismissedPeers(_ lead: inout Leadership) {
-    for place in lead.progress.indices.reversed() where lead.progress[place].farewell != nil {
-      if lead.progress[place].isForgotten(at: self.now) { lead.progress.remove(at: place) }
+  mutating func dropRemovedPeers(_ lead: inout Leadership) {
+    for place in lead.progress.indices.reversed() where lead.progress[place].pendingRemoval != nil {
+      if lead.progress[place].canBeDropped(at: self.now) { lead.progress.remove(at: place) }
     }
   }
 
   /// Newly appended entries, and their size for flow control.
-  struct Parcel {
+  struct ProposedRange {
     let first: LogIndex
     let last: LogIndex
     let byteCount: Int
@@ -58,19 +59,22 @@ extension Engine {
 
   /// Sends each peer the entries that it may get now; `parcel` describes the newest ones, if one
   /// append can carry all of them.
-  mutating func replicate(_ lead: inout Leadership, parcel: Parcel? = nil) {
+  mutating func replicate(_ lead: inout Leadership, parcel: ProposedRange? = nil) {
     for place in lead.progress.indices {
       self.send(to: place, &lead, parcel: parcel)
     }
     // If the appends carried the commit index to all peers, no commit notice is needed.
-    if self.noticeDue != nil, !lead.isMissed(self.committed?.index) { self.noticeDue = nil }
+    if self.commitNoticeDue != nil, !lead.needsCommitNotice(self.committed?.index) {
+      self.commitNoticeDue = nil
+    }
   }
 
   /// Sends appends to one peer until its window is full or no entries are left.
   ///
   /// Without quorum contact, a leader sends heartbeats only, since its followers must be free to
   /// elect another (openraft#2080).
-  private mutating func send(to place: Int, _ lead: inout Leadership, parcel: Parcel? = nil) {
+  private mutating func send(to place: Int, _ lead: inout Leadership, parcel: ProposedRange? = nil)
+  {
     guard lead.progress[place].next < self.log.last.nextIndex else { return }
     guard self.hasContact(since: lead.contact) else { return }
     while self.canSend(to: place, &lead), let last = self.sendable(to: place, &lead),
@@ -146,17 +150,18 @@ extension Engine {
   }
 
   /// Records the size of a sent append, and sends the next one if the window has room.
-  mutating func appendSent(through last: LogIndex, byteCount: Int, _ sent: Sent) {
+  mutating func appendSent(through last: LogIndex, byteCount: Int, _ sent: SentRequest) {
     guard let place = self.place(of: sent) else { return }
-    self.withLead { engine, lead in
-      lead.progress[place].sized(through: last, byteCount: byteCount, message: sent.message)
+    self.withLeaderState { engine, lead in
+      lead.progress[place].recordAppendSize(
+        through: last, byteCount: byteCount, message: sent.message)
       engine.send(to: place, &lead)
     }
   }
 
   /// Sends heartbeats at the end of a step, if they are due or requested.
   @inline(__always)
-  mutating func settleHeartbeats() {
+  mutating func sendPendingHeartbeats() {
     if self.isHeartbeatWanted || self.isHeartbeatDue { self.sendHeartbeats() }
   }
 
@@ -165,14 +170,14 @@ extension Engine {
     self.isHeartbeatWanted = false
     self.isHeartbeatDue = false
     // The heartbeat timer is not reset, because it also drives retries and membership maintenance.
-    guard var lead = self.takeLead() else { return }
+    guard var lead = self.takeLeaderState() else { return }
     let isReading = lead.readRound != nil || !lead.reads.isEmpty
-    if isReading { lead.beginReadRound(after: self.messages, at: self.now) }
+    if isReading { lead.beginReadRound(after: self.lastMessageNumber, at: self.now) }
     for place in lead.progress.indices
     where isWanted || isReading || !self.isFresh(lead.progress[place].acknowledgedAt) {
       self.sendHeartbeat(to: place, &lead)
     }
-    self.giveBack(consume lead)
+    self.restoreLeaderState(consume lead)
   }
 
   /// Whether the peer acknowledged a message so recently that it needs no heartbeat.
@@ -201,22 +206,22 @@ extension Engine {
   }
 
   mutating func appendAnswered(
-    _ outcome: AppendOutcome, _ sent: Sent, by incarnation: Incarnation?
+    _ outcome: AppendOutcome, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
     if case .higherVote(let vote) = outcome {
-      if self.place(of: sent) != nil { self.refused(behind: vote) }
+      if self.place(of: sent) != nil { self.refused(vote) }
       return
     }
     guard let place = self.place(of: sent), !self.leaderships[0].progress[place].hasLostData else {
       return
     }
     var isAdmitted = false
-    self.withLead { engine, lead in
-      isAdmitted = engine.admits(incarnation, at: place, &lead)
+    self.withLeaderState { engine, lead in
+      isAdmitted = engine.acceptIncarnation(incarnation, at: place, &lead)
       if isAdmitted { engine.appendAnswered(outcome, sent, place, &lead) }
     }
     if isAdmitted {
-      self.leaveIfNotVoter()
+      self.transferIfNotVoter()
     } else {
       self.peerFailed(.refused, sent)
     }
@@ -224,7 +229,7 @@ extension Engine {
 
   /// Handles an append response of the current session and the expected incarnation.
   private mutating func appendAnswered(
-    _ outcome: AppendOutcome, _ sent: Sent, _ place: Int, _ lead: inout Leadership
+    _ outcome: AppendOutcome, _ sent: SentRequest, _ place: Int, _ lead: inout Leadership
   ) {
     lead.progress[place].acknowledged(sent)
     if self.configuration.appendWindow == 0 {
@@ -234,12 +239,12 @@ extension Engine {
     switch outcome {
     case .matched(let logID):
       // Ignores a match at a position that this log does not have; no correct peer reports one.
-      guard self.holds(logID) else { break }
+      guard self.matchesLog(logID) else { break }
       lead.progress[place].matched(
-        through: logID?.index, message: sent.message, messages: self.messages)
-      self.aim(place, &lead)
+        through: logID?.index, message: sent.message, messages: self.lastMessageNumber)
+      self.chooseNextProbe(place, &lead)
     case .conflict(let rejected, let hint):
-      if let rejected { self.conflicted(rejected, hint: hint, place, sent, &lead) }
+      if let rejected { self.handleConflict(rejected, hint: hint, place, sent, &lead) }
     case .higherVote:
       break
     }
@@ -248,19 +253,19 @@ extension Engine {
     self.renewContact(&lead)
     // Only a match beyond the commit index can advance it.
     if lead.progress[place].matched.nextIndex > self.committed.nextIndex { self.commit(&lead) }
-    self.bindIfComplete(&lead)
+    self.recordIncarnationsIfComplete(&lead)
     // A commit can change the members, so the peer's index is looked up again.
     if let place = lead.place(of: sent) {
       self.send(to: place, &lead)
       if lead.hasWitnesses, self.dependsOnOthersForWitnesses() { self.replicate(&lead) }
       self.announceCommit(&lead)
-      self.forgetDismissedPeers(&lead)
+      self.dropRemovedPeers(&lead)
     }
-    self.askToTakeOver(&lead)
+    self.sendTransferIfCaughtUp(&lead)
   }
 
   @inline(__always)
-  private func holds(_ logID: LogID?) -> Bool {
+  private func matchesLog(_ logID: LogID?) -> Bool {
     guard let logID else { return true }
     if let purged = self.log.purged, logID.index <= purged.index { return true }
     return self.log.contains(logID)
@@ -268,13 +273,13 @@ extension Engine {
 
   /// Handles a rejected append: the peer lacks the position before the entries; `hint` is the last
   /// position where the logs can match.
-  private mutating func conflicted(
-    _ rejected: LogID, hint: LogID?, _ place: Int, _ sent: Sent, _ lead: inout Leadership
+  private mutating func handleConflict(
+    _ rejected: LogID, hint: LogID?, _ place: Int, _ sent: SentRequest, _ lead: inout Leadership
   ) {
     if lead.progress[place].isReversion(of: rejected.index, message: sent.message),
-      self.holds(rejected)
+      self.matchesLog(rejected)
     {
-      self.reverted(place, &lead)
+      self.handleLogReversion(place, &lead)
       return
     }
     let candidate = hint.flatMap {
@@ -283,37 +288,37 @@ extension Engine {
     _ = lead.progress[place].rejected(
       rejected.index, candidate: candidate?.index, isCommon: candidate == hint,
       message: sent.message)
-    self.aim(place, &lead)
+    self.chooseNextProbe(place, &lead)
   }
 
   /// Chooses the next index to probe while the search for the match index continues.
   @inline(__always)
-  private mutating func aim(_ place: Int, _ lead: inout Leadership) {
+  private mutating func chooseNextProbe(_ place: Int, _ lead: inout Leadership) {
     guard lead.progress[place].searchEnd != nil else { return }
-    lead.progress[place].aim(in: self.log)
+    lead.progress[place].chooseNextProbe(in: self.log)
   }
 
   /// Handles a peer that has lost entries which it had acknowledged.
-  private mutating func reverted(_ place: Int, _ lead: inout Leadership) {
+  private mutating func handleLogReversion(_ place: Int, _ lead: inout Leadership) {
     switch self.configuration.logReversion {
     case .refused: lead.progress[place].lostData()
-    case .allowed: self.startOver(place, &lead)
+    case .allowed: self.resetProgress(place, &lead)
     }
   }
 
   /// Resets a peer's progress in a new session, as if it were new; the commit index is unchanged.
-  mutating func startOver(_ place: Int, _ lead: inout Leadership) {
+  mutating func resetProgress(_ place: Int, _ lead: inout Leadership) {
     guard let last = self.log.last else { return }
-    self.sessions += 1
+    self.lastSessionNumber += 1
     let isVoter = lead.progress[place].isVoter
-    lead.progress[place] = lead.progress[place].startedOver(
-      session: self.sessions, next: last.index)
+    lead.progress[place] = lead.progress[place].resetting(
+      session: self.lastSessionNumber, next: last.index)
     lead.progress[place].isVoter = isVoter
     self.send(to: place, &lead)
   }
 
   mutating func reversionAllowed(_ peer: NodeID, _ ticket: Ticket) {
-    guard var lead = self.takeLead() else {
+    guard var lead = self.takeLeaderState() else {
       self.respond(ticket, .reversionRefused(.notLeader))
       return
     }
@@ -321,16 +326,16 @@ extension Engine {
       lead.progress[place].hasLostData
     else {
       self.respond(ticket, .reversionRefused(.nothingLost(peer)))
-      self.giveBack(consume lead)
+      self.restoreLeaderState(consume lead)
       return
     }
-    self.startOver(place, &lead)
+    self.resetProgress(place, &lead)
     self.respond(ticket, .reversionAllowed)
-    self.giveBack(consume lead)
+    self.restoreLeaderState(consume lead)
   }
 
-  mutating func peerFailed(_ failure: PeerFailure, _ sent: Sent) {
-    guard let place = self.place(of: sent), var lead = self.takeLead() else { return }
+  mutating func peerFailed(_ failure: PeerFailure, _ sent: SentRequest) {
+    guard let place = self.place(of: sent), var lead = self.takeLeaderState() else { return }
     let progress = lead.progress[place]
     if progress.state == .snapshotting(message: sent.message)
       || progress.inflight.contains(where: { $0.message == sent.message })
@@ -340,9 +345,9 @@ extension Engine {
       self.send(to: place, &lead)
       self.sendSnapshots(&lead)
     } else {
-      lead.progress[place].noted(failure, message: sent.message)
+      lead.progress[place].recordFailure(failure, message: sent.message)
     }
-    self.giveBack(consume lead)
+    self.restoreLeaderState(consume lead)
   }
 
   /// Updates the quorum contact after a response, and resumes replication if it was regained.

@@ -13,7 +13,7 @@ extension Engine {
   /// bootstrap.
   ///
   /// The node rejects other clusters from now on, so it must be stopped if the snapshot fails.
-  mutating func takeBackup(_ meta: SnapshotMeta, _ ticket: Ticket) -> Bool {
+  mutating func beginRestore(_ meta: SnapshotMeta, _ ticket: Ticket) -> Bool {
     guard self.isOwnBackup(meta), self.configuration.role == .replica,
       let membership = meta.membership.membership, membership.canLead(self.id),
       let cluster = membership.terms.cluster, self.cluster ?? cluster == cluster,

@@ -18,14 +18,14 @@ extension Engine {
   /// No other leader can have been elected without that candidate, so a forgotten vote does not
   /// matter. Without this exception, a cluster of two would never elect a leader to resend the
   /// entries.
-  func needsNoMemory(toGrant request: VoteRequest) -> Bool {
+  func isSafeAfterRollback(toGrant request: VoteRequest) -> Bool {
     let candidate = request.vote.leader.node
     return candidate == self.vote.leader.node && request.lastLogID.isAtLeast(self.lostThrough)
       && self.membership.effective.membership?.isQuorum { $0 != candidate } == false
   }
 
   /// Detects a rollback from a heartbeat whose previous position is not in this log.
-  mutating func heartbeatMissed(_ confirmed: LogID, _ header: AppendHeader) {
+  mutating func detectRollback(_ confirmed: LogID, _ header: AppendHeader) {
     // Other implementations send session 0, and may probe for the match index with empty appends.
     guard header.session != 0, self.configuration.logReversion == .refused else { return }
     self.lostThrough = [confirmed, header.committed, self.lostThrough].compactMap { $0 }.max()
@@ -60,7 +60,7 @@ extension Engine {
           (id == self.id ? self.io.durable : lead.matched(of: id)).nextIndex <= fence
         } == true
       }
-      if !couldElect { self.startOver(place, &lead) }
+      if !couldElect { self.resetProgress(place, &lead) }
     }
   }
 }

@@ -40,7 +40,7 @@ extension Engine {
     let leader = self.leader.flatMap { self.isPresent($0) && !servers.contains($0) ? $0 : nil }
     self.silence.present = servers
     self.silence.isDiskHanging = !servers.contains(self.id)
-    if self.isUnfit, self.isLeader { self.woken() }
+    if self.isUnhealthy, self.isLeader { self.woken() }
     if let leader, !self.silence.isSilent { self.connectionEnded(with: leader) }
   }
 
@@ -82,7 +82,7 @@ extension Engine {
     guard self.silence.isSilent || self.silence.offers != nil else { return }
     guard self.silence.vote == self.vote else { return self.interruptSilence() }
     guard self.isLeader else { return self.settleFollowersSilence() }
-    guard let offers = self.silence.offers, offers.upperBound == self.messages,
+    guard let offers = self.silence.offers, offers.upperBound == self.lastMessageNumber,
       self.isIdle(self.leaderships[0])
     else { return self.interruptSilence() }
     let isQuorumPresent = self.isQuorumPresent
@@ -129,14 +129,14 @@ extension Engine {
       self.hasContact(since: lead.contact) == isQuorumPresent
     else { return }
     let before = self.silence.offers.flatMap {
-      $0.upperBound == self.messages ? $0.lowerBound : nil
+      $0.upperBound == self.lastMessageNumber ? $0.lowerBound : nil
     }
-    let first = before ?? self.messages
+    let first = before ?? self.lastMessageNumber
     for place in lead.progress.indices where self.isPresent(lead.progress[place].id) {
       self.sendHeartbeat(to: place, &lead, promise: isQuorumPresent ? Silence.offer : 0)
     }
-    (self.isHeartbeatDue, self.noticeDue) = (false, nil)
-    (self.silence.offers, self.silence.vote) = (first...self.messages, self.vote)
+    (self.isHeartbeatDue, self.commitNoticeDue) = (false, nil)
+    (self.silence.offers, self.silence.vote) = (first...self.lastMessageNumber, self.vote)
   }
 
   /// Becomes quiescent if the offer proved that the whole log matches, and the leader is present.
@@ -150,13 +150,13 @@ extension Engine {
   /// Whether no request is pending, and each present peer has the whole log.
   private func isIdle(_ lead: borrowing Leadership) -> Bool {
     guard lead.reads.isEmpty, lead.transfer == nil, !lead.isChanging,
-      !self.isUnfit || lead.asksAgainAt != nil || self.isAlone,
+      !self.isUnhealthy || lead.transferRetryAt != nil || self.isAlone,
       self.committed == self.log.last || lead.hasAbandonedWrites && !self.isQuorumPresent
     else { return false }
     // Without a quorum the leader sends no entries, so it does not wait for peers to catch up.
     guard self.isQuorumPresent else { return true }
     return lead.progress.allSatisfy {
-      $0.farewell == nil && (!self.isPresent($0.id) || $0.matched == self.log.last?.index)
+      $0.pendingRemoval == nil && (!self.isPresent($0.id) || $0.matched == self.log.last?.index)
     }
   }
 

@@ -129,7 +129,7 @@ extension Engine {
   mutating func snapshotOffered(
     _ meta: SnapshotMeta, under leader: Vote, from sender: Sender, _ ticket: Ticket
   ) {
-    if sender.node == self.id, self.takeBackup(meta, ticket) { return }
+    if sender.node == self.id, self.beginRestore(meta, ticket) { return }
     guard Self.isWellFormed(meta, under: leader), leader.leader.node == sender.node,
       sender.node != self.id
     else {
@@ -233,25 +233,25 @@ extension Engine {
   // MARK: Sending
 
   mutating func snapshotAnswered(
-    _ vote: Vote, through logID: LogID, _ sent: Sent, by incarnation: Incarnation?
+    _ vote: Vote, through logID: LogID, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
     guard let place = self.place(of: sent) else { return }
     guard vote == self.vote else {
       self.peerFailed(.remote, sent)
-      self.refused(behind: vote)
+      self.refused(vote)
       return
     }
-    guard !self.leaderships[0].progress[place].hasLostData, var lead = self.takeLead() else {
+    guard !self.leaderships[0].progress[place].hasLostData, var lead = self.takeLeaderState() else {
       return
     }
-    guard self.admits(incarnation, at: place, &lead) else {
-      self.giveBack(consume lead)
+    guard self.acceptIncarnation(incarnation, at: place, &lead) else {
+      self.restoreLeaderState(consume lead)
       self.peerFailed(.refused, sent)
       return
     }
     lead.progress[place].acknowledged(sent)
     lead.progress[place].matched(
-      through: logID.index, message: sent.message, messages: self.messages)
+      through: logID.index, message: sent.message, messages: self.lastMessageNumber)
     // The response to an earlier snapshot also ends the wait, if the log continues after that
     // snapshot (transcript `older-snapshot-is-enough`).
     if case .snapshotting(let message) = lead.progress[place].state,
@@ -263,9 +263,9 @@ extension Engine {
     self.renewContact(&lead)
     self.commit(&lead)
     self.replicate(&lead)
-    self.askToTakeOver(&lead)
-    self.giveBack(consume lead)
-    self.leaveIfNotVoter()
+    self.sendTransferIfCaughtUp(&lead)
+    self.restoreLeaderState(consume lead)
+    self.transferIfNotVoter()
   }
 }
 
@@ -278,7 +278,7 @@ extension Engine {
     self.lead?.progress.compactMap { progress -> LogIndex? in
       // A database takes long to send, so its receiver counts even while it does not respond. The
       // transfer has its own timeout.
-      guard !progress.hasLostData, progress.farewell == nil,
+      guard !progress.hasLostData, progress.pendingRemoval == nil,
         self.isResponsive(progress) || progress.isGettingSnapshot && self.growth.stateSize != nil
       else { return nil }
       if case .snapshotting = progress.state { return progress.afterSnapshot }

@@ -27,7 +27,8 @@ extension Engine {
   mutating func switched(to switches: EngineSwitches) {
     let before = self.switches
     self.switches = switches
-    guard switches.areElectionsOn != before.areElectionsOn || self.hurriedPause != nil else {
+    guard switches.areElectionsOn != before.areElectionsOn || self.earlyElectionBackoff != nil
+    else {
       return
     }
     self.startElectionTimer()

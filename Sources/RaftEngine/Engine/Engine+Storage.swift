@@ -12,11 +12,11 @@ extension Engine {
     self.instructions.release(flushed: io.sequence, vote: self.vote)
     switch self.role {
     case .leading:
-      self.withLead { engine, lead in
+      self.withLeaderState { engine, lead in
         engine.commit(&lead)
         if lead.hasWitnesses { engine.replicate(&lead) }
       }
-      self.leaveIfNotVoter()
+      self.transferIfNotVoter()
     case .campaigning:
       self.ownVoteFlushed()
       self.applyReady()

@@ -11,7 +11,7 @@ extension Engine {
     switch self.role {
     case .leading:
       if self.silence.isSilent { return deadline }
-      return min(deadline, self.leaderships[0].deadline, self.noticeDue ?? .distantFuture)
+      return min(deadline, self.leaderships[0].deadline, self.commitNoticeDue ?? .distantFuture)
     case .following, .campaigning:
       guard self.canCampaign else { return deadline }
       var due = max(self.electionDue, self.promise?.until ?? self.now)
@@ -54,14 +54,14 @@ extension Engine {
   /// It is longer for a node that has a low priority, is low on disk space or has paused applying.
   mutating func resetElectionTimer() {
     self.skipsPreVote = false
-    self.hurriedPause = nil
+    self.earlyElectionBackoff = nil
     guard self.switches.areElectionsOn else {
       self.electionDue = .distantFuture
       return
     }
     let range = self.configuration.electionTimeoutMin..<self.configuration.electionTimeoutMax
     var timeout = Int64.random(in: range, using: &self.random)
-    if self.isShort || self.isPaused { timeout += self.configuration.electionTimeoutMax }
+    if self.isLowOnDiskSpace || self.isPaused { timeout += self.configuration.electionTimeoutMax }
     switch self.configuration.electionPriority {
     case .usual:
       self.electionDue = self.now.advanced(byNanoseconds: timeout)
@@ -78,7 +78,7 @@ extension Engine {
     case .leading:
       self.leaderElapsed()
       self.expireTransfer()
-      self.handOverIfUnfit()
+      self.transferIfUnhealthy()
     case .following, .campaigning:
       self.campaignIfDue()
     case .transitioning:
@@ -96,11 +96,11 @@ extension Engine {
   }
 
   private mutating func leaderElapsed() {
-    guard !self.silence.isSilent, var lead = self.takeLead() else { return }
+    guard !self.silence.isSilent, var lead = self.takeLeaderState() else { return }
     if self.now >= lead.heartbeatDue {
       lead.heartbeatDue = self.now.advanced(byNanoseconds: self.configuration.heartbeatInterval)
       self.isHeartbeatDue = self.switches.areHeartbeatsOn
-      self.forgetDismissedPeers(&lead)
+      self.dropRemovedPeers(&lead)
       self.maintainMembership(&lead)
       if self.configuration.refillsRolledBackPeers { self.refillRolledBackPeers(&lead) }
       // A leader that is a quorum by itself receives no responses that would renew its contact.
@@ -111,10 +111,10 @@ extension Engine {
       self.replicate(&lead)
       if self.configuration.allowsSilence { self.offerSilence(&lead) }
     }
-    if let due = self.noticeDue, due <= self.now { self.tellCommit(&lead) }
+    if let due = self.commitNoticeDue, due <= self.now { self.tellCommit(&lead) }
     if !lead.reads.isEmpty {
       self.expireReads(&lead)
-      self.askForConfirmation(&lead)
+      self.requestReadRound(&lead)
     }
     if !lead.hasAbandonedWrites,
       lead.contact.advanced(byNanoseconds: self.configuration.abandonAfter) <= self.now,
@@ -123,7 +123,7 @@ extension Engine {
       lead.hasAbandonedWrites = true
       self.instructions.append(.abandonWrites(after: self.committed))
     }
-    self.giveBack(consume lead)
+    self.restoreLeaderState(consume lead)
     if self.isPurgeHeld { self.purge() }
   }
 
@@ -132,7 +132,7 @@ extension Engine {
     guard let oldest = lead.progress[place].inflight.first,
       oldest.at.advanced(byNanoseconds: self.configuration.appendLostAfter) <= self.now
     else { return }
-    lead.progress[place].noted(.lost, message: oldest.message)
-    lead.progress[place].restart()
+    lead.progress[place].recordFailure(.lost, message: oldest.message)
+    lead.progress[place].becomeProbe()
   }
 }

@@ -11,7 +11,7 @@ extension Engine {
 
   /// Begins a transfer to the wanted node, or to the voter with the most complete log if `nil`.
   mutating func transferWanted(to wanted: NodeID?, within limit: Int64?, _ ticket: Ticket) {
-    guard var lead = self.takeLead() else {
+    guard var lead = self.takeLeaderState() else {
       self.respond(ticket, .transferRefused(.notLeader))
       return
     }
@@ -19,7 +19,7 @@ extension Engine {
     switch self.transferTarget(for: wanted, lead) {
     case .failure(let refusal):
       self.respond(ticket, .transferRefused(refusal.reason))
-      self.giveBack(lead)
+      self.restoreLeaderState(lead)
       return
     case .success(let id):
       target = id
@@ -32,10 +32,11 @@ extension Engine {
       let deadline = self.now.advanced(byNanoseconds: limit)
       self.endTransfer(.replaced(by: target), &lead)
       lead.transfer = Transfer(
-        target: target, deadline: min(deadline, lead.leavesBy ?? deadline), tickets: [ticket])
+        target: target, deadline: min(deadline, lead.stepDownDeadline ?? deadline),
+        tickets: [ticket])
     }
-    self.askToTakeOver(&lead)
-    self.giveBack(lead)
+    self.sendTransferIfCaughtUp(&lead)
+    self.restoreLeaderState(lead)
   }
 
   private struct Refused: Error {
@@ -87,7 +88,7 @@ extension Engine {
   ///
   /// From the first request on, the target may be elected at any time despite all promises, so this
   /// leadership never has a lease again.
-  mutating func askToTakeOver(_ lead: inout Leadership) {
+  mutating func sendTransferIfCaughtUp(_ lead: inout Leadership) {
     guard let transfer = lead.transfer, let last = self.log.last,
       lead.progress(of: transfer.target)?.matched == last.index
     else { return }
@@ -112,24 +113,24 @@ extension Engine {
       return
     }
     switch response {
-    case nil where self.isUnfit && transfer.tickets.isEmpty:
+    case nil where self.isUnhealthy && transfer.tickets.isEmpty:
       // The target may be unhealthy too, so the other voters are tried before it is tried again.
-      guard var lead = self.takeLead() else { return }
-      self.giveUpTransfer(&lead)
-      self.giveBack(lead)
-      self.leaveIfNotVoter()
-      self.handOverIfUnfit()
+      guard var lead = self.takeLeaderState() else { return }
+      self.abortTransfer(&lead)
+      self.restoreLeaderState(lead)
+      self.transferIfNotVoter()
+      self.transferIfUnhealthy()
     case .accepted, nil:
       break
     case .logNotFlushed:
       // Acknowledged entries are durable, so the request was only too early: send it again.
       self.leaderships[0].transfer?.askedAt = nil
     case .voteChanged(_, let actual):
-      self.refused(behind: actual)
-      guard var lead = self.takeLead() else { return }
-      self.giveUpTransfer(&lead)
-      self.giveBack(lead)
-      self.leaveIfNotVoter()
+      self.refused(actual)
+      guard var lead = self.takeLeaderState() else { return }
+      self.abortTransfer(&lead)
+      self.restoreLeaderState(lead)
+      self.transferIfNotVoter()
     }
   }
 
@@ -137,9 +138,9 @@ extension Engine {
   ///
   /// Membership work that the transfer blocked continues: leaving a joint membership, and deferred
   /// changes.
-  mutating func giveUpTransfer(_ lead: inout Leadership) {
+  mutating func abortTransfer(_ lead: inout Leadership) {
     guard let transfer = lead.transfer else { return }
-    let leadsOn = lead.leavesBy == nil && self.stalledSince == nil
+    let leadsOn = lead.stepDownDeadline == nil && self.stalledSince == nil
     self.endTransfer(leadsOn ? .givenUp(transfer.target) : .outcomeUnknown, &lead)
     if self.committed.isAtLeast(lead.first) { self.membershipCommitted(&lead) }
   }
@@ -165,14 +166,16 @@ extension Engine {
   }
 
   mutating func expireTransfer() {
-    guard let deadline = self.lead?.transfer?.deadline, var lead = self.takeLead() else { return }
-    if deadline <= self.now {
-      self.giveUpTransfer(&lead)
-    } else {
-      self.askToTakeOver(&lead)
+    guard let deadline = self.lead?.transfer?.deadline, var lead = self.takeLeaderState() else {
+      return
     }
-    self.giveBack(lead)
-    self.leaveIfNotVoter()
+    if deadline <= self.now {
+      self.abortTransfer(&lead)
+    } else {
+      self.sendTransferIfCaughtUp(&lead)
+    }
+    self.restoreLeaderState(lead)
+    self.transferIfNotVoter()
   }
 
   /// Transfers the leadership once a membership in which this leader is not a voter is committed
@@ -181,23 +184,23 @@ extension Engine {
   /// A removed leader steps down when the transfer ends, even if it failed, since no member would
   /// send it a higher vote. A leader that became a learner tries once for each membership, and
   /// otherwise keeps leading, since it can still serve clients.
-  mutating func leaveIfNotVoter() {
-    guard self.isLeader, self.membership.isSettled, let membership = self.effective,
+  mutating func transferIfNotVoter() {
+    guard self.isLeader, self.membership.isEffectiveCommitted, let membership = self.effective,
       !membership.isJoint, !membership.isVoter(self.id),
       self.committed.isAtLeast(self.leaderships[0].first)
     else { return }
     let logID = self.membership.effective.logID
-    if self.lead?.handedOverAt != logID, var lead = self.takeLead() {
-      lead.handedOverAt = logID
+    if self.lead?.transferTriedFor != logID, var lead = self.takeLeaderState() {
+      lead.transferTriedFor = logID
       let deadline = self.now.advanced(byNanoseconds: self.configuration.transferTimeout)
-      if membership.member(self.id) == nil { lead.leavesBy = deadline }
+      if membership.member(self.id) == nil { lead.stepDownDeadline = deadline }
       if lead.transfer == nil, let target = self.bestSuccessor(lead) {
         lead.transfer = Transfer(target: target, deadline: deadline)
-        self.askToTakeOver(&lead)
+        self.sendTransferIfCaughtUp(&lead)
       }
-      self.giveBack(lead)
+      self.restoreLeaderState(lead)
     }
-    if self.lead?.leavesBy != nil, self.lead?.transfer == nil { self.stepDown(for: nil) }
+    if self.lead?.stepDownDeadline != nil, self.lead?.transfer == nil { self.stepDown(for: nil) }
   }
 
   /// Handles a leader's transfer request; the target campaigns at once, without a pre-vote.
@@ -211,7 +214,7 @@ extension Engine {
       self.respond(ticket, .transfer(.accepted))
       return
     }
-    guard !self.isUnfit else {
+    guard !self.isUnhealthy else {
       self.respond(ticket, .refused(.busy))
       return
     }

@@ -8,7 +8,7 @@
 /// know them even for members that are down.
 extension Engine {
   /// Whether a leader can put a version into force.
-  package enum VersionProspect: Hashable {
+  package enum VersionAvailability: Hashable {
     /// It is in force, or can be raised now.
     case available
     /// A membership change must end first.
@@ -18,10 +18,10 @@ extension Engine {
   }
 
   /// Whether this leader can append commands that need the version.
-  package func prospect(ofVersion version: Int) -> VersionProspect {
+  package func availability(ofVersion version: Int) -> VersionAvailability {
     guard let lead = self.lead, let current = self.effective else { return .deferred }
     guard version > current.terms.machineVersion else { return .available }
-    let lacking = self.versioned(current, lead).members
+    let lacking = self.withKnownVersions(current, lead).members
       .filter { $0.role == .replica && $0.machineVersion < version }.map(\.id)
     guard lacking.isEmpty else {
       return .lacking(
@@ -34,7 +34,7 @@ extension Engine {
   /// Appends the membership that puts the version into force, if that is possible now.
   mutating func versionWanted(_ version: Int) {
     guard let current = self.effective, version > current.terms.machineVersion,
-      self.prospect(ofVersion: version) == .available
+      self.availability(ofVersion: version) == .available
     else { return }
     var terms = current.terms
     terms.machineVersion = version
@@ -60,17 +60,18 @@ extension Engine {
   }
 
   private mutating func proposeTerms(_ membership: Membership) {
-    self.withLead { engine, lead in
+    self.withLeaderState { engine, lead in
       lead.isMaintaining = true
-      engine.propose(engine.kept(membership, lead), timestamp: engine.lastTimestamp, &lead)
+      engine.propose(
+        engine.withLeaderUpdates(membership, lead), timestamp: engine.lastTimestamp, &lead)
     }
   }
 
   /// Whether a response changes what this leader knows about a peer's software; `nil` if the
   /// response is stale or from another incarnation.
   @inline(__always)
-  package mutating func isNews(
-    _ support: PeerSupport, _ sent: Sent, by incarnation: Incarnation?
+  package mutating func isSupportChanged(
+    _ support: PeerSupport, _ sent: SentRequest, by incarnation: Incarnation?
   ) -> Bool? {
     guard let place = self.place(of: sent) else { return nil }
     let known = self.leaderships[0].progress[place].incarnation
@@ -95,7 +96,7 @@ extension Engine {
   }
 
   /// The membership with what this leader knows about the members' software.
-  func versioned(_ membership: Membership, _ lead: Leadership?) -> Membership {
+  func withKnownVersions(_ membership: Membership, _ lead: Leadership?) -> Membership {
     guard self.configuration.machineVersion != nil else { return membership }
     var members = membership.members
     var terms = membership.terms
@@ -109,7 +110,7 @@ extension Engine {
     terms.libraryLevel =
       silent > 0 ? 2 : max(terms.libraryLevel, announced == members.count ? 3 : 2)
     guard terms != membership.terms || members != membership.members else { return membership }
-    return membership.describing(members).with(terms)
+    return membership.replacingMembers(members).with(terms)
   }
 
   /// Whether the member, as far as this leader knows, cannot apply the log.

@@ -53,7 +53,7 @@ extension Engine {
 
   /// Whether this node's role accepts this kind of entry: commands have payloads only on a replica.
   @inline(__always)
-  func fits(_ kind: EntryKind) -> Bool {
+  func acceptsEntryKind(_ kind: EntryKind) -> Bool {
     switch kind {
     case .command: self.configuration.role == .replica
     case .withheld: self.configuration.role == .witness

@@ -68,16 +68,16 @@ package struct Engine: Hashable, Sendable {
   var leaderExpectedUntil: Instant?
   /// The backoff between attempts of an early election, after the leader's connection closed; `nil`
   /// if the normal election timeout applies.
-  var hurriedPause: Int64?
+  var earlyElectionBackoff: Int64?
   /// The highest term in which this node rejected a candidate.
   var termRefused: Term = 0
   /// The pre-vote in progress.
   var preVote: PreVote?
   /// Whether a voter with a longer log has rejected this node since its last campaign.
-  var isBehind = false
+  var hasSeenLongerLog = false
   /// Whether this learner may campaign, because a candidate with a shorter log requested its vote;
-  /// a message from a leader with a quorum resets it (see ``noticeNeed(of:)``).
-  var isNeeded = false
+  /// a message from a leader with a quorum resets it (see ``allowCampaignIfNeeded(of:)``).
+  var isNeededAsCandidate = false
   /// The last position that this node is known to have had before its data was rolled back.
   var lostThrough: LogID?
   /// Whether this node may be running on a copy of the data of a member at another address, and so
@@ -86,14 +86,14 @@ package struct Engine: Hashable, Sendable {
   /// The runtime sets it at the start. A vote request or a leader's message clears it.
   package var isHeld = false
   package internal(set) var lastTimestamp: Timestamp
-  var sessions: UInt64 = 0
-  var messages: UInt64 = 0
+  var lastSessionNumber: UInt64 = 0
+  var lastMessageNumber: UInt64 = 0
   /// Whether heartbeats are sent to all peers at the end of this step.
   var isHeartbeatWanted = false
   /// Whether peers without a recent response are sent heartbeats at the end of this step.
   var isHeartbeatDue = false
   /// When idle peers are sent a commit index that no append has carried; `nil` if none needs it.
-  package internal(set) var noticeDue: Instant?
+  package internal(set) var commitNoticeDue: Instant?
   var isBuildingSnapshot = false
   /// Whether another snapshot was requested while one is being built.
   var isSnapshotWanted = false
@@ -106,7 +106,7 @@ package struct Engine: Hashable, Sendable {
   /// When the last attempt to build a snapshot began, or the node started.
   var snapshotTriedAt: Instant
   /// Whether the disk is nearly full.
-  package internal(set) var isShort = false
+  package internal(set) var isLowOnDiskSpace = false
   /// Whether the machine has paused applying.
   package internal(set) var isPaused = false
   /// The bytes applied since the last attempt to build a snapshot, or since the start.
@@ -160,11 +160,11 @@ package struct Engine: Hashable, Sendable {
   /// Handles one input; debug builds then check the invariants and trap if one is violated.
   package mutating func step(_ input: Input, at moment: Instant) {
     #if DEBUG
-    let before = InvariantEvidence(self)
+    let before = InvariantBaseline(self)
     #endif
-    self.take(input, at: moment)
+    self.stepUnchecked(input, at: moment)
     #if DEBUG
-    do throws(InvariantBreach) {
+    do throws(InvariantViolation) {
       try self.check(since: before)
     } catch {
       preconditionFailure(error.evidence)
@@ -173,7 +173,7 @@ package struct Engine: Hashable, Sendable {
   }
 
   /// Handles one input without checking the invariants; ``instructions`` has what is to be done.
-  package mutating func take(_ input: consuming Input, at moment: Instant) {
+  package mutating func stepUnchecked(_ input: consuming Input, at moment: Instant) {
     self.now = max(self.now, moment)
     switch consume input {
     case .proposed(let count, let byteCount, let timestamp):
@@ -260,7 +260,7 @@ package struct Engine: Hashable, Sendable {
     case .elapsed:
       self.elapsed()
     }
-    self.settleHeartbeats()
+    self.sendPendingHeartbeats()
     if self.configuration.allowsSilence { self.settleSilence() }
   }
 }
@@ -302,7 +302,7 @@ extension Engine {
 
   /// The last index known to be committed in the cluster; the log may end before it.
   @inline(__always)
-  package var committedAnywhere: LogIndex? {
+  package var clusterCommitIndex: LogIndex? {
     guard let heard = self.committedHeard?.index else { return self.committed?.index }
     return max(heard, self.committed?.index ?? heard)
   }
@@ -329,7 +329,7 @@ extension Engine {
 
   /// The index of the peer in the leader's progress; `nil` if the request's session has ended.
   @inline(__always)
-  mutating func place(of sent: Sent) -> Int? {
+  mutating func place(of sent: SentRequest) -> Int? {
     self.leaderships.isEmpty ? nil : self.leaderships[0].place(of: sent)
   }
 
@@ -337,7 +337,7 @@ extension Engine {
   ///
   /// Meanwhile the role is ``Role/transitioning``.
   @inline(__always)
-  mutating func withLead(_ work: (inout Engine, inout Leadership) -> Void) {
+  mutating func withLeaderState(_ work: (inout Engine, inout Leadership) -> Void) {
     guard case .leading = self.role else { return }
     var taken: [Leadership] = []
     swap(&taken, &self.leaderships)
@@ -347,19 +347,20 @@ extension Engine {
     swap(&taken, &self.leaderships)
   }
 
-  /// Moves the leader's state out until ``giveBack(_:)``; `nil` if this node does not lead.
+  /// Moves the leader's state out until ``restoreLeaderState(_:)``; `nil` if this node does not
+  /// lead.
   ///
   /// Meanwhile the role is ``Role/transitioning``.
   @inline(__always)
-  mutating func takeLead() -> Leadership? {
+  mutating func takeLeaderState() -> Leadership? {
     guard case .leading = self.role else { return nil }
     self.role = .transitioning
     return self.leaderships.popLast()
   }
 
-  /// Puts back the state that ``takeLead()`` moved out, and restores the leader's role.
+  /// Puts back the state that ``takeLeaderState()`` moved out, and restores the leader's role.
   @inline(__always)
-  mutating func giveBack(_ lead: consuming Leadership) {
+  mutating func restoreLeaderState(_ lead: consuming Leadership) {
     self.leaderships.append(lead)
     self.role = .leading
   }
@@ -379,7 +380,7 @@ extension Engine {
   }
 
   mutating func nextMessage() -> UInt64 {
-    self.messages += 1
-    return self.messages
+    self.lastMessageNumber += 1
+    return self.lastMessageNumber
   }
 }

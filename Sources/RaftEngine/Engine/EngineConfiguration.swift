@@ -38,7 +38,7 @@ package struct EngineConfiguration: Hashable, Sendable {
   package var appendBytesMax = 1 << 20
   /// The bytes that each entry counts in addition to its payload, in limits on bytes in flight.
   package var entryOverhead = 0
-  /// How many appends may be in flight to one peer; 0 to let ``PeerPath`` decide.
+  /// How many appends may be in flight to one peer; 0 to let ``PeerFlowControl`` decide.
   package var appendWindow = 1
   /// No further append is sent to a peer while this many bytes of entries are in flight to it; one
   /// append is always allowed.

@@ -30,7 +30,7 @@ extension Engine {
     load.peerCount = lead.progress.count
     for progress in lead.progress {
       load.inflightMax = max(load.inflightMax, progress.inflight.count)
-      load.inflightBytesMax = max(load.inflightBytesMax, progress.bytesUnderWay)
+      load.inflightBytesMax = max(load.inflightBytesMax, progress.inflightBytes)
       if case .snapshotting = progress.state { load.snapshotsSent += 1 }
     }
     return load

@@ -5,7 +5,7 @@ package struct EnginePicture: Sendable {
   package let transferTarget: NodeID?
   package let removedAt: LogID?
   package let durableLogID: LogID?
-  package let committedAnywhere: LogIndex?
+  package let clusterCommitIndex: LogIndex?
   package let hasQuorumContact: Bool
   /// The send time of the newest messages that a quorum has acknowledged; `nil` unless this node
   /// leads.
@@ -29,7 +29,7 @@ extension Engine {
       state: self.serverState, leader: self.leader,
       transferTarget: isLeader ? self.transferTarget : nil,
       removedAt: self.removedAt, durableLogID: self.durableLogID,
-      committedAnywhere: self.committedAnywhere,
+      clusterCommitIndex: self.clusterCommitIndex,
       hasQuorumContact: hasQuorumContact, contact: isLeader ? self.leaderships[0].contact : nil,
       leaderContactEnd: hasQuorumContact
         ? self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
@@ -39,7 +39,7 @@ extension Engine {
   }
 
   /// The server state, and whether this node knows a leader.
-  package mutating func standing() -> (state: ServerState, hasLeader: Bool) {
+  package mutating func stateAndLeader() -> (state: ServerState, hasLeader: Bool) {
     (self.serverState, self.leader != nil)
   }
 

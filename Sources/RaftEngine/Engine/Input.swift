@@ -8,7 +8,7 @@ package struct Ticket: Hashable, Sendable {
 }
 
 /// A request sent to a peer; it is returned to the engine with the response or the failure.
-package struct Sent: Hashable, Sendable {
+package struct SentRequest: Hashable, Sendable {
   /// The peer.
   package let peer: NodeID
   /// The replication session that the request belonged to.
@@ -40,13 +40,13 @@ package struct ReadWish: Hashable, Sendable {
   package var ageMax: Int64?
   /// Whether to send heartbeats at once if the lease is not enough, instead of waiting for the
   /// regular ones.
-  package var isAsking: Bool
+  package var requestsQuorum: Bool
   /// How long to wait, in nanoseconds.
   package var timeout: Int64
 
   package init(ageMax: Int64?, isAsking: Bool, timeout: Int64) {
     self.ageMax = ageMax
-    self.isAsking = isAsking
+    self.requestsQuorum = isAsking
     self.timeout = timeout
   }
 }
@@ -117,23 +117,23 @@ package enum Input: Hashable, Sendable {
   /// A leader offered a snapshot.
   case snapshotOffered(Vote, SnapshotMeta, from: Sender, Ticket)
   /// A peer responded to an append or heartbeat; `by` is the incarnation that it reports.
-  case appendAnswered(AppendOutcome, Sent, by: Incarnation? = nil)
+  case appendAnswered(AppendOutcome, SentRequest, by: Incarnation? = nil)
   /// A peer responded to the request for this vote.
   case voteAnswered(VoteResponse, from: NodeID, under: Vote)
   /// A peer responded to the pre-vote about this vote.
   case preVoteAnswered(VoteResponse, from: NodeID, under: Vote)
   /// A peer responded to a snapshot ending at this position; `by` is the incarnation that it
   /// reports.
-  case snapshotAnswered(Vote, through: LogID, Sent, by: Incarnation? = nil)
+  case snapshotAnswered(Vote, through: LogID, SentRequest, by: Incarnation? = nil)
   /// An append was sent with the entries through this index, of so many bytes. Reported if the
   /// engine did not know the size, or if fewer entries were sent than it asked for.
-  case appendSent(through: LogIndex, byteCount: Int, Sent)
+  case appendSent(through: LogIndex, byteCount: Int, SentRequest)
   /// A peer rejected a message that was meant for another incarnation.
   case contactRefused(by: NodeID, reached: Incarnation)
   /// A peer responded to the transfer request of this leadership; `nil` if the request failed.
   case transferAnswered(TransferResponse?, from: NodeID, under: Vote)
   /// A request to a peer failed.
-  case peerFailed(PeerFailure, Sent)
+  case peerFailed(PeerFailure, SentRequest)
   /// A connection over which this peer sent messages ended, and this node did not close it.
   case connectionEnded(with: NodeID)
   /// A peer's response reported a change of its supported version or its pause.

@@ -21,7 +21,7 @@ extension Membership.Terms {
 
   /// Whether values need the legacy encoding that older libraries read: a member may run one, or
   /// the cluster was created by one and can still be downgraded.
-  package var needsReleasedForms: Bool {
+  package var needsLegacyEncoding: Bool {
     self.libraryLevel < 3 || self.featureLevel & 0x100 == 0 && self.machineVersion == 1
   }
 

@@ -213,11 +213,11 @@ public struct Membership: Hashable, Sendable {
     for place in members.indices where members[place].id == id {
       members[place].incarnation = incarnation
     }
-    return self.describing(members)
+    return self.replacingMembers(members)
   }
 
   /// The same membership with other descriptions of the same members, in the same order and roles.
-  func describing(_ members: [Member]) -> Membership {
+  func replacingMembers(_ members: [Member]) -> Membership {
     Membership(
       storage: Storage(
         configurations: self.configurations, members: members, leavingRule: self.leavingRule,
@@ -225,7 +225,7 @@ public struct Membership: Hashable, Sendable {
   }
 
   /// Whether a response from this incarnation counts: the membership names it, or names none.
-  package func names(_ incarnation: Incarnation?, as id: NodeID) -> Bool {
+  package func acceptsIncarnation(_ incarnation: Incarnation?, as id: NodeID) -> Bool {
     guard let named = self.incarnation(of: id) else { return true }
     return named == incarnation
   }

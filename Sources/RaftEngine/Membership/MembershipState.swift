@@ -52,5 +52,5 @@ package struct MembershipState: Hashable, Sendable {
   }
 
   /// Whether the effective membership is known to be committed.
-  package var isSettled: Bool { self.committed.logID == self.effective.logID }
+  package var isEffectiveCommitted: Bool { self.committed.logID == self.effective.logID }
 }

@@ -43,7 +43,7 @@ extension Progress {
   }
 
   /// Chooses the first index of the next append.
-  mutating func aim(in log: LogIDList) {
+  mutating func chooseNextProbe(in log: LogIDList) {
     guard let end = self.searchEnd else { return }
     let start = self.matched.nextIndex
     guard start < end else {
@@ -57,7 +57,7 @@ extension Progress {
   }
 
   /// Switches to bisection after a probe matched: the last match is between it and `searchEnd`.
-  mutating func wentTooFar() {
+  mutating func beginBisection() {
     self.refusals = 64
   }
 

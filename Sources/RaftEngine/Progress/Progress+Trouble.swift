@@ -30,7 +30,7 @@ extension Progress {
   }
 
   /// Records a failed request as the peer's fault, unless a later request got a response.
-  mutating func noted(_ failure: PeerFailure, message: UInt64) {
+  mutating func recordFailure(_ failure: PeerFailure, message: UInt64) {
     guard message > self.acknowledgedMessage else { return }
     switch self.trouble {
     case .failing?, nil: self.trouble = .failing(failure)
@@ -47,8 +47,8 @@ extension Progress {
     _ failure: PeerFailure, message: UInt64, at now: Instant, _ backoff: Backoff
   ) {
     let append = self.inflight.first { $0.message == message }
-    self.restart()
-    self.noted(failure, message: message)
+    self.becomeProbe()
+    self.recordFailure(failure, message: message)
     switch failure {
     case .unreachable, .remote, .unreadable:
       self.pauseLonger(failure, at: now, backoff)
@@ -89,13 +89,13 @@ extension Progress {
   ///
   /// An earlier message may have been rejected before the entries arrived (openraft#1500).
   func isReversion(of rejected: LogIndex, message: UInt64) -> Bool {
-    rejected < self.matched.nextIndex && message > self.confirmedAt
+    rejected < self.matched.nextIndex && message > self.lastMessageAtMatch
   }
 
   /// Stops replicating to a peer that lost acknowledged entries, and excludes it from quorums.
   mutating func lostData() {
     guard let confirmed = self.matched else { return }
-    self.restart()
+    self.becomeProbe()
     self.trouble = .lostData(confirmed: confirmed)
     self.matched = nil
     self.acknowledgedAt = nil
@@ -104,17 +104,17 @@ extension Progress {
   }
 
   /// Whether the peer has appends in flight, or still counts toward a commit, a read or the lease.
-  var countsForAnything: Bool {
+  var countsTowardQuorum: Bool {
     self.matched != nil || !self.inflight.isEmpty || self.acknowledgedAt != nil
       || self.acknowledgedMessage > 0 || self.promisedUntil != nil
   }
 
   /// The progress of the same peer in a new session, without anything known about its log.
-  func startedOver(session: UInt64, next: LogIndex) -> Progress {
+  func resetting(session: UInt64, next: LogIndex) -> Progress {
     var fresh = Progress(
-      id: self.id, at: self.address, named: self.named, session: session, next: next,
+      id: self.id, at: self.address, named: self.memberIncarnation, session: session, next: next,
       role: self.role)
-    fresh.farewell = self.farewell
+    fresh.pendingRemoval = self.pendingRemoval
     return fresh
   }
 }

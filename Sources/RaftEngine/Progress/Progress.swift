@@ -40,9 +40,9 @@ package struct Progress: Hashable, Sendable {
   /// Whether the effective membership gives the peer a vote.
   var isVoter = true
   /// The incarnation in the membership; `nil` if it has none yet.
-  package internal(set) var named: Incarnation?
+  package internal(set) var memberIncarnation: Incarnation?
   /// The first incarnation that the peer reported in this session; no other one counts.
-  package internal(set) var stated: Incarnation?
+  package internal(set) var reportedIncarnation: Incarnation?
   /// The incarnation that responds now, if it differs from the expected one.
   package internal(set) var replacedBy: Incarnation?
   /// The peer's software; `nil` before it has responded.
@@ -54,7 +54,7 @@ package struct Progress: Hashable, Sendable {
   package internal(set) var next: LogIndex
   var inflight: [Inflight] = []
   /// The distance and bandwidth; measured only if the window is automatic.
-  package internal(set) var path = PeerPath()
+  package internal(set) var path = PeerFlowControl()
   /// During a search: the index after the last one at which the logs can agree.
   var searchEnd: LogIndex?
   /// How many rejections in a row had a hint that did not match this log.
@@ -63,7 +63,7 @@ package struct Progress: Hashable, Sendable {
   ///
   /// If the peer rejects a position up to `matched` in response to a later message, it has lost
   /// entries.
-  var confirmedAt: UInt64 = 0
+  var lastMessageAtMatch: UInt64 = 0
   /// The backoff: until when no appends are sent, and why.
   var pause: Pause?
   /// How many requests in a row have failed.
@@ -89,10 +89,10 @@ package struct Progress: Hashable, Sendable {
   /// Callers at the peer wait until it knows that the entries before this index are committed.
   var awaitedEnd: LogIndex = 0
   /// Set while a removed peer is still to be notified of its removal; `nil` for a member.
-  var farewell: Farewell?
+  var pendingRemoval: PendingRemoval?
 
   /// The entry that removed a peer, and until when the leader tries to notify the peer.
-  struct Farewell: Hashable {
+  struct PendingRemoval: Hashable {
     let removedAt: LogIndex
     let until: Instant
   }
@@ -109,7 +109,7 @@ package struct Progress: Hashable, Sendable {
   ) {
     self.id = id
     self.address = address
-    self.named = named
+    self.memberIncarnation = named
     self.session = session
     self.role = role
     self.next = next
@@ -130,7 +130,7 @@ package struct Progress: Hashable, Sendable {
       guard let newest = self.inflight.last else { return true }
       return newest.byteCount != nil
         && self.inflight.count < (window == 0 ? self.path.window : window)
-        && self.bytesUnderWay < (window == 0 ? min(bytesMax, self.path.byteLimit) : bytesMax)
+        && self.inflightBytes < (window == 0 ? min(bytesMax, self.path.byteLimit) : bytesMax)
     case .snapshotting:
       return false
     }
@@ -138,7 +138,7 @@ package struct Progress: Hashable, Sendable {
 
   /// The size in bytes of the entries in flight.
   @inline(__always)
-  var bytesUnderWay: Int {
+  var inflightBytes: Int {
     var bytes = 0
     for place in self.inflight.indices { bytes += self.inflight[place].byteCount ?? 0 }
     return bytes
@@ -150,10 +150,10 @@ package struct Progress: Hashable, Sendable {
   /// A peer with high latency gets one even with appends in flight, since their responses take
   /// long.
   @inline(__always)
-  func misses(_ committed: LogIndex?) -> Bool {
+  func needsCommitNotice(_ committed: LogIndex?) -> Bool {
     guard let committed, let matched = self.matched else { return false }
     guard self.inflight.isEmpty else {
-      return self.path.isFar && self.committedSent.nextIndex <= min(committed, matched)
+      return self.path.isHighLatency && self.committedSent.nextIndex <= min(committed, matched)
     }
     return self.committedSent.nextIndex <= committed && matched >= committed
   }
@@ -165,13 +165,13 @@ package struct Progress: Hashable, Sendable {
     self.inflight.append(
       Inflight(
         message: message, first: self.next, through: last, byteCount: byteCount,
-        committed: committed, at: now, bytesAhead: self.bytesUnderWay))
+        committed: committed, at: now, bytesAhead: self.inflightBytes))
     if byteCount != nil { self.told(committed: committed, proving: last, message: message) }
     if case .replicating = self.state { self.next = last.next }
   }
 
   /// Notes the size of an append, which may have fewer entries than asked for.
-  mutating func sized(through last: LogIndex, byteCount: Int, message: UInt64) {
+  mutating func recordAppendSize(through last: LogIndex, byteCount: Int, message: UInt64) {
     guard let place = self.inflight.lastIndex(where: { $0.message == message }),
       self.inflight[place].byteCount == nil || last < self.inflight[place].through,
       last >= self.inflight[place].first, last <= self.inflight[place].through
@@ -213,14 +213,14 @@ package struct Progress: Hashable, Sendable {
 
   /// Notes that the committed membership entry at this index removes the peer.
   mutating func removed(at index: LogIndex, until: Instant) {
-    self.farewell = self.farewell ?? Farewell(removedAt: index, until: until)
+    self.pendingRemoval = self.pendingRemoval ?? PendingRemoval(removedAt: index, until: until)
   }
 
   /// Whether the leader can stop tracking a removed peer: it knows of the removal, or the deadline
   /// has passed.
   @inline(__always)
-  func isForgotten(at now: Instant) -> Bool {
-    guard let farewell = self.farewell else { return false }
+  func canBeDropped(at now: Instant) -> Bool {
+    guard let farewell = self.pendingRemoval else { return false }
     let hasHeard =
       self.committedSent.nextIndex > farewell.removedAt
       && self.acknowledgedMessage >= self.committedSentWith
@@ -229,12 +229,12 @@ package struct Progress: Hashable, Sendable {
   }
 
   /// The incarnation whose responses count; `nil` if none is known.
-  package var incarnation: Incarnation? { self.named ?? self.stated }
+  package var incarnation: Incarnation? { self.memberIncarnation ?? self.reportedIncarnation }
 
   /// Whether the membership now names a different incarnation than the one tracked in this session.
   func differs(from named: Incarnation?) -> Bool {
-    if let known = self.named { return named != known }
-    guard let named, let stated = self.stated else { return false }
+    if let known = self.memberIncarnation { return named != known }
+    guard let named, let stated = self.reportedIncarnation else { return false }
     return named != stated
   }
 
@@ -243,7 +243,7 @@ package struct Progress: Hashable, Sendable {
   ///
   /// This ends a backoff (openraft#1723), unless its cause was an oversized message, which would
   /// fail again.
-  mutating func acknowledged(_ sent: Sent) {
+  mutating func acknowledged(_ sent: SentRequest) {
     self.acknowledgedAt = max(self.acknowledgedAt ?? sent.at, sent.at)
     self.acknowledgedMessage = max(self.acknowledgedMessage, sent.message)
     guard self.pause?.cause != .tooLarge else { return }
@@ -253,7 +253,7 @@ package struct Progress: Hashable, Sendable {
   }
 
   /// Measures round trip and bandwidth; call it before the append is removed from those in flight.
-  mutating func measure(_ sent: Sent, at now: Instant, slack: Int64) {
+  mutating func measure(_ sent: SentRequest, at now: Instant, slack: Int64) {
     self.path.responded(to: sent.at, at: now, overlaps: sent.overlaps)
     guard let place = self.place(of: sent.message) else { return }
     let byteCount = self.inflight[place].bytesAhead + (self.inflight[place].byteCount ?? 0)
@@ -272,7 +272,7 @@ package struct Progress: Hashable, Sendable {
   mutating func matched(through index: LogIndex?, message: UInt64, messages: UInt64) {
     if let index, index >= self.matched.nextIndex {
       self.matched = index
-      self.confirmedAt = messages
+      self.lastMessageAtMatch = messages
     }
     // Only an append's own response removes it. Heartbeats are sent independently, so their
     // responses say nothing about the appends in flight.
@@ -286,7 +286,7 @@ package struct Progress: Hashable, Sendable {
       }
       self.delivered()
       if case .probing = self.state {
-        if self.isSearching { self.wentTooFar() } else { self.state = .replicating }
+        if self.isSearching { self.beginBisection() } else { self.state = .replicating }
       }
       if index.nextIndex <= answered.through {
         // Only a part has arrived, so the peer will reject the appends after it.
@@ -307,7 +307,7 @@ package struct Progress: Hashable, Sendable {
   }
 
   /// Forgets the appends in flight, and returns to probing.
-  mutating func restart() {
+  mutating func becomeProbe() {
     if case .replicating = self.state {
       self.next = self.matched.nextIndex
     }

@@ -49,18 +49,18 @@ package struct Leadership: Hashable, Sendable {
   /// Whether this leadership has sent a transfer request, which ends its lease for good.
   package internal(set) var isLeaseEnded = false
   /// The time by which a removed leader steps down.
-  var leavesBy: Instant?
+  var stepDownDeadline: Instant?
   /// The membership without this leader's vote for which it has already tried a transfer.
-  var handedOverAt: LogID?
+  var transferTriedFor: LogID?
   /// The transfer targets tried since this leader became unhealthy.
-  var declined: [NodeID] = []
+  var triedTransferTargets: [NodeID] = []
   /// When they are tried again; `nil` until all were tried.
-  var asksAgainAt: Instant?
+  var transferRetryAt: Instant?
   /// Whether the leader started the current membership change by itself.
   var isMaintaining = false
   /// Whether a member has stated its incarnation since incarnations were last added to the
   /// membership.
-  var isBindingDue = true
+  var hasUnrecordedIncarnations = true
   /// Whether callers may wait for a commit at some peer.
   var isCommitAwaited = false
 
@@ -89,14 +89,14 @@ package struct Leadership: Hashable, Sendable {
     var deadline = min(self.heartbeatDue, self.transfer?.deadline ?? self.heartbeatDue)
     guard !self.reads.isEmpty else { return deadline }
     for place in self.reads.indices { deadline = min(deadline, self.reads[place].deadline) }
-    return self.hasUnaskedReads ? min(deadline, self.nextReadRound) : deadline
+    return self.hasReadsAwaitingRound ? min(deadline, self.nextReadRound) : deadline
   }
 
   /// Whether a read needs a round of heartbeats, and arrived after the last round began.
-  var hasUnaskedReads: Bool {
+  var hasReadsAwaitingRound: Bool {
     for place in self.reads.indices.reversed() {
       if let round = self.readRound, self.reads[place].after <= round { return false }
-      if self.reads[place].wish.isAsking { return true }
+      if self.reads[place].wish.requestsQuorum { return true }
     }
     return false
   }
@@ -106,16 +106,19 @@ package struct Leadership: Hashable, Sendable {
     self.readRound = message
     self.nextReadRound = .distantFuture
     for place in self.progress.indices
-    where self.progress[place].isVoter && self.progress[place].path.isFar {
+    where self.progress[place].isVoter && self.progress[place].path.isHighLatency {
       let oldest = now.advanced(byNanoseconds: -self.progress[place].path.roundTrip)
-      self.nextReadRound = min(self.nextReadRound, PeerPath.nextRequest(after: now, oldest: oldest))
+      self.nextReadRound = min(
+        self.nextReadRound, PeerFlowControl.nextRequest(after: now, oldest: oldest))
     }
   }
 
   /// Whether any peer needs a commit notice for this index.
   @inline(__always)
-  func isMissed(_ committed: LogIndex?) -> Bool {
-    for place in self.progress.indices where self.progress[place].misses(committed) { return true }
+  func needsCommitNotice(_ committed: LogIndex?) -> Bool {
+    for place in self.progress.indices where self.progress[place].needsCommitNotice(committed) {
+      return true
+    }
     return false
   }
 
@@ -149,7 +152,7 @@ package struct Leadership: Hashable, Sendable {
 
   /// The index of the peer that got this request; `nil` if the session has ended.
   @inline(__always)
-  func place(of sent: Sent) -> Int? {
+  func place(of sent: SentRequest) -> Int? {
     guard let place = self.place(of: sent.peer), self.progress[place].session == sent.session
     else { return nil }
     return place

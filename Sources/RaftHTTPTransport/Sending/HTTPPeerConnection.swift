@@ -12,13 +12,13 @@ final class HTTPPeerConnection: PeerConnection {
   private let payloads: PayloadForm
   let bodyBytesMax: Int
   let sending: SnapshotSending
-  let pace: SnapshotPace
+  let pace: SnapshotRateLimiter
   let patience: PiecePatience
   let closing = Promise<Void>()
 
   init(
     to member: Member, over client: any HTTPRequestSender, payloads: PayloadForm, bodyBytesMax: Int,
-    sending: SnapshotSending, pace: SnapshotPace, patience: PiecePatience = .standard
+    sending: SnapshotSending, pace: SnapshotRateLimiter, patience: PiecePatience = .standard
   ) {
     self.member = member.id.rawValue
     self.address = Result { () throws(SocketAddressError) in

@@ -12,7 +12,7 @@ public final class HTTPTransport: Transport {
   private let payloads: PayloadForm
   private let bodyBytesMax: Int
   private let sending: SnapshotSending
-  private let pace: SnapshotPace
+  private let pace: SnapshotRateLimiter
 
   /// Creates a transport over an HTTP client; close the client yourself after the node has stopped.
   ///
@@ -59,7 +59,7 @@ public final class HTTPTransport: Transport {
     self.sending = snapshots
     precondition(
       snapshotBytesPerSecondMax ?? 1 > 0, "snapshotBytesPerSecondMax is at least 1, or nil")
-    self.pace = SnapshotPace(bytesPerSecondMax: snapshotBytesPerSecondMax)
+    self.pace = SnapshotRateLimiter(bytesPerSecondMax: snapshotBytesPerSecondMax)
   }
 
   /// The longest command that fits into a body: almost three quarters of it, because of Base64.

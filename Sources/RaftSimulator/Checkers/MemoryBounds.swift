@@ -22,7 +22,7 @@ struct MemoryBounds {
   func check(_ load: EngineLoad, _ around: Surroundings, node: NodeID) throws(Finding) {
     let window = self.configuration.appendWindow
     try self.require(
-      load.inflightMax, atMost: window == 0 ? PeerPath.windowMax : window,
+      load.inflightMax, atMost: window == 0 ? PeerFlowControl.windowMax : window,
       "appends in flight to a peer, as many as the window allows", node)
     // An append leaves as long as there is room for one byte.
     try self.require(

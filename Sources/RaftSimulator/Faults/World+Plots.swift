@@ -59,7 +59,7 @@ extension World {
 
   func plotReturn() throws(Finding) {
     guard let leader = self.drawLeader(), leader.engine.hasQuorumContact,
-      leader.engine.membership.isSettled, let membership = leader.engine.effective
+      leader.engine.membership.isEffectiveCommitted, let membership = leader.engine.effective
     else { return }
     let peers = membership.members.map(\.id).filter { id in
       id != leader.id && (!membership.isVoter(id) || membership.voters.count > 2)
@@ -87,7 +87,7 @@ extension World {
         .batch([.removeVoters([plot.peer]), .removeMembers([plot.peer])]), by: leader)
       plot.act = .addition
     case .addition:
-      guard state.isSettled, let membership = state.effective.membership,
+      guard state.isEffectiveCommitted, let membership = state.effective.membership,
         membership.member(plot.peer) == nil
       else { break }
       if plot.losesDisk {

@@ -45,7 +45,7 @@ extension World {
     if node.engine.lead?.isChanging ?? false { return false }
     let states = [node.engine.membership, node.disk.recovered(self.memberships).membership]
     return states.allSatisfy { state in
-      state.isSettled && !(state.effective.membership?.isJoint ?? false)
+      state.isEffectiveCommitted && !(state.effective.membership?.isJoint ?? false)
         && state.effective.membership?.members.allSatisfy { !$0.isPromotedWhenCaughtUp } ?? true
     }
   }

@@ -3,14 +3,14 @@ import RaftEngine
 /// A message on its way.
 struct Packet {
   enum Content {
-    case append(AppendHeader, ArraySlice<SimulatedEntry>, Sent)
-    case appendAnswer(AppendOutcome, Sent)
+    case append(AppendHeader, ArraySlice<SimulatedEntry>, SentRequest)
+    case appendAnswer(AppendOutcome, SentRequest)
     case vote(VoteRequest)
     case voteAnswer(VoteResponse, under: Vote)
     case preVote(VoteRequest)
     case preVoteAnswer(VoteResponse, under: Vote)
-    case snapshot(Vote, SimulatedSnapshot, Sent)
-    case snapshotAnswer(Vote, through: LogID, Sent)
+    case snapshot(Vote, SimulatedSnapshot, SentRequest)
+    case snapshotAnswer(Vote, through: LogID, SentRequest)
     case transfer(TransferRequest)
     case transferAnswer(TransferResponse, under: Vote)
   }

@@ -74,7 +74,7 @@ extension World {
     case always
   }
 
-  func reportFailure(to id: NodeID, life: Int, _ sent: Sent, _ certainty: Certainty) {
+  func reportFailure(to id: NodeID, life: Int, _ sent: SentRequest, _ certainty: Certainty) {
     let isScripted = self.plan.script != nil
     guard certainty == .always || isScripted || self.dice.isHeads() else { return }
     let delay = isScripted ? milliseconds : self.dice.duration(upTo: 200 * milliseconds)

@@ -4,10 +4,10 @@ import RaftEngine
 final class SimulatedNode {
   /// Who sent a request, and what its response means.
   enum Question {
-    case append(from: NodeID, life: Int, Sent)
+    case append(from: NodeID, life: Int, SentRequest)
     case vote(from: NodeID, life: Int, VoteRequest)
     case preVote(from: NodeID, life: Int, VoteRequest)
-    case snapshot(from: NodeID, life: Int, asked: Vote, SimulatedSnapshot, Sent)
+    case snapshot(from: NodeID, life: Int, asked: Vote, SimulatedSnapshot, SentRequest)
     case transfer(from: NodeID, life: Int, TransferRequest)
     case handover
     case bootstrap

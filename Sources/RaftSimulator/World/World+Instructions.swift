@@ -54,7 +54,7 @@ extension World {
       self.sendAppend(header, entries, to: peer, message, isSized: isSized, of: node)
     case .sendHeartbeat(let peer, let message, let header):
       // A change that this step begins counts from the next one on.
-      if header.promise > 0, node.engine.membership.isSettled {
+      if header.promise > 0, node.engine.membership.isEffectiveCommitted {
         try self.checkers.quorumContact.asks(
           header.vote, for: header.promise, hasContact: node.engine.hasQuorumContact)
       }
@@ -74,7 +74,7 @@ extension World {
       guard let snapshot = node.disk.snapshot else {
         throw Finding(.soundCommands, "has no snapshot to send: \(node.summary)")
       }
-      let sent = Sent(
+      let sent = SentRequest(
         peer: peer, session: session, message: message, at: node.clock.instant(at: self.now))
       let offered = snapshot.form(for: self.role(of: peer, by: node))
       self.send(self.packet(from: node, to: peer, .snapshot(vote, offered, sent)))
@@ -164,8 +164,8 @@ extension World {
 
   private func sent(
     _ header: AppendHeader, to peer: NodeID, _ message: UInt64, of node: SimulatedNode
-  ) -> Sent {
-    Sent(
+  ) -> SentRequest {
+    SentRequest(
       peer: peer, session: header.session, message: message,
       at: node.clock.instant(at: self.now), promise: header.promise)
   }

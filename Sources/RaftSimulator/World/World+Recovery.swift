@@ -100,7 +100,7 @@ extension World {
       let all = self.nodes.map(\.summary).joined(separator: "\n  ")
       throw Finding(.liveness, "nobody leads:\n  \(all)")
     }
-    guard !membership.isJoint, leader.engine.membership.isSettled else {
+    guard !membership.isJoint, leader.engine.membership.isEffectiveCommitted else {
       throw Finding(.liveness, "a change is left half done: \(leader.summary)")
     }
     return leader

@@ -10,8 +10,8 @@ final class World {
   enum Event {
     case timer(NodeID, life: Int, due: Instant)
     case delivered(Packet)
-    case failed(NodeID, life: Int, PeerFailure, Sent)
-    case sized(NodeID, life: Int, through: LogIndex, byteCount: Int, Sent)
+    case failed(NodeID, life: Int, PeerFailure, SentRequest)
+    case sized(NodeID, life: Int, through: LogIndex, byteCount: Int, SentRequest)
     case refused(NodeID, life: Int, by: NodeID, Incarnation)
     case transferFailed(NodeID, life: Int, by: NodeID, under: Vote)
     case connectionEnded(NodeID, life: Int, with: NodeID)

@@ -9,12 +9,12 @@ import Synchronization
 final class FramePeerConnection: AppendStreaming {
   private let lanes: LoopConfined<PeerLanes>
   private let json: any PeerConnection
-  private let pace: SnapshotPace
+  private let pace: SnapshotRateLimiter
   private let closing = Promise<Void>()
   /// How many appends wait for the loop's next turn.
   private let posted = Atomic(0)
 
-  init(_ lanes: LoopConfined<PeerLanes>, json: any PeerConnection, pace: SnapshotPace) {
+  init(_ lanes: LoopConfined<PeerLanes>, json: any PeerConnection, pace: SnapshotRateLimiter) {
     self.lanes = lanes
     self.json = json
     self.pace = pace

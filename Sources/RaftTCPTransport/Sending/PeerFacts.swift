@@ -55,7 +55,7 @@ final class PeerFacts {
 
   /// Counts and logs why a connection was refused or ended.
   ///
-  /// - Parameter isNews: Whether to log it; otherwise it is only counted.
+  /// - Parameter isSupportChanged: Whether to log it; otherwise it is only counted.
   func report(_ reason: String, isNews: Bool = true) {
     self.shared.onLoop.log.note("the peer at \(self.address)", reason, isNews: isNews)
   }

@@ -31,7 +31,7 @@ final class TestServer: Sendable {
     self.ended = ended
     self.known = known
     self.patience = patience
-    self.task = node.handMessages { message in
+    self.task = node.forwardMessages { message in
       if case .connectionEnded(let peer) = message { ended.add(peer) }
       guard let arrival = Arrival(message) else { return }
       guard known.withLock({ $0?.append(arrival) }) != nil else {

@@ -74,7 +74,7 @@ struct DistanceTests {
   func bandwidth(roundTrip: Int64, bytesPerMillisecond: Int64) {
     let size = 32 << 10
     let passage = Int64(size) * milliseconds / bytesPerMillisecond
-    var path = PeerPath()
+    var path = PeerFlowControl()
     path.responded(to: Instant(nanoseconds: 0), at: Instant(nanoseconds: roundTrip * milliseconds))
     var flights: [(sent: Instant, answered: Instant, bytes: Int)] = []
     var (now, free) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
@@ -108,7 +108,7 @@ struct DistanceTests {
       _ = leader.acknowledge(2, through: Self.own.at(1))
     }
     #expect(lengths == [512, 256, 128, 64, 64].map { $0 << 10 })
-    var path = PeerPath()
+    var path = PeerFlowControl()
     path.lost()
     path.responded(to: leader.now, at: leader.now)
     let synced = leader.now.advanced(byNanoseconds: 50 * milliseconds)
@@ -118,7 +118,7 @@ struct DistanceTests {
 
   @Test("A round trip that has grown counts after two periods, and one late response does not")
   func change() {
-    var path = PeerPath()
+    var path = PeerFlowControl()
     func respond(at second: Int64, after time: Int64) -> Int {
       let now = Instant(nanoseconds: second * 1000 * milliseconds)
       path.responded(to: now.advanced(byNanoseconds: -time * milliseconds), at: now)

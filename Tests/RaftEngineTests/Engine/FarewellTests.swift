@@ -15,8 +15,8 @@ struct FarewellTests {
     return progress
   }
 
-  private static func answer(_ message: UInt64) -> Sent {
-    Sent(peer: 3, session: 1, message: message, at: Self.start)
+  private static func answer(_ message: UInt64) -> SentRequest {
+    SentRequest(peer: 3, session: 1, message: message, at: Self.start)
   }
 
   @Test("A commit that a message carries and does not prove does not count as sent")
@@ -27,7 +27,7 @@ struct FarewellTests {
     progress.acknowledged(Self.answer(2))
     progress.acknowledged(Self.answer(3))
     progress.matched(through: 3, message: 3, messages: 3)
-    #expect(!progress.isForgotten(at: Self.start))
+    #expect(!progress.canBeDropped(at: Self.start))
   }
 
   @Test("An append that carries less than it might reports a commit only as far as it goes")
@@ -35,7 +35,7 @@ struct FarewellTests {
     var progress = Self.removedPeer()
     progress.sent(through: 5, byteCount: nil, committed: 5, message: 2, at: Self.start)
     #expect(progress.committedSent == nil)
-    progress.sized(through: 3, byteCount: 8, message: 2)
+    progress.recordAppendSize(through: 3, byteCount: 8, message: 2)
     #expect(progress.committedSent == 3)
   }
 
@@ -43,17 +43,17 @@ struct FarewellTests {
   func proven() {
     var progress = Self.removedPeer()
     progress.sent(through: 3, byteCount: nil, committed: 3, message: 2, at: Self.start)
-    progress.sized(through: 3, byteCount: 8, message: 2)
-    #expect(!progress.isForgotten(at: Self.start))
+    progress.recordAppendSize(through: 3, byteCount: 8, message: 2)
+    #expect(!progress.canBeDropped(at: Self.start))
     progress.acknowledged(Self.answer(2))
     progress.matched(through: 3, message: 2, messages: 2)
-    #expect(progress.isForgotten(at: Self.start))
+    #expect(progress.canBeDropped(at: Self.start))
   }
 
   @Test("A peer that cannot be notified is forgotten after the timeout")
   func silent() {
     let progress = Self.removedPeer()
-    #expect(!progress.isForgotten(at: Instant(nanoseconds: 999_999_999)))
-    #expect(progress.isForgotten(at: Instant(nanoseconds: 1_000_000_000)))
+    #expect(!progress.canBeDropped(at: Instant(nanoseconds: 999_999_999)))
+    #expect(progress.canBeDropped(at: Instant(nanoseconds: 1_000_000_000)))
   }
 }

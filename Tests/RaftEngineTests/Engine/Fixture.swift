@@ -6,9 +6,9 @@ struct Fixture {
   /// Milliseconds since the node started; far behind the promise that a starting node keeps.
   var time: Int64 = 1000
   /// The newest append or heartbeat to each peer.
-  var sent: [NodeID: Sent] = [:]
+  var sent: [NodeID: SentRequest] = [:]
   /// The newest append to each peer.
-  var sentAppends: [NodeID: Sent] = [:]
+  var sentAppends: [NodeID: SentRequest] = [:]
   private(set) var tickets: UInt64 = 0
   /// Whether the engine is notified at once of how much its appends carry.
   var sizesAppends = true
@@ -135,12 +135,12 @@ struct Fixture {
       switch command {
       case .sendAppend(let peer, _, let message, let header, _),
         .sendHeartbeat(let peer, let message, let header):
-        self.sent[peer] = Sent(
+        self.sent[peer] = SentRequest(
           peer: peer, session: header.session, message: message, at: self.now,
           promise: header.promise)
         if case .sendAppend = command { self.sentAppends[peer] = self.sent[peer] }
       case .sendSnapshot(let peer, _, let session, let message):
-        self.sent[peer] = Sent(peer: peer, session: session, message: message, at: self.now)
+        self.sent[peer] = SentRequest(peer: peer, session: session, message: message, at: self.now)
       default: break
       }
     }

@@ -142,9 +142,9 @@ struct HostilePeer {
     }
   }
 
-  private mutating func sent() -> Sent {
+  private mutating func sent() -> SentRequest {
     self.node.sent[NodeID(self.number(4))]
-      ?? Sent(peer: 2, session: 1, message: self.number(5), at: self.node.now)
+      ?? SentRequest(peer: 2, session: 1, message: self.number(5), at: self.node.now)
   }
 
   /// What this node itself sent as its newest snapshot.

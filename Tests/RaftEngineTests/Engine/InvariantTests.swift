@@ -15,7 +15,7 @@ struct InvariantTests {
     var engine = Self.engine()
     try engine.check()
     engine.committed = LogID(term: 1, node: 1, index: 0)
-    let breach = #expect(throws: InvariantBreach.self) { try engine.check() }
+    let breach = #expect(throws: InvariantViolation.self) { try engine.check() }
     #expect(breach?.evidence.hasPrefix("committed beyond the log: node 1 ") == true)
   }
 
@@ -24,10 +24,10 @@ struct InvariantTests {
     var engine = Self.engine()
     engine.log.append(LeaderID(term: 1, node: 1), from: 0, through: 0)
     engine.committed = LogID(term: 1, node: 1, index: 0)
-    let evidence = InvariantEvidence(engine)
+    let evidence = InvariantBaseline(engine)
     try engine.check(since: evidence)
     engine.committed = nil
-    let breach = #expect(throws: InvariantBreach.self) { try engine.check(since: evidence) }
+    let breach = #expect(throws: InvariantViolation.self) { try engine.check(since: evidence) }
     #expect(breach?.evidence.hasPrefix("commit went back: node 1 ") == true)
   }
 
@@ -35,10 +35,10 @@ struct InvariantTests {
   func loudTransfer() throws {
     var leader = Fixture.leader()
     _ = leader.step(.transferWanted(to: 2, within: nil, Ticket(1)))
-    let evidence = InvariantEvidence(leader.engine)
+    let evidence = InvariantBaseline(leader.engine)
     try leader.engine.check(since: evidence)
     leader.engine.log.append(LeaderID(term: 1, node: 1), from: 2, through: 2)
-    let breach = #expect(throws: InvariantBreach.self) {
+    let breach = #expect(throws: InvariantViolation.self) {
       try leader.engine.check(since: evidence)
     }
     #expect(breach?.evidence.hasPrefix("appended during a transfer: node 1 ") == true)

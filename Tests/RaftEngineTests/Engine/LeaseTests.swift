@@ -69,7 +69,7 @@ struct LeaseTests {
     _ = fresh.flush()
     _ = fresh.step(.appendAnswered(conflict, fresh.sent[2]!))
     #expect(!fresh.engine.holdsLease(at: fresh.now))
-    let longer = Sent(
+    let longer = SentRequest(
       peer: 2, session: sent.session, message: sent.message, at: sent.at,
       promise: 900 * milliseconds)
     _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), longer))
@@ -133,7 +133,7 @@ struct LeaseTests {
     var leader = self.idleLeader()
     leader.advance(by: 300)
     let sent = leader.sent[2]!
-    let probe = Sent(peer: 2, session: sent.session, message: sent.message, at: sent.at)
+    let probe = SentRequest(peer: 2, session: sent.session, message: sent.message, at: sent.at)
     _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), probe))
     #expect(leader.engine.hasQuorumContact && !leader.engine.holdsLease(at: leader.now))
   }
@@ -215,7 +215,7 @@ struct LeaseTests {
     leader.replicate(to: 2)
     leader.advance(by: 50)
     #expect(leader.sent[2]?.promise == 150 * milliseconds)
-    #expect(leader.engine.effective == agreed && leader.engine.membership.isSettled)
+    #expect(leader.engine.effective == agreed && leader.engine.membership.isEffectiveCommitted)
   }
 
   @Test("The lease ends when another node is asked to take over, and no promise brings it back")

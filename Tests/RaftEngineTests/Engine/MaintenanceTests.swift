@@ -163,7 +163,7 @@ struct MaintenanceTests {
     _ = leader.beat()
     _ = leader.beat()
     #expect(leader.engine.membership.effective.logID == Self.own.at(2))
-    #expect(leader.engine.membership.isSettled)
+    #expect(leader.engine.membership.isEffectiveCommitted)
   }
 
   @Test("An operator's change carries along what is due, and one that meets an entry waits for it")

@@ -40,7 +40,7 @@ struct PaperTests {
           Issue.record("no response: \(answers)")
           return
         }
-        let sent = Sent(peer: 2, session: header.session, message: message, at: leader.now)
+        let sent = SentRequest(peer: 2, session: header.session, message: message, at: leader.now)
         commands = leader.step(.appendAnswered(outcome, sent))
       }
       if follower.engine.log.leaders == leader.engine.log.leaders { break }

@@ -100,7 +100,7 @@ struct ReconfigurationTests {
       #expect(!leader.propose().isEmpty && leader.engine.effective == .voters(1, 2))
       _ = leader.flush()
       #expect(leader.acknowledge(2).responses == [])
-      #expect(leader.engine.membership.isSettled)
+      #expect(leader.engine.membership.isEffectiveCommitted)
     }
   }
 
@@ -179,7 +179,7 @@ struct ReconfigurationTests {
     for sent in late {
       _ = leader.step(.appendAnswered(.matched(through: leader.engine.log.last), sent))
     }
-    #expect(leader.engine.membership.isSettled && !leader.engine.isLeader)
+    #expect(leader.engine.membership.isEffectiveCommitted && !leader.engine.isLeader)
   }
 
   @Test("A removed leader cannot be kept by requests for other targets")
@@ -209,7 +209,7 @@ struct ReconfigurationTests {
     _ = leader.change(.removeVoters([1]), retaining: true)
     _ = leader.flush()
     for _ in 0..<2 { for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) } }
-    #expect(leader.engine.membership.isSettled && leader.engine.isLeader)
+    #expect(leader.engine.membership.isEffectiveCommitted && leader.engine.isLeader)
     #expect(leader.engine.effective == .joint([[2, 3]], learners: [1]))
   }
 

@@ -90,7 +90,7 @@ struct ReplicationTests {
       }
       #expect(header.committed == Self.own.at(2))
     }
-    #expect(leader.engine.noticeDue == nil)
+    #expect(leader.engine.commitNoticeDue == nil)
   }
 
   @Test("A commit that the next append carries needs no notice of its own")
@@ -102,7 +102,7 @@ struct ReplicationTests {
     }
     _ = leader.propose()
     #expect(leader.advance(by: 2) == [])
-    #expect(leader.engine.noticeDue == nil)
+    #expect(leader.engine.commitNoticeDue == nil)
   }
 
   @Test("A former leader sends no commit notice")
@@ -110,10 +110,10 @@ struct ReplicationTests {
     var leader = Self.patientLeader()
     _ = leader.propose()
     leader.replicate(to: 2)
-    #expect(leader.engine.noticeDue != nil)
+    #expect(leader.engine.commitNoticeDue != nil)
     _ = leader.step(
       .appendAnswered(.higherVote(LeaderID.led(9, by: 2).chosen), leader.sent[3]!))
-    #expect(!leader.engine.isLeader && leader.engine.noticeDue == nil)
+    #expect(!leader.engine.isLeader && leader.engine.commitNoticeDue == nil)
   }
 
   @Test("A learner's copy never counts (S70)")
@@ -131,7 +131,7 @@ struct ReplicationTests {
     var leader = Fixture.leader()
     _ = leader.propose()
     _ = leader.acknowledge(2)
-    let late = Sent(peer: 2, session: 1, message: 1, at: leader.now)
+    let late = SentRequest(peer: 2, session: 1, message: 1, at: leader.now)
     #expect(leader.step(.appendAnswered(.matched(through: Self.zero.at(0)), late)) == [])
     #expect(
       leader.step(.appendAnswered(.conflict(rejected: Self.zero.at(0), hint: nil), late)) == [])
@@ -238,7 +238,7 @@ struct ReplicationTests {
   func otherSession() {
     var leader = Fixture.elected()
     _ = leader.flush()
-    let stranger = Sent(peer: 2, session: 9, message: 1, at: leader.now)
+    let stranger = SentRequest(peer: 2, session: 9, message: 1, at: leader.now)
     #expect(leader.step(.appendAnswered(.matched(through: Self.own.at(1)), stranger)) == [])
     let higher = AppendOutcome.higherVote(LeaderID.led(9, by: 2).chosen)
     #expect(leader.step(.appendAnswered(higher, stranger)) == [])

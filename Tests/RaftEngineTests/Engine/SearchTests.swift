@@ -41,7 +41,7 @@ struct SearchTests {
           .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), ticket))
         answers += self.follower.flush()
         guard case .append(let outcome)? = answers.responses.first else { return false }
-        let sent = Sent(
+        let sent = SentRequest(
           peer: 2, session: header.session, message: message, at: self.leader.now)
         commands = self.leader.step(.appendAnswered(outcome, sent))
         if self.follower.engine.log == self.leader.engine.log { return true }

@@ -272,7 +272,7 @@ struct SnapshotTests {
     _ = leader.step(.snapshotBuilt(Self.meta(last)))
     var snapshots = 0
     let unanswered = leader.sentAppends[2]!
-    let first = Sent(
+    let first = SentRequest(
       peer: 2, session: unanswered.session, message: unanswered.message - 1, at: unanswered.at)
     var commands = leader.step(
       .appendAnswered(.matched(through: LeaderID.led(1, by: 1).at(2)), first))

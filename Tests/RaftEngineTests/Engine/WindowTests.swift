@@ -102,7 +102,7 @@ struct WindowTests {
     #expect(leader.step(.appendSent(through: 9, byteCount: 1, sent)) == [])
     _ = leader.acknowledge(2)
     #expect(leader.step(.appendSent(through: 2, byteCount: 1, sent)) == [])
-    let other = Sent(peer: 2, session: 9, message: sent.message, at: sent.at)
+    let other = SentRequest(peer: 2, session: 9, message: sent.message, at: sent.at)
     #expect(leader.step(.appendSent(through: 2, byteCount: 1, other)) == [])
     #expect(leader.propose().appends == ["2: after T1-N1.4 through 5"])
   }

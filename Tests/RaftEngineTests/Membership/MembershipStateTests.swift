@@ -14,7 +14,7 @@ struct MembershipStateTests {
     var state = MembershipState()
     #expect(state.effective == .none)
     #expect(state.committed == .none)
-    #expect(state.isSettled)
+    #expect(state.isEffectiveCommitted)
     state.commit(through: 10)
     state.truncate(from: 0)
     #expect(state == MembershipState())
@@ -26,7 +26,7 @@ struct MembershipStateTests {
     var state = MembershipState()
     state.append(first)
     #expect(state == MembershipState(committed: .none, effective: first))
-    #expect(!state.isSettled)
+    #expect(!state.isEffectiveCommitted)
     state.append(second)
     #expect(state == MembershipState(committed: first, effective: second))
   }
@@ -39,7 +39,7 @@ struct MembershipStateTests {
     #expect(state == MembershipState(committed: first, effective: second))
     state.commit(through: 5)
     #expect(state == MembershipState(committed: second, effective: second))
-    #expect(state.isSettled)
+    #expect(state.isEffectiveCommitted)
     state.commit(through: 9)
     #expect(state.committed == second)
   }

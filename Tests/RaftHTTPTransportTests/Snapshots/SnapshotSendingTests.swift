@@ -45,7 +45,7 @@ struct SnapshotSendingTests {
       let connection = HTTPPeerConnection(
         to: Member(id: 2, address: server.address.description), over: client, payloads: .base64,
         bodyBytesMax: 4000, sending: .pieces(bytesMax: 1000),
-        pace: SnapshotPace(bytesPerSecondMax: bytesPerSecondMax),
+        pace: SnapshotRateLimiter(bytesPerSecondMax: bytesPerSecondMax),
         patience: PiecePatience(
           resumption: .seconds(120), piece: pieceTime, pause: .milliseconds(1)))
       try await withCleanup {

@@ -10,7 +10,7 @@ struct ForgetfulTransports: NodeInterposer {
   }
 }
 
-private final class ForgetfulConnection: PassingConnection {
+private final class ForgetfulConnection: ForwardingConnection {
   let base: any PeerConnection
   private let answers = Guarded<[ReadBarrierResponse]>([])
 

@@ -40,7 +40,7 @@ private struct Falsifier: NodeInterposer {
     WrappingTransport(base) { connection, _ in Connection(base: connection, falsifier: self) }
   }
 
-  struct Connection: PassingConnection {
+  struct Connection: ForwardingConnection {
     let base: any PeerConnection
     let falsifier: Falsifier
 

@@ -58,7 +58,7 @@ private struct InventiveTransports: NodeInterposer {
   }
 }
 
-private struct InventiveConnection: PassingConnection {
+private struct InventiveConnection: ForwardingConnection {
   let base: any PeerConnection
 
   func append(

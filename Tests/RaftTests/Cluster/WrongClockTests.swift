@@ -96,7 +96,7 @@ struct WrongClockTests {
     for _ in 0..<2000 {
       let ids = (1...UInt64.random(in: 1...7, using: &random)).map { NodeID($0) }
       let wrong = ids.shuffled(using: &random).prefix((ids.count - 1) / 2)
-      var ledger = ClockLedger(of: 1)
+      var ledger = ClusterClock(of: 1)
       ledger.note(logged: Timestamp(nanoseconds: random.next()), at: now)
       for id in ids {
         let time = UInt64.random(in: wrong.contains(id) ? 0...UInt64.max : correct, using: &random)

@@ -31,7 +31,7 @@ enum CodingTrial {
     _ value: some Encodable, released: Bool = false, canonical: Bool = false
   ) throws -> [UInt8] {
     var writer = PayloadWriter()
-    writer.writesReleasedForm = released
+    writer.writesLegacyEncoding = released
     writer.isCanonical = canonical
     writer.encode(value)
     return try writer.checked()
@@ -66,7 +66,7 @@ enum CodingTrial {
     let writer = try await MemorySnapshotStore().begin(
       SnapshotMeta(lastLogID: logID, membership: .init(logID: logID, membership: membership)))
     var sink = SnapshotSink(writer)
-    sink.writesReleasedForm = released
+    sink.writesLegacyEncoding = released
     try await machine.freeze().write(to: sink)
     return try await writer.commit()
   }

@@ -30,7 +30,7 @@ struct StreamedSnapshotTests {
 
     func sink(pieceBytes: Int = 100, released: Bool = false) -> SnapshotSink {
       var sink = SnapshotSink(self)
-      (sink.pieceBytes, sink.writesReleasedForm) = (pieceBytes, released)
+      (sink.pieceBytes, sink.writesLegacyEncoding) = (pieceBytes, released)
       return sink
     }
   }

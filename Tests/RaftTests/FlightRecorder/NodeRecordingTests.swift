@@ -177,7 +177,7 @@ struct NodeRecordingTests {
     ) {
       let solo = try SoloNode()
       try await withSoloLeader(solo) { solo, _ in
-        solo.node.core.halt(InvariantBreach("the moon is square"))
+        solo.node.core.halt(InvariantViolation("the moon is square"))
       }
     }
     let errors = String(decoding: result?.standardErrorContent ?? [], as: UTF8.self)

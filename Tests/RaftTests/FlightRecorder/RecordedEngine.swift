@@ -28,7 +28,7 @@ struct RecordedEngine {
   mutating func step(_ input: Input, at milliseconds: Int64 = 1) {
     let moment = Self.start.advanced(byNanoseconds: milliseconds * 1_000_000)
     self.recorder.begin(input, at: moment)
-    self.engine.take(input, at: moment)
+    self.engine.stepUnchecked(input, at: moment)
     self.recorder.end(&self.engine)
     var commands: [Instruction] = []
     self.engine.instructions.drain(into: &commands)

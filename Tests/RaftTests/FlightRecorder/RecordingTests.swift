@@ -6,7 +6,8 @@ import Testing
 struct RecordingTests {
   private static let vote = Vote(leader: LeaderID(term: 3, node: 2), isCommitted: true)
   private static let logID = LogID(term: 3, node: 2, index: 41)
-  private static let sent = Sent(peer: 2, session: 7, message: 9, at: Instant(nanoseconds: 5))
+  private static let sent = SentRequest(
+    peer: 2, session: 7, message: 9, at: Instant(nanoseconds: 5))
 
   @Test("A recording holds each input, its time, and the node's state afterwards")
   func content() throws {

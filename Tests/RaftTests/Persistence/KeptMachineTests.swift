@@ -123,7 +123,7 @@ struct KeptMachineTests {
   @Test("Ahead of its log, it waits until the entries came again, and refuses other ones")
   func news() throws {
     let kept = Stores.logID(5)
-    var position = MachineWorker.Position(applied: nil, membership: .none, kept: kept)
+    var position = MachineWorker.Position(applied: nil, membership: .none, persisted: kept)
     func slice(_ leader: LeaderID, _ first: LogIndex, count: Int) -> EntrySlice {
       EntrySlice(
         EntryChunk(
@@ -131,19 +131,21 @@ struct KeptMachineTests {
             leader: leader, first: first, count: count, byteCount: 0, kind: .command,
             timestamp: .epoch)))
     }
-    #expect(try position.news(in: slice(Stores.leader, 3, count: 2)) == nil)
-    #expect(try position.news(in: slice(Stores.leader, 3, count: 3)) == nil)
-    let news = try position.news(in: slice(Stores.leader, 4, count: 4))
+    #expect(try position.unappliedEntries(in: slice(Stores.leader, 3, count: 2)) == nil)
+    #expect(try position.unappliedEntries(in: slice(Stores.leader, 3, count: 3)) == nil)
+    let news = try position.unappliedEntries(in: slice(Stores.leader, 4, count: 4))
     #expect(news?.first == 6)
     #expect(news?.count == 2)
     let later = LeaderID(term: 2, node: 1)
     for refused in [slice(later, 3, count: 1), slice(later, 4, count: 4)] {
-      #expect(throws: NodeFailure.self) { try position.news(in: refused) }
+      #expect(throws: NodeFailure.self) { try position.unappliedEntries(in: refused) }
     }
     let earlier = LeaderID(term: 0, node: 1)
-    #expect(try position.news(in: slice(earlier, 3, count: 1)) == nil)
-    #expect(throws: NodeFailure.self) { try position.news(in: slice(earlier, 4, count: 2)) }
-    position.kept = nil
-    #expect(try position.news(in: slice(later, 4, count: 4))?.count == 4)
+    #expect(try position.unappliedEntries(in: slice(earlier, 3, count: 1)) == nil)
+    #expect(throws: NodeFailure.self) {
+      try position.unappliedEntries(in: slice(earlier, 4, count: 2))
+    }
+    position.persisted = nil
+    #expect(try position.unappliedEntries(in: slice(later, 4, count: 4))?.count == 4)
   }
 }

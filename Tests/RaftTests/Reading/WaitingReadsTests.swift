@@ -8,11 +8,11 @@ struct WaitingReadsTests {
 
   /// Runs the body with a read that has this deadline, and then fails the read.
   private static func withRead(
-    until deadline: Int64, acceptsLease: Bool = false, _ body: (CurrentRead) -> Void
+    until deadline: Int64, acceptsLease: Bool = false, _ body: (LinearizableRead) -> Void
   ) async {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<ReadPermit, ReadError>, Never>) in
-      let read = CurrentRead(
+      let read = LinearizableRead(
         wish: ReadWish(ageMax: acceptsLease ? .max : nil, isAsking: true, timeout: 1),
         deadline: Instant(nanoseconds: deadline), reply: continuation)
       body(read)
@@ -108,7 +108,7 @@ struct WaitingReadsTests {
       var reads = WaitingReads()
       reads.add(patient)
       #expect(reads.ask(Self.leadership, at: Instant(nanoseconds: 0))?.request.acceptsLease == true)
-      let strict = CurrentRead(
+      let strict = LinearizableRead(
         wish: ReadWish(ageMax: nil, isAsking: true, timeout: 1), deadline: patient.deadline,
         reply: patient.reply)
       reads.add(strict)

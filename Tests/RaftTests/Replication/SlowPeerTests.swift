@@ -46,7 +46,7 @@ struct SlowPeerTests {
 }
 
 /// A connection that sends nothing while the gate is closed.
-private struct HangingConnection: PassingConnection {
+private struct HangingConnection: ForwardingConnection {
   let base: any PeerConnection
   let gate: Gate
 

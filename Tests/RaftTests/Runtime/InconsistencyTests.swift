@@ -101,7 +101,7 @@ struct InconsistencyTests {
     do throws(StorageError) {
       let recovery = try await Recovery(
         logStore: StatedLogStore(stored, slices), snapshotStore: snapshots)
-      try recovery.requireMemory()
+      try recovery.checkVoteAndMembership()
       Issue.record("started with \(recovery.engine)")
     } catch {
       #expect(error.kind == .corrupted)
@@ -122,7 +122,7 @@ struct InconsistencyTests {
       purged: Self.at(Self.two, 4), last: Self.at(Self.two, 4), committed: Self.at(Self.two, 7))
     let recovery = try await Recovery(
       logStore: StatedLogStore(cut, []), snapshotStore: snapshots)
-    try recovery.requireMemory()
+    try recovery.checkVoteAndMembership()
     #expect(recovery.engine.committed == last && recovery.engine.log.last == last)
   }
 

@@ -253,24 +253,24 @@ struct InlineApplyTests {
     let heard = Promise<Bool>()
     let run = Task {
       await worker.run(from: .init(applied: nil, membership: .none)) { event in
-        if case .worked = event { heard.keep(true) }
+        if case .workerReport = event { heard.keep(true) }
       }
     }
     var tail = LogTail(end: 0, unapplied: 0, bytesMax: 1000)
     for first in [0, 2, 4] as [LogIndex] {
       tail.append(ScriptedLeader.entries(from: first, count: 2), writers: [])
     }
-    worker.add(.apply(tail.handOver(through: 1)))
+    worker.add(.apply(tail.takeAllToApply(through: 1)))
     _ = await heard.wait()
     // The report comes before the worker asks for the next job.
     let clock = ContinuousClock()
     let deadline = clock.now.advanced(by: TestCluster.limit)
     while !worker.enter(heard: 0), clock.now < deadline { await Task.yield() }
     var applied = MachineWorker.Applied(until: .distantFuture)
-    let next = tail.handNext(through: 3)
+    let next = tail.takeNextToApply(through: 3)
     worker.applyInline(try #require(next), &applied)
     worker.leave(&applied)
-    #expect(applied.last?.index == 3 && applied.goesOn)
+    #expect(applied.last?.index == 3 && applied.canContinue)
     #expect(applied.byteCount == 2 && applied.workerByteCount == 2)
     #expect(!worker.enter(heard: 1))
     worker.close()

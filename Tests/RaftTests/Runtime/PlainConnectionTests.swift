@@ -60,7 +60,7 @@ private struct PlainTransport: Transport {
   }
 }
 
-/// Not a `PassingConnection`: the tests are about the defaults of `PeerConnection`.
+/// Not a `ForwardingConnection`: the tests are about the defaults of `PeerConnection`.
 private struct PlainConnection: PeerConnection {
   let base: any PeerConnection
 

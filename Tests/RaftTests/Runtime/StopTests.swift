@@ -117,7 +117,7 @@ struct StopTests {
     let error = StorageError(.corrupted, "unreadable")
     solo.log.failLoading(with: error)
     let isRefused = Promise<Bool>()
-    let loan = MachineWorker.Loan(
+    let loan = MachineWorker.MachineAccess(
       lend: { isRefused.keep(false) }, refuse: { isRefused.keep(true) })
     #expect(solo.node.core.worker.add(.lend(loan)))
     let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }

@@ -120,7 +120,7 @@ struct CodableComparisonTests {
   func builds() async throws {
     let old = try #require(try await Self.comparison(of: MachineBox(Workers()))).tag
     let new = try #require(try await Self.comparison(of: MachineBox(NewWorkers()))).tag
-    var ledger = StateLedger(of: 1, aligningTo: 256)
+    var ledger = DigestTracker(of: 1, aligningTo: 256)
     ledger.tag = old
     #expect(ledger.note(own: StateDigest(index: 7, value: old | 1)) == [])
     #expect(ledger.note(StateDigest(index: 7, value: new | 2), of: 2) == [])

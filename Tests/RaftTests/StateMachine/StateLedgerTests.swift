@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Digests of states are compared at a leader")
 struct StateLedgerTests {
-  private typealias Change = StateLedger.Change
+  private typealias Change = DigestTracker.Change
 
   private static func divergence(
     of node: NodeID, at index: LogIndex, _ digest: UInt64 = 8, by verdict: StateDivergence.Verdict
@@ -14,7 +14,7 @@ struct StateLedgerTests {
 
   /// A ledger of node 1 with these digests, in this order.
   private static func note(
-    _ digests: [(NodeID, LogIndex, UInt64)], in ledger: inout StateLedger
+    _ digests: [(NodeID, LogIndex, UInt64)], in ledger: inout DigestTracker
   ) -> [Change] {
     digests.flatMap { node, index, value in
       let digest = StateDigest(index: index, value: value)
@@ -22,7 +22,7 @@ struct StateLedgerTests {
     }
   }
 
-  private var ledger = StateLedger(of: 1, aligningTo: 4)
+  private var ledger = DigestTracker(of: 1, aligningTo: 4)
 
   @Test("Equal states are no news, in whatever order they come")
   mutating func equal() {
@@ -83,7 +83,7 @@ struct StateLedgerTests {
   mutating func useless() {
     _ = Self.note([(1, 0, 7)], in: &self.ledger)
     #expect(Self.note([(1, 5, 7), (2, 5, 8)], in: &self.ledger) == [])
-    for place in 1...UInt64(StateLedger.rowsMax) {
+    for place in 1...UInt64(DigestTracker.rowsMax) {
       _ = Self.note([(1, LogIndex(4 * place), 7)], in: &self.ledger)
     }
     #expect(Self.note([(2, 0, 8)], in: &self.ledger) == [])

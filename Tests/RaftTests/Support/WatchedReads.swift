@@ -16,7 +16,7 @@ struct WatchedReads: Transport {
   }
 }
 
-private struct WatchedReadConnection: PassingConnection {
+private struct WatchedReadConnection: ForwardingConnection {
   let base: any PeerConnection
   let carry: WatchedReads.Carrier
 

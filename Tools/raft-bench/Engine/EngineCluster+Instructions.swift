@@ -92,7 +92,7 @@ extension EngineCluster {
       throw BenchFailure("node \(place + 1) sends \(first)...\(last) of \(self.runs.count) runs")
     }
     if !isSized {
-      let sent = Sent(
+      let sent = SentRequest(
         peer: peer, session: header.session, message: message, at: self.now,
         promise: header.promise)
       self.post(
@@ -109,7 +109,7 @@ extension EngineCluster {
   private mutating func deliver(
     _ header: AppendHeader, _ runs: [EntryRun], from place: Int, to peer: NodeID, _ message: UInt64
   ) {
-    let sent = Sent(
+    let sent = SentRequest(
       peer: peer, session: header.session, message: message, at: self.now, promise: header.promise)
     guard !self.isCut(place, self.place(of: peer)) else {
       self.post(place, .peerFailed(.unreachable, sent))
@@ -144,7 +144,7 @@ extension EngineCluster {
     guard let meta = self.snapshots[place] else {
       throw BenchFailure("node \(place + 1) has no snapshot to send")
     }
-    let sent = Sent(peer: peer, session: session, message: message, at: self.now)
+    let sent = SentRequest(peer: peer, session: session, message: message, at: self.now)
     guard !self.isCut(place, self.place(of: peer)) else {
       self.post(place, .peerFailed(.unreachable, sent))
       return

@@ -20,11 +20,11 @@ struct EngineCluster {
 
   /// Who asked a node what.
   enum Question {
-    case append(leader: Int, Sent)
+    case append(leader: Int, SentRequest)
     case vote(candidate: Int, under: Vote)
     case preVote(candidate: Int, under: Vote)
     case transfer(leader: Int, under: Vote)
-    case snapshot(leader: Int, SnapshotMeta, Sent)
+    case snapshot(leader: Int, SnapshotMeta, SentRequest)
     /// The scenario itself.
     case scenario
   }
@@ -171,7 +171,7 @@ struct EngineCluster {
     let allocations = ProcessFigures.allocations
     let start = ProcessFigures.threadTime()
     self.nodes[place].withUnsafeMutableBufferPointer { copies in
-      for copy in copies.indices { copies[copy].take(input, at: now) }
+      for copy in copies.indices { copies[copy].stepUnchecked(input, at: now) }
     }
     let end = ProcessFigures.threadTime()
     let asked = ProcessFigures.allocations - allocations

@@ -23,7 +23,7 @@ struct LateTransport: Transport {
   }
 }
 
-private struct LateConnection: AppendStreaming, PassingConnection {
+private struct LateConnection: AppendStreaming, ForwardingConnection {
   let direct: any AppendStreaming
   let delay: Duration
 

@@ -67,7 +67,7 @@ struct CutTransport: Transport {
 }
 
 /// A connection to one server that can be cut.
-private struct CutConnection: PassingConnection {
+private struct CutConnection: ForwardingConnection {
   let peer: ServerID
   let base: any PeerConnection
   let cuts: Cuts

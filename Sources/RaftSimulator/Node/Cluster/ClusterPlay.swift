@@ -285,7 +285,8 @@ final class ClusterPlay: @unchecked Sendable {
   private var works: Bool {
     guard let membership = self.record.committed.membership else { return false }
     return self.remaining.allSatisfy { station in
-      membership.isVoter(station.id) && membership.names(station.disk.incarnation, as: station.id)
+      membership.isVoter(station.id)
+        && membership.acceptsIncarnation(station.disk.incarnation, as: station.id)
         && self.clients.served.contains(station.id) && self.probes.ready.contains(station.id)
         && station.life?.server?.formation.obstacle == nil
     }

@@ -1,7 +1,7 @@
 import Raft
 
 /// A way to a peer that takes appends without waiting.
-final class SimulatedStream: AppendStreaming, PassingConnection {
+final class SimulatedStream: AppendStreaming, ForwardingConnection {
   private let connection: SimulatedConnection
   private static let limit: Int64 = 400_000_000
 

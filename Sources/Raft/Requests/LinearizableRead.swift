@@ -2,7 +2,7 @@
 ///
 /// A leader confirms its own leadership; any other node requests the index from the leader: see
 /// `EngineDriver+Reads.swift`.
-struct CurrentRead: Request {
+struct LinearizableRead: Request {
   /// How the leader may confirm that it leads.
   let wish: ReadWish
   let deadline: Instant

@@ -4,7 +4,7 @@
 /// A peer with low latency gets one message at a time, so that waiting writes form large batches.
 /// One with high latency gets enough messages to fill the link, and as many bytes as it has been
 /// seen to receive well within a timeout. Safety does not depend on these numbers.
-package struct PeerPath: Hashable, Sendable {
+package struct PeerFlowControl: Hashable, Sendable {
   /// The largest ``window``.
   package static let windowMax = 512
   /// Below this round trip, in nanoseconds, messages are not pipelined.
@@ -29,7 +29,7 @@ package struct PeerPath: Hashable, Sendable {
 
   /// Whether the latency is high enough to pipeline messages.
   @inline(__always)
-  package var isFar: Bool { self.window > 1 }
+  package var isHighLatency: Bool { self.window > 1 }
 
   /// Notes the response to a message that was sent at `start`.
   ///

@@ -1,7 +1,7 @@
 import RaftConcurrency
 
 /// Limits the rate at which this server sends snapshots, to all members together.
-package final class SnapshotPace: Sendable {
+package final class SnapshotRateLimiter: Sendable {
   private let bytesPerSecondMax: Int?
   /// When the next bytes may be sent.
   private let next = Guarded<ContinuousClock.Instant?>(nil)

@@ -4,11 +4,11 @@ import Synchronization
 /// Calls the responders of submitted commands, in order, in a task of its own, so that the
 /// application's code never delays the core or the machine.
 @usableFromInline
-final class Notices: Sendable {
+final class CallbackQueue: Sendable {
   private let queue = JobQueue<@Sendable () -> Void>()
   private let count = Atomic<Int>(0)
   /// The task, from the first notice on.
-  private let messenger = Guarded<Task<Void, Never>?>(nil)
+  private let deliveryTask = Guarded<Task<Void, Never>?>(nil)
   private let hasMessenger = Atomic(false)
 
   @usableFromInline
@@ -22,7 +22,7 @@ final class Notices: Sendable {
   func add(_ notice: @escaping @Sendable () -> Void) {
     self.count.wrappingAdd(1, ordering: .relaxed)
     if !self.hasMessenger.load(ordering: .relaxed) {
-      self.messenger.withLock { $0 = $0 ?? Task.detached { await self.deliver() } }
+      self.deliveryTask.withLock { $0 = $0 ?? Task.detached { await self.deliver() } }
       self.hasMessenger.store(true, ordering: .relaxed)
     }
     if self.queue.add(notice) { return }
@@ -44,6 +44,6 @@ final class Notices: Sendable {
   @discardableResult
   func close() -> Task<Void, Never>? {
     self.queue.close()
-    return self.messenger.withLock { $0 }
+    return self.deliveryTask.withLock { $0 }
   }
 }

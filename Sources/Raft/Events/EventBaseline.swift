@@ -1,5 +1,5 @@
 /// The parts of an engine's state whose changes are reported as events.
-struct EventEvidence {
+struct EventBaseline {
   private var state = ServerState.learner
   private var vote = Vote.initial
   private var leader: LeaderID?
@@ -53,7 +53,7 @@ struct EventEvidence {
   }
 
   /// The changes since this state, causes before effects.
-  func changes(to now: EventEvidence) -> [NodeEvent.Change] {
+  func changes(to now: EventBaseline) -> [NodeEvent.Change] {
     var changes: [NodeEvent.Change] = []
     if self.vote != now.vote { changes.append(.vote(now.vote)) }
     if self.state != now.state { changes.append(.state(now.state)) }

@@ -1,5 +1,5 @@
 /// A connection that forwards to another one all calls that it does not implement itself.
-package protocol PassingConnection: PeerConnection {
+package protocol ForwardingConnection: PeerConnection {
   /// The other connection.
   var base: any PeerConnection { get }
 
@@ -7,7 +7,7 @@ package protocol PassingConnection: PeerConnection {
   func willSend() async throws(TransportError)
 }
 
-extension PassingConnection {
+extension ForwardingConnection {
   package func willSend() async throws(TransportError) {}
 
   package func append(

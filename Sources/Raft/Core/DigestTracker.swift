@@ -3,7 +3,7 @@
 ///
 /// Committed entries are the same on all nodes, so an index identifies the entry. At most
 /// ``rowsMax`` entries are remembered; digests for older ones are ignored.
-struct StateLedger: Sendable {
+struct DigestTracker: Sendable {
   /// A change in the known divergences.
   enum Change: Hashable {
     case diverged(StateDivergence)
@@ -53,7 +53,7 @@ struct StateLedger: Sendable {
     self.hasPeers = self.hasPeers || peer != self.id
     self.rows[place].digests.removeAll { $0.node == peer }
     self.rows[place].digests.append((peer, digest.value))
-    return self.judge(self.rows[place])
+    return self.compareDigests(self.rows[place])
   }
 
   private func isComparable(_ digest: StateDigest) -> Bool {
@@ -101,12 +101,12 @@ struct StateLedger: Sendable {
 
   // MARK: Comparing
 
-  private mutating func judge(_ row: Row) -> [Change] {
+  private mutating func compareDigests(_ row: Row) -> [Change] {
     guard row.digests.count > 1 else { return [] }
     let right = row.digests.first { digest in
       2 * row.digests.count { $0.value == digest.value } > row.digests.count
     }?.value
-    guard let right else { return self.doubt(row) }
+    guard let right else { return self.reportWithoutMajority(row) }
     let majority = row.digests.filter { $0.value == right }.map(\.node).sorted()
     var changes: [Change] = []
     for (node, value) in row.digests.sorted(by: { $0.node < $1.node }) {
@@ -123,7 +123,7 @@ struct StateLedger: Sendable {
   }
 
   /// Without a majority, reports each peer that differs from this node.
-  private mutating func doubt(_ row: Row) -> [Change] {
+  private mutating func reportWithoutMajority(_ row: Row) -> [Change] {
     guard let own = row.value(of: self.id), self.divergence(of: self.id) == nil else { return [] }
     return row.digests.sorted { $0.node < $1.node }.filter { $0.value != own }.flatMap {
       self.found(

@@ -5,7 +5,7 @@
 ///
 /// Each clock is stored as an *offset*: its time minus this node's monotonic clock, in nanoseconds.
 /// Apart from drift, an offset changes only when the clock is set.
-struct ClockLedger: Sendable {
+struct ClusterClock: Sendable {
   private struct Reading {
     let node: NodeID
     let at: Instant
