@@ -45,7 +45,7 @@ package struct Administration<Machine: StateMachine>: Sendable {
     // A member that has removed itself may never learn of the next leader.
     if request == .remove(metrics.id), metrics.removedAt != nil { return nil }
     guard metrics.state != .leader else {
-      return await self.carryOut(request, within: min(rest, Self.attempt))
+      return await self.executeOnLeader(request, within: min(rest, Self.attempt))
     }
     guard let leader = self.node.leader?.member else {
       return ClusterError(.unavailable, "no leader is known")
@@ -71,10 +71,10 @@ package struct Administration<Machine: StateMachine>: Sendable {
     guard call.cluster == self.node.metrics.cluster else {
       return [UInt8](encoding: ClusterError(.unavailable, "another cluster has that address"))
     }
-    return [UInt8](encoding: await self.carryOut(call.request, within: Self.attempt))
+    return [UInt8](encoding: await self.executeOnLeader(call.request, within: Self.attempt))
   }
 
-  private func carryOut(_ request: Request, within limit: Duration) async -> ClusterError? {
+  private func executeOnLeader(_ request: Request, within limit: Duration) async -> ClusterError? {
     guard self.node.isLeader else { return ClusterError(.unavailable, "the leader is changing") }
     switch request {
     case .remove(let id), .demote(let id):

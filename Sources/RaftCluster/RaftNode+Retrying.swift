@@ -8,7 +8,7 @@ extension RaftNode {
   ) async throws(ClusterError) -> Value {
     let deadline = self.clock.now() + limit
     while true {
-      let isWaiting = consistency == .local && !self.isFilled && self.isFillable
+      let isWaiting = consistency == .local && !self.hasClusterState && self.canReceiveState
       do throws(ReadError) {
         guard !isWaiting else { throw .notLeader(nil) }
         return try await self.read(consistency, body)
@@ -31,7 +31,7 @@ extension RaftNode {
   }
 
   /// Witnesses and stopped nodes have errors of their own.
-  package var isFillable: Bool {
+  package var canReceiveState: Bool {
     self.configuration.role == .replica && self.metrics.failure == nil
   }
 }

@@ -4,7 +4,7 @@ extension Metrics {
   /// Why this replica does not add to its group's redundancy; `nil` if it does, or stays a learner.
   ///
   /// It is judged by its log alone, and does not know whether it still has a leader.
-  package func shortfall(as incarnation: Incarnation, mustVote: Bool = false) -> String? {
+  package func notCurrentReason(as incarnation: Incarnation, mustVote: Bool = false) -> String? {
     guard let membership = self.effectiveMembership.membership, self.removedAt == nil,
       let member = membership.member(self.id),
       membership.acceptsIncarnation(incarnation, as: self.id)
@@ -87,7 +87,7 @@ extension RaftNode {
   /// - Parameters:
   ///   - formation: Knows the causes that lie outside the node.
   ///   - needsLeader: Whether a member without a leader is unready.
-  package func reasonAgainstReadiness(_ formation: Formation<Machine>?, needsLeader: Bool = true)
+  package func notReadyReason(_ formation: Formation<Machine>?, needsLeader: Bool = true)
     async -> String?
   {
     let standing = await self.standing
@@ -102,7 +102,7 @@ extension RaftNode {
     if isMember, needsLeader, !standing.hasLeaderContact, !metrics.isRolledBack {
       return formation?.obstacle ?? "the server has no contact with a leader"
     }
-    if let shortfall = metrics.shortfall(as: identity.incarnation) {
+    if let shortfall = metrics.notCurrentReason(as: identity.incarnation) {
       return formation?.obstacle ?? "the server \(shortfall)"
     }
     return metrics.isCurrent || !standing.hasLeaderContact ? nil : "the server is catching up"
@@ -110,7 +110,7 @@ extension RaftNode {
 
   /// Whether the machine has the cluster's state, if perhaps an old one, and not its initial state
   /// or a part of what it is being filled with.
-  package var isFilled: Bool {
+  package var hasClusterState: Bool {
     let metrics = self.metrics
     return metrics.hasCaughtUp || self.identity?.wasMember == true && metrics.applied != nil
   }

@@ -46,11 +46,11 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
   }
 
   /// Why the replica cannot serve; `nil` if it is ready.
-  package func reasonAgainstReadiness(needsLeader: Bool = true) async -> String? {
+  package func notReadyReason(needsLeader: Bool = true) async -> String? {
     if self.stopping.current != nil, self.node.metrics.failure == nil {
       return "the server is shutting down"
     }
-    return await self.node.reasonAgainstReadiness(self.formation, needsLeader: needsLeader)
+    return await self.node.notReadyReason(self.formation, needsLeader: needsLeader)
   }
 
   /// Runs a body that takes a lock, in such a way that a shutdown cancels it and waits for it.

@@ -4,7 +4,7 @@ import RaftPlatform
 ///
 /// Signals that a thread causes itself are not blocked: otherwise a crash would end the process
 /// without reaching the handler that prints a backtrace.
-package func leavingSignals<Value, Failure: Error>(
+package func withSignalsBlocked<Value, Failure: Error>(
   _ body: () throws(Failure) -> Value
 ) throws(Failure) -> Value {
   var signals = sigset_t()

@@ -12,7 +12,7 @@ package final class Permits: Sendable {
   }
 
   /// Waits for a permit; the caller must call ``release()`` on the result.
-  package func take() async throws(CancellationError) -> Permits {
+  package func acquire() async throws(CancellationError) -> Permits {
     let turn = Promise<Void>()
     self.state.withLock { state in
       guard state.free > 0 else { return state.waiting.append(turn) }

@@ -83,7 +83,7 @@ package final class WorkerThread: Sendable {
   private static func serve(_ work: Monitor<Work>, whenIdle: (after: Int64, job: Job)?) {
     var patience: Int64?
     while true {
-      switch work.wait(atMost: patience, for: self.takeTurn) {
+      switch work.wait(atMost: patience, for: self.nextAction) {
       case .jobs(let jobs):
         for job in jobs { job() }
         patience = whenIdle?.after
@@ -101,7 +101,7 @@ package final class WorkerThread: Sendable {
     }
   }
 
-  private static func takeTurn(_ work: inout Work) -> Turn? {
+  private static func nextAction(_ work: inout Work) -> Turn? {
     guard work.jobs.isEmpty else {
       defer { work.jobs = [] }
       return .jobs(work.jobs)

@@ -3,7 +3,7 @@ import RaftSockets
 /// Decides which requests a server takes on; confined to its loop.
 final class Admission {
   /// What the connections from one address use.
-  final class Share {
+  final class ClientUsage {
     let host: String
     var connections = 0
     var requests = 0
@@ -13,13 +13,13 @@ final class Admission {
   }
 
   /// What a request uses until its handler has returned.
-  struct Use {
+  struct RequestUsage {
     var requests = 0
     var bodyBytes = 0
   }
 
   /// An amount that all addresses share.
-  struct Allowance {
+  struct SharedQuota {
     let limit: Int
     private var used = 0
     /// How many addresses use some of it.
@@ -53,37 +53,37 @@ final class Admission {
 
   let isCounted: (@Sendable (HTTPRequest) -> Bool)?
   let refusal: HTTPResponse
-  var requests: Allowance
-  var bodyBytes: Allowance
-  private var shares: [String: Share] = [:]
+  var requests: SharedQuota
+  var bodyBytes: SharedQuota
+  private var shares: [String: ClientUsage] = [:]
 
   init(_ configuration: HTTPServer.Configuration) {
     let limits = configuration.load
     let isLimited = !configuration.isForPeers
     self.isCounted = isLimited && limits.requests != nil ? limits.isCounted : nil
-    self.requests = Allowance(limits.requests ?? 0)
-    self.bodyBytes = Allowance(max(limits.bodyBytes, configuration.limits.bodyBytes))
+    self.requests = SharedQuota(limits.requests ?? 0)
+    self.bodyBytes = SharedQuota(max(limits.bodyBytes, configuration.limits.bodyBytes))
     var refusal = limits.refusal
     refusal.headers["Retry-After"] = "\(Self.retryAfter.components.seconds)"
     self.refusal = refusal
   }
 
   /// The share of a new connection's address.
-  func enter(from host: String) -> Share {
-    let share = self.shares[host] ?? Share(of: host)
+  func enter(from host: String) -> ClientUsage {
+    let share = self.shares[host] ?? ClientUsage(of: host)
     self.shares[host] = share
     share.connections += 1
     return share
   }
 
   /// Notes the end of a connection.
-  func leave(_ share: Share) {
+  func leave(_ share: ClientUsage) {
     share.connections -= 1
     self.forgetIfUnused(share)
   }
 
   /// Notes that a handler has returned.
-  func end(_ use: Use, of share: Share) {
+  func end(_ use: RequestUsage, of share: ClientUsage) {
     if use.requests > 0 {
       share.requests = self.requests.change(share.requests, by: -use.requests)
     }
@@ -94,7 +94,7 @@ final class Admission {
   }
 
   /// A handler may still run when its connection is gone.
-  private func forgetIfUnused(_ share: Share) {
+  private func forgetIfUnused(_ share: ClientUsage) {
     guard share.connections == 0, share.requests == 0, share.bodyBytes == 0 else { return }
     self.shares[share.host] = nil
   }

@@ -10,14 +10,14 @@ final class ClientConnection: ConnectionHandler {
   private var body: [UInt8] = []
   private var hasHeard = false
   private var isReused = false
-  private var idleDeadline: MovingDeadline?
+  private var idleDeadline: ResettableDeadline?
 
   init(_ connection: Connection, pool: ConnectionPool) {
     self.connection = connection
     self.pool = pool
     self.parser = ResponseParser(limits: pool.configuration.limits, to: .get)
     connection.handler = self
-    self.idleDeadline = MovingDeadline(on: pool.loop) { [weak self] in self?.restedTooLong() }
+    self.idleDeadline = ResettableDeadline(on: pool.loop) { [weak self] in self?.idleTimedOut() }
   }
 
   /// Whether the server has closed it, or has sent bytes that belong to no request.
@@ -25,7 +25,7 @@ final class ClientConnection: ConnectionHandler {
 
   /// Whether the server may get the exchange: if it names a member, that member's certificate is
   /// needed.
-  func mayCarry(_ exchange: Exchange) -> Bool {
+  func canSend(_ exchange: Exchange) -> Bool {
     guard self.connection.isSecured else { return !exchange.request.needsEncryption }
     guard let member = exchange.request.member else { return true }
     return self.connection.identity?.mayBe(member) == true
@@ -33,7 +33,7 @@ final class ClientConnection: ConnectionHandler {
 
   // MARK: Sending
 
-  func carry(_ exchange: Exchange) {
+  func send(_ exchange: Exchange) {
     self.idleDeadline?.move(to: nil)
     self.exchange = exchange
     exchange.stage = .active(self)
@@ -73,12 +73,12 @@ final class ClientConnection: ConnectionHandler {
   }
 
   /// Keeps the connection open for the next exchange.
-  func rest() {
+  func becomeIdle() {
     self.isReused = true
     self.idleDeadline?.move(to: self.pool.configuration.idleTimeout)
   }
 
-  private func restedTooLong() {
+  private func idleTimedOut() {
     guard self.exchange == nil else { return }
     self.discard()
     self.pool.forget(self)
@@ -154,7 +154,7 @@ final class ClientConnection: ConnectionHandler {
       try self.parser.connectionEnded()
       self.complete(isInputUsed: false)
     } catch {
-      self.lose("the server closed it before the response was complete")
+      self.connectionLost("the server closed it before the response was complete")
     }
   }
 
@@ -165,14 +165,14 @@ final class ClientConnection: ConnectionHandler {
     if reason == .loopStopped {
       self.end()
     } else if self.exchange != nil {
-      self.lose("\(connection.error(for: reason))")
+      self.connectionLost("\(connection.error(for: reason))")
     } else {
       self.pool.forget(self)
     }
   }
 
   /// Handles the loss of the connection during an exchange.
-  private func lose(_ reason: String) {
+  private func connectionLost(_ reason: String) {
     guard let exchange = self.exchange else { return }
     self.exchange = nil
     self.discard()

@@ -1,7 +1,7 @@
 import RaftSockets
 
 /// The state of a client, confined to its loop: a pool of connections for each server.
-final class ClientCore: LoopResident {
+final class ClientCore: LoopShutdownObserver {
   let loop: EventLoop
   let configuration: HTTPClient.Configuration
   private(set) var isClosed = false

@@ -35,12 +35,12 @@ final class ConnectionPool {
   /// Sends an exchange over a kept or a new connection, or lets it wait.
   func assign(_ exchange: Exchange) {
     while let connection = self.idle.popLast() {
-      guard !connection.isStale, connection.mayCarry(exchange) else {
+      guard !connection.isStale, connection.canSend(exchange) else {
         connection.discard()
         continue
       }
       self.active[ObjectIdentifier(connection)] = connection
-      return connection.carry(exchange)
+      return connection.send(exchange)
     }
     if self.hasCapacity { return self.dial(exchange) }
     if self.waiting.count >= self.configuration.waitingPerServer {
@@ -113,10 +113,10 @@ final class ConnectionPool {
       }
       if exchange.isDone {
         self.idle.append(carrier)
-        carrier.rest()
+        carrier.becomeIdle()
       } else {
         self.active[ObjectIdentifier(carrier)] = carrier
-        carrier.carry(exchange)
+        carrier.send(exchange)
       }
     case .failure(.loopStopped):
       exchange.fail(.closed(exchange.delivery))
@@ -138,7 +138,7 @@ final class ConnectionPool {
   func release(_ connection: ClientConnection) {
     self.active[ObjectIdentifier(connection)] = nil
     self.idle.append(connection)
-    connection.rest()
+    connection.becomeIdle()
     self.serveWaiting()
     while self.idle.count > self.configuration.idlePerServer { self.idle.removeFirst().discard() }
   }

@@ -30,7 +30,7 @@ final class RequestBatch {
   private struct Sender {
     let connection: ServerConnection
     let number: Int
-    let use: Admission.Use
+    let use: Admission.RequestUsage
   }
 
   private var requests: [HTTPRequest] = []
@@ -48,7 +48,8 @@ final class RequestBatch {
     }
   }
 
-  func add(_ request: HTTPRequest, _ use: Admission.Use, from connection: ServerConnection) {
+  func add(_ request: HTTPRequest, _ use: Admission.RequestUsage, from connection: ServerConnection)
+  {
     self.requests.append(request)
     self.senders.append(Sender(connection: connection, number: connection.requestNumber, use: use))
   }

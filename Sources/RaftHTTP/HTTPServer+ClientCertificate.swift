@@ -26,7 +26,7 @@ extension HTTPServer.Configuration {
     var checking = self
     checking.screen = { [screen] request in
       guard request.identity?.isAuthenticated != true else { return screen?(request) ?? .accept }
-      let reason = request.identity?.remark ?? "this port needs a client certificate"
+      let reason = request.identity?.nonMemberReason ?? "this port needs a client certificate"
       // The challenge makes a client in the mode `allow` show its certificate.
       return .reject(.challenge(.unauthorized, reason))
     }

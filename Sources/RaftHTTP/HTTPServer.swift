@@ -130,7 +130,7 @@ public final class HTTPServer: Sendable {
     let listener = try await Listener.bind(to: address, on: loop) { connection in
       core.onLoop.accepted(connection)
     }
-    try await loop.run { core.onLoop.listens(listener) }
+    try await loop.run { core.onLoop.setListener(listener) }
     configuration.warnOfAnonymousClients(at: listener.address)
     return HTTPServer(address: listener.address, core: core)
   }

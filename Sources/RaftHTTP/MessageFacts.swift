@@ -9,7 +9,7 @@ struct MessageFacts {
 
   /// What a client waits for before it sends the body.
   enum Expectation {
-    case goAhead
+    case sendContinue
     case unknown
   }
 
@@ -29,7 +29,7 @@ struct MessageFacts {
       guard ByteClass.isHost(value) else { throw .bad("the Host field is invalid") }
       self.hostCount += 1
     case 6 where ByteClass.equals(name, "expect"):
-      self.expectation = ByteClass.equals(value, "100-continue") ? .goAhead : .unknown
+      self.expectation = ByteClass.equals(value, "100-continue") ? .sendContinue : .unknown
     case 10 where ByteClass.equals(name, "connection"):
       self.noteConnection(value)
     case 14 where ByteClass.equals(name, "content-length"):

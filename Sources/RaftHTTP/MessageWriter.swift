@@ -9,7 +9,7 @@ enum MessageWriter {
   private static let ownFields = ["content-length", "transfer-encoding", "connection", "date"]
 
   /// How a response leaves its connection.
-  enum Ending {
+  enum ConnectionDisposition {
     case keepAlive
     /// For HTTP/1.0 clients, which need the field.
     case keepAliveSaid
@@ -17,7 +17,7 @@ enum MessageWriter {
   }
 
   static func head(
-    of response: HTTPResponse, date: [UInt8], ending: Ending
+    of response: HTTPResponse, date: [UInt8], ending: ConnectionDisposition
   ) throws(UnwritableField) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(192 + (response.body.count <= joinBelow ? response.body.count : 0))

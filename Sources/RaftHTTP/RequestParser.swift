@@ -7,7 +7,7 @@ package struct RequestHead: Equatable {
   /// Whether the client wants to reuse the connection.
   package fileprivate(set) var keepsAlive = false
   /// Whether the client waits for `100 Continue` before it sends the body.
-  package fileprivate(set) var awaitsGoAhead = false
+  package fileprivate(set) var expectsContinue = false
   /// The length of the body, if stated.
   package fileprivate(set) var contentLength: Int?
 }
@@ -170,8 +170,8 @@ package struct RequestParser {
     }
     head.keepsAlive = facts.keepsAlive(head.version)
     head.contentLength = facts.contentLength
-    head.awaitsGoAhead =
-      facts.expectation == .goAhead && head.version == .http11
+    head.expectsContinue =
+      facts.expectation == .sendContinue && head.version == .http11
       && (facts.isChunked || (facts.contentLength ?? 0) > 0)
     return head
   }

@@ -27,7 +27,7 @@ extension ServerConnection {
   }
 
   /// Calls the handler; `use` is what the request uses until it returns.
-  func handle(_ request: HTTPRequest, _ use: Admission.Use) {
+  func handle(_ request: HTTPRequest, _ use: Admission.RequestUsage) {
     self.core.statistics.requests += 1
     self.deadline?.move(to: self.core.configuration.handlerTimeout)
     guard let batching = self.core.configuration.batching, batching.includes(request) else {
@@ -43,7 +43,7 @@ extension ServerConnection {
   }
 
   /// Starts the task of the present request.
-  func callHandler(_ request: HTTPRequest, _ use: Admission.Use) {
+  func callHandler(_ request: HTTPRequest, _ use: Admission.RequestUsage) {
     let number = self.requestNumber
     let handler = request.method == .head ? self.headHandler : self.core.handler
     let answer = Answer(LoopConfined(self, to: self.core.loop), number, use, handler)
@@ -86,11 +86,11 @@ extension ServerConnection {
   private struct Answer: Sendable {
     private let connection: LoopConfined<ServerConnection>
     private let number: Int
-    private let use: Admission.Use
+    private let use: Admission.RequestUsage
     private let handler: HTTPServer.Handler
 
     init(
-      _ connection: LoopConfined<ServerConnection>, _ number: Int, _ use: Admission.Use,
+      _ connection: LoopConfined<ServerConnection>, _ number: Int, _ use: Admission.RequestUsage,
       _ handler: @escaping HTTPServer.Handler
     ) {
       self.connection = connection
@@ -120,7 +120,7 @@ extension ServerConnection {
     self.task = nil
     self.send(response)
     guard !self.phase.isClosing, !self.isParsing else { return }
-    self.goOn()
+    self.resumeParsing()
   }
 
   // MARK: Sending
@@ -147,7 +147,7 @@ extension ServerConnection {
   }
 
   func write(
-    _ response: HTTPResponse, without isBodyless: Bool, ending: MessageWriter.Ending
+    _ response: HTTPResponse, without isBodyless: Bool, ending: MessageWriter.ConnectionDisposition
   ) -> WriteOutcome {
     var head: [UInt8]
     var body = response.body
@@ -201,7 +201,7 @@ extension ServerConnection {
   }
 
   /// Continues after a response, with the input that arrived meanwhile.
-  func goOn() {
+  func resumeParsing() {
     guard self.phase.isIdle, self.connection.isOpen else { return }
     self.release()
     guard !self.pending.isEmpty else { return self.waitForBytes() }

@@ -23,7 +23,7 @@ extension ServerConnection {
   /// How much memory a body gets before that many bytes have arrived.
   private static let firstBytes = 256 << 10
   /// From this number of unsent bytes on, a client gets no further response.
-  static let mostUnsent = 64 << 10
+  static let unsentBytesMax = 64 << 10
 
   // MARK: Bytes
 
@@ -125,9 +125,9 @@ extension ServerConnection {
   func admit(_ request: HTTPRequest) {
     let admission = self.core.admission
     guard !self.load.isBodyRefused else { return self.refuseForNow() }
-    var use = Admission.Use()
+    var use = Admission.RequestUsage()
     if let isCounted = admission.isCounted, isCounted(request) {
-      guard self.hasRoom(admission) else { return self.turnAway(request) }
+      guard self.hasRoom(admission) else { return self.shed(request) }
       self.share.requests = admission.requests.change(self.share.requests, by: 1)
       use.requests = 1
       if self.load.refusedUntil != nil { self.load.refusedUntil = nil }
@@ -148,7 +148,7 @@ extension ServerConnection {
   /// Refuses a request, at once if the client comes for the first time.
   ///
   /// A client that retries too early costs little: its next response waits until it may return.
-  private func turnAway(_ request: HTTPRequest) {
+  private func shed(_ request: HTTPRequest) {
     let now = ContinuousClock.now
     guard let end = self.load.refusedUntil, end > now, !self.hasClientEnded else {
       return self.refuseForNow()
@@ -190,7 +190,7 @@ extension ServerConnection {
   // MARK: Connections
 
   /// Ends a connection that waits for a request, in favour of another client.
-  func giveWay() {
+  func evict() {
     if self.phase.isIdle {
       self.closeIdle()
     } else {

@@ -48,18 +48,18 @@ final class ServerConnection: ConnectionHandler {
   var hasClientEnded = false
   /// Whether the connection was found to be plain or encrypted.
   var isSecurityKnown = false
-  var deadline: MovingDeadline?
+  var deadline: ResettableDeadline?
   /// Whether the deadline belongs to a request that is arriving.
   var isRequestTimed = false
   /// The number of the present request, to recognize late responses to earlier ones.
   var requestNumber = 0
   var task: Task<Void, Never>?
   /// How the connection uses what its server limits.
-  let share: Admission.Share
+  let share: Admission.ClientUsage
   var load = Load()
 
   /// From this number of bytes on, the connection stops reading further requests.
-  private static let mostPending = 64 << 10
+  private static let pendingBytesMax = 64 << 10
   static let linger = Duration.seconds(2)
 
   init(_ connection: Connection, core: ServerCore) {
@@ -73,9 +73,11 @@ final class ServerConnection: ConnectionHandler {
     self.connection.handler = self
     self.load.waitsSince = self.core.nextMoment()
     self.connection.timeouts = ConnectionTimeouts(write: self.core.configuration.writeTimeout)
-    if !self.core.configuration.isForPeers { self.connection.writeLimit = Self.mostUnsent }
-    // Only this object keeps the deadline. A weak reference would slow down each retain and release.
-    let deadline = MovingDeadline(on: self.core.loop) { [unowned self] in self.deadlineReached() }
+    if !self.core.configuration.isForPeers { self.connection.writeLimit = Self.unsentBytesMax }
+    // Only this object keeps the deadline. A weak reference would slow down each retain and
+    // release.
+    let deadline = ResettableDeadline(on: self.core.loop) { [unowned self] in self.deadlineReached()
+    }
     self.deadline = deadline
     deadline.move(to: self.core.configuration.idleTimeout)
   }
@@ -100,7 +102,7 @@ final class ServerConnection: ConnectionHandler {
 
   private func keep(_ input: UnsafeRawBufferPointer) {
     self.pending.append(contentsOf: input)
-    if self.pending.count >= ServerConnection.mostPending { self.connection.pauseReading() }
+    if self.pending.count >= ServerConnection.pendingBytesMax { self.connection.pauseReading() }
     self.holdPending()
   }
 
@@ -156,7 +158,7 @@ final class ServerConnection: ConnectionHandler {
     self.head = head
     self.body = []
     self.expectBody(after: head)
-    if head.awaitsGoAhead, !hasMore {
+    if head.expectsContinue, !hasMore {
       if self.load.isBodyRefused { return self.refuseBody() }
       self.connection.write(Array("HTTP/1.1 100 Continue\r\n\r\n".utf8))
     }
@@ -168,7 +170,7 @@ final class ServerConnection: ConnectionHandler {
     switch self.phase {
     case .flushing:
       self.phase = .idle
-      self.goOn()
+      self.resumeParsing()
     case .idle, .receiving, .responding, .upgraded, .closing:
       break
     }

@@ -26,7 +26,7 @@ extension ServerCore {
         return (rank, served)
       }
     for candidate in candidates.sorted(by: { $0.rank < $1.rank }).prefix(self.expected + 1) {
-      candidate.served.giveWay()
+      candidate.served.evict()
     }
   }
 

@@ -40,7 +40,7 @@ final class ServerCore {
   }
 
   /// Stores the listener; the first connections may have arrived before.
-  func listens(_ listener: Listener) {
+  func setListener(_ listener: Listener) {
     self.listener = listener
     if self.configuration.isForPeers { listener.accept(leaving: 1.0 / 16) }
     if self.isFull { listener.pauseAccepting() }

@@ -153,37 +153,37 @@ public struct JSONWriter: Sendable {
   // What is around a container is kept by whoever opened it, so the writer needs no stack.
 
   @usableFromInline
-  mutating func openObject() -> Around { self.open(UInt8(ascii: "{"), .firstName) }
+  mutating func openObject() -> EnclosingPosition { self.open(UInt8(ascii: "{"), .firstName) }
 
   @usableFromInline
-  mutating func openArray() -> Around { self.open(UInt8(ascii: "["), .firstElement) }
+  mutating func openArray() -> EnclosingPosition { self.open(UInt8(ascii: "["), .firstElement) }
 
   @usableFromInline
-  mutating func closeObject(_ around: Around) {
+  mutating func closeObject(_ around: EnclosingPosition) {
     self.close(UInt8(ascii: "}"), around, ifAt: .firstName, or: .nextName)
   }
 
   @usableFromInline
-  mutating func closeArray(_ around: Around) {
+  mutating func closeArray(_ around: EnclosingPosition) {
     self.close(UInt8(ascii: "]"), around, ifAt: .firstElement, or: .nextElement)
   }
 
   /// The position of a container in its parent.
   @usableFromInline
-  struct Around {
+  struct EnclosingPosition {
     fileprivate let position: Position
   }
 
-  private mutating func open(_ bracket: UInt8, _ inside: Position) -> Around {
+  private mutating func open(_ bracket: UInt8, _ inside: Position) -> EnclosingPosition {
     self.startValue()
     self.output.append(bracket)
     self.depth += 1
     defer { self.position = inside }
-    return Around(position: self.position)
+    return EnclosingPosition(position: self.position)
   }
 
   private mutating func close(
-    _ bracket: UInt8, _ around: Around, ifAt first: Position, or next: Position
+    _ bracket: UInt8, _ around: EnclosingPosition, ifAt first: Position, or next: Position
   ) {
     precondition(
       self.position == first || self.position == next,

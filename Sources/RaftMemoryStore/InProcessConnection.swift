@@ -9,7 +9,7 @@ final class InProcessConnection: AppendStreaming {
   private let to: NodeID
   private let isClosed = Atomic<Bool>(false)
   /// What ends the calls under way, by their numbers.
-  private let underWay = Guarded<[UInt64: @Sendable (TransportError) -> Void]>([:])
+  private let inFlight = Guarded<[UInt64: @Sendable (TransportError) -> Void]>([:])
   private let numbers = Atomic<UInt64>(0)
 
   private static let closedHere = "this node closed the connection"
@@ -22,7 +22,7 @@ final class InProcessConnection: AppendStreaming {
 
   func close() {
     self.isClosed.store(true, ordering: .releasing)
-    let calls = self.underWay.withLock { calls in
+    let calls = self.inFlight.withLock { calls in
       defer { calls = [:] }
       return calls
     }
@@ -130,7 +130,7 @@ final class InProcessConnection: AppendStreaming {
       let end = { @Sendable (result: Result<Response, TransportError>) in
         waiting.withLock { $0.take() }?.resume(returning: result) ?? ()
       }
-      self.underWay.withLock { $0[number] = { end(.failure($0)) } }
+      self.inFlight.withLock { $0[number] = { end(.failure($0)) } }
       // It may have been closed just before.
       guard !self.isClosed.load(ordering: .acquiring) else {
         return end(.failure(.unreachable(Self.closedHere)))
@@ -146,7 +146,7 @@ final class InProcessConnection: AppendStreaming {
       begin(end)
     }
     alarm.withLock { $0 }?.cancel()
-    _ = self.underWay.withLock { $0.removeValue(forKey: number) }
+    _ = self.inFlight.withLock { $0.removeValue(forKey: number) }
     return try result.get()
   }
 

@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// For tests, examples and benchmarks. All methods may be called from any thread.
 public final class InProcessNetwork: Sendable {
-  private struct Way: Hashable {
+  private struct Link: Hashable {
     let from: NodeID
     let to: NodeID
   }
@@ -14,7 +14,7 @@ public final class InProcessNetwork: Sendable {
   private struct State {
     /// An array, since there are only a few nodes.
     var doors: [NodeDoor] = []
-    var cut: Set<Way> = []
+    var cut: Set<Link> = []
   }
 
   private let state = Guarded(State())
@@ -54,7 +54,7 @@ public final class InProcessNetwork: Sendable {
   /// Cuts the link from one node to another: its requests and responses are lost.
   public func cut(from one: NodeID, to other: NodeID) {
     self.state.withLock { state in
-      state.cut.insert(Way(from: one, to: other))
+      state.cut.insert(Link(from: one, to: other))
       self.isCut.store(true, ordering: .releasing)
     }
   }
@@ -63,8 +63,8 @@ public final class InProcessNetwork: Sendable {
   public func isolate(_ id: NodeID) {
     self.state.withLock { state in
       for other in state.doors where other.id != id {
-        state.cut.insert(Way(from: id, to: other.id))
-        state.cut.insert(Way(from: other.id, to: id))
+        state.cut.insert(Link(from: id, to: other.id))
+        state.cut.insert(Link(from: other.id, to: id))
       }
       self.isCut.store(!state.cut.isEmpty, ordering: .releasing)
     }
@@ -96,7 +96,7 @@ public final class InProcessNetwork: Sendable {
   /// The entry point of a node; `nil` if it is not attached, or the link is cut.
   func openDoor(of id: NodeID, from: NodeID) -> NodeDoor? {
     self.state.withLock { state -> NodeDoor? in
-      guard state.cut.isEmpty || !state.cut.contains(Way(from: from, to: id)) else { return nil }
+      guard state.cut.isEmpty || !state.cut.contains(Link(from: from, to: id)) else { return nil }
       for place in state.doors.indices where state.doors[place].id == id {
         return state.doors[place]
       }
@@ -107,7 +107,7 @@ public final class InProcessNetwork: Sendable {
   /// Whether a response arrives.
   func isOpen(from id: NodeID, to asker: NodeID) -> Bool {
     guard self.isCut.load(ordering: .acquiring) else { return true }
-    return self.state.withLock { !$0.cut.contains(Way(from: id, to: asker)) }
+    return self.state.withLock { !$0.cut.contains(Link(from: id, to: asker)) }
   }
 }
 

@@ -68,7 +68,7 @@ struct CorruptDirectory: Sendable {
     if !Self.holdsWorkingDirectory(place), let renamed = try self.renameAside(place) {
       return renamed
     }
-    return try self.emptyOut()
+    return try self.moveContentsAside()
   }
 
   // MARK: Renaming
@@ -99,7 +99,7 @@ struct CorruptDirectory: Sendable {
   // MARK: Emptying
 
   /// Moves the contents of the directory into a new subdirectory.
-  func emptyOut() throws(StorageError) -> String {
+  func moveContentsAside() throws(StorageError) -> String {
     let evidence = Self.freeName(self.path + "/damaged-")
     try Self.durably { files throws(FileError) in
       try files.replaceFile(at: self.marks[1], with: [])

@@ -74,7 +74,7 @@ func heedingGracefulShutdown(
 import Raft
 
 /// Runs the body; without the trait `ServiceLifecycle` there is no graceful shutdown to heed.
-func heedingGracefulShutdown(
+func withGracefulShutdown(
   _ body: () async throws(NodeFailure) -> Void
 ) async throws(NodeFailure) {
   try await body()

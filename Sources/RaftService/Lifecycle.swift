@@ -22,7 +22,7 @@ final class Lifecycle: Sendable {
   let responder = Guarded<(any ServiceResponder)?>(nil)
   /// The host that this server belongs to, while it runs.
   let host = Guarded<(any OperatedHost)?>(nil)
-  let measures = MeasureBoard()
+  let measures = MetricsCollector()
 
   /// Enters this phase if the server has neither run nor been closed; returns the previous phase.
   func begin(_ next: Phase) -> Phase {

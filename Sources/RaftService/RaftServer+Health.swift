@@ -33,7 +33,7 @@ extension RaftServer {
   public var readiness: ProbeResult {
     get async {
       if let host { return await host.readiness }
-      return ProbeResult(failure: await self.replica.reasonAgainstReadiness())
+      return ProbeResult(failure: await self.replica.notReadyReason())
     }
   }
 
@@ -42,7 +42,7 @@ extension RaftServer {
   /// - Throws: `ClusterError` with the reason why the server is not ready.
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
     let deadline = self.node.clock.now() + limit
-    while let reason = await self.replica.reasonAgainstReadiness() {
+    while let reason = await self.replica.notReadyReason() {
       guard self.node.clock.now() < deadline, !Task.isCancelled,
         self.replica.stopping.current == nil
       else { throw ClusterError(.unavailable, reason) }

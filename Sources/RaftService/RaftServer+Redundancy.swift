@@ -38,19 +38,21 @@ struct Survey: Hashable, Sendable, Codable {
 extension RaftServer {
   /// How many more voters may fail before the cluster stops; `nil` unless this server leads it.
   ///
-  /// Only voters that respond and are current count. It is also the gauge `raft_failures_tolerated`.
+  /// Only voters that respond and are current count. It is also the gauge
+  /// `raft_failures_tolerated`.
   public var failuresTolerated: Int? {
     [Redundancy(of: self.node)?.failuresTolerated, self.host?.groupFailuresTolerated]
       .compactMap { $0 }.min()
   }
 
-  /// Passes if the cluster keeps a majority of ready voters without this member; call it on any server.
+  /// Passes if the cluster keeps a majority of ready voters without this member; call it on any
+  /// server.
   ///
   /// The members are asked now, also whether they reach each other. The result holds only until
   /// another server fails or is stopped, so let one process at a time stop servers.
   ///
-  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such member, and `unavailable` if
-  ///   no leader confirms the membership in time.
+  /// - Throws: `ClusterError`, of the kind `notFound` if there is no such member, and `unavailable`
+  ///   if no leader confirms the membership in time.
   public func canStop(_ id: NodeID, within limit: Duration = .seconds(10))
     async throws(ClusterError) -> ProbeResult
   {
@@ -66,7 +68,8 @@ extension RaftServer {
     let states = await self.survey(members, of: [], within: time)
     // For an older release, the leader's view has to suffice.
     let ready = states.filter { $0.key != id && $0.value?.isReady != false }.keys.sorted()
-    let linked = await self.linked(members.filter { ready.contains($0.id) }, within: time)
+    let linked = await self.fullyConnectedMembers(
+      members.filter { ready.contains($0.id) }, within: time)
     let groups = [(0, "the cluster")] + (await self.host?.groups(on: id) ?? [])
     let responses = await self.survey(
       members.filter { states[$0.id] != nil }, of: groups.map(\.0), available: linked, within: time)
@@ -91,7 +94,8 @@ extension RaftServer {
   }
 
   /// Chooses members that all reach each other, so that any of them could lead the rest.
-  private func linked(_ members: [Member], within limit: Duration) async -> [NodeID] {
+  private func fullyConnectedMembers(_ members: [Member], within limit: Duration) async -> [NodeID]
+  {
     let ids = members.map(\.id)
     guard ids.count > 1 else { return ids }
     let responses = await self.survey(members, of: [], available: ids, within: limit * 2)
@@ -116,7 +120,8 @@ extension RaftServer {
     try await self.read(within: limit) { _ in }
   }
 
-  /// Asks these members at once; one that does not respond is left out, and an older release has `nil`.
+  /// Asks these members at once; one that does not respond is left out, and an older release has
+  /// `nil`.
   func survey(
     _ members: [Member], of groups: [UInt64], available: [NodeID]? = nil, within limit: Duration
   ) async -> [NodeID: Survey.Response?] {

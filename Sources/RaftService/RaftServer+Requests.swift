@@ -9,9 +9,10 @@ extension RaftServer {
   ///
   /// - Parameters:
   ///   - command: The command.
-  ///   - key: Makes the retries of your own clients safe: for ``ServerOptions/keyLifetime``, the same
-  ///     command with this key gets the first response at any server, and is not applied again. It has
-  ///     1 to 256 bytes, and needs a response that is `Codable`, `Void`, or a `Result` of such types.
+  ///   - key: Makes the retries of your own clients safe: for ``ServerOptions/keyLifetime``, the
+  ///     same command with this key gets the first response at any server, and is not applied
+  ///     again. It has 1 to 256 bytes, and needs a response that is `Codable`, `Void`, or a
+  ///     `Result` of such types.
   ///   - limit: How long to retry.
   /// - Throws: `ClusterError`, which says whether the command may have taken effect.
   @discardableResult
@@ -68,14 +69,17 @@ extension RaftServer {
 
   /// Bootstraps a cluster of these voters, for servers without peers; several of them may call it.
   ///
-  /// - Returns: `false` if no majority of them agrees yet; the server then keeps trying while it runs.
+  /// - Returns: `false` if no majority of them agrees yet; the server then keeps trying while it
+  ///   runs.
   /// - Throws: `BootstrapError.notAllowed` also if another member responds that the cluster exists.
   package func bootstrap(with members: [Member]) async throws(BootstrapError) -> Bool {
     try await self.formation?.bootstrap(with: members) ?? false
   }
 
   /// Whether this server has applied a write with this idempotency key, which has not expired.
-  package func remembers(key: String) async -> Bool { await self.forwarding.remembers(key: key) }
+  package func hasAppliedKey(key: String) async -> Bool {
+    await self.forwarding.hasAppliedKey(key: key)
+  }
 
   /// Adds to the metadata with which the server joins; call it before the server runs.
   package func describe(_ metadata: [String: String]) { self.formation?.describe(metadata) }

@@ -133,7 +133,7 @@ extension RaftServer: ServiceResponder {
 
   /// Returns when the replica begins to stop, the task is cancelled, or the process is asked to end.
   private func waitForShutdown(heedingSignals: Bool) async {
-    try? await heedingGracefulShutdown {
+    try? await withGracefulShutdown {
       _ = await self.replica.stopping.race {
         _ = await heedingSignals ? TerminationSignal.next() : Promise<Int32>().value()
       }
@@ -174,7 +174,7 @@ extension RaftServer: ServiceResponder {
         }
       }
       group.addTask {
-        if let error = await self.corruption.value(), await self.becomesDispensable() {
+        if let error = await self.corruption.value(), await self.waitUntilOthersHaveQuorum() {
           fail(error)
         }
       }
@@ -195,7 +195,7 @@ extension RaftServer: ServiceResponder {
   /// Waits until the other voters are a quorum, and has the leader take this server's vote.
   ///
   /// Otherwise several servers with corrupt data could give it up at once, and lose their majority.
-  private func becomesDispensable() async -> Bool {
+  private func waitUntilOthersHaveQuorum() async -> Bool {
     let id = self.node.id
     // A removed server would come back with its empty directory.
     while await self.node.watch(\.server).contains(where: { server in

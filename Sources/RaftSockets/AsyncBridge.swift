@@ -15,7 +15,7 @@ final class AsyncBridge: ConnectionHandler {
   private var end: SocketError?
 
   /// From this number of unread bytes on, the connection stops reading.
-  private static let mostUnread = 256 << 10
+  private static let unreadBytesMax = 256 << 10
 
   init(_ connection: Connection) {
     self.connection = connection
@@ -81,7 +81,7 @@ final class AsyncBridge: ConnectionHandler {
     bytes.withUnsafeBytes { self.arrived.append(contentsOf: $0) }
     if self.reader != nil {
       self.answerReader(.success(self.takeArrived()))
-    } else if self.arrived.count >= AsyncBridge.mostUnread {
+    } else if self.arrived.count >= AsyncBridge.unreadBytesMax {
       connection.pauseReading()
     }
   }

@@ -11,16 +11,16 @@ public final class AsyncConnection: Sendable {
   ///
   /// Call it on the loop's thread.
   public convenience init(_ connection: Connection) {
-    self.init(Ends(of: connection))
+    self.init(Established(of: connection))
   }
 
-  private init(_ ends: Ends) {
+  private init(_ ends: Established) {
     self.peer = ends.peer
     self.bridge = ends.bridge
   }
 
   /// The values that the loop passes to the task that requested a connection.
-  private struct Ends: Sendable {
+  private struct Established: Sendable {
     let peer: SocketAddress
     let bridge: LoopConfined<AsyncBridge>
 
@@ -42,13 +42,13 @@ public final class AsyncConnection: Sendable {
     let dial = LoopConfined(Dial(), to: loop)
     let result = await withTaskCancellationHandler {
       await withCheckedContinuation {
-        (continuation: CheckedContinuation<Result<Ends, SocketError>, Never>) in
+        (continuation: CheckedContinuation<Result<Established, SocketError>, Never>) in
         let posting = loop.post {
           dial.onLoop.start(to: address, on: loop, within: limit) { result in
             continuation.resume(
               returning: result.map { connection in
                 connection.timeouts = timeouts
-                return Ends(of: connection)
+                return Established(of: connection)
               })
           }
         }

@@ -2,7 +2,7 @@
 ///
 /// Confined to its loop. Each address gets an equal share of the remaining time, so an address that
 /// never responds leaves time for the next one.
-package final class ConnectOperation: LoopResident {
+package final class ConnectOperation: LoopShutdownObserver {
   package typealias Completion = (Result<Connection, SocketError>) -> Void
 
   private let loop: EventLoop
@@ -117,7 +117,7 @@ package final class ConnectOperation: LoopResident {
     self.attempt?.abandon()
     self.attempt = nil
     self.loop.core.release(self)
-    self.loop.core.putOff { completion(result) }
+    self.loop.core.deferToEndOfTurn { completion(result) }
   }
 
   package func loopIsStopping() {

@@ -17,7 +17,7 @@ extension Connection: EventSource {
     self.rearmWatch()
     guard let channel = self.channel else { return }
     // Bytes that arrived before the pause.
-    self.core.putOff { self.open(channel) }
+    self.core.deferToEndOfTurn { self.open(channel) }
   }
 
   /// Whether an idle connection can no longer be used.

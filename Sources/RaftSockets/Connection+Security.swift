@@ -34,28 +34,32 @@ extension Connection {
   private static let sealedAtOnce = 256 << 10
 
   /// Encrypts and sends, or keeps the bytes until the handshake is complete.
-  func seal(_ bytes: [UInt8], _ rest: [UInt8], with channel: any SecureChannel) -> WriteOutcome {
+  func encryptAndSend(_ bytes: [UInt8], _ rest: [UInt8], with channel: any SecureChannel)
+    -> WriteOutcome
+  {
     guard channel.isReady else {
-      self.unsealed.append(contentsOf: bytes)
-      self.unsealed.append(contentsOf: rest)
+      self.pendingPlaintext.append(contentsOf: bytes)
+      self.pendingPlaintext.append(contentsOf: rest)
       return self.outcome()
     }
-    if rest.isEmpty { return self.seal(bytes, with: channel) }
+    if rest.isEmpty { return self.encryptAndSend(bytes, with: channel) }
     // What is small travels in one record.
-    if bytes.count + rest.count <= 16 << 10 { return self.seal(bytes + rest, with: channel) }
-    guard self.seal(bytes, with: channel) != .refused else { return .refused }
+    if bytes.count + rest.count <= 16 << 10 {
+      return self.encryptAndSend(bytes + rest, with: channel)
+    }
+    guard self.encryptAndSend(bytes, with: channel) != .refused else { return .refused }
     // If the connection ends now, that is reported apart: some bytes have left.
-    let outcome = self.seal(rest, with: channel)
+    let outcome = self.encryptAndSend(rest, with: channel)
     return outcome == .refused ? .taken : outcome
   }
 
-  private func seal(_ bytes: [UInt8], with channel: any SecureChannel) -> WriteOutcome {
+  private func encryptAndSend(_ bytes: [UInt8], with channel: any SecureChannel) -> WriteOutcome {
     var outcome = WriteOutcome.taken
     bytes.withUnsafeBytes { bytes in
       var start = 0
       while start < bytes.count {
         let end = min(bytes.count, start + Self.sealedAtOnce)
-        channel.seal(UnsafeRawBufferPointer(rebasing: bytes[start..<end]))
+        channel.encrypt(UnsafeRawBufferPointer(rebasing: bytes[start..<end]))
         outcome = self.transmit(channel.takeOutgoing(), [])
         if outcome == .refused {
           if start > 0 { outcome = .taken }
@@ -74,10 +78,10 @@ extension Connection {
   }
 
   /// Seals the end before the connection is shut down; the peer can then tell it from a cut.
-  func sealEnd() {
-    guard let channel = self.channel, !self.isEndSealed else { return }
-    self.isEndSealed = true
-    channel.sealEnd()
+  func sendCloseNotify() {
+    guard let channel = self.channel, !self.hasSentCloseNotify else { return }
+    self.hasSentCloseNotify = true
+    channel.sendCloseNotify()
     self.sendOutgoing(of: channel)
   }
 
@@ -87,7 +91,7 @@ extension Connection {
   func open(_ channel: any SecureChannel) {
     while self.isOpen, self.wantsBytes, self.securityFailure == nil {
       let wasReady = channel.isReady
-      let opening = channel.open(into: self.core.scratch)
+      let opening = channel.decrypt(into: self.core.scratch)
       self.sendOutgoing(of: channel)
       if !wasReady, channel.isReady { self.becameReady(channel) }
       switch opening {
@@ -100,9 +104,9 @@ extension Connection {
   }
 
   private func becameReady(_ channel: any SecureChannel) {
-    let waiting = self.unsealed
-    self.unsealed = []
-    if !waiting.isEmpty { _ = self.seal(waiting, [], with: channel) }
+    let waiting = self.pendingPlaintext
+    self.pendingPlaintext = []
+    if !waiting.isEmpty { _ = self.encryptAndSend(waiting, [], with: channel) }
     // Also notifies the handler that there is room again.
     self.flush()
   }
@@ -110,7 +114,7 @@ extension Connection {
   /// Ends a connection whose peer is not who it must be, or sent bytes that are not sealed.
   func fail(because reason: String) {
     self.securityFailure = ConnectionSecurity.failurePrefix + reason
-    self.unsealed = []
+    self.pendingPlaintext = []
     // A client is told why, unless the connection is reset before it has read that.
     if self.channel?.isServer == true {
       self.closeGracefully(linger: .seconds(1))

@@ -12,12 +12,12 @@ extension Connection {
       self.wasFull = true
       return .refused
     }
-    if let channel = self.channel { return self.seal(bytes, rest, with: channel) }
+    if let channel = self.channel { return self.encryptAndSend(bytes, rest, with: channel) }
     return self.transmit(bytes, rest)
   }
 
   /// The memory that unsent bytes retain.
-  package var retainedBytes: Int { self.outgoing.retainedCount + self.unsealed.count }
+  package var retainedBytes: Int { self.outgoing.retainedCount + self.pendingPlaintext.count }
 
   /// Passes bytes to the socket, or lets them wait for it.
   func transmit(_ bytes: [UInt8], _ rest: [UInt8]) -> WriteOutcome {
@@ -74,7 +74,7 @@ extension Connection {
     self.outgoing.removeAll()
     self.writing = .finished
     self.updateInterest()
-    self.core.putOff {
+    self.core.deferToEndOfTurn {
       guard self.isOpen else { return }
       if !self.isReadingPaused, !self.hasReachedEnd { self.receive() }
       self.close(because: .broken(code: code))

@@ -35,8 +35,8 @@ public final class Connection {
   /// The encryption; `nil` if the connection is plain.
   var channel: (any SecureChannel)?
   /// Bytes that wait for the end of the handshake.
-  var unsealed: [UInt8] = []
-  var isEndSealed = false
+  var pendingPlaintext: [UInt8] = []
+  var hasSentCloseNotify = false
   /// Why the encryption failed.
   var securityFailure: String?
   var writing = Writing.open
@@ -91,7 +91,7 @@ public final class Connection {
   public var isOpen: Bool { self.closeReason == nil }
 
   /// How many bytes wait to be sent.
-  public var waitingBytes: Int { self.outgoing.byteCount + self.unsealed.count }
+  public var waitingBytes: Int { self.outgoing.byteCount + self.pendingPlaintext.count }
 
   /// Whether `write` accepts bytes.
   public var hasRoom: Bool {
@@ -144,7 +144,7 @@ public final class Connection {
 
   func finishIfSent() {
     guard self.isOpen, self.writing == .finishing, self.waitingBytes == 0 else { return }
-    self.sealEnd()
+    self.sendCloseNotify()
     guard self.isOpen, self.writing == .finishing, self.outgoing.isEmpty else { return }
     self.writing = .finished
     RaftPlatform.shutdown(self.descriptor, Int32(SHUT_WR))
@@ -157,7 +157,7 @@ public final class Connection {
 
   func close(because reason: CloseReason) {
     guard self.isOpen else { return }
-    if reason == .finished, self.writing == .open, self.outgoing.isEmpty { self.sealEnd() }
+    if reason == .finished, self.writing == .open, self.outgoing.isEmpty { self.sendCloseNotify() }
     guard self.isOpen else { return }
     let reason = self.securityFailure == nil ? reason : .broken(code: EPROTO)
     self.closeReason = reason
@@ -169,12 +169,12 @@ public final class Connection {
     self.registration = .none
     RaftPlatform.close(self.descriptor)
     self.outgoing.removeAll()
-    self.unsealed = []
+    self.pendingPlaintext = []
     if let watch = self.watch { self.core.cancel(watch.timer) }
     if let lingerTimer = self.lingerTimer { self.core.cancel(lingerTimer) }
     self.watch = nil
     self.lingerTimer = nil
-    self.core.putOff {
+    self.core.deferToEndOfTurn {
       let handler = self.handler
       self.handler = nil
       handler?.connectionDidClose(self, because: reason)

@@ -83,7 +83,7 @@ public struct PeerIdentity: Hashable, Sendable {
   /// Whether the certificate counts as one of this cluster, and not only of the same authority.
   package var isOfCluster = false
   /// Why the certificate is no member's, if the name does not show that.
-  package var remark: String?
+  package var nonMemberReason: String?
 
   /// Whether the peer has a certificate of a trusted authority that names no other cluster.
   public var isAuthenticated: Bool { self.name != nil }
@@ -166,11 +166,11 @@ package protocol SecureChannel: AnyObject {
   /// Takes bytes that arrived.
   func take(_ received: UnsafeRawBufferPointer)
   /// Goes on with the handshake, or decrypts the next bytes.
-  func open(into buffer: UnsafeMutableRawBufferPointer) -> Opening
+  func decrypt(into buffer: UnsafeMutableRawBufferPointer) -> Opening
   /// Encrypts bytes.
-  func seal(_ bytes: UnsafeRawBufferPointer)
+  func encrypt(_ bytes: UnsafeRawBufferPointer)
   /// Seals the end of all bytes.
-  func sealEnd()
+  func sendCloseNotify()
   /// The bytes to be sent, which are then forgotten.
   func takeOutgoing() -> [UInt8]
 }

@@ -38,7 +38,7 @@ extension EventLoop: TimingExecutor {
 }
 
 /// Waits for a timer, the task's cancellation, or the end of the loop.
-private final class Sleeper: LoopResident {
+private final class Sleeper: LoopShutdownObserver {
   private let loop: EventLoop
   private var continuation: UnsafeContinuation<Bool, Never>?
   private var timer: TimerID?

@@ -156,21 +156,21 @@ public final class EventLoop: Sendable {
   /// Runs `job` at the end of the present turn.
   ///
   /// Call it on the loop's thread.
-  package func putOff(_ job: @escaping () -> Void) {
-    self.core.putOff(job)
+  package func deferToEndOfTurn(_ job: @escaping () -> Void) {
+    self.core.deferToEndOfTurn(job)
   }
 
   /// Keeps an object alive and informs it when the loop ends.
   ///
   /// Call it on the loop's thread.
-  package func adopt(_ resident: any LoopResident) throws(SocketError) {
+  package func adopt(_ resident: any LoopShutdownObserver) throws(SocketError) {
     try self.core.adopt(resident)
   }
 
   /// Releases an object passed to ``adopt(_:)``.
   ///
   /// Call it on the loop's thread.
-  package func release(_ resident: any LoopResident) {
+  package func release(_ resident: any LoopShutdownObserver) {
     self.core.release(resident)
   }
 
@@ -185,13 +185,13 @@ public final class EventLoop: Sendable {
           && !core.hasTaskJobs
         return inbox.isSleeping
       }
-      core.serveEvents(mayRest ? .untilNextTimer : .poll)
-      core.serveTimers()
+      core.pollEvents(mayRest ? .untilNextTimer : .poll)
+      core.fireTimers()
       let isStopRequested = self.takeJobs(into: &jobs, of: core)
       for job in jobs { job() }
       jobs.removeAll(keepingCapacity: true)
-      core.serveTasks(on: self)
-      core.servePutOff()
+      core.runTasks(on: self)
+      core.runDeferredJobs()
       if isStopRequested { break }
     }
     self.end(core)
@@ -216,7 +216,7 @@ public final class EventLoop: Sendable {
       return inbox.jobs
     }
     for job in jobs { job() }
-    core.servePutOff()
+    core.runDeferredJobs()
     raft_set_thread_mark(nil)
     // From here on, tasks use the pool directly.
     for job in core.takeTaskJobs() { globalConcurrentExecutor.enqueue(ExecutorJob(job)) }

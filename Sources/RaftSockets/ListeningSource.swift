@@ -46,7 +46,7 @@ final class ListeningSource: EventSource {
       case .success(let descriptor):
         self.take(descriptor)
       case .failure(let failure):
-        guard self.goesOn(after: failure.code) else { return }
+        guard self.shouldContinueAccepting(after: failure.code) else { return }
       }
     }
   }
@@ -68,7 +68,7 @@ final class ListeningSource: EventSource {
   /// Whether to accept the next connection.
   ///
   /// A failed one is skipped; if resources are exhausted, accepting pauses.
-  private func goesOn(after code: Int32) -> Bool {
+  private func shouldContinueAccepting(after code: Int32) -> Bool {
     switch code {
     case EAGAIN, EWOULDBLOCK:
       return false

@@ -30,7 +30,7 @@ package struct LoopConfined<Value>: @unchecked Sendable {
 }
 
 /// An object that a loop keeps alive and informs of its end.
-package protocol LoopResident: AnyObject {
+package protocol LoopShutdownObserver: AnyObject {
   /// The loop is ending: finish with `SocketError.loopStopped`. No further event will follow.
   func loopIsStopping()
 }

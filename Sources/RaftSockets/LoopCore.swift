@@ -12,7 +12,7 @@ struct Readiness: OptionSet {
 }
 
 /// The owner of a descriptor, called on the loop's thread when the descriptor is ready.
-protocol EventSource: LoopResident {
+protocol EventSource: LoopShutdownObserver {
   func ready(_ readiness: Readiness)
 }
 
@@ -41,12 +41,12 @@ final class LoopCore {
   let queue: raft_queue
   private var slots: [Slot] = []
   private var freeSlots: [UInt32] = []
-  private var putOff: [() -> Void] = []
+  private var deferToEndOfTurn: [() -> Void] = []
   /// Jobs of tasks that wait for this thread.
   private var taskJobs: [UnownedJob] = []
   /// The buffer for running jobs, reused in each turn.
   private var runningJobs: [UnownedJob] = []
-  private var residents: [ObjectIdentifier: any LoopResident] = [:]
+  private var shutdownObservers: [ObjectIdentifier: any LoopShutdownObserver] = [:]
   private let events = UnsafeMutablePointer<raft_event>.allocate(capacity: eventsMax)
   private static let eventsMax = 256
 
@@ -110,13 +110,13 @@ final class LoopCore {
   // MARK: Residents, timers, end of the turn
 
   /// Keeps an object alive until it is released, and informs it when the loop ends.
-  func adopt(_ resident: any LoopResident) throws(SocketError) {
+  func adopt(_ resident: any LoopShutdownObserver) throws(SocketError) {
     guard !self.isStopping else { throw .loopStopped }
-    self.residents[ObjectIdentifier(resident)] = resident
+    self.shutdownObservers[ObjectIdentifier(resident)] = resident
   }
 
-  func release(_ resident: any LoopResident) {
-    self.residents[ObjectIdentifier(resident)] = nil
+  func release(_ resident: any LoopShutdownObserver) {
+    self.shutdownObservers[ObjectIdentifier(resident)] = nil
   }
 
   func schedule(at deadline: MonotonicTime, _ job: @escaping () -> Void) -> TimerID {
@@ -128,14 +128,14 @@ final class LoopCore {
   }
 
   /// Runs `job` at the end of this turn, outside of all running callbacks.
-  func putOff(_ job: @escaping () -> Void) {
-    self.putOff.append(job)
+  func deferToEndOfTurn(_ job: @escaping () -> Void) {
+    self.deferToEndOfTurn.append(job)
   }
 
   // MARK: Turns
 
   /// Waits for events until the next timer; with `.poll`, does not wait.
-  func serveEvents(_ patience: Patience) {
+  func pollEvents(_ patience: Patience) {
     let timeout = patience == .poll ? 0 : self.patience()
     let count = raft_wait(self.queue, self.events, Int32(Self.eventsMax), timeout)
     self.now = MonotonicClock.now()
@@ -160,7 +160,7 @@ final class LoopCore {
   }
 
   private func patience() -> Int32 {
-    guard self.putOff.isEmpty else { return 0 }
+    guard self.deferToEndOfTurn.isEmpty else { return 0 }
     guard let deadline = self.timers.nextTime.map({ MonotonicTime($0) }) else { return -1 }
     let now = MonotonicClock.now()
     guard deadline > now else { return 0 }
@@ -168,14 +168,14 @@ final class LoopCore {
     return Int32(min((deadline - now + 999_999) / 1_000_000, 3_600_000))
   }
 
-  func serveTimers() {
+  func fireTimers() {
     while let (_, job) = self.timers.next(through: Int64(clamping: self.now)) { job() }
   }
 
-  func servePutOff() {
-    while !self.putOff.isEmpty {
-      let jobs = self.putOff
-      self.putOff = []
+  func runDeferredJobs() {
+    while !self.deferToEndOfTurn.isEmpty {
+      let jobs = self.deferToEndOfTurn
+      self.deferToEndOfTurn = []
       for job in jobs { job() }
     }
   }
@@ -197,7 +197,7 @@ final class LoopCore {
 
   /// Runs waiting tasks and those that they resume, for a limited number of rounds, so that sockets
   /// and timers are served.
-  func serveTasks(on executor: EventLoop) {
+  func runTasks(on executor: EventLoop) {
     for _ in 0..<Self.taskRoundsMax where !self.taskJobs.isEmpty {
       swap(&self.taskJobs, &self.runningJobs)
       for job in self.runningJobs {
@@ -219,9 +219,9 @@ final class LoopCore {
   func stop() {
     self.isStopping = true
     for slot in self.slots { slot.source?.loopIsStopping() }
-    for resident in self.residents.values { resident.loopIsStopping() }
-    self.residents = [:]
-    self.servePutOff()
+    for resident in self.shutdownObservers.values { resident.loopIsStopping() }
+    self.shutdownObservers = [:]
+    self.runDeferredJobs()
     self.timers = TimerQueue()
   }
 }

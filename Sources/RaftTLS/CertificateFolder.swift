@@ -34,18 +34,18 @@ struct CertificateFolder: SecurityProvider {
   }
 
   private let users: Users
-  private let files: ReplacedFiles<TLSContext, TLSError>
+  private let files: ReloadingFiles<TLSContext, TLSError>
 
   init(
     _ folder: String, hosts: [HostPattern]?, log: @escaping @Sendable (String) -> Void
   ) throws(TLSError) {
     let users = Users(hosts: hosts, log: log)
     self.users = users
-    self.files = try ReplacedFiles(TLSContext.files.map { "\(folder)/\($0)" }) { isInUse, text in
+    self.files = try ReloadingFiles(TLSContext.files.map { "\(folder)/\($0)" }) { isInUse, text in
       users.report(isInUse ? .replaced(text) : .rejected(text))
     } read: { (old: TLSContext?) throws(TLSError) in
       let new = try TLSContext(folder)
-      guard let old, let objection = users.rules.objection(toReplacing: old, by: new) else {
+      guard let old, let objection = users.rules.rejectionReason(toReplacing: old, by: new) else {
         return new
       }
       throw TLSError(objection)

@@ -21,7 +21,8 @@ struct CertificateRules {
 
   /// The peer with this valid certificate.
   ///
-  /// - Parameter dialed: The address of a server whose certificate was accepted; `nil` for a client.
+  /// - Parameter dialed: The address of a server whose certificate was accepted; `nil` for a
+  ///   client.
   func identity(
     of certificate: OpaquePointer?, in context: TLSContext, dialed: SocketAddress?
   ) -> PeerIdentity {
@@ -30,7 +31,7 @@ struct CertificateRules {
     let (own, isForeign) = Self.name(among: names, in: context)
     guard !isForeign else {
       var identity = PeerIdentity(name: nil, member: nil)
-      identity.remark = "the certificate is for another cluster: it names \(names.owner)"
+      identity.nonMemberReason = "the certificate is for another cluster: it names \(names.owner)"
       return identity
     }
     let fallback = self.hosts == nil ? nil : names.hosts.first
@@ -42,7 +43,7 @@ struct CertificateRules {
       Self.mayServe(certificate, names.raft.first)
       && (dialed != nil || (hosts + self.knownHosts).contains { $0.isNamed(in: certificate) })
     if !identity.isMember {
-      identity.remark =
+      identity.nonMemberReason =
         "the certificate names \(names.owner), and is no server's for a host that is known here: "
         + "list the hosts of new members in --tls-members, or in ConnectionSecurity.Names.dns"
     }
@@ -50,7 +51,7 @@ struct CertificateRules {
   }
 
   /// Why a valid certificate is not that of the server at this address.
-  func objection(
+  func rejectionReason(
     to certificate: OpaquePointer, in context: TLSContext, at address: SocketAddress,
     member: UInt64?
   ) -> String? {
@@ -107,7 +108,7 @@ struct CertificateRules {
       return faults
     }
     add(.date, own.validity.fault.map { "or its issuer \($0)" })
-    add(.authority, own.distrust.map { "is not from an authority in ca.crt: \($0)" })
+    add(.authority, own.trustFailure.map { "is not from an authority in ca.crt: \($0)" })
     if !self.servers.isEmpty || own.names.raft.first?.member != nil {
       let isForBoth = [X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT].allSatisfy {
         X509_check_purpose(own.certificate, $0, 0) == 1
@@ -118,7 +119,8 @@ struct CertificateRules {
     return faults
   }
 
-  private func mismatch(of own: TLSContext.Own, with server: SecuredServer) -> String? {
+  private func mismatch(of own: TLSContext.LocalCertificate, with server: SecuredServer) -> String?
+  {
     let names = "names \(own.names.owner)"
     if let name = own.names.raft.first {
       return name.member == server.id ? nil : "\(names), not member \(server.id)"
@@ -135,7 +137,7 @@ struct CertificateRules {
   ///
   /// A fault that both have does not count. A client's `ca.crt`, for example, need not list the
   /// authority of its own certificate.
-  func objection(toReplacing old: TLSContext, by new: TLSContext) -> String? {
+  func rejectionReason(toReplacing old: TLSContext, by new: TLSContext) -> String? {
     guard let before = old.own else { return nil }
     let path = "\(new.folder)/\(TLSContext.certificate)"
     guard let after = new.own else { return "\(path) is missing" }

@@ -22,7 +22,7 @@ final class TLSChannel: SecureChannel {
   private var hasOpened = false
   private var hasFailed = false
   /// Why the peer's certificate was refused.
-  private var objection: String?
+  private var rejectionReason: String?
 
   init(_ context: TLSContext, _ rules: CertificateRules, as side: Side) {
     guard let session = SSL_new(context.pointer), let arriving = BIO_new(BIO_s_mem()),
@@ -62,14 +62,14 @@ final class TLSChannel: SecureChannel {
     guard !received.isEmpty else { return }
     // The server's first byte tells whether it speaks TLS at all: 21 and 22 begin its messages.
     if !self.hasHeard, !self.isServer, let first = received.first, first != 21, first != 22 {
-      self.objection = "it responds in plain text: it does not use TLS"
+      self.rejectionReason = "it responds in plain text: it does not use TLS"
     }
     self.hasHeard = true
     BIO_write(self.arriving, received.baseAddress, Int32(received.count))
   }
 
-  func open(into buffer: UnsafeMutableRawBufferPointer) -> Opening {
-    if let objection = self.objection { return .failed(reason: objection) }
+  func decrypt(into buffer: UnsafeMutableRawBufferPointer) -> Opening {
+    if let objection = self.rejectionReason { return .failed(reason: objection) }
     // A call of OpenSSL that finds nothing costs as much as one that decrypts.
     if self.isReady, BIO_ctrl_pending(self.arriving) == 0, SSL_has_pending(self.session) == 0 {
       return .nothing
@@ -115,7 +115,7 @@ final class TLSChannel: SecureChannel {
 
   private func failure() -> String {
     let reason = OpenSSLFailure.take()
-    if let objection = self.objection { return objection }
+    if let objection = self.rejectionReason { return objection }
     let verdict = SSL_get_verify_result(self.session)
     guard verdict == X509_V_OK else {
       return "its certificate is not valid: "
@@ -124,7 +124,7 @@ final class TLSChannel: SecureChannel {
     return reason.contains("alert") ? "it rejects the connection: \(reason)" : reason
   }
 
-  func seal(_ bytes: UnsafeRawBufferPointer) {
+  func encrypt(_ bytes: UnsafeRawBufferPointer) {
     guard !bytes.isEmpty, !self.hasFailed else { return }
     ERR_clear_error()
     var count = 0
@@ -133,7 +133,7 @@ final class TLSChannel: SecureChannel {
     _ = SSL_write_ex(self.session, bytes.baseAddress, bytes.count, &count)
   }
 
-  func sealEnd() {
+  func sendCloseNotify() {
     guard self.isReady, !self.hasFailed else { return }
     ERR_clear_error()
     SSL_shutdown(self.session)
@@ -156,17 +156,18 @@ final class TLSChannel: SecureChannel {
       X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()))
     guard let channel = SSL_get_ex_data(session, 0) else { return 0 }
     let own = Unmanaged<TLSChannel>.fromOpaque(channel).takeUnretainedValue()
-    guard let objection = own.objection(to: X509_STORE_CTX_get0_cert(store)) else { return 1 }
-    own.objection = objection
+    guard let objection = own.rejectionReason(to: X509_STORE_CTX_get0_cert(store)) else { return 1 }
+    own.rejectionReason = objection
     X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION)
     return 0
   }
 
   /// Why a valid certificate is not that of the server that shall be reached.
-  private func objection(to certificate: OpaquePointer?) -> String? {
+  private func rejectionReason(to certificate: OpaquePointer?) -> String? {
     guard case .client(let address, let member) = self.side else { return nil }
     guard let certificate else { return "it has no certificate" }
-    return self.rules.objection(to: certificate, in: self.context, at: address, member: member)
+    return self.rules.rejectionReason(
+      to: certificate, in: self.context, at: address, member: member)
   }
 }
 #endif

@@ -10,20 +10,20 @@ final class TLSContext: @unchecked Sendable {
   static let files = [authorities, certificate, key]
 
   /// The own certificate.
-  struct Own {
+  struct LocalCertificate {
     /// It belongs to the context.
     let certificate: OpaquePointer
     let names: CertificateNames
     let validity: Validity
     /// Why `ca.crt` does not trust it, whatever the date.
-    let distrust: String?
+    let trustFailure: String?
   }
 
   /// Not changed after the initializer; OpenSSL counts its users by atomic operations.
   let pointer: OpaquePointer
   let folder: String
   /// `nil` for a client without a certificate.
-  let own: Own?
+  let own: LocalCertificate?
 
   init(_ folder: String) throws(TLSError) {
     guard let pointer = SSL_CTX_new(TLS_method()) else {
@@ -63,7 +63,9 @@ final class TLSContext: @unchecked Sendable {
     SSL_CTX_set_cert_verify_callback(pointer, { store, _ in TLSChannel.verify(store) }, nil)
   }
 
-  private static func load(_ folder: String, into pointer: OpaquePointer) throws(TLSError) -> Own? {
+  private static func load(_ folder: String, into pointer: OpaquePointer) throws(TLSError)
+    -> LocalCertificate?
+  {
     let paths = (certificate: "\(folder)/\(Self.certificate)", key: "\(folder)/\(Self.key)")
     guard access(paths.certificate, F_OK) == 0 || access(paths.key, F_OK) == 0 else { return nil }
     let chain = try PEM.certificates(in: paths.certificate)
@@ -83,9 +85,9 @@ final class TLSContext: @unchecked Sendable {
     if result.reason != nil {
       result = Self.verify(pointer, by: pointer, flags: X509_V_FLAG_NO_CHECK_TIME)
     }
-    return Own(
+    return LocalCertificate(
       certificate: chain[0], names: CertificateNames(chain[0]), validity: result.validity,
-      distrust: result.reason)
+      trustFailure: result.reason)
   }
 
   /// Verifies a context's certificate as a peer with the authorities of `trusting` would.

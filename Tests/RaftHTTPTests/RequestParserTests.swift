@@ -196,7 +196,7 @@ struct RequestParserTests {
     let old = readRequests([Array(RequestParserTests.valid[1].utf8)]).messages
     #expect(old.map(\.head.keepsAlive) == [false])
     let expecting = readRequests([Array(RequestParserTests.valid[6].utf8)]).messages
-    #expect(expecting.map(\.head.awaitsGoAhead) == [true])
+    #expect(expecting.map(\.head.expectsContinue) == [true])
   }
 
   @Test("A limit is reached without error, and exceeded by one byte with one")

@@ -33,7 +33,7 @@ struct DistanceTests {
   func overlap() async throws {
     let (stream, waker) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     let outbox = Outbox(origin: 1, clock: SystemClock(), bytesMax: 1 << 20) { waker.yield() }
-    outbox.follow(LeaderID(term: 1, node: 2))
+    outbox.setLeadership(LeaderID(term: 1, node: 2))
     var batches: [[UInt64]] = []
     await withDiscardingTaskGroup { group in
       var wakeups = stream.makeAsyncIterator()
@@ -45,7 +45,7 @@ struct DistanceTests {
         }
         while batches.count < serial, await wakeups.next() != nil {
           if let next = outbox.nextBatch() { batches.append(next.serials) }
-          if let due = outbox.takeAlarm() { await outbox.ring(at: due) }
+          if let due = outbox.takeFlushDeadline() { await outbox.waitForFlushTimer(at: due) }
         }
       }
       outbox.close("the test has ended")

@@ -67,8 +67,8 @@ struct HostLinkTests {
   }
 
   /// The links after these reports, each repeated for some seconds.
-  private static func links(_ phases: ([NodeID: [NodeID]], seconds: Int)...) -> Links {
-    var (links, now) = (Links(timeout: .seconds(2)), Instant(nanoseconds: 0))
+  private static func links(_ phases: ([NodeID: [NodeID]], seconds: Int)...) -> LinkMonitor {
+    var (links, now) = (LinkMonitor(timeout: .seconds(2)), Instant(nanoseconds: 0))
     for (reports, seconds) in phases {
       for _ in 0..<seconds {
         now = now + .seconds(1)
@@ -78,9 +78,11 @@ struct HostLinkTests {
     return links
   }
 
-  /// To whom a leader of 100 groups, or of as many as each other server, gives one of the members 1 to 3.
+  /// To whom a leader of 100 groups, or of as many as each other server, gives one of the members 1
+  /// to 3.
   private static func successor(
-    of id: NodeID, _ links: Links, isEven: Bool, isLeaving: Bool = false, dueIndex: LogIndex = 2
+    of id: NodeID, _ links: LinkMonitor, isEven: Bool, isLeaving: Bool = false,
+    dueIndex: LogIndex = 2
   )
     throws -> NodeID?
   {
@@ -143,7 +145,7 @@ struct HostLinkTests {
       var leaderCount = 0
       var number: UInt64 = 0
     }
-    var beat = Pulses.Beat(cluster: nil, isWorking: true, takesLeaders: true)
+    var beat = Pulses.Heartbeat(cluster: nil, isWorking: true, takesLeaders: true)
     #expect(try [UInt8](encoding: Beat()).decoded() == beat)
     beat.present = [1, 2]
     #expect(try [UInt8](encoding: beat).decoded() == Beat())

@@ -7,7 +7,7 @@ import Testing
 struct PrometheusTests {
   @Test("Sizes are counted in the first bound that they do not exceed")
   func sizes() {
-    let board = MeasureBoard()
+    let board = MetricsCollector()
     for size in [1, 2, 4, 5, 20_000] { board.record(size, in: .writeBatch) }
     let counts = ["1\"} 1", "4\"} 3", "16\"} 4", "16384\"} 4", "+Inf\"} 5"]
     for count in counts {
@@ -19,7 +19,7 @@ struct PrometheusTests {
 
   @Test("Each measure has its own index, and a help line")
   func places() {
-    let board = MeasureBoard()
+    let board = MetricsCollector()
     var lines: [String] = []
     for (place, counter) in Measure.Counter.allCases.enumerated() {
       board.add(100 + place, to: counter)

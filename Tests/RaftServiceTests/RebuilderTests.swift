@@ -84,7 +84,7 @@ struct RebuilderTests {
     for name in ["log", "snapshots"] { #expect(mkdir("\(folder.path)/\(name)", 0o700) == 0) }
     #expect(Output.write("1", toFile: folder.path + "/IDENTITY"))
     let damaged = CorruptDirectory(path: folder.path)
-    #expect(try damaged.emptyOut() == folder.path + "/damaged-1")
+    #expect(try damaged.moveContentsAside() == folder.path + "/damaged-1")
     #expect(damaged.isBeingRebuilt)
     for name in ["log", "snapshots", "IDENTITY"] {
       #expect(access("\(folder.path)/\(name)", F_OK) != 0)

@@ -13,7 +13,7 @@ struct EventLoopTests {
   /// What a test observed on a loop, in order.
   final class Record {
     var numbers: [Int] = []
-    var keeps: MovingDeadline?
+    var keeps: ResettableDeadline?
   }
 
   @Test("Jobs run on the loop's thread, in the order of posting")
@@ -91,7 +91,7 @@ struct EventLoopTests {
     let end = await withCheckedContinuation { continuation in
       loop.post {
         let numbers = record.onLoop
-        let deadline = MovingDeadline(on: loop) {
+        let deadline = ResettableDeadline(on: loop) {
           numbers.numbers.append(1)
           continuation.resume(returning: ContinuousClock.now)
         }

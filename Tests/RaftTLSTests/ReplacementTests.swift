@@ -164,7 +164,7 @@ struct ReplacementTests {
     let directory = try TemporaryFolder(prefix: "raft-tls-")
     defer { directory.remove() }
     let (path, reads, reports) = ("\(directory.path)/file", Guarded(0), Guarded<[Bool]>([]))
-    let files = try ReplacedFiles<Int, SocketError>([path]) { isInUse, _ in
+    let files = try ReloadingFiles<Int, SocketError>([path]) { isInUse, _ in
       reports.withLock { $0.append(isInUse) }
     } read: { (_: Int?) throws(SocketError) in
       let count = reads.withLock { count in

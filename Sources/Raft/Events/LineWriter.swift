@@ -19,7 +19,7 @@ final class LineWriter: Sendable {
   private static let backlogBytesMax = 1 << 20
   private let descriptor: Int32
   private let backlog = Monitor(Backlog())
-  private let thread = try? leavingSignals { try WorkerThread(named: "raft-logger") }
+  private let thread = try? withSignalsBlocked { try WorkerThread(named: "raft-logger") }
 
   init(_ descriptor: Int32) {
     self.descriptor = descriptor

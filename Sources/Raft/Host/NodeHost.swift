@@ -157,7 +157,7 @@ package final class NodeHost: Sendable {
   /// Waits for a permit to send a snapshot; throws for an absent server, whose transfer would only
   /// delay the others.
   func permitToSendSnapshot(to server: NodeID) async throws -> Permits {
-    let permit = try await self.snapshotSends.take()
+    let permit = try await self.snapshotSends.acquire()
     guard !self.present.contains(server) else { return permit }
     permit.release()
     throw TransportError.unreachable("the server does not respond")

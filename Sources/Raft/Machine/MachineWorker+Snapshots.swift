@@ -76,7 +76,7 @@ extension MachineWorker {
         if self.hosting != nil { self.add(.lend(MachineAccess(lend: {}, refuse: {}))) }
       }
       do {
-        let permit = try await self.hosting?.host.snapshotBuilds.take()
+        let permit = try await self.hosting?.host.snapshotBuilds.acquire()
         defer { permit?.release() }
         let meta = try await frozen.store(in: self.snapshotStore).meta
         self.noteStored(meta, stateSize: stateSize, report)

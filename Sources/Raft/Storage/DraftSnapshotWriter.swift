@@ -3,7 +3,7 @@ package import RaftConcurrency
 /// An unfinished snapshot in a store.
 ///
 /// All of it blocks, and runs on the store's thread, except ``add(_:)`` and ``isFull``.
-package protocol SnapshotDrafting: Sendable {
+package protocol SnapshotDraftProtocol: Sendable {
   /// Keeps bytes in memory.
   mutating func add(_ bytes: [UInt8])
   /// Whether there is a whole piece to write.
@@ -18,7 +18,7 @@ package protocol SnapshotDrafting: Sendable {
 ///
 /// Small writes are collected in memory. The store's thread writes whole pieces while the caller
 /// waits.
-package final class DraftSnapshotWriter<Draft: SnapshotDrafting>: SnapshotWriter {
+package final class DraftSnapshotWriter<Draft: SnapshotDraftProtocol>: SnapshotWriter {
   package typealias Keep = @Sendable (inout Draft) throws(StorageError) -> any StoredSnapshot
 
   private let thread: WorkerThread

@@ -13,7 +13,7 @@ extension Formation {
   private static var joinCall: String { "join" }
 
   /// Asks the leader to make the server a voter; returns the reason if it is none yet.
-  func ask(_ leader: Member, toAdd member: Member) async -> ClusterError? {
+  func requestJoin(_ leader: Member, toAdd member: Member) async -> ClusterError? {
     do throws(TransportError) {
       return try await self.caller.call(
         Self.joinCall, with: member, at: leader.address, member: leader.id,

@@ -8,7 +8,7 @@ extension Formation {
   func watch(_ metrics: Metrics) async {
     guard let own = await self.greeting(), let membership = metrics.effectiveMembership.membership
     else { return }
-    var (lost, obstacle): ([NodeID]?, Obstacle?) = (nil, self.rivalry(own))
+    var (lost, obstacle): ([NodeID]?, Obstacle?) = (nil, self.conflictingCluster(own))
     if own.leader == nil, !metrics.isHeld {
       let voters = membership.members.filter { membership.isVoter($0.id) && $0.id != metrics.id }
       let greetings = await self.greet(voters.map(\.address), own)
@@ -40,14 +40,15 @@ extension Formation {
   /// Only one with a leader makes the server unready. Otherwise a single server with an old disk
   /// could take a healthy cluster out of service. Nor does the cluster that an unsafe recovery left
   /// behind.
-  private func rivalry(_ own: Greeting) -> Obstacle? {
+  private func conflictingCluster(_ own: Greeting) -> Obstacle? {
     let rivals = self.claims.filter {
       $0.cluster != own.cluster && $0.recipient?.incarnation != nil
         && $0.voters.contains(own.member.id) && $0.recipient?.id == own.member.id
         && own.objection(to: $0) == nil
     }
     let former = rivals.first { $0.leader != nil && !own.hasLeftBehind($0) }
-    return former.map { .formerCluster(of: $0.member) } ?? rivals.first.map { .stranger($0.member) }
+    return former.map { .formerCluster(of: $0.member) }
+      ?? rivals.first.map { .foreignCluster($0.member) }
   }
 
   /// Sends discovery messages to members that may have lost their disks; to all without a leader.
@@ -83,7 +84,7 @@ extension Formation {
     // Another address than its own may lead to this server, for example a published port.
     let isPublished = members.contains { $0.id == metrics.id && $0.address != self.member.address }
     let others = members.filter { $0.id != metrics.id || metrics.isHeld && isPublished }
-    guard !others.isEmpty, metrics.isHeld || self.standing(in: metrics) == .member else {
+    guard !others.isEmpty, metrics.isHeld || self.membershipStatus(in: metrics) == .member else {
       return []
     }
     guard await self.node.hasLeaderContact else { return others }

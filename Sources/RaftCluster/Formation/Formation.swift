@@ -20,7 +20,8 @@ package final class Formation<Machine: StateMachine>: Sendable {
     /// Whether the server responds to greetings.
     var isRunning = false
     var wasMember = false
-    /// Whether the data is an old copy, of an incarnation that another one at this address has replaced.
+    /// Whether the data is an old copy, of an incarnation that another one at this address has
+    /// replaced.
     var isSuperseded = false
     var backup: UInt64?
     var lostMajority: [NodeID]?
@@ -29,7 +30,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     var claims: [(greeting: Greeting, at: Instant)] = []
   }
 
-  enum Standing {
+  enum MembershipStatus {
     case joining, member, removed
   }
 
@@ -52,7 +53,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
   private let hadData: Bool
   private let resolve: Resolver
   /// Why the node was held at its start.
-  private let doubt = Guarded<String?>(nil)
+  private let suspectedCopyReason = Guarded<String?>(nil)
 
   private var peers: [String] { self.identity.peers }
   var member: Member { self.state.withLock { $0.member } }
@@ -71,10 +72,10 @@ package final class Formation<Machine: StateMachine>: Sendable {
     self.state = Guarded(State(member: member))
     node.supervise(
       Supervision(refillsRolledBackPeers: !identity.peers.isEmpty) {
-        [doubt, id = node.id] membership, incarnation throws(StorageError) in
+        [suspectedCopyReason, id = node.id] membership, incarnation throws(StorageError) in
         try identity.checkName(of: membership, id, incarnation)
-        let reason = identity.doubt(about: membership, id)
-        doubt.withLock { $0 = reason }
+        let reason = identity.suspectedCopyReason(about: membership, id)
+        suspectedCopyReason.withLock { $0 = reason }
         return reason != nil
       })
   }
@@ -93,7 +94,9 @@ package final class Formation<Machine: StateMachine>: Sendable {
   }
 
   var hold: Obstacle? {
-    guard let doubt = self.doubt.withLock({ $0 }), self.node.metrics.isHeld else { return nil }
+    guard let doubt = self.suspectedCopyReason.withLock({ $0 }), self.node.metrics.isHeld else {
+      return nil
+    }
     return .copy(doubt)
   }
 
@@ -118,7 +121,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       // A server may be added and removed while it waits for a single response.
       group.addTask {
         for await _ in self.node.watch(\.committedMembership) {
-          _ = self.standing(in: self.node.metrics)
+          _ = self.membershipStatus(in: self.node.metrics)
         }
       }
       group.addTask { await self.announce() }
@@ -134,7 +137,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
   }
 
   /// Describes the server in this state, and notes whether it has been a member.
-  func standing(in metrics: Metrics) -> Standing {
+  func membershipStatus(in metrics: Metrics) -> MembershipStatus {
     let incarnation = self.node.identity?.incarnation
     func isNamed(in logged: LoggedMembership) -> Bool {
       logged.membership?.member(metrics.id).map { $0.incarnation == incarnation } ?? false
@@ -156,7 +159,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     var (rounds, hasSeed) = (0, seed != nil)
     var former: FormationStep?
     while !Task.isCancelled, case let metrics = self.node.metrics, metrics.failure == nil {
-      let standing = self.standing(in: metrics)
+      let standing = self.membershipStatus(in: metrics)
       if standing == .removed {
         self.report(.removed)
       } else if standing == .member {
@@ -212,7 +215,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
         self.report(Obstacle(.error, "bootstrap failed", "\(error)"))
       }
     case .join(let leader):
-      let failure = await self.ask(leader, toAdd: member)
+      let failure = await self.requestJoin(leader, toAdd: member)
       self.report(
         failure.map { Obstacle($0.isTransient ? .info : .error, "not joined yet", $0.message) })
     }
@@ -258,7 +261,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
     greeting.hasLog = metrics.lastLogID != nil
     greeting.hasHistory = metrics.lastLogID.nextIndex > 1
     greeting.canBootstrap = isEmpty && isNew && metrics.role == .replica
-    greeting.isJoining = self.standing(in: metrics) == .joining
+    greeting.isJoining = self.membershipStatus(in: metrics) == .joining
     (greeting.backup, greeting.lostMajority) = (state.backup, state.lostMajority)
     if await self.node.hasLeaderContact {
       greeting.leader = membership.flatMap(self.movedSoleMember) ?? self.node.leader?.member

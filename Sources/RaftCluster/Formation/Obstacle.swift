@@ -49,7 +49,7 @@ struct Obstacle: Hashable, Sendable {
         + "and move its directory aside, of a host only the subdirectory 'directory'")
   }
 
-  static func stranger(_ member: Member) -> Obstacle {
+  static func foreignCluster(_ member: Member) -> Obstacle {
     Obstacle(
       .warning, "another cluster claims this server",
       "\(member) has the data of another cluster at these addresses: stop it, or empty its directory"

@@ -36,7 +36,7 @@ package struct ServerIdentity: Sendable {
   /// Why the data may be a copy of a member that runs elsewhere; `nil` if nothing suggests that.
   ///
   /// A copy would send requests to the addresses in its membership, and so reach the first cluster.
-  func doubt(about membership: Membership, _ id: NodeID) -> String? {
+  func suspectedCopyReason(about membership: Membership, _ id: NodeID) -> String? {
     // A removed or joining server is not in its membership, but forwards writes to its members.
     guard let address, membership.members.contains(where: { $0.id != id }) else { return nil }
     let addresses = membership.members.map { self.located($0).address.lowercased() }

@@ -92,7 +92,7 @@ package struct LeaderBalance {
   ///
   /// A server that reaches more of the group's members comes first, whatever the counts. For the
   /// counts alone, a leadership goes only to a server that reaches them all.
-  package mutating func successor(in metrics: Metrics, over links: Links) -> NodeID? {
+  package mutating func successor(in metrics: Metrics, over links: LinkMonitor) -> NodeID? {
     guard metrics.hasQuorumContact, metrics.transferTarget == nil,
       let membership = metrics.effectiveMembership.membership, !membership.isJoint
     else { return nil }

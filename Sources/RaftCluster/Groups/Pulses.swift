@@ -11,7 +11,7 @@ import RaftConcurrency
 /// would otherwise go on counting on them.
 package final class Pulses: Sendable {
   /// What a server says about itself.
-  package struct Beat: Hashable, Sendable, Codable {
+  package struct Heartbeat: Hashable, Sendable, Codable {
     /// The cluster of the servers; those of another one are never present.
     package var cluster: ClusterID?
     /// Whether its groups run and its disk works.
@@ -32,10 +32,10 @@ package final class Pulses: Sendable {
   private struct Peer {
     let member: Member
     /// The last response, and since when every response has reported a working server.
-    var beat: Beat?
+    var beat: Heartbeat?
     var since = Instant.distantFuture
     /// Ends the pause before the next heartbeat.
-    var nudge = Promise<Void>()
+    var wakeup = Promise<Void>()
     var task: Task<Void, Never>?
   }
 
@@ -64,7 +64,7 @@ package final class Pulses: Sendable {
   private let caller: any ServiceCaller
   private let seed: UInt64
   private let timeout: Duration
-  private let own: @Sendable () -> Beat
+  private let own: @Sendable () -> Heartbeat
   private let peers = Guarded<[NodeID: Peer]>([:])
   private let failed = Guarded<Set<UInt64>>([])
 
@@ -73,7 +73,7 @@ package final class Pulses: Sendable {
   /// - Parameter timeout: How long a server may take to respond.
   package init(
     _ host: NodeHost, caller: any ServiceCaller, timeout: Duration,
-    seed: UInt64 = .random(in: .min ... .max), own: @escaping @Sendable () -> Beat
+    seed: UInt64 = .random(in: .min ... .max), own: @escaping @Sendable () -> Heartbeat
   ) {
     (self.host, self.caller, self.timeout, self.seed, self.own) = (host, caller, timeout, seed, own)
   }
@@ -82,7 +82,7 @@ package final class Pulses: Sendable {
   package var interval: Duration { self.timeout / 8 }
 
   /// The last responses of the other servers that are present.
-  package var beats: [NodeID: Beat] {
+  package var heartbeats: [NodeID: Heartbeat] {
     let present = self.host.present
     return self.peers.withLock { $0.filter { present.contains($0.key) }.compactMapValues(\.beat) }
   }
@@ -107,7 +107,7 @@ package final class Pulses: Sendable {
 
   /// Asks this server at once: its process may have ended.
   package func connectionEnded(with server: NodeID) {
-    self.peers.withLock { $0[server]?.nudge }?.keep(())
+    self.peers.withLock { $0[server]?.wakeup }?.keep(())
   }
 
   /// Notes that this server's replica of a group has failed, or is gone.
@@ -115,7 +115,8 @@ package final class Pulses: Sendable {
     self.failed.withLock { if hasFailed { $0.insert(group) } else { $0.remove(group) } }
   }
 
-  /// Notifies the host of the present servers; call it when this server's ``Beat`` has changed.
+  /// Notifies the host of the present servers; call it when this server's ``Heartbeat`` has
+  /// changed.
   ///
   /// After a partition the others return one by one. The first waits a little for the rest, or the
   /// groups that they lead would elect new leaders.
@@ -141,7 +142,7 @@ package final class Pulses: Sendable {
     var audited: (number: UInt64, until: Instant)?
     while !Task.isCancelled {
       let nudge = Promise<Void>()
-      self.peers.withLock { $0[server.id]?.nudge = nudge }
+      self.peers.withLock { $0[server.id]?.wakeup = nudge }
       var beat = await self.ask(server)
       beat?.number &+= UInt64(self.failed.withLock { $0.count })
       guard !Task.isCancelled else { return }
@@ -163,9 +164,9 @@ package final class Pulses: Sendable {
   }
 
   /// The server's response, if it works.
-  private func ask(_ server: Member, isRetry: Bool = false) async -> Beat? {
+  private func ask(_ server: Member, isRetry: Bool = false) async -> Heartbeat? {
     do throws(TransportError) {
-      let beat: Beat = try await self.caller.call(
+      let beat: Heartbeat = try await self.caller.call(
         Self.pulseCall, with: 0, at: server.address, member: server.id, within: self.timeout)
       return beat.isWorking && beat.cluster == self.own().cluster ? beat : nil
     } catch {
@@ -210,7 +211,8 @@ package final class Pulses: Sendable {
     return [UInt8](encoding: beat)
   }
 
-  /// Returns the groups that this server does not lead, and wakes those whose follower lacks something.
+  /// Returns the groups that this server does not lead, and wakes those whose follower lacks
+  /// something.
   private func check(_ numbers: [UInt64]) -> [UInt64] {
     var (leaderless, outdated) = ([UInt64](), [UInt64]())
     for start in stride(from: 1, through: numbers.count - Claim.size, by: Claim.size) {

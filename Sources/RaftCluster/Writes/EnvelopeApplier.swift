@@ -119,7 +119,7 @@ final class EnvelopeApplier: EnvelopeHandler, @unchecked Sendable {
     self.measureKeys()
   }
 
-  func reach(_ leadership: LeaderID) { self.outbox.reach(leadership) }
+  func reach(_ leadership: LeaderID) { self.outbox.advanceLeadership(leadership) }
 
   func freeze(before machine: any FrozenState) -> any FrozenState {
     ServiceState.Frozen(state: self.state, machine: machine)

@@ -92,7 +92,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   }
 
   private func follow(_ vote: Vote) {
-    self.outbox.follow(vote.isCommitted ? vote.leader : nil)
+    self.outbox.setLeadership(vote.isCommitted ? vote.leader : nil)
   }
 
   // MARK: Writers
@@ -142,7 +142,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   }
 
   /// Whether this server has applied a write with this key, which has not expired by its clock.
-  package func remembers(key: String) async -> Bool {
+  package func hasAppliedKey(key: String) async -> Bool {
     let now = self.node.clock.timestamp()
     let record = try? await self.node.read { _ in self.applier.state.keys.record(of: key, at: now) }
     return record != nil
@@ -215,9 +215,9 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
   private func sendNextBatch() async {
     if let (batch, serials) = self.outbox.nextBatch() {
       self.outbox.wakeIfNeeded()
-      self.outbox.settle(batch.number, serials, rejection: await self.send(batch, serials))
-    } else if let due = self.outbox.takeAlarm() {
-      await self.outbox.ring(at: due)
+      self.outbox.finishBatch(batch.number, serials, rejection: await self.send(batch, serials))
+    } else if let due = self.outbox.takeFlushDeadline() {
+      await self.outbox.waitForFlushTimer(at: due)
     }
   }
 

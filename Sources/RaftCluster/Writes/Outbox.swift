@@ -27,11 +27,11 @@ final class Outbox: Sendable {
     /// Whether it may be among entries that this server got only as a snapshot.
     var mayBeInSnapshot = false
     /// Whether it needs a batch of its own, since it may be the reason why one was rejected.
-    var isAlone = false
+    var needsOwnBatch = false
   }
 
   /// A batch without a reply.
-  private struct Flight {
+  private struct InFlightBatch {
     let number: UInt64
     let sentAt: Instant
     let bytes: Int
@@ -45,10 +45,10 @@ final class Outbox: Sendable {
     var bytes = 0
     /// The leadership to which batches go, and its batches that have no reply yet.
     var leadership: LeaderID?
-    var inFlight: [Flight] = []
+    var inFlight: [InFlightBatch] = []
     var path = PeerFlowControl()
     /// Whether the sender waits for the time at which a small batch is due.
-    var hasAlarm = false
+    var hasFlushTimer = false
     var lastBatch: UInt64 = 0
     /// All entries of leaderships before this one are applied.
     var reached = Vote.initial.leader
@@ -77,7 +77,7 @@ final class Outbox: Sendable {
     }
 
     /// Whether the sender has a batch to take, or an alarm to set.
-    var needsSender: Bool { self.due.map { $0 == Outbox.atOnce || !self.hasAlarm } ?? false }
+    var needsSender: Bool { self.due.map { $0 == Outbox.atOnce || !self.hasFlushTimer } ?? false }
 
     mutating func end(_ serial: UInt64, with outcome: Outcome) {
       guard let write = self.writes.removeValue(forKey: serial) else { return }
@@ -233,7 +233,7 @@ final class Outbox: Sendable {
   // MARK: Sending
 
   /// Sends further batches to this leadership.
-  func follow(_ leadership: LeaderID?) {
+  func setLeadership(_ leadership: LeaderID?) {
     self.update { state in
       guard state.leadership != leadership else { return }
       (state.leadership, state.inFlight, state.path) = (leadership, [], PeerFlowControl())
@@ -258,7 +258,7 @@ final class Outbox: Sendable {
           state.end(serial, with: .failed(.durableMachine))
           continue
         }
-        bytes += write.isAlone ? Self.batchBytesMax : write.bytes.count
+        bytes += write.needsOwnBatch ? Self.batchBytesMax : write.bytes.count
         guard serials.isEmpty || bytes <= min(Self.batchBytesMax, state.path.byteLimit) else {
           break
         }
@@ -271,7 +271,7 @@ final class Outbox: Sendable {
       guard !serials.isEmpty else { return nil }
       state.lastBatch = number
       state.inFlight.append(
-        Flight(
+        InFlightBatch(
           number: number, sentAt: now, bytes: batch.envelopes.reduce(0) { $0 + $1.count },
           bytesAhead: state.bytesInFlight))
       return (batch, serials)
@@ -282,20 +282,20 @@ final class Outbox: Sendable {
   func wakeIfNeeded() { self.update { _ in } }
 
   /// When queued writes that wait for a fuller batch are due; the caller must ``ring(at:)`` then.
-  func takeAlarm() -> Instant? {
+  func takeFlushDeadline() -> Instant? {
     self.state.withLock { state in
-      guard !state.hasAlarm, let leadership = state.leadership, leadership >= state.reached,
+      guard !state.hasFlushTimer, let leadership = state.leadership, leadership >= state.reached,
         let due = state.due, due != Self.atOnce
       else { return nil }
-      state.hasAlarm = true
+      state.hasFlushTimer = true
       return due
     }
   }
 
   /// Waits until this time, and then wakes the sender.
-  func ring(at due: Instant) async {
+  func waitForFlushTimer(at due: Instant) async {
     await self.clock.sleep(until: due)
-    self.update { $0.hasAlarm = false }
+    self.update { $0.hasFlushTimer = false }
   }
 
   /// Notes why a batch has no reply, and returns whether it is worth sending again.
@@ -309,7 +309,7 @@ final class Outbox: Sendable {
   }
 
   /// Ends the sending of a batch; with a rejection, it never enters the log.
-  func settle(_ number: UInt64, _ serials: [UInt64], rejection: ClusterError?) {
+  func finishBatch(_ number: UInt64, _ serials: [UInt64], rejection: ClusterError?) {
     let now = self.clock.now()
     self.update { state in
       if let place = state.inFlight.firstIndex(where: { $0.number == number }),
@@ -326,7 +326,7 @@ final class Outbox: Sendable {
           state.isBackingOff = true
           state.requeue(serial)
         } else if !rejection.isTransient, serials.count > 1 {
-          state.writes[serial]?.isAlone = true
+          state.writes[serial]?.needsOwnBatch = true
           state.requeue(serial)
         } else {
           state.end(serial, with: .failed(rejection))
@@ -342,7 +342,7 @@ final class Outbox: Sendable {
   }
 
   /// Notes that the log has no further entries of leaderships before this one.
-  func reach(_ leadership: LeaderID) {
+  func advanceLeadership(_ leadership: LeaderID) {
     self.update { state in
       guard leadership > state.reached else { return }
       state.reached = leadership
@@ -362,7 +362,7 @@ final class Outbox: Sendable {
         state.limit(serial, to: self.clock.now() + Self.grace)
       }
     }
-    self.reach(leadership)
+    self.advanceLeadership(leadership)
   }
 }
 

@@ -62,7 +62,7 @@ struct DiskReserve: Sendable {
   /// Runs the body; if the disk is full, removes the reserve and runs the body once more.
   ///
   /// The body must be repeatable from its beginning. A failed sync is never repeated.
-  mutating func spending<Value>(
+  mutating func retryingIfFull<Value>(
     _ body: () throws(FileError) -> Value
   ) throws(FileError) -> Value {
     do throws(FileError) {

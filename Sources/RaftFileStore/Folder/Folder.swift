@@ -77,7 +77,7 @@ final class Folder: Sendable {
       recovered.identity.cluster = own
       var reserve = self.reserve(configuration)
       try onDisk { () throws(FileError) in
-        try reserve.spending { () throws(FileError) in
+        try reserve.retryingIfFull { () throws(FileError) in
           try self.fileSystem.replaceFile(
             at: self.layout.identity, with: recovered.identity.encoded)
         }

@@ -99,7 +99,7 @@ struct FolderOpening: Sendable {
   private func write(_ identity: FolderIdentity) throws(StorageError) {
     var reserve = self.reserve
     try onDisk { () throws(FileError) in
-      try reserve.spending { () throws(FileError) in
+      try reserve.retryingIfFull { () throws(FileError) in
         try self.fileSystem.replaceFile(at: self.layout.identity, with: identity.encoded)
       }
     }

@@ -14,7 +14,7 @@ struct DiskIndex: Sendable {
     /// In the segment's index, the record at this offset.
     case stored(at: Int)
     /// In memory, since the segment has no index.
-    case atHand(SegmentMarks)
+    case inMemory(SegmentMarks)
   }
 
   /// The entries of one segment that are still part of the log.
@@ -37,7 +37,7 @@ struct DiskIndex: Sendable {
       switch self.source {
       case .current: SegmentMarks()
       case .stored(let offset): try self.segment.marks(at: offset)
-      case .atHand(let marks): marks
+      case .inMemory(let marks): marks
       }
     }
 
@@ -73,7 +73,7 @@ struct DiskIndex: Sendable {
       guard next <= last, part.first <= next, next < part.next else { break }
       let end = min(last, part.next.previous ?? 0)
       var source = part.source
-      if case .current = source { source = .atHand(self.currentMarks) }
+      if case .current = source { source = .inMemory(self.currentMarks) }
       spans.append(Span(segment: part.segment, first: next, last: end, source: source))
       next = end.next
     }
@@ -81,7 +81,7 @@ struct DiskIndex: Sendable {
   }
 
   /// Notes a commit of the writer, and those of its entries that are still part of the log.
-  mutating func note(_ written: LogWriter.Written, entries: ClosedRange<LogIndex>?) {
+  mutating func note(_ written: LogWriter.CommitResult, entries: ClosedRange<LogIndex>?) {
     for seal in written.seals {
       for place in self.parts.indices where self.parts[place].segment === seal.segment {
         self.parts[place].source = .stored(at: seal.indexOffset)

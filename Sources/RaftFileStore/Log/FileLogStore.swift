@@ -145,8 +145,8 @@ public final class FileLogStore: LogStore {
   /// log. Each read of this property starts another check of the disk, so the log continues by
   /// itself once there is space.
   public var shortage: StorageError? {
-    guard self.room.isShort else { return nil }
-    if self.room.beginLooking() {
+    guard self.room.isLow else { return nil }
+    if self.room.beginCheck() {
       let (shared, writer) = (self.shared, self.writer)
       _ = self.writing.submit {
         Self.attempt(shared, writer) { writer throws(StorageError) in try writer.lookForRoom() }

@@ -37,7 +37,7 @@ struct LogRecovery {
 
   /// Reads the log, makes its end durable, and returns the state for the writer.
   func run() throws(StorageError) -> RecoveredLog {
-    let row = try SegmentRow(self.folder, self.identity)
+    let row = try SegmentChain(self.folder, self.identity)
     let last = row.segments[row.segments.count - 1]
     let (tail, verdict) = try self.readLast(last)
     let (parts, highest) = try self.parts(of: row, tail.index)
@@ -48,7 +48,7 @@ struct LogRecovery {
     }
     var disk = DiskIndex(parts, currentMarks: tail.index.marks)
     disk.purge(upTo: purged.nextIndex)
-    try self.removeForgotten(row)
+    try self.removePurgedSegments(row)
     var folder = self.folder
     folder.surplus = row.spares
     let segments = zip(row.segments, highest).map { LogWriter.Segment(file: $0, highest: $1) }
@@ -57,7 +57,7 @@ struct LogRecovery {
       index: disk, segments: segments,
       lastIndex: tail.index, encoder: SegmentEncoder(last.header),
       preludeEnd: tail.preludeEnd?.offset ?? 0, isSealed: tail.lastKind == .seal)
-    try self.mend(last, tail, verdict, &recovered)
+    try self.repairTail(last, tail, verdict, &recovered)
     return recovered
   }
 
@@ -76,7 +76,7 @@ struct LogRecovery {
 
   /// The entries of each segment, and the largest index ever written to each.
   private func parts(
-    of row: SegmentRow, _ lastIndex: SegmentIndex
+    of row: SegmentChain, _ lastIndex: SegmentIndex
   ) throws(StorageError) -> ([DiskIndex.Part], [LogIndex?]) {
     let last = row.segments[row.segments.count - 1]
     var highest = [lastIndex.highest]
@@ -90,7 +90,7 @@ struct LogRecovery {
     for (segment, next) in zip(row.segments, row.segments.dropFirst()).reversed() {
       let (index, source) = try self.index(of: segment, before: next)
       guard index.next == next.header.previousLogID.nextIndex else {
-        throw .damaged(next.path, SegmentRow.isDisconnected)
+        throw .damaged(next.path, SegmentChain.isDisconnected)
       }
       highest.append(index.highest)
       let end = min(index.next, limit)
@@ -121,11 +121,11 @@ struct LogRecovery {
     let last = index.next.previous.map { LogID(term: 0, node: 0, index: $0) }
     _ = try SegmentScan.end(of: segment, verdict, after: last)
     segment.release()
-    return (index, .atHand(index.marks))
+    return (index, .inMemory(index.marks))
   }
 
   /// Removes segments that were purged before the start.
-  private func removeForgotten(_ row: SegmentRow) throws(StorageError) {
+  private func removePurgedSegments(_ row: SegmentChain) throws(StorageError) {
     guard !row.forgotten.isEmpty else { return }
     try onDisk { () throws(FileError) in
       for path in row.forgotten { try self.folder.fileSystem.remove(path) }
@@ -138,8 +138,8 @@ struct LogRecovery {
   /// Reads the last segment, which begins with the state of the log.
   private func readLast(
     _ segment: SegmentFile
-  ) throws(StorageError) -> (tail: LogTailReading, SegmentVerdict) {
-    var tail = LogTailReading(segment.header)
+  ) throws(StorageError) -> (tail: LastSegmentReplay, SegmentVerdict) {
+    var tail = LastSegmentReplay(segment.header)
     let isShared = self.identity.isShared
     let verdict = try SegmentScan.run(segment, through: nil) {
       isShared && $0.group != 0
@@ -150,7 +150,7 @@ struct LogRecovery {
     _ = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
     // The prelude was synced before the file got the name of a segment.
     guard tail.preludeEnd != nil else {
-      throw .damaged(segment.path, LogTailReading.stateIsLost(verdict))
+      throw .damaged(segment.path, LastSegmentReplay.stateIsLost(verdict))
     }
     return (tail, verdict)
   }
@@ -160,8 +160,8 @@ struct LogRecovery {
   /// The last batch may be only in the page cache, and after a failed sync the system may regard it
   /// as clean. So the batch is written again before the sync. A last segment without writes is
   /// created again for the same reason: its name may not be durable.
-  private func mend(
-    _ segment: SegmentFile, _ tail: LogTailReading, _ verdict: SegmentVerdict,
+  private func repairTail(
+    _ segment: SegmentFile, _ tail: LastSegmentReplay, _ verdict: SegmentVerdict,
     _ recovered: inout RecoveredLog
   ) throws(StorageError) {
     let end = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
@@ -190,7 +190,7 @@ struct LogRecovery {
     var reserve = self.reserve
     let state = recovered.state
     let made = try onDisk { () throws(FileError) in
-      try reserve.spending { () throws(FileError) in
+      try reserve.retryingIfFull { () throws(FileError) in
         try folder.make(
           header.number, state: state, previousEnd: header.previousEnd,
           previousIndexOffset: header.previousIndexOffset)

@@ -34,18 +34,18 @@ extension LogWriter {
 
   /// Runs a body that needs disk space; if there is none, removes the spares and runs it again,
   /// then removes the reserve and runs it again.
-  mutating func spendingReserve<Value>(
+  mutating func withReserve<Value>(
     _ body: (LogWriter) throws(FileError) -> Value
   ) throws(StorageError) -> Value {
     var reserve = self.reserve
     var writer = self
     defer {
-      if self.reserve.isHeld, !reserve.isHeld { self.room.isShort = true }
+      if self.reserve.isHeld, !reserve.isHeld { self.room.isLow = true }
       self.reserve = reserve
       self.folder = writer.folder
     }
     return try onDisk { () throws(FileError) in
-      try reserve.spending { () throws(FileError) in
+      try reserve.retryingIfFull { () throws(FileError) in
         do throws(FileError) {
           return try body(writer)
         } catch {
@@ -64,7 +64,7 @@ extension LogWriter {
     }
     guard try onDisk({ () throws(FileError) in try self.reserve.isDiskLow(before: byteCount) })
     else { return }
-    self.room.isShort = true
+    self.room.isLow = true
     guard try self.lacksRoom(for: byteCount) else { return }
     try onDisk { () throws(FileError) in _ = try self.reserve.release() }
   }
@@ -72,18 +72,18 @@ extension LogWriter {
   /// Notes whether the disk has become nearly full.
   func noteRoom() throws(StorageError) {
     let isLow = try onDisk { () throws(FileError) in try self.reserve.isDiskLow() }
-    if isLow { self.room.isShort = true }
+    if isLow { self.room.isLow = true }
   }
 
   /// Checks whether there is space for entries, and allocates the reserve again.
   mutating func lookForRoom() throws(StorageError) {
-    defer { self.room.endLooking() }
-    self.room.isShort = try onDisk { () throws(FileError) in
+    defer { self.room.endCheck() }
+    self.room.isLow = try onDisk { () throws(FileError) in
       if try self.reserve.isDiskLow(before: self.reserve.size) {
         _ = try self.folder.removeSpares()
       }
       guard try self.reserve.take() else { return true }
-      return try self.reserve.isDiskLow(before: self.room.isShort ? self.reserve.size / 2 : 0)
+      return try self.reserve.isDiskLow(before: self.room.isLow ? self.reserve.size / 2 : 0)
     }
   }
 }

@@ -14,7 +14,7 @@ struct LogWriter: Sendable {
   }
 
   /// The writes that a commit has made durable.
-  struct Written: Sendable {
+  struct CommitResult: Sendable {
     /// A segment that was completed.
     struct Seal: Sendable {
       let segment: SegmentFile
@@ -102,17 +102,17 @@ struct LogWriter: Sendable {
   ///   bytes; they become durable with the batch.
   mutating func commit(
     _ batch: inout LogBatch, joinedBy more: (_ sizeMax: Int) -> LogBatch?
-  ) throws(StorageError) -> Written {
-    if self.room.isShort { try self.lookForRoom() }
+  ) throws(StorageError) -> CommitResult {
+    if self.room.isLow { try self.lookForRoom() }
     try self.purgeAhead(of: &batch)
-    var seals: [Written.Seal] = []
+    var seals: [CommitResult.Seal] = []
     let start = self.encoder.position.offset
     let size = batch.estimatedSize
     if start > self.preludeEnd, start + size > self.segmentSize {
       seals.append(try self.beginSegment())
     }
     try self.prepare(for: size)
-    var written = Written(segment: self.current, seals: seals)
+    var written = CommitResult(segment: self.current, seals: seals)
     try self.write(batch)
     let end = min(self.segmentSize, self.encoder.position.offset + Self.joinSizeMax)
     for _ in 0..<Self.joinCountMax {
@@ -135,7 +135,7 @@ struct LogWriter: Sendable {
   mutating func commit(_ records: [GroupRecord], estimatedSize size: Int) throws(StorageError)
     -> (segment: SegmentFile, ranges: [Range<Int>])
   {
-    if self.room.isShort { try self.lookForRoom() }
+    if self.room.isLow { try self.lookForRoom() }
     let start = self.encoder.position.offset
     if start > self.preludeEnd, start + size > self.segmentSize { _ = try self.beginSegment() }
     try self.prepare(for: size)
@@ -211,15 +211,15 @@ struct LogWriter: Sendable {
   }
 
   /// Completes the segment with its index and begins the next one, whose header states its end.
-  private mutating func beginSegment() throws(StorageError) -> Written.Seal {
+  private mutating func beginSegment() throws(StorageError) -> CommitResult.Seal {
     let indexOffset = self.encoder.position.offset
     try self.write(.index(self.index))
     try self.sync()
-    let seal = Written.Seal(segment: self.current, indexOffset: indexOffset)
+    let seal = CommitResult.Seal(segment: self.current, indexOffset: indexOffset)
     let number = self.current.header.number + 1
     // A log that is never idle also gets rid of surplus files.
     try onDisk { () throws(FileError) in try self.folder.removeSurplus(countMax: 1) }
-    let (folder, made) = try self.spendingReserve { (writer) throws(FileError) in
+    let (folder, made) = try self.withReserve { (writer) throws(FileError) in
       var folder = writer.folder
       let made = try folder.make(
         number, state: writer.state, previousEnd: writer.encoder.position,
@@ -277,7 +277,7 @@ struct LogWriter: Sendable {
     if self.buffer.count >= Self.bufferSize { try self.flush(.ahead) }
   }
 
-  private enum Flushing {
+  private enum FlushMode {
     /// The sync comes next.
     case last
     /// More records follow before the sync: the device may begin to write.
@@ -285,7 +285,7 @@ struct LogWriter: Sendable {
   }
 
   /// Writes the encoded records to the file.
-  private mutating func flush(_ flushing: Flushing = .last) throws(StorageError) {
+  private mutating func flush(_ flushing: FlushMode = .last) throws(StorageError) {
     guard self.buffer.count > 0 else { return }
     let end = self.encoder.position.offset
     try onDisk { () throws(FileError) in
@@ -323,7 +323,7 @@ struct LogWriter: Sendable {
     guard end > self.preparedEnd else { return }
     let goal = max(end, min(start + SegmentFolder.preparedSize, self.segmentSize))
     let isLarge = size >= SegmentFolder.preparedSize / 2
-    try self.spendingReserve { (writer) throws(FileError) in
+    try self.withReserve { (writer) throws(FileError) in
       let file = try writer.current.file()
       if isLarge {
         try file.preallocate(to: end, .reserved)
@@ -342,7 +342,7 @@ struct LogWriter: Sendable {
     else { return }
     self.identity.cluster = self.state.cluster
     self.identity.newestSegment = newest
-    try self.spendingReserve { (writer) throws(FileError) in
+    try self.withReserve { (writer) throws(FileError) in
       try writer.folder.fileSystem.replaceFile(
         at: writer.folder.layout.identity, with: writer.identity.encoded)
     }

@@ -16,7 +16,7 @@ internal import RaftFiles
 /// long as hundreds of syncs.
 struct SegmentFolder: Sendable {
   /// A new segment.
-  struct Made {
+  struct NewSegment {
     let file: SegmentFile
     let encoder: SegmentEncoder
     /// All bytes before this offset have been written once.
@@ -50,7 +50,7 @@ struct SegmentFolder: Sendable {
   ///   - previousIndexOffset: Where the index of the segment before it begins, if it has one.
   mutating func make(
     _ number: UInt64, state: LogState, previousEnd: SegmentPosition?, previousIndexOffset: Int?
-  ) throws(FileError) -> Made {
+  ) throws(FileError) -> NewSegment {
     let header = SegmentHeader(
       node: self.node, incarnation: self.incarnation, cluster: state.cluster, number: number,
       salt: .random(in: .min ... .max), previousLogID: state.last, previousEnd: previousEnd,
@@ -74,7 +74,7 @@ struct SegmentFolder: Sendable {
     try self.fileSystem.rename(source, to: path)
     try self.fileSystem.syncDirectory(self.layout.log)
     encoder.noteSynced(through: encoder.position)
-    return Made(
+    return NewSegment(
       file: SegmentFile(header, file: file, path: path, fileSystem: self.fileSystem),
       encoder: encoder, preparedEnd: preparedEnd)
   }

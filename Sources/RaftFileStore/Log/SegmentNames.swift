@@ -1,7 +1,7 @@
 /// The files in the log's directory, by their names.
 struct SegmentNames: Hashable, Sendable {
   /// The numbers of the newest segments without a gap, ascending.
-  let row: [UInt64]
+  let consecutive: [UInt64]
   /// The numbers of segments before a gap: they were purged, and a power cut undid their removal.
   ///
   /// Whether `row` is complete is checked by the header of its first segment.
@@ -15,7 +15,7 @@ struct SegmentNames: Hashable, Sendable {
   init(_ names: [String]) {
     let numbers = names.compactMap(FolderLayout.segmentNumber).sorted()
     let start = numbers.indices.last { $0 == 0 || numbers[$0 - 1] + 1 != numbers[$0] } ?? 0
-    self.row = Array(numbers[start...])
+    self.consecutive = Array(numbers[start...])
     self.forgotten = Array(numbers[..<start])
     self.spares = names.filter(FolderLayout.isSpare)
     self.unfinished = names.filter(FolderLayout.isUnfinished)

@@ -15,9 +15,9 @@ final class Scrubber: Sendable {
   }
 
   /// How many bytes are read at once.
-  private static let stretch = 1 << 18
+  private static let chunkSize = 1 << 18
   /// The pause in nanoseconds after each round, even if there was nothing to read.
-  private static let rest: Int64 = 100_000_000
+  private static let roundPause: Int64 = 100_000_000
 
   private let state: Monitor<State>
   private let thread: WorkerThread
@@ -93,7 +93,7 @@ final class Scrubber: Sendable {
       }
       guard isGoingOn else { return false }
     }
-    return !Self.mustStop(within: Self.rest, state)
+    return !Self.mustStop(within: Self.roundPause, state)
   }
 
   /// Runs a read and notes the corruption it finds; `false` if the scrubber must stop.
@@ -125,7 +125,7 @@ final class Scrubber: Sendable {
     defer { segment.release() }
     var last = segment.header.previousLogID
     let verdict = try SegmentScan.run(
-      segment, through: end, stretch: Self.stretch, before: read
+      segment, through: end, stretch: Self.chunkSize, before: read
     ) { (scanned) throws(CodecError) in
       if scanned.kind == .entries { last = try scanned.entryRun().lastLogID }
     }

@@ -47,7 +47,7 @@ struct Compaction: Sendable {
           (self.next, size) = (run.last.next, size + run.place.size)
         }
         if log.index.anchor?.segment == oldest || log.index.corruption != nil {
-          add(log.index.restatement, log, 512)
+          add(log.index.checkpointRecord, log, 512)
           size += 512
         }
       }
@@ -69,7 +69,7 @@ struct Compaction: Sendable {
       return try run.read(from: writer.segments[0].file, of: log.group)
     } catch {
       guard error.kind == .corrupted else { throw error }
-      shared.state.withLock { _ in log.index.lose(error, at: run.place) }
+      shared.state.withLock { _ in log.index.markRecordLost(error, at: run.place) }
       return nil
     }
   }
@@ -88,11 +88,11 @@ struct Compaction: Sendable {
       self.oldest = nil
     } else {
       guard
-        end.0 != self.reviewed.segment || isProbe && (end != self.reviewed || shared.room.isShort)
+        end.0 != self.reviewed.segment || isProbe && (end != self.reviewed || shared.room.isLow)
       else { return }
       self.horizon = end.0
     }
-    try self.review(shared, writer, asking: end.0 != self.reviewed.segment || shared.room.isShort)
+    try self.review(shared, writer, asking: end.0 != self.reviewed.segment || shared.room.isLow)
     self.reviewed = end
   }
 
@@ -104,7 +104,7 @@ struct Compaction: Sendable {
     let total = writer.segments.dropFirst().reduce(0) {
       $0 + ($1.file.header.previousEnd?.offset ?? 0)
     }
-    let sizeMax = shared.room.isShort ? 0 : self.sizeMax
+    let sizeMax = shared.room.isLow ? 0 : self.sizeMax
     let (logs, wantsSnapshot) = shared.state.withLock {
       (Array($0.groups.values), $0.wantsSnapshot)
     }

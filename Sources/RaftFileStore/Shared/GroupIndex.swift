@@ -35,7 +35,7 @@ struct GroupIndex: Sendable {
   private(set) var runs = SortedMap<LogIndex, Run>()
 
   /// The record that restates the group.
-  var restatement: LogRecord {
+  var checkpointRecord: LogRecord {
     var stated = ReplicaState(
       name: self.identity?.name ?? "", incarnation: self.identity?.incarnation ?? Incarnation(0))
     (stated.cluster, stated.vote) = (self.state.cluster, self.state.vote)
@@ -47,7 +47,7 @@ struct GroupIndex: Sendable {
   mutating func apply(_ record: LogRecord, at place: Place) {
     switch record {
     case .entries(let block): return self.add(block.run, at: place)
-    case .replica(let stated?): self.restate(stated, at: place)
+    case .replica(let stated?): self.applyCheckpoint(stated, at: place)
     case .truncate(let last): self.truncate(from: last.nextIndex)
     case .purge(let logID): self.purge(upTo: logID.index.next)
     default: break
@@ -67,7 +67,7 @@ struct GroupIndex: Sendable {
   }
 
   /// Notes that a record of the group cannot be read.
-  mutating func lose(_ error: StorageError, at place: Place) {
+  mutating func markRecordLost(_ error: StorageError, at place: Place) {
     self.corruption = error
     self.anchor = self.anchor ?? place
   }
@@ -84,7 +84,7 @@ struct GroupIndex: Sendable {
     self.corruption = .damaged(directory, "\(missing) is missing")
   }
 
-  private mutating func restate(_ stated: ReplicaState, at place: Place) {
+  private mutating func applyCheckpoint(_ stated: ReplicaState, at place: Place) {
     // The record that removed the former replica may be lost.
     if let former = self.identity, former.incarnation != stated.incarnation { self = GroupIndex() }
     self.identity = stated.name.isEmpty ? nil : (stated.name, stated.incarnation)

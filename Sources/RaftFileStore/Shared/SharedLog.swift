@@ -68,7 +68,7 @@ final class SharedLog: Sendable {
   }
 
   var shortage: StorageError? {
-    guard self.room.isShort else { return nil }
+    guard self.room.isLow else { return nil }
     return StorageError(.full, "the disk of \(self.folder.layout.root) is nearly full")
   }
 
@@ -194,7 +194,7 @@ final class SharedLog: Sendable {
 
   private func commit(_ batch: Batch, with writer: inout LogWriter) throws(StorageError) {
     if batch.isProbe {
-      if self.room.isShort { try writer.lookForRoom() }
+      if self.room.isLow { try writer.lookForRoom() }
       try writer.removeSurplus { self.state.withLock { $0.withWrites.isEmpty } }
       if batch.records.isEmpty { try self.probe() }
     }

@@ -27,7 +27,8 @@ package final class SharedStore: Sendable {
 
   /// Opens or creates a directory, and reads the whole log.
   ///
-  /// - Parameter sizeMax: The log is compacted when it has more bytes, and twice what is needed of it.
+  /// - Parameter sizeMax: The log is compacted when it has more bytes, and twice what is needed of
+  ///   it.
   package static func open(
     directory: String, node: NodeID, sizeMax: Int, configuration: FileStoreConfiguration,
     fileSystem: any FileSystem = SystemFileSystem()
@@ -65,7 +66,8 @@ package final class SharedStore: Sendable {
   /// Waits for a failure of the disk; `nil` if the task is cancelled.
   package func failure() async -> StorageError? { await self.log.failure.value() }
 
-  /// Sets the functions that ask a group for a snapshot, and that report corruption which scrubbing finds.
+  /// Sets the functions that ask a group for a snapshot, and that report corruption which scrubbing
+  /// finds.
   package func observe(
     wantsSnapshot: @escaping @Sendable (UInt64) -> Void,
     damage: @escaping @Sendable (StorageError) -> Void
@@ -165,7 +167,9 @@ package final class SharedStore: Sendable {
     let verdict = try SegmentScan.run(file, through: end) { header in
       let error = StorageError.damaged(
         file.path, "the record at byte \(header.offset) cannot be read")
-      found.withLock { $0[header.group, default: GroupIndex()].lose(error, at: place(header)) }
+      found.withLock {
+        $0[header.group, default: GroupIndex()].markRecordLost(error, at: place(header))
+      }
       return header.group != 0
     } _: { (scanned) throws(CodecError) in
       let (group, place) = (scanned.header.group, place(scanned.header))

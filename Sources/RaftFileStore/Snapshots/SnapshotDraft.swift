@@ -3,7 +3,7 @@ internal import RaftCodec
 internal import RaftFiles
 
 /// A snapshot that is being written, under the name of an unfinished file; blocks.
-struct SnapshotDraft: SnapshotDrafting {
+struct SnapshotDraft: SnapshotDraftProtocol {
   /// The size of the pieces into which the content is divided.
   static let pieceSize = 256 << 10
   /// How many bytes may be written without a sync.

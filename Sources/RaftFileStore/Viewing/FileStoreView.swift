@@ -33,7 +33,7 @@ public final class FileStoreView: Sendable {
     self.fileSystem = fileSystem
     self.lock = lock
     self.identity = try Self.identity(in: layout, fileSystem)
-    var survey = LogSurvey(
+    var survey = LogInspector(
       layout, fileSystem, self.identity, skipsCorruption ? .everything : .summary)
     survey.skipsCorruption = skipsCorruption
     try survey.run()
@@ -60,7 +60,7 @@ public final class FileStoreView: Sendable {
 
   /// Reads all segments from the device and checks every record.
   public func verifyLog() throws(StorageError) -> LogInspection {
-    var survey = LogSurvey(self.layout, self.fileSystem, self.identity, .everything)
+    var survey = LogInspector(self.layout, self.fileSystem, self.identity, .everything)
     try survey.run()
     return survey.inspection
   }

@@ -13,13 +13,13 @@ enum SegmentRemainder {
   ///   - tail: The records before the corrupt one.
   static func all(
     of segment: SegmentFile, from damage: SegmentPosition, through end: SegmentPosition?,
-    after tail: LogTailReading
-  ) throws(StorageError) -> [LogTailReading] {
+    after tail: LastSegmentReplay
+  ) throws(StorageError) -> [LastSegmentReplay] {
     let limit = try onDisk { () throws(FileError) in
       try min(segment.file().size(), end?.offset ?? .max)
     }
     var reader = RecordReader(segment, lookahead: 1 << 18)
-    var (position, tail, found) = (damage, tail, [LogTailReading]())
+    var (position, tail, found) = (damage, tail, [LastSegmentReplay]())
     while var record = try reader.first(
       from: position.offset, before: limit, where: { $0.sequence > position.nextSequence })
     {

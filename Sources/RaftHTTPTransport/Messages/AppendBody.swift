@@ -101,7 +101,7 @@ extension AppendRequest {
         committed: try node.optional("leader_commit", as: LogID.self),
         promise: try node.optional("promise")?.duration() ?? 0,
         session: try node.optional("session")?.uint64() ?? 0)
-      var gatherer = EntryGatherer()
+      var gatherer = EntryChunker()
       for entry in try node["entries"].elements() { try gatherer.take(entry) }
       return AppendRequest(contact: contact, header: header, entries: gatherer.finish())
     }

@@ -34,7 +34,7 @@ extension SnapshotMeta: JSONShape {
     if let form = try json.optional("form") { self.form = try Self.forms.value(of: form) }
   }
 
-  private static let forms = JSONWords<Form>(words: [
+  private static let forms = JSONCaseNames<Form>(words: [
     "Data": .data, "Handle": .handle, "Withheld": .withheld,
   ])
 }

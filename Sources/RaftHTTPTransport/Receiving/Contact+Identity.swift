@@ -5,9 +5,9 @@ extension Contact {
   /// Why a message cannot be from the sender that it names; `nil` if it can.
   ///
   /// - Parameter identity: The peer as its certificate names it; `nil` if the connection is plain.
-  package func objection(to identity: PeerIdentity?) -> String? {
+  package func rejectionReason(to identity: PeerIdentity?) -> String? {
     guard let identity, !identity.mayBe(self.sender.rawValue) else { return nil }
-    if let remark = identity.remark {
+    if let remark = identity.nonMemberReason {
       return "the message is from node \(self.sender), but \(remark)"
     }
     let named =

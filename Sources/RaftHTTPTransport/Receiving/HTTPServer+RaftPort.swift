@@ -52,8 +52,8 @@ extension HTTPServer.Configuration {
       let objection =
         isForOperators
         ? "this request needs the certificate or token of an operator of this cluster"
-        : (try? Contact(request.headers))?.objection(to: identity)
-          ?? identity.remark ?? "this port needs the certificate of a member"
+        : (try? Contact(request.headers))?.rejectionReason(to: identity)
+          ?? identity.nonMemberReason ?? "this port needs the certificate of a member"
       if let peer = request.peer { report?(peer, objection) }
       return .reject(.text("\(objection)\n", .forbidden))
     }

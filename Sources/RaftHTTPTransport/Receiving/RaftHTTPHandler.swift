@@ -54,7 +54,7 @@ public struct RaftHTTPHandler: Sendable {
           version: contact.protocolVersion, newestKnown: Contact.currentProtocolVersion)
         return .failed(.refused(refusal))
       }
-      if let objection = contact.objection(to: request.identity) {
+      if let objection = contact.rejectionReason(to: request.identity) {
         return .text("\(objection)\n", .forbidden)
       }
       return await self.answer(try RaftMessage(request.body, on: route, contact), contact)

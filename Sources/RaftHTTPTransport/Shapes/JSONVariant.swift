@@ -74,7 +74,7 @@ extension JSONWriter {
 }
 
 /// The names of an enumeration's cases in JSON.
-struct JSONWords<Value: Equatable & Sendable>: Sendable {
+struct JSONCaseNames<Value: Equatable & Sendable>: Sendable {
   /// Each value with its name.
   let words: KeyValuePairs<String, Value>
 

@@ -64,7 +64,7 @@ extension Membership: JSONShape {
     return terms
   }
 
-  private static let rules = JSONWords<LeadershipRule>(words: [
+  private static let rules = JSONCaseNames<LeadershipRule>(words: [
     "ManyPerTerm": .manyPerTerm, "OnePerTerm": .onePerTerm,
   ])
 }

@@ -180,7 +180,7 @@ extension MetricsReport: JSONShape {
     return peers.values.sorted { $0.id < $1.id }
   }
 
-  private static let states = JSONWords<ServerState>(words: [
+  private static let states = JSONCaseNames<ServerState>(words: [
     "Learner": .learner, "Follower": .follower, "Candidate": .candidate, "Leader": .leader,
     "Shutdown": .shutdown,
   ])

@@ -15,7 +15,7 @@ extension StorageError: JSONShape {
     self.init(try Self.kinds.value(of: json["kind"]), try json["message"].string())
   }
 
-  private static let kinds = JSONWords<Kind>(words: [
+  private static let kinds = JSONCaseNames<Kind>(words: [
     "io": .io, "full": .full, "corrupted": .corrupted, "missing": .missing, "locked": .locked,
     "foreign": .foreign, "closed": .closed, "application": .application,
   ])

@@ -78,5 +78,5 @@ extension Member.Role: JSONShape {
     self = try Self.words.value(of: json)
   }
 
-  private static let words = JSONWords<Self>(words: ["Replica": .replica, "Witness": .witness])
+  private static let words = JSONCaseNames<Self>(words: ["Replica": .replica, "Witness": .witness])
 }

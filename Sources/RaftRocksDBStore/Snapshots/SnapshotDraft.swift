@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftCodec
 
 /// A snapshot that is being written, under a number without a description; blocks.
-struct SnapshotDraft: SnapshotDrafting {
+struct SnapshotDraft: SnapshotDraftProtocol {
   let number: UInt64
   /// The description given by the caller.
   let announced: SnapshotMeta

@@ -21,15 +21,15 @@ final class CommandRules: StatementRules {
   /// Whether existing rows may violate a foreign key without SQLite having counted them.
   var needsKeyCheck = false
   private unowned let connection: Connection
-  private let functions: ReplacedFunctions
+  private let functions: DeterministicFunctions
   private var work = 0
   private var workLimit = 0
   /// For each running statement: the instructions counted so far, and the limit of length before it.
   private var running: [(steps: Int, lengthMax: Int32)] = []
 
-  init(_ connection: Connection, _ layer: FileLayer) throws(StorageError) {
+  init(_ connection: Connection, _ layer: ChecksumVFS) throws(StorageError) {
     self.connection = connection
-    self.functions = try ReplacedFunctions(of: connection, layer)
+    self.functions = try DeterministicFunctions(of: connection, layer)
     // Other virtual tables show the file or the connection, or write when a batch ends.
     try "json_each".withCString { each in
       "json_tree".withCString { tree in
@@ -108,7 +108,7 @@ final class CommandRules: StatementRules {
     default: break
     }
     guard let objection else { return SQLITE_OK }
-    traits.objection = "\(objection) not allowed in a command"
+    traits.rejectionReason = "\(objection) not allowed in a command"
     return SQLITE_DENY
   }
 

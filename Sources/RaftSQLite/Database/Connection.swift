@@ -37,7 +37,7 @@ final class Connection {
     var createsTable = false
     var altersTable = false
     /// Why it is not allowed.
-    var objection: String?
+    var rejectionReason: String?
   }
 
   private struct Statement {
@@ -154,7 +154,7 @@ final class Connection {
 
   /// Runs SQL of the library, and returns its rows.
   @discardableResult
-  func own(_ sql: SQL) throws(StorageError) -> [[SQLValue]] {
+  func runInternal(_ sql: SQL) throws(StorageError) -> [[SQLValue]] {
     var rows: [[SQLValue]] = []
     do {
       _ = try self.run(sql, under: nil) { _, row in rows.append(row) }
@@ -288,7 +288,7 @@ final class Connection {
   }
 
   /// Says why the running statement is about to fail.
-  func object(_ reason: String) { self.traits.objection = reason }
+  func setFailureReason(_ reason: String) { self.traits.rejectionReason = reason }
 
   private func error(_ code: Int32) -> any Error {
     let message = String(cString: sqlite3_errmsg(self.handle))
@@ -298,7 +298,7 @@ final class Connection {
     case SQLITE_TOOBIG: return verdict ?? SQLiteError(.limit, message + self.lengthHint)
     case SQLITE_ERROR, SQLITE_AUTH, SQLITE_MISMATCH, SQLITE_RANGE, SQLITE_LOCKED, SQLITE_INTERRUPT,
       SQLITE_ABORT, SQLITE_SCHEMA:
-      return verdict ?? self.traits.objection.map { SQLiteError(.rejected, $0) }
+      return verdict ?? self.traits.rejectionReason.map { SQLiteError(.rejected, $0) }
         ?? SQLiteError(.invalid, message)
     case SQLITE_CORRUPT where self.rules != nil:
       self.isInDoubt = true

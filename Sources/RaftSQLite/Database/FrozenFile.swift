@@ -39,9 +39,9 @@ final class FrozenFile: FrozenState {
       do throws(StorageError) {
         try onDisk {
           let copies = try state.copies ?? self.createTemporaryFile()
-          let place = state.places.count * FileLayer.pageSize
+          let place = state.places.count * ChecksumVFS.pageSize
           state.copies = copies
-          try copies.write(self.file.read(exactly: FileLayer.pageSize, at: offset), at: place)
+          try copies.write(self.file.read(exactly: ChecksumVFS.pageSize, at: offset), at: place)
           state.places[offset] = place
         }
       } catch {
@@ -71,7 +71,7 @@ final class FrozenFile: FrozenState {
 
   private func piece(at start: Int) throws(StorageError) -> [UInt8] {
     let piece = try self.read(start..<min(start + Self.pieceSize, self.size))
-    do { try FileLayer.verify(piece, at: start, of: self.path) } catch {
+    do { try ChecksumVFS.verify(piece, at: start, of: self.path) } catch {
       self.onCorruption(error)
       throw error
     }
@@ -83,11 +83,11 @@ final class FrozenFile: FrozenState {
       if let failure = state.failure { throw failure }
       return try onDisk {
         var bytes = try self.file.read(exactly: range.count, at: range.lowerBound)
-        for start in stride(from: 0, to: range.count, by: FileLayer.pageSize) {
+        for start in stride(from: 0, to: range.count, by: ChecksumVFS.pageSize) {
           guard let place = state.places[range.lowerBound + start], let copies = state.copies else {
             continue
           }
-          let page = try copies.read(exactly: FileLayer.pageSize, at: place)
+          let page = try copies.read(exactly: ChecksumVFS.pageSize, at: place)
           bytes.replaceSubrange(start..<start + page.count, with: page)
         }
         return bytes
@@ -96,7 +96,7 @@ final class FrozenFile: FrozenState {
   }
 }
 
-extension FileLayer {
+extension ChecksumVFS {
   /// Checks whole pages of a file.
   static func verify(_ pages: [UInt8], at offset: Int, of name: String) throws(StorageError) {
     let wrong = pages.withUnsafeBytes { bytes in

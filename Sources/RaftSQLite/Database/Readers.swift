@@ -36,7 +36,7 @@ final class Readers: Sendable {
       switch action.code {
       case SQLITE_PRAGMA where Self.pragmas.contains(action.first): return SQLITE_OK
       case SQLITE_PRAGMA, SQLITE_ATTACH, SQLITE_DETACH, SQLITE_TRANSACTION, SQLITE_SAVEPOINT:
-        traits.objection = "ATTACH, transactions and most pragmas are not allowed in a query"
+        traits.rejectionReason = "ATTACH, transactions and most pragmas are not allowed in a query"
         return SQLITE_DENY
       default: return SQLITE_OK
       }
@@ -74,11 +74,11 @@ final class Readers: Sendable {
   private static let (countMax, waitingMax) = (8, 10_000)
 
   private let path: String
-  private let layer: FileLayer
+  private let layer: ChecksumVFS
   private let state = Monitor(State())
 
   /// Creates readers that are paused.
-  init(of path: String, _ layer: FileLayer) { (self.path, self.layer) = (path, layer) }
+  init(of path: String, _ layer: ChecksumVFS) { (self.path, self.layer) = (path, layer) }
 
   /// Runs the body in a read transaction; again, if the writer has to interrupt it.
   func query<Value: Sendable>(
@@ -121,7 +121,9 @@ final class Readers: Sendable {
     var respond = job.run(Result { () throws(StorageError) in try self.begin(job, on: reader) })
     // The body may have caught it.
     if let failure = reader.connection?.failure { respond = job.run(.failure(failure)) }
-    if reader.connection?.isInDoubt == true || (try? reader.connection?.own("ROLLBACK")) == nil {
+    if reader.connection?.isInDoubt == true
+      || (try? reader.connection?.runInternal("ROLLBACK")) == nil
+    {
       reader.connection = nil
     }
     self.state.withLock { state in
@@ -145,7 +147,7 @@ final class Readers: Sendable {
         try Connection(self.path, vfs: self.layer.names.reader, isReadOnly: true)
       }
     reader.connection = connection
-    try connection.own("BEGIN")
+    try connection.runInternal("BEGIN")
     return SQLiteDatabase(connection: connection, rules: job)
   }
 

@@ -52,7 +52,7 @@ public struct SQLiteDatabase {
   @discardableResult
   public func migrate(_ migrations: [String]) throws -> Int {
     guard let rules = self.rules as? CommandRules else { throw SQLiteError.readOnly }
-    let done = try self.connection.own("SELECT sql FROM _raft_migrations ORDER BY number")
+    let done = try self.connection.runInternal("SELECT sql FROM _raft_migrations ORDER BY number")
     for (number, (old, new)) in zip(1..., zip(done, migrations))
     where Self.words(old[0].text ?? "") != Self.words(new) {
       throw SQLiteError(.rejected, "migration \(number) differs from the one that was applied")

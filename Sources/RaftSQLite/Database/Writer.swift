@@ -19,7 +19,7 @@ final class Writer {
   /// The sum of a hash for each change that commands have made.
   private(set) var digest: UInt64 = 0
   private let path: String
-  private let layer: FileLayer
+  private let layer: ChecksumVFS
   private let readers: Readers
   private var rules: CommandRules?
   /// Repeats the commands of the open transaction that had an effect; `false` if one fails now.
@@ -30,13 +30,13 @@ final class Writer {
   private var nextCheckpoint = Writer.checkpointPages
 
   /// Opens the database, or creates it.
-  init(_ path: String, _ layer: FileLayer, _ readers: Readers) throws(StorageError) {
+  init(_ path: String, _ layer: ChecksumVFS, _ readers: Readers) throws(StorageError) {
     (self.path, self.layer, self.readers) = (path, layer, readers)
     self.connection = try Connection(path, vfs: layer.names.writer)
-    var reserved = Int32(FileLayer.reservedSize)
-    try self.connection.own("PRAGMA page_size = \(SQL(text: "\(FileLayer.pageSize)"))")
+    var reserved = Int32(ChecksumVFS.reservedSize)
+    try self.connection.runInternal("PRAGMA page_size = \(SQL(text: "\(ChecksumVFS.pageSize)"))")
     sqlite3_file_control(self.connection.handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved)
-    try self.connection.own(
+    try self.connection.runInternal(
       """
       PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 50000000; PRAGMA cache_size = -16384;
@@ -49,12 +49,14 @@ final class Writer {
         (unretained(context) as Writer).logPages = Int(pages)
         return SQLITE_OK
       }, Unmanaged.passUnretained(self).toOpaque())
-    if try self.connection.own("SELECT 1 FROM sqlite_master LIMIT 1").isEmpty { try self.create() }
+    if try self.connection.runInternal("SELECT 1 FROM sqlite_master LIMIT 1").isEmpty {
+      try self.create()
+    }
     try self.load()
   }
 
   private func create() throws(StorageError) {
-    try self.connection.own(
+    try self.connection.runInternal(
       """
       BEGIN; PRAGMA application_id = \(SQL(text: "\(Self.applicationID)"));
       CREATE TABLE _raft_state (format INTEGER, term INTEGER, node INTEGER, log_index INTEGER, digest INTEGER);
@@ -65,8 +67,9 @@ final class Writer {
   }
 
   private func load() throws(StorageError) {
-    guard try self.connection.own("PRAGMA application_id").first?[0].bits == Self.applicationID,
-      let state = try self.connection.own("SELECT * FROM _raft_state").first?.map(\.bits),
+    guard
+      try self.connection.runInternal("PRAGMA application_id").first?[0].bits == Self.applicationID,
+      let state = try self.connection.runInternal("SELECT * FROM _raft_state").first?.map(\.bits),
       state[0] == Self.format
     else {
       throw StorageError(.foreign, "\(self.path) is of another application, or of a newer format")
@@ -83,7 +86,7 @@ final class Writer {
 
   /// Opens the batch's transaction if it is not open.
   func begin() throws(StorageError) {
-    if !self.connection.isInTransaction { try self.connection.own("BEGIN IMMEDIATE") }
+    if !self.connection.isInTransaction { try self.connection.runInternal("BEGIN IMMEDIATE") }
   }
 
   /// Runs a command, which has no effect if it fails.
@@ -118,7 +121,7 @@ final class Writer {
   ) throws(StorageError) -> Result<Output, SQLiteError> {
     let rules = if let rules = self.rules { rules } else { try self.makeRules() }
     try self.begin()
-    try self.connection.own("SAVEPOINT command")
+    try self.connection.runInternal("SAVEPOINT command")
     rules.begin(context, workLimit: workLimit)
     var result = Result { try body(SQLiteDatabase(connection: self.connection, rules: rules)) }
       .mapError { $0 as? SQLiteError ?? SQLiteError(.application, "\($0)") }
@@ -129,23 +132,25 @@ final class Writer {
       try self.checkStructure()
     }
     guard self.connection.isInTransaction else { return result }
-    if case .success = result, let flaw = try self.flaw(rules) { result = .failure(flaw) }
+    if case .success = result, let flaw = try self.violation(rules) { result = .failure(flaw) }
     if case .success = result {
       self.digest &+= rules.digest
     } else {
-      try self.connection.own("ROLLBACK TO command")
+      try self.connection.runInternal("ROLLBACK TO command")
     }
-    try self.connection.own("RELEASE command")
+    try self.connection.runInternal("RELEASE command")
     if rules.hasChangedSchema { try self.reloadSchema() }
     return result
   }
 
   /// Rolls the batch back, and throws if the file itself is the cause of a contradiction.
   private func checkStructure() throws(StorageError) {
-    if self.connection.isInTransaction { try self.connection.own("ROLLBACK") }
+    if self.connection.isInTransaction { try self.connection.runInternal("ROLLBACK") }
     guard !exchange(&self.isChecked, with: true) else { return }
     // Rows that violate a constraint are reported too, and are the same on every replica.
-    for case .text(let finding) in try self.connection.own("PRAGMA quick_check").map({ $0[0] })
+    for case .text(let finding) in try self.connection.runInternal("PRAGMA quick_check").map({
+      $0[0]
+    })
     where finding.hasPrefix("***") {
       throw .corruption(self.path, finding)
     }
@@ -159,7 +164,7 @@ final class Writer {
   }
 
   /// What a command must not leave behind.
-  private func flaw(_ rules: CommandRules) throws(StorageError) -> SQLiteError? {
+  private func violation(_ rules: CommandRules) throws(StorageError) -> SQLiteError? {
     var (violations, unused) = (Int32(0), Int32(0))
     sqlite3_db_status(self.connection.handle, SQLITE_DBSTATUS_DEFERRED_FKS, &violations, &unused, 0)
     // SQLite would find it only at the end of the batch.
@@ -176,7 +181,7 @@ final class Writer {
       }
     }
     guard rules.hasChangedSchema,
-      try !self.connection.own("SELECT 1 FROM sqlite_temp_master").isEmpty
+      try !self.connection.runInternal("SELECT 1 FROM sqlite_temp_master").isEmpty
     else { return nil }
     return SQLiteError(.rejected, "temporary objects must be dropped before the command ends")
   }
@@ -184,7 +189,7 @@ final class Writer {
   /// Gives the connection the schema and statistics that a new one would have.
   private func reloadSchema() throws(StorageError) {
     self.connection.clearCache()
-    try self.connection.own("PRAGMA writable_schema = RESET; SELECT 1 FROM _raft_state")
+    try self.connection.runInternal("PRAGMA writable_schema = RESET; SELECT 1 FROM _raft_state")
   }
 
   // MARK: Batches
@@ -193,16 +198,16 @@ final class Writer {
   func commit(notes: [UInt8]) throws(StorageError) {
     try self.begin()
     let (leader, index) = (self.position?.leader, self.position?.index.rawValue)
-    try self.connection.own(
+    try self.connection.runInternal(
       """
       UPDATE _raft_state SET term = \(SQLValue(bits: leader?.term.rawValue)),
         node = \(SQLValue(bits: leader?.node.rawValue)), log_index = \(index),
         digest = \(SQLValue(bits: self.digest))
       """)
     if !notes.isEmpty, notes.count < Connection.lengthMax - 64 {
-      try self.connection.own("REPLACE INTO _raft_notes VALUES (\(index), \(notes))")
+      try self.connection.runInternal("REPLACE INTO _raft_notes VALUES (\(index), \(notes))")
     }
-    try self.connection.own("COMMIT")
+    try self.connection.runInternal("COMMIT")
     (self.repeats, self.committedDigest) = ([], self.digest)
     guard self.logPages >= self.nextCheckpoint else { return }
     _ = try self.checkpoint(isUrgent: self.logPages >= Self.logPagesMax)
@@ -220,7 +225,8 @@ final class Writer {
 
   /// Copies the write-ahead log into the file; `true` if all of it, so that the log begins anew.
   ///
-  /// No other connection does this: beside a write, it can corrupt the database before SQLite 3.51.3.
+  /// No other connection does this: beside a write, it can corrupt the database before SQLite
+  /// 3.51.3.
   func checkpoint(isUrgent: Bool) throws(StorageError) -> Bool {
     if self.connection.isInTransaction { try self.commit(notes: []) }
     // Most pages are copied while queries go on. The log restarts only if none still reads from it.

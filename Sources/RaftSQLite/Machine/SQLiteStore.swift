@@ -20,7 +20,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// The path of the database file.
   public let path: String
   private let files = SystemFileSystem()
-  private let layer = FileLayer()
+  private let layer = ChecksumVFS()
   private let readers: Readers
   private let health = Guarded(Health())
   /// Only whoever has the node's machine uses these two; `nil` while the database is closed.
@@ -178,7 +178,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Runs SQL that is known to be deterministic on the writing connection; any error is fatal.
   ///
   /// - Parameter isChange: Whether it belongs to the batch's transaction.
-  package func trusted<Value>(isChange: Bool = false, _ body: (SQLiteDatabase) throws -> Value)
+  package func runUnchecked<Value>(isChange: Bool = false, _ body: (SQLiteDatabase) throws -> Value)
     throws(StorageError) -> Value
   {
     try self.use { writer in
@@ -204,14 +204,15 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
   /// Syncs the write-ahead log.
   public func sync(discardingNotesThrough index: LogIndex?) throws(StorageError) {
     try self.use { writer in
-      try writer.connection.own("DELETE FROM _raft_notes WHERE log_index <= \(index?.rawValue)")
+      try writer.connection.runInternal(
+        "DELETE FROM _raft_notes WHERE log_index <= \(index?.rawValue)")
       try writer.sync()
     }
   }
 
   /// The notes of each batch.
   public func notes() throws(StorageError) -> [[UInt8]] {
-    try self.use { try $0.connection.own("SELECT part FROM _raft_notes") }.compactMap {
+    try self.use { try $0.connection.runInternal("SELECT part FROM _raft_notes") }.compactMap {
       if case .blob(let bytes) = $0[0] { bytes } else { nil }
     }
   }
@@ -230,12 +231,12 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
 
   /// Replaces the database by the file in a snapshot.
   ///
-  /// The old file is removed first, to save its space. After a crash there is no database, or one at
-  /// an earlier position, so the node restores its stored snapshot again.
+  /// The old file is removed first, to save its space. After a crash there is no database, or one
+  /// at an earlier position, so the node restores its stored snapshot again.
   package func restore(at position: LogID, reading content: any SnapshotReader) async throws {
     let reader = PiecewiseReader(content)
     guard let head = try await reader.peek(100), head.starts(with: Self.magic),
-      Int(head[16]) << 8 == FileLayer.pageSize, head[20] == FileLayer.reservedSize,
+      Int(head[16]) << 8 == ChecksumVFS.pageSize, head[20] == ChecksumVFS.reservedSize,
       head[68..<72].reduce(0, { $0 << 8 | UInt64($1) }) == Writer.applicationID
     else { throw StorageError(.foreign, "the snapshot is no database of RaftSQLite") }
     try self.removeDatabase()
@@ -245,7 +246,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     func write(_ count: Int) throws(StorageError) {
       let rest = Array(pending[count...])
       pending.removeLast(rest.count)
-      try FileLayer.verify(pending, at: offset, of: "the snapshot of \(self.path)")
+      try ChecksumVFS.verify(pending, at: offset, of: "the snapshot of \(self.path)")
       try onDisk {
         try file.write(pending, at: offset)
         // A sync of the log may have to wait for what is written here.
@@ -256,7 +257,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
     while let piece = try await reader.next() {
       try Task.checkCancellation()
       pending += piece
-      try write(pending.count - pending.count % FileLayer.pageSize)
+      try write(pending.count - pending.count % ChecksumVFS.pageSize)
     }
     try write(pending.count)
     try onDisk {
@@ -265,7 +266,7 @@ public final class SQLiteStore: DurableStore, @unchecked Sendable {
       try self.files.rename(self.path + "-new", to: self.path)
     }
     try self.connect()
-    _ = try self.use { try $0.connection.own("DELETE FROM _raft_notes") }
+    _ = try self.use { try $0.connection.runInternal("DELETE FROM _raft_notes") }
     try self.commit(through: position, notes: [])
   }
 }

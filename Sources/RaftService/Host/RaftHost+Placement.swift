@@ -103,12 +103,12 @@ extension RaftHost {
   /// Gives leaderships to servers that reach more replicas, or have fewer, until the task is cancelled.
   func balance() async {
     let id = self.member.id
-    var links = Links(timeout: self.options.configuration.electionTimeoutMax)
+    var links = LinkMonitor(timeout: self.options.configuration.electionTimeoutMax)
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
     while !Task.isCancelled {
       // The counts of the others must show the last round.
       await self.clock.sleep(for: self.pulses.interval * 2)
-      let beats = self.pulses.beats
+      let beats = self.pulses.heartbeats
       var reports = beats.compactMapValues(\.present)
       reports[id] = self.nodes.present
       links.note(reports, at: self.clock.now())

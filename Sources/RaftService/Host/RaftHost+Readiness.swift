@@ -21,7 +21,7 @@ extension RaftHost {
     let name: String
     let group: GroupRegistry.Group
     /// Why it is none; `nil` if only its leader knows.
-    let shortfall: String?
+    let notCurrentReason: String?
     let applied: UInt64
     let incarnation: Incarnation
   }
@@ -34,13 +34,13 @@ extension RaftHost {
   /// Other problems do not count: a group that has no leader or whose machine has failed, and a
   /// directory without a majority. It shows in ``status`` and ``canStop(_:within:)``.
   public var readiness: ProbeResult {
-    get async { ProbeResult(failure: await self.reasonAgainstReadiness()) }
+    get async { ProbeResult(failure: await self.notReadyReason()) }
   }
 
   /// Waits until ``readiness`` passes.
   public func waitUntilReady(within limit: Duration = .seconds(60)) async throws(ClusterError) {
     let deadline = self.clock.now() + limit
-    while let reason = await self.reasonAgainstReadiness() {
+    while let reason = await self.notReadyReason() {
       // Each look at many groups takes time from their start.
       let time = Duration.milliseconds(10 + self.replicas.withLock { $0.all.count } / 20)
       try await self.pause(until: deadline, reason, for: time)
@@ -60,12 +60,12 @@ extension RaftHost {
   /// leads; `nil` if it leads none.
   public var failuresTolerated: Int? { self.registry.failuresTolerated }
 
-  private func reasonAgainstReadiness() async -> String? {
+  private func notReadyReason() async -> String? {
     if let failure = self.failure.current { return "\(failure)" }
     let state = self.health.state.withLock { $0 }
     // Stored groups work without the directory, once it is clear that no election is to be awaited.
     let isLate = state.openedAt.map { $0 + self.electionLimit <= self.clock.now() } ?? false
-    if let reason = await self.registry.replica.reasonAgainstReadiness(
+    if let reason = await self.registry.replica.notReadyReason(
       needsLeader: !state.isCurrent && !isLate)
     {
       return reason
@@ -77,11 +77,11 @@ extension RaftHost {
     else { return "the server is starting its groups" }
     guard self.health.beat.isWorking else { return "the disk has stalled" }
     if !hasRegistry, await !self.hasWorkingGroup() {
-      return await self.registry.replica.reasonAgainstReadiness()
+      return await self.registry.replica.notReadyReason()
     }
     let suspects = self.suspects(in: registry, since: state.firstRevision)
-    guard let suspect = await self.lacking(among: suspects) else { return nil }
-    return "the replica of '\(suspect.name)' \(suspect.shortfall ?? "is catching up")"
+    guard let suspect = await self.findLaggingReplica(among: suspects) else { return nil }
+    return "the replica of '\(suspect.name)' \(suspect.notCurrentReason ?? "is catching up")"
   }
 
   private func hasWorkingGroup() async -> Bool {
@@ -109,7 +109,7 @@ extension RaftHost {
       else { return nil }
       func suspect(_ shortfall: String?, applied: UInt64 = 0) -> Suspect {
         Suspect(
-          name: name, group: group, shortfall: shortfall, applied: applied,
+          name: name, group: group, notCurrentReason: shortfall, applied: applied,
           incarnation: seat.incarnation)
       }
       let replica = replicas[group.number]
@@ -128,7 +128,7 @@ extension RaftHost {
         && group.revision > revision ?? .max && node?.identity?.wasMember != true
       guard !isNew || metrics?.hasCaughtUp == true, metrics?.pause == nil else { return nil }
       guard let metrics else { return suspect("is starting") }
-      let shortfall = metrics.shortfall(as: seat.incarnation, mustVote: true)
+      let shortfall = metrics.notCurrentReason(as: seat.incarnation, mustVote: true)
       let isKnown = metrics.hasCaughtUp || confirmed[group.number] == seat.incarnation
       guard shortfall != nil || !isKnown else { return nil }
       return suspect(
@@ -138,7 +138,7 @@ extension RaftHost {
   }
 
   /// Asks the leaders, and returns a replica that is not current although its group may work.
-  private func lacking(among suspects: [Suspect]) async -> Suspect? {
+  private func findLaggingReplica(among suspects: [Suspect]) async -> Suspect? {
     guard !suspects.isEmpty else {
       self.checks.withLock { $0.leaderless = [:] }
       return nil
@@ -159,7 +159,7 @@ extension RaftHost {
         let (number, servers) = (suspect.group.number, suspect.group.seats.map(\.server))
         let isOlder = servers.contains { responses[$0] == .some(nil) }
         if let applied = leaders[number] ?? (isOlder ? 0 : nil) {
-          guard suspect.shortfall == nil, suspect.applied >= applied else { return true }
+          guard suspect.notCurrentReason == nil, suspect.applied >= applied else { return true }
           checks.confirmed[number] = suspect.incarnation
           return false
         }

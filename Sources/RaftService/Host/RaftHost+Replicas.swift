@@ -7,7 +7,7 @@ import RaftFiles
 import RaftTCPTransport
 
 /// What the directory says about a group; without a record, it has no replica here.
-struct ReplicaOrder: Sendable {
+struct ReplicaDirective: Sendable {
   let number: UInt64
   var record: (name: String, group: GroupRegistry.Group)?
   /// Whether it is no order of the directory, but only restarts a replica that has failed.
@@ -41,29 +41,30 @@ struct ReplicaTable<Machine: StateMachine> {
   /// By the names of their groups.
   var running: [String: RaftServer<Machine>] = [:]
   /// For each group whose order is being carried out, the newest one that waits behind it.
-  var orders: [UInt64: ReplicaOrder?] = [:]
+  var pendingDirectives: [UInt64: ReplicaDirective?] = [:]
   /// The groups whose replicas are corrupt.
   var corrupt: Set<UInt64> = []
   /// The replicas that have failed and are restarted, until they have worked for a while.
   var retries: [UInt64: ReplicaRetry] = [:]
   /// For replicas whose incarnation is destroyed: the assigned one when this process first saw it.
-  var presumed: [UInt64: Incarnation] = [:]
+  var assumedIncarnations: [UInt64: Incarnation] = [:]
   /// The corrupt replicas that are known to wait for a majority.
   var waiting: Set<Incarnation> = []
 
   /// A replica's incarnation; an unknown one may be the assigned one, which must not be reused.
   mutating func incarnation(of replica: Replica, at seat: GroupRegistry.Seat) -> Incarnation {
-    if let known = replica.log.identity?.incarnation ?? self.presumed[replica.log.group] {
+    if let known = replica.log.identity?.incarnation ?? self.assumedIncarnations[replica.log.group]
+    {
       return known
     }
-    self.presumed[replica.log.group] = seat.incarnation
+    self.assumedIncarnations[replica.log.group] = seat.incarnation
     return seat.incarnation
   }
 }
 
 // Creates, starts and removes replicas as the directory says.
 extension RaftHost {
-  private typealias Order = ReplicaOrder
+  private typealias Directive = ReplicaDirective
   private typealias Replica = ReplicaTable<Machine>.Replica
 
   /// Starts the stored replicas, which work even while the directory has no majority.
@@ -139,7 +140,10 @@ extension RaftHost {
     for await _ in self.registry.node.watch(\.applied) {
       guard
         let (orders, next, isDraining, store) = try? await self.registry.node.read({ [revision] in
-          (self.orders(in: $0, after: revision), $0.revision, $0.isDraining(id), $0.store(of: id))
+          (
+            self.directives(in: $0, after: revision), $0.revision, $0.isDraining(id),
+            $0.store(of: id)
+          )
         })
       else { continue }
       // A name may pass from a removed group to a new one.
@@ -154,7 +158,8 @@ extension RaftHost {
     }
   }
 
-  /// Makes sure that the directory knows this store, and is at least as new here as in any earlier process.
+  /// Makes sure that the directory knows this store, and is at least as new here as in any earlier
+  /// process.
   ///
   /// An older state could order a replica that was removed since to be created again.
   private func register() async -> Bool {
@@ -188,49 +193,50 @@ extension RaftHost {
     }
   }
 
-  private func orders(in registry: GroupRegistry, after revision: UInt64?) -> [Order] {
-    var orders: [UInt64: Order] = [:]
+  private func directives(in registry: GroupRegistry, after revision: UInt64?) -> [Directive] {
+    var orders: [UInt64: Directive] = [:]
     func note(_ name: String, _ group: GroupRegistry.Group) {
-      orders[group.number] = Order(number: group.number, record: (name, group))
+      orders[group.number] = Directive(number: group.number, record: (name, group))
     }
     if let changes = revision.flatMap(registry.changes(after:)) {
-      for change in changes { orders[change.number] = Order(number: change.number) }
+      for change in changes { orders[change.number] = Directive(number: change.number) }
       for change in changes {
         if let group = registry.groups[change.name] { note(change.name, group) }
       }
     } else {
       for number in self.replicas.withLock({ Array($0.all.keys) }) {
-        orders[number] = Order(number: number)
+        orders[number] = Directive(number: number)
       }
       for (name, group) in registry.groups { note(name, group) }
     }
     return orders.values.sorted { $0.number < $1.number }
   }
 
-  /// Carries out a group's orders one after the other; a replica that is slow to stop delays no other.
-  func submit(_ order: ReplicaOrder) async {
+  /// Carries out a group's orders one after the other; a replica that is slow to stop delays no
+  /// other.
+  func submit(_ order: ReplicaDirective) async {
     let number = order.number
     let (isBusy, exists) = self.replicas.withLock { table in
-      let isBusy = table.orders[number] != nil
-      if !isBusy || !order.isRetry { table.orders[number] = order }
+      let isBusy = table.pendingDirectives[number] != nil
+      if !isBusy || !order.isRetry { table.pendingDirectives[number] = order }
       return (isBusy, table.all[number] != nil)
     }
     guard !isBusy else { return }
     let done = Promise<Void>()
     Task {
       while let next = self.replicas.withLock({ table in
-        let next = table.orders.updateValue(nil, forKey: number) ?? nil
-        if next == nil { table.orders.removeValue(forKey: number) }
+        let next = table.pendingDirectives.updateValue(nil, forKey: number) ?? nil
+        if next == nil { table.pendingDirectives.removeValue(forKey: number) }
         return next
       }) {
-        await self.carryOut(next)
+        await self.execute(next)
       }
       done.keep(())
     }
     _ = await exists ? done.value(within: .milliseconds(250)) : done.value()
   }
 
-  private func carryOut(_ order: Order) async {
+  private func execute(_ order: Directive) async {
     guard !self.health.state.withLock({ $0.isStopping }) else { return }
     guard !order.isRetry else { return await self.restart(order.number) }
     let group = order.record?.group
@@ -246,7 +252,8 @@ extension RaftHost {
     guard isWanted else {
       guard self.replicas.withLock({ $0.all[order.number] == nil }) else { return }
       Task {
-        // A leader's lease may rest on this replica's promise, and must end before the name is free.
+        // A leader's lease may rest on this replica's promise, and must end before the name is
+        // free.
         await self.clock.sleep(for: self.options.configuration.effectivePromise)
         while (try? await self.registry.write(.leave(name, seat))) == nil,
           self.registry.replica.stopping.current == nil
@@ -279,7 +286,8 @@ extension RaftHost {
       let node = self.replicas.withLock({ $0.all[group.number] })?.server?.node,
       node.metrics.lastLogID == nil, let own = self.registry.node.metrics.cluster
     else { return }
-    // All founders name the same incarnations, so each may bootstrap; the others do if the first is down.
+    // All founders name the same incarnations, so each may bootstrap; the others do if the first is
+    // down.
     let cluster = ClusterID(high: own.high, low: own.low ^ group.number)
     let members = self.members(of: group.founders)
     let delay = node.configuration.electionTimeoutMax.nanoseconds * Int64(place)
@@ -319,7 +327,7 @@ extension RaftHost {
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil
       table.corrupt.remove(replica.log.group)
-      table.presumed[replica.log.group] = nil
+      table.assumedIncarnations[replica.log.group] = nil
       table.retries[replica.log.group] = nil
     }
   }

@@ -34,7 +34,7 @@ struct ReplicaRetry: Sendable {
 // Starts failed replicas again, since a shortage of descriptors, memory, space or threads passes.
 extension RaftHost {
   /// How long a restarted replica must run before its failures are forgotten.
-  private static var trial: Duration { .seconds(10) }
+  private static var retryResetInterval: Duration { .seconds(10) }
   /// How long a restart waits for a machine that hangs.
   private static var releaseTimeout: Duration { .seconds(60) }
 
@@ -46,7 +46,7 @@ extension RaftHost {
       let now = self.clock.now()
       let due = self.replicas.withLock { $0.retries.filter { $0.value.due <= now }.keys.sorted() }
       await due.forEach(atOnce: 16) {
-        if !Task.isCancelled { await self.submit(ReplicaOrder(number: $0, isRetry: true)) }
+        if !Task.isCancelled { await self.submit(ReplicaDirective(number: $0, isRetry: true)) }
       }
       guard cleaned + .seconds(5) <= now else { continue }
       await self.store.removeLeftovers()
@@ -64,7 +64,7 @@ extension RaftHost {
       retry.due <= now, let (name, incarnation) = replica.log.identity
     else { return }
     guard let failure = replica.failure else {
-      if retry.due + Self.trial <= now { self.endRetries(of: replica, named: name) }
+      if retry.due + Self.retryResetInterval <= now { self.endRetries(of: replica, named: name) }
       return
     }
     // Two machines must not use the same files.

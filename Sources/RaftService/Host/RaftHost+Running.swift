@@ -129,7 +129,7 @@ extension RaftHost {
   /// Ends locks and writes, and then the nodes: leaders first, so that they can hand over.
   private func stopReplicas() async {
     self.health.state.withLock { $0.isStopping = true }
-    while !self.replicas.withLock({ $0.orders.isEmpty }) {
+    while !self.replicas.withLock({ $0.pendingDirectives.isEmpty }) {
       await self.clock.sleep(for: .milliseconds(5))
     }
     let replicas = self.replicas.withLock { Array($0.all.values) }

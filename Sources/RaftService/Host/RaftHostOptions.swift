@@ -63,14 +63,14 @@ public struct RaftHostOptions: Sendable {
       self[keyPath: path] = chosen
     }
     try self.configuration.validate()
-    if let objection { throw ClusterError(.invalid, objection) }
+    if let validationError { throw ClusterError(.invalid, validationError) }
     guard try !self.server.peerAddresses().isEmpty else {
       throw TCPTransportError("no peers are given: list the address of each initial server")
     }
     self.server.complete(for: directory)
   }
 
-  private var objection: String? {
+  private var validationError: String? {
     let group = self.configuration
     return if self.replicaCount < 1 || self.logBytesMax < 1 {
       "replicaCount and logBytesMax must be at least 1"

@@ -16,8 +16,8 @@ extension RaftHost {
   ///   - lostServers: The group's servers that are gone for good; all others must respond. If they
   ///     return while they cannot reach the directory, their replicas may form a second group.
   ///   - limit: How long to wait for the directory, which needs its majority.
-  /// - Throws: `ClusterError`, of the kind `invalid` if the group has a majority or no survivor, and
-  ///   `unavailable` if a server that may have a better replica does not respond.
+  /// - Throws: `ClusterError`, of the kind `invalid` if the group has a majority or no survivor,
+  ///   and `unavailable` if a server that may have a better replica does not respond.
   public func examineGroup(
     _ name: String, lostServers: [NodeID] = [], within limit: Duration = .seconds(10)
   ) async throws(ClusterError) -> GroupRecovery {
@@ -26,9 +26,10 @@ extension RaftHost {
 
   /// Continues a group from this server's replica, with all entries of its log; this is unsafe.
   ///
-  /// Call it at the survivor that ``examineGroup(_:lostServers:within:)`` names. Writes that only the
-  /// others had are lost. The group gets the next generation, so its former replicas are rejected; they
-  /// are replaced by empty ones, which the survivor fills. Until then it may have the only copy.
+  /// Call it at the survivor that ``examineGroup(_:lostServers:within:)`` names. Writes that only
+  /// the others had are lost. The group gets the next generation, so its former replicas are
+  /// rejected; they are replaced by empty ones, which the survivor fills. Until then it may have
+  /// the only copy.
   ///
   /// After `outcomeUnknown`, repeat the call. If the group works but has too few replicas, call
   /// ``moveGroup(_:to:within:)``.
@@ -162,7 +163,8 @@ extension RaftHost {
     until deadline: Instant
   ) async throws {
     while !self.replicas.withLock({ table in
-      table.orders[number] == nil && table.orders.updateValue(nil, forKey: number) == nil
+      table.pendingDirectives[number] == nil
+        && table.pendingDirectives.updateValue(nil, forKey: number) == nil
     }) {
       try await self.pause(until: deadline, "the replica is busy")
     }
@@ -187,7 +189,9 @@ extension RaftHost {
       await self.start(log)
       if let failure { throw failure }
     }.result
-    if let order = self.replicas.withLock({ $0.orders.removeValue(forKey: number) ?? nil }) {
+    if let order = self.replicas.withLock({
+      $0.pendingDirectives.removeValue(forKey: number) ?? nil
+    }) {
       await self.submit(order)
     }
     try result.get()
@@ -195,7 +199,8 @@ extension RaftHost {
 
   // MARK: Corrupt replicas
 
-  /// Asks for a successor of each corrupt replica whose group works without it; its leader fills that.
+  /// Asks for a successor of each corrupt replica whose group works without it; its leader fills
+  /// that.
   func replaceCorruptReplicas() async {
     let (id, numbers) = (self.member.id, self.replicas.withLock { $0.corrupt })
     guard !numbers.isEmpty,

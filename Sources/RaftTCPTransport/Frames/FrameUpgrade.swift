@@ -90,7 +90,7 @@ extension FrameUpgrade {
         port.report(connection.peer, "a client", error.reason)
         return .refused(.text("\(error.reason)\n", .badRequest))
       }
-      if let objection = contact.objection(to: request.identity) {
+      if let objection = contact.rejectionReason(to: request.identity) {
         port.report(connection.peer, "a client", objection)
         return .refused(.text("\(objection)\n", .forbidden))
       }

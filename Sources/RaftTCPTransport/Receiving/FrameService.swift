@@ -19,7 +19,7 @@ final class FrameService: UpgradedConnection {
   private var answers = ByteWriter()
   private var isFlushDue = false
   /// How many messages the node is handling, and the bytes of their bodies.
-  private var underWay = (count: 0, bytes: 0)
+  private var inFlight = (count: 0, bytes: 0)
   /// The host, if the connection carries the messages of its groups.
   private let network: GroupNetwork?
   /// Then: how many messages each group is handling.
@@ -29,12 +29,12 @@ final class FrameService: UpgradedConnection {
   /// Whether the connection is closed or closing: further input is ignored.
   private var isOver = false
   private var hasRefused = false
-  private var silence: MovingDeadline?
+  private var silence: ResettableDeadline?
 
   /// From this load on, the connection stops reading.
-  private static let underWayMax = (count: 1024, bytes: 64 << 20)
+  private static let inFlightMax = (count: 1024, bytes: 64 << 20)
   /// Among groups, only the slow one is refused from that number of messages on.
-  private var countMax: Int { self.network == nil ? Self.underWayMax.count : 1 << 17 }
+  private var countMax: Int { self.network == nil ? Self.inFlightMax.count : 1 << 17 }
   private static let linger = Duration.seconds(1)
 
   init(_ connection: Connection, from greeting: Contact, at port: PortFacts) {
@@ -45,7 +45,7 @@ final class FrameService: UpgradedConnection {
     self.reader = FrameReader(bodyBytesMax: port.frameBytesMax)
     connection.timeouts = ConnectionTimeouts(write: .seconds(10))
     connection.watchForDeadPeer()
-    self.silence = MovingDeadline(on: connection.loop) { [weak self] in self?.silent() }
+    self.silence = ResettableDeadline(on: connection.loop) { [weak self] in self?.silent() }
     self.silence?.move(to: port.idleTimeout)
   }
 
@@ -90,7 +90,7 @@ final class FrameService: UpgradedConnection {
       return self.end(because: "it sent a message in the name of node \(contact.sender)")
     }
     let group = contact.group
-    guard self.network == nil || self.byGroup[group] ?? 0 < Self.underWayMax.count else {
+    guard self.network == nil || self.byGroup[group] ?? 0 < Self.inFlightMax.count else {
       return self.send(exchange, .refusal(.overloaded))
     }
     if let network, case .call(let name, let body) = frame.message {
@@ -192,10 +192,10 @@ final class FrameService: UpgradedConnection {
 
   private func hold(_ byteCount: Int, of group: UInt64) {
     if self.network != nil { self.byGroup[group, default: 0] += 1 }
-    self.underWay.count += 1
-    self.underWay.bytes += byteCount
+    self.inFlight.count += 1
+    self.inFlight.bytes += byteCount
     guard !self.isPaused,
-      self.underWay.count >= self.countMax || self.underWay.bytes >= Self.underWayMax.bytes
+      self.inFlight.count >= self.countMax || self.inFlight.bytes >= Self.inFlightMax.bytes
     else { return }
     self.isPaused = true
     self.connection.pauseReading()
@@ -209,10 +209,10 @@ final class FrameService: UpgradedConnection {
     if self.network != nil, let count = self.byGroup[group] {
       self.byGroup[group] = count > 1 ? count - 1 : nil
     }
-    self.underWay.count -= 1
-    self.underWay.bytes -= byteCount
-    if self.isPaused, self.underWay.count < self.countMax / 2,
-      self.underWay.bytes < Self.underWayMax.bytes / 2
+    self.inFlight.count -= 1
+    self.inFlight.bytes -= byteCount
+    if self.isPaused, self.inFlight.count < self.countMax / 2,
+      self.inFlight.bytes < Self.inFlightMax.bytes / 2
     {
       self.isPaused = false
       self.connection.resumeReading()
@@ -228,7 +228,7 @@ final class FrameService: UpgradedConnection {
     Frame(contact: contact, exchange: exchange, message: message).encode(into: &self.answers)
     guard !self.isFlushDue else { return }
     self.isFlushDue = true
-    self.connection.loop.putOff { self.flush() }
+    self.connection.loop.deferToEndOfTurn { self.flush() }
   }
 
   private func flush() {
@@ -248,13 +248,13 @@ final class FrameService: UpgradedConnection {
   }
 
   private func closeIfDrained() {
-    guard self.isDraining, !self.isOver, self.underWay.count == 0, !self.isFlushDue else { return }
+    guard self.isDraining, !self.isOver, self.inFlight.count == 0, !self.isFlushDue else { return }
     self.isOver = true
     self.connection.closeGracefully(linger: Self.linger)
   }
 
   private func silent() {
-    guard self.underWay.count == 0 else {
+    guard self.inFlight.count == 0 else {
       self.silence?.move(to: self.port.idleTimeout)
       return
     }

@@ -48,7 +48,7 @@ final class FramePeerConnection: AppendStreaming {
   ) async throws(TransportError) -> AppendResponse {
     guard
       let answer = try await self.lanes.ask(
-        .append(request), request.contact, { request.entries.isEmpty ? $0.signals : $0.entries },
+        .append(request), request.contact, { request.entries.isEmpty ? $0.control : $0.entries },
         within: limit)
     else { return try await self.json.append(request, within: limit) }
     guard case .appendReply(let reply) = answer else { throw answer.failure }
@@ -62,7 +62,7 @@ final class FramePeerConnection: AppendStreaming {
   ) async throws(TransportError) -> VoteResponse {
     guard
       let answer = try await self.lanes.ask(
-        .message(.vote(request)), contact, \.signals, within: limit)
+        .message(.vote(request)), contact, \.control, within: limit)
     else { return try await self.json.vote(request, contact: contact, within: limit) }
     guard case .voteReply(let response) = answer else { throw answer.failure }
     return response
@@ -73,7 +73,7 @@ final class FramePeerConnection: AppendStreaming {
   ) async throws(TransportError) -> VoteResponse {
     guard
       let answer = try await self.lanes.ask(
-        .message(.preVote(request)), contact, \.signals, within: limit)
+        .message(.preVote(request)), contact, \.control, within: limit)
     else { return try await self.json.preVote(request, contact: contact, within: limit) }
     guard case .preVoteReply(let response) = answer else { throw answer.failure }
     return response
@@ -84,7 +84,7 @@ final class FramePeerConnection: AppendStreaming {
   ) async throws(TransportError) -> TransferResponse {
     guard
       let answer = try await self.lanes.ask(
-        .message(.transfer(request)), contact, \.signals, within: limit)
+        .message(.transfer(request)), contact, \.control, within: limit)
     else {
       return try await self.json.transferLeadership(request, contact: contact, within: limit)
     }
@@ -97,7 +97,7 @@ final class FramePeerConnection: AppendStreaming {
   ) async throws(TransportError) -> ReadBarrierResponse {
     guard
       let answer = try await self.lanes.ask(
-        .message(.readIndex(ReadIndexRequest(request))), contact, \.signals, within: limit)
+        .message(.readIndex(ReadIndexRequest(request))), contact, \.control, within: limit)
     else { return try await self.json.readBarrier(request, contact: contact, within: limit) }
     guard case .readIndexReply(let reply) = answer else { throw answer.failure }
     return try ReadBarrierResponse(reply)
@@ -110,7 +110,7 @@ final class FramePeerConnection: AppendStreaming {
     let isUrgent = contact.group == GroupNetwork.hostGroup
     guard
       let answer = try await self.lanes.ask(
-        .message(.call(name, body)), contact, { isUrgent ? $0.signals : $0.calls }, within: limit)
+        .message(.call(name, body)), contact, { isUrgent ? $0.control : $0.calls }, within: limit)
     else { throw .unsupported("frames, which hosts need") }
     guard case .callReply(let bytes) = answer else { throw answer.failure }
     return bytes
@@ -135,7 +135,7 @@ final class FramePeerConnection: AppendStreaming {
     else {
       return try await self.json.installSnapshot(request, within: limit)
     }
-    defer { lanes.run { $0.snapshots.hangUp() } }
+    defer { lanes.run { $0.snapshots.disconnect() } }
     // A frame also needs space for the description of its bytes.
     let bytesMax = max(1, frameBytesMax / 2)
     let sender = SnapshotSender(at: self.pace) { (closing.current ?? self.closing.current) != nil }

@@ -8,8 +8,8 @@ internal import RaftSockets
 ///
 /// Confined to its event loop. Messages are sent in the order of the calls, and each gets one
 /// response. A peer has several lanes, so that heartbeats never wait behind entries.
-final class Lane: ConnectionHandler, LoopResident {
-  enum Stage {
+final class Lane: ConnectionHandler, LoopShutdownObserver {
+  enum ConnectionState {
     case closed
     /// The last attempt failed; this timer starts the next one.
     case pausing(TimerID)
@@ -20,23 +20,23 @@ final class Lane: ConnectionHandler, LoopResident {
   }
 
   private let peer: PeerFacts
-  private var stage = Stage.closed
+  private var stage = ConnectionState.closed
   private var reader: FrameReader
   /// Messages to be sent when the lane is open, by exchange; thousands may be given up one by one.
   private var waiting: [UInt64: Question] = [:]
   /// The message header for the request for frames.
   private var greeting: Contact?
   /// Messages that wait for their responses, by exchange.
-  private var asked: [UInt64: Question] = [:]
+  private var inFlight: [UInt64: Question] = [:]
   private var exchanges: UInt64 = 0
   /// How many connections were tried since the last response to a message.
   private var attempts = 0
   /// The reason of the last failure; the same reason is logged only once in a row.
   private var lastTrouble: String?
-  private var silence: MovingDeadline?
+  private var silence: ResettableDeadline?
   private let silenceMax: Duration?
   private var isEnded = false
-  private let gatherer = FrameGatherer()
+  private let gatherer = FrameCoalescer()
 
   /// The greatest number of messages that wait for responses, or for the connection.
   ///
@@ -76,7 +76,7 @@ final class Lane: ConnectionHandler, LoopResident {
       self.send(question, exchange, over: connection)
     } else if self.peer.speaksJSON {
       question.answer(.failure(.speaksJSON))
-      if case .closed = self.stage, self.peer.isToBeAskedAgain() { self.dial() }
+      if case .closed = self.stage, self.peer.shouldRetryUpgrade() { self.dial() }
     } else if self.waiting.count >= self.questionsMax {
       question.answer(.failure(.failed(.unreachable("too many messages wait for a connection"))))
     } else {
@@ -112,9 +112,9 @@ final class Lane: ConnectionHandler, LoopResident {
     guard outcome != .refused else {
       return question.answer(.failure(.failed(.unreachable("it has too many unsent bytes"))))
     }
-    if self.asked.isEmpty { self.silence?.move(to: self.silenceMax) }
-    self.asked[exchange] = question
-    if self.asked.count > self.questionsMax { self.end(because: "it does not respond") }
+    if self.inFlight.isEmpty { self.silence?.move(to: self.silenceMax) }
+    self.inFlight[exchange] = question
+    if self.inFlight.count > self.questionsMax { self.end(because: "it does not respond") }
   }
 
   private func write(
@@ -155,7 +155,7 @@ final class Lane: ConnectionHandler, LoopResident {
     connection.watchForDeadPeer()
     self.reader = FrameReader(bodyBytesMax: Self.answerBytesMax)
     self.stage = .asking(connection, FrameUpgrade.Reply())
-    let silence = MovingDeadline(on: self.loop) { [weak self] in self?.silent() }
+    let silence = ResettableDeadline(on: self.loop) { [weak self] in self?.silent() }
     self.silence = silence
     silence.move(to: self.peer.connectTimeout)
     self.peer.secure(connection)
@@ -240,11 +240,11 @@ final class Lane: ConnectionHandler, LoopResident {
           let frame = try Frame(header, body: body)
           self.attempts = 0
           self.lastTrouble = nil
-          self.asked.removeValue(forKey: frame.exchange)?.answer(.success(frame.message))
+          self.inFlight.removeValue(forKey: frame.exchange)?.answer(.success(frame.message))
         }
         // The response may have closed the connection.
         guard connection.isOpen else { return }
-        self.silence?.move(to: self.asked.isEmpty ? Self.idleMax : self.silenceMax)
+        self.silence?.move(to: self.inFlight.isEmpty ? Self.idleMax : self.silenceMax)
       } catch {
         self.end(because: "it sent an invalid response: \(error)")
       }
@@ -263,15 +263,16 @@ final class Lane: ConnectionHandler, LoopResident {
       self.failed("no response to the request for frames: \(connection.error(for: reason))")
     case .open(let own) where own === connection:
       self.lost(
-        "\(connection.error(for: reason))", isTrouble: reason != .finished || !self.asked.isEmpty)
+        "\(connection.error(for: reason))", isTrouble: reason != .finished || !self.inFlight.isEmpty
+      )
     default:
       break
     }
   }
 
   private func silent() {
-    if case .open = self.stage, self.asked.isEmpty {
-      self.hangUp()
+    if case .open = self.stage, self.inFlight.isEmpty {
+      self.disconnect()
     } else {
       self.end(because: "it does not respond")
     }
@@ -301,8 +302,8 @@ final class Lane: ConnectionHandler, LoopResident {
   }
 
   private func answerAsked(_ error: TransportError) {
-    let asked = self.asked
-    self.asked = [:]
+    let asked = self.inFlight
+    self.inFlight = [:]
     for (_, question) in asked.sorted(by: { $0.key < $1.key }) {
       question.answer(.failure(.failed(error)))
     }
@@ -311,14 +312,14 @@ final class Lane: ConnectionHandler, LoopResident {
   // MARK: Closing
 
   /// Forgets a message; its response is ignored.
-  func giveUp(_ exchange: UInt64) {
-    self.asked[exchange] = nil
+  func cancel(_ exchange: UInt64) {
+    self.inFlight[exchange] = nil
     self.waiting[exchange] = nil
   }
 
   /// Closes the connection until the lane is needed again.
-  func hangUp() {
-    guard case .open(let connection) = self.stage, self.asked.isEmpty else { return }
+  func disconnect() {
+    guard case .open(let connection) = self.stage, self.inFlight.isEmpty else { return }
     self.stage = .closed
     self.silence?.end()
     connection.close()

@@ -16,7 +16,7 @@ final class PeerFacts {
   private let shared: LoopConfined<SharedState>
   private let offersFrames: Bool
   private let security: ConnectionSecurity?
-  private var askAgain: ContinuousClock.Instant?
+  private var nextUpgradeAttempt: ContinuousClock.Instant?
 
   /// The state that all peers of a transport share; confined to their loop.
   final class SharedState {
@@ -68,14 +68,14 @@ final class PeerFacts {
   func noteJSON() {
     if !self.speaksJSON { self.report("it does not support frames: messages are sent as JSON") }
     self.speaksJSON = true
-    self.askAgain = ContinuousClock.now.advanced(by: Self.pause)
+    self.nextUpgradeAttempt = ContinuousClock.now.advanced(by: Self.pause)
   }
 
   /// Whether to ask a peer without frames again; `true` once in each interval.
-  func isToBeAskedAgain() -> Bool {
-    guard self.offersFrames, let moment = self.askAgain, moment <= ContinuousClock.now
+  func shouldRetryUpgrade() -> Bool {
+    guard self.offersFrames, let moment = self.nextUpgradeAttempt, moment <= ContinuousClock.now
     else { return false }
-    self.askAgain = ContinuousClock.now.advanced(by: Self.pause)
+    self.nextUpgradeAttempt = ContinuousClock.now.advanced(by: Self.pause)
     return true
   }
 }

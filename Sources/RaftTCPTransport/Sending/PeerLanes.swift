@@ -6,7 +6,7 @@ internal import RaftSockets
 /// The connections to one peer; confined to their loop.
 final class PeerLanes {
   /// For votes, transfers and heartbeats, which never wait behind entries.
-  let signals: Lane
+  let control: Lane
   let entries: Lane
   /// Connected only while a snapshot is being sent.
   let snapshots: Lane
@@ -23,14 +23,14 @@ final class PeerLanes {
   init(to peer: PeerFacts, or json: any PeerConnection) {
     self.peer = peer
     self.json = JSONAppends(over: json)
-    self.signals = Lane(to: peer)
+    self.control = Lane(to: peer)
     self.entries = Lane(to: peer)
     // The peer responds to the last piece only when it has installed the snapshot.
     self.snapshots = Lane(to: peer, silenceMax: nil)
   }
 
   func close() {
-    self.signals.close()
+    self.control.close()
     self.entries.close()
     self.snapshots.close()
     if self.peer.isShared { self.calls.close() }
@@ -38,7 +38,7 @@ final class PeerLanes {
 
   /// Sends an append, as JSON if the peer does not support frames.
   func stream(_ request: AppendRequest, _ reply: AppendReply) {
-    let lane = request.entries.isEmpty ? self.signals : self.entries
+    let lane = request.entries.isEmpty ? self.control : self.entries
     let size = self.peer.isShared ? request.entries.reduce(0) { $0 + $1.byteCount } & ~4095 : 0
     guard size == 0 || self.held[request.contact.group] ?? 0 < self.budget.free else {
       return reply(.failure(.remote("other entries take all bandwidth to the peer")))
@@ -81,8 +81,8 @@ extension LoopConfined<PeerLanes> {
         let lane = lane(self.onLoop)
         let answer = TimedAnswer(continuation, within: limit, on: self.loop)
         answer.exchange = lane.ask(
-          Question(contact: contact, content: content) { answer.give($0) })
-        answer.giveUp = { [weak lane] in lane?.giveUp($0) }
+          Question(contact: contact, content: content) { answer.resume($0) })
+        answer.giveUp = { [weak lane] in lane?.cancel($0) }
       }
       if case .stopped = posting {
         continuation.resume(

@@ -19,11 +19,11 @@ final class TimedAnswer {
     self.timer = loop.schedule(after: limit) {
       self.timer = nil
       self.giveUp?(self.exchange)
-      self.give(.failure(.failed(.timedOut)))
+      self.resume(.failure(.failed(.timedOut)))
     }
   }
 
-  func give(_ result: Result<WireMessage, LaneFailure>) {
+  func resume(_ result: Result<WireMessage, LaneFailure>) {
     guard let continuation = self.continuation else { return }
     self.continuation = nil
     if let timer = self.timer { self.loop.cancel(timer) }

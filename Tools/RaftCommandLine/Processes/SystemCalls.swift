@@ -11,7 +11,7 @@ package func systemMessage(_ code: Int32) -> String {
 /// For blocking system calls, since the cooperative pool has only one thread per core.
 package func startThread(_ body: @escaping @Sendable () -> Void) throws(Failure) {
   do throws(ThreadRefusal) {
-    try leavingSignals { () throws(ThreadRefusal) in
+    try withSignalsBlocked { () throws(ThreadRefusal) in
       try SystemThread.start(named: "raft-blocking", body)
     }.detach()
   } catch {

@@ -5,12 +5,12 @@ package import RaftHTTP
 /// Refuses the requests of clients that lack the right for them.
 package struct AccessControl: Sendable {
   /// The list; without one, every certificate of the authority has all rights.
-  private let list: ReplacedFiles<AccessList, AccessListError>?
+  private let list: ReloadingFiles<AccessList, AccessListError>?
 
   /// Reads the list in a file, and again when it is replaced.
   package init(file: String?, log: @escaping @Sendable (String) -> Void) throws(AccessListError) {
     self.list = try file.map { file throws(AccessListError) in
-      try ReplacedFiles([file]) {
+      try ReloadingFiles([file]) {
         log($1)
       } read: { (_: AccessList?) throws(AccessListError) in
         guard let content = FileContent.bytes(of: file) else {
@@ -55,7 +55,7 @@ package struct AccessControl: Sendable {
     guard let right, token != nil || request.identity?.name != nil else {
       let advice =
         request.identity?.name.map { "the certificate '\($0)' has no rights here" }
-        ?? request.identity?.remark
+        ?? request.identity?.nonMemberReason
       return .challenge(
         .unauthorized, "say who you are: \(advice ?? "with a certificate, or with a token")")
     }

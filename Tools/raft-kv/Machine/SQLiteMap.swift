@@ -38,11 +38,11 @@ struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
   // MARK: Rows
 
   private func scan(_ sql: SQL, _ body: ([SQLValue]) throws -> Void) throws(StorageError) {
-    try self.store.trusted { try $0.scan(sql, body) }
+    try self.store.runUnchecked { try $0.scan(sql, body) }
   }
 
   private func change(_ sql: SQL) throws(StorageError) {
-    try self.store.trusted(isChange: true) { try $0.scan(sql) { _ in } }
+    try self.store.runUnchecked(isChange: true) { try $0.scan(sql) { _ in } }
   }
 
   private static func value(_ row: [SQLValue]) -> VersionedValue {
@@ -89,7 +89,7 @@ struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
 
   func visit(from key: Key, while body: (Key, VersionedValue) -> Bool) throws(StorageError) {
     struct Enough: Error {}
-    try self.store.trusted { database in
+    try self.store.runUnchecked { database in
       do {
         try database.scan(
           "SELECT value, version, expires_ms, key FROM kv WHERE key >= \(key.text) ORDER BY key"

@@ -125,7 +125,7 @@ extension API {
         throw self.failure(ClusterError(.unavailable, error.message), hasKey: false)
       }
     }
-    if let key, await self.server.remembers(key: key) { return }
+    if let key, await self.server.hasAppliedKey(key: key) { return }
     throw WriteFailure(
       .storageFull,
       "the write would exceed the quota of \(quota) bytes, and did not take effect: delete keys, or "

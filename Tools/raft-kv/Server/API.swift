@@ -222,7 +222,7 @@ struct API: Sendable {
   ///
   /// A server without peers that belongs to no cluster reads its empty map, as that of openraft does.
   func requireFilled() throws(ReadError) {
-    guard !self.node.isFilled, self.node.isFillable,
+    guard !self.node.hasClusterState, self.node.canReceiveState,
       self.formsCluster || self.node.metrics.cluster != nil
     else { return }
     throw .notLeader(self.node.leader.flatMap { $0.id == self.node.id ? nil : $0 })

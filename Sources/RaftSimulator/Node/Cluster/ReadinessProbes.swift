@@ -26,7 +26,7 @@ final class ReadinessProbes: @unchecked Sendable {
       var passed: [NodeLife] = []
       for station in self.cluster.stations where !station.isPaused {
         guard let life = station.life, let formation = life.server?.formation,
-          await life.node.reasonAgainstReadiness(formation) == nil, !life.isDead
+          await life.node.notReadyReason(formation) == nil, !life.isDead
         else { continue }
         self.check(life)
         passed.append(life)

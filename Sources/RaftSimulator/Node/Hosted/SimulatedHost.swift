@@ -23,7 +23,7 @@ final class SimulatedHost: ServiceCaller, @unchecked Sendable {
     self.pulses = Pulses(
       self.nodes, caller: self, timeout: self.world.profile.configuration.electionTimeoutMax,
       seed: self.world.next()
-    ) { Pulses.Beat(cluster: nil, isWorking: !station.disk.isStalled, takesLeaders: true) }
+    ) { Pulses.Heartbeat(cluster: nil, isWorking: !station.disk.isStalled, takesLeaders: true) }
   }
 
   /// Starts or stops asking the other servers; without that, the host's knowledge becomes wrong.

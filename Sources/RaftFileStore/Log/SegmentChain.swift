@@ -3,7 +3,7 @@ internal import RaftCodec
 internal import RaftFiles
 
 /// The segments of a log in order, with their headers.
-struct SegmentRow {
+struct SegmentChain {
   /// The consecutive segments of the log, at least one.
   let segments: [SegmentFile]
   /// The paths of segments before a gap: they were purged.
@@ -27,14 +27,14 @@ struct SegmentRow {
         try folder.fileSystem.remove(FilePath.joining(directory, name))
       }
     }
-    guard !names.row.isEmpty else { throw .damaged(directory, Self.isEmpty) }
-    if let damage = Self.missing(behind: names.row, identity, in: folder.layout) {
+    guard !names.consecutive.isEmpty else { throw .damaged(directory, Self.isEmpty) }
+    if let damage = Self.missing(behind: names.consecutive, identity, in: folder.layout) {
       throw StorageError(damage)
     }
     self.forgotten = names.forgotten.map(folder.layout.segment)
     self.spares = names.spares.map { FilePath.joining(directory, $0) }
     var segments: [SegmentFile] = []
-    for number in names.row {
+    for number in names.consecutive {
       segments.append(
         try Self.open(number, .readWrite, in: folder.layout, folder.fileSystem, identity))
     }

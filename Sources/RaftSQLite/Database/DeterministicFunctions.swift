@@ -3,7 +3,7 @@ import CSQLite
 import Raft
 
 /// Replaces the SQL functions whose results depend on the process, also in defaults of columns.
-final class ReplacedFunctions {
+final class DeterministicFunctions {
   private final class Function {
     let body: ([SQLValue]) throws -> SQLValue
 
@@ -22,13 +22,13 @@ final class ReplacedFunctions {
 
   /// The result of `changes()`.
   var changes = 0
-  private let layer: FileLayer
+  private let layer: ChecksumVFS
   /// A connection with the original functions.
   private let original: Connection
   private var functions: [Function] = []
   private var state: UInt64 = 0
 
-  init(of connection: Connection, _ layer: FileLayer) throws(StorageError) {
+  init(of connection: Connection, _ layer: ChecksumVFS) throws(StorageError) {
     self.layer = layer
     self.original = try Connection(":memory:", vfs: layer.names.writer)
     try self.replace("changes", 0...0, in: connection) { [unowned self] _ in self.changes.sqlValue }
@@ -108,7 +108,7 @@ final class ReplacedFunctions {
     let function = Function { [unowned connection] arguments in
       do { return try body(arguments) } catch let error as SQLiteError where error.kind == .rejected
       {
-        connection.object(error.message)
+        connection.setFailureReason(error.message)
         throw error
       }
     }

@@ -1,7 +1,7 @@
 /// A deadline that is often moved and seldom reached; moving it later needs no new timer.
 ///
 /// Confined to its loop's thread.
-package final class MovingDeadline {
+package final class ResettableDeadline {
   private let loop: EventLoop
   private let reached: () -> Void
   private var deadline: MonotonicTime?

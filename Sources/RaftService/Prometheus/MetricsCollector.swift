@@ -3,13 +3,15 @@ import RaftConcurrency
 
 /// Collects the counters and measurements of a server, and writes them in the format of Prometheus.
 ///
-/// The core calls it several times in each turn, so values are in arrays, by the order of the cases.
-final class MeasureBoard: MetricsRecorder {
+/// The core calls it several times in each turn, so values are in arrays, by the order of the
+/// cases.
+final class MetricsCollector: MetricsRecorder {
   private struct State {
     var counters = Measure.Counter.allCases.map { _ in 0 }
     var gauges = Measure.Gauge.allCases.map { _ in UInt64?.none }
     /// For each histogram: its buckets, each without the values of those before, and its sum.
-    var sizes = [Int](repeating: 0, count: Measure.Histogram.allCases.count * MeasureBoard.width)
+    var sizes = [Int](
+      repeating: 0, count: Measure.Histogram.allCases.count * MetricsCollector.width)
     var stateChangedAt = ContinuousClock.now
   }
 

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftCodec
 
 /// The records of the last segment, which give the state of the whole log.
-struct LogTailReading: Sendable {
+struct LastSegmentReplay: Sendable {
   /// The state after the last record read.
   private(set) var state = LogState()
   /// The index of the records read.

@@ -6,9 +6,9 @@ import RaftConcurrency
 /// Lies between SQLite and the system's files, as two of its *virtual file systems*.
 ///
 /// It checks each page that is read, lets frozen states save a page before it is overwritten, and
-/// gives the writing connection the time of the log and a limit for temporary files. It must outlive
-/// the connections.
-final class FileLayer: @unchecked Sendable {
+/// gives the writing connection the time of the log and a limit for temporary files. It must
+/// outlive the connections.
+final class ChecksumVFS: @unchecked Sendable {
   private struct Observer {
     weak var file: FrozenFile?
   }
@@ -28,8 +28,8 @@ final class FileLayer: @unchecked Sendable {
   var now: Int64 = 0
   /// Receives the growth of a temporary file of the writing connection; `false` forbids it.
   var admitsGrowth: (Int) -> Bool = { _ in true }
-  /// The checksums of the pages in the write-ahead log by their offsets, as far as this process wrote
-  /// them.
+  /// The checksums of the pages in the write-ahead log by their offsets, as far as this process
+  /// wrote them.
   ///
   /// SQLite checks the log only when it opens it.
   private let logChecksums = Guarded<[Int64: UInt32]>([:])
@@ -50,10 +50,10 @@ final class FileLayer: @unchecked Sendable {
       let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: name.utf8CString.count)
       _ = copy.initialize(from: name.utf8CString)
       (vfs.base.zName, vfs.base.pNext) = (UnsafePointer(copy.baseAddress), nil)
-      vfs.base.xOpen = { FileLayer.open($0, $1, $2, $3, $4) }
+      vfs.base.xOpen = { ChecksumVFS.open($0, $1, $2, $3, $4) }
       if place == 0 {
         vfs.base.xCurrentTimeInt64 = { vfs, time in
-          let layer: FileLayer = unretained(FileLayer.extended(vfs).owner)
+          let layer: ChecksumVFS = unretained(ChecksumVFS.extended(vfs).owner)
           // SQLite counts from the beginning of the Julian period.
           time?.pointee = layer.now + 210_866_760_000_000
           return SQLITE_OK
@@ -81,7 +81,7 @@ final class FileLayer: @unchecked Sendable {
   // MARK: Checksums
 
   /// The last bytes of a page: a checksum of content and offset, and a bit that makes them not 0.
-  private static func seal(of page: UnsafeRawBufferPointer, at offset: Int) -> UInt64 {
+  private static func pageTrailer(of page: UnsafeRawBufferPointer, at offset: Int) -> UInt64 {
     let content = UnsafeRawBufferPointer(rebasing: page.dropLast(Self.reservedSize))
     let number = UInt32(truncatingIfNeeded: offset / Self.pageSize)
     return (1 << 32 | UInt64(CRC32C.checksum(of: content, after: number))).littleEndian
@@ -92,7 +92,7 @@ final class FileLayer: @unchecked Sendable {
   /// Pages in the write-ahead log have none, and `sqlite3` copies them to the file as they are.
   static func isIntact(_ page: UnsafeRawBufferPointer, at offset: Int) -> Bool {
     let seal = page.loadUnaligned(fromByteOffset: page.count - Self.reservedSize, as: UInt64.self)
-    guard seal == 0 else { return seal == Self.seal(of: page, at: offset) }
+    guard seal == 0 else { return seal == Self.pageTrailer(of: page, at: offset) }
     // SQLite never writes the page at 1 GiB, where it puts its locks.
     return offset == 1 << 30 || page.contains { $0 != 0 }
   }
@@ -126,7 +126,7 @@ final class FileLayer: @unchecked Sendable {
     _ flags: Int32, _ result: UnsafeMutablePointer<Int32>?
   ) -> Int32 {
     let own = Self.extended(vfs)
-    let layer: FileLayer = unretained(own.owner)
+    let layer: ChecksumVFS = unretained(own.owner)
     let code = own.system.pointee.xOpen(own.system, name, file, flags, result)
     // Journals of savepoints are left out: their size depends on the batch.
     let temporary = SQLITE_OPEN_TEMP_JOURNAL | SQLITE_OPEN_TRANSIENT_DB
@@ -145,12 +145,12 @@ final class FileLayer: @unchecked Sendable {
       methods.pointee.base.iVersion = min(2, system.pointee.iVersion)
       switch kind {
       case .database:
-        methods.pointee.base.xRead = { FileLayer.read($0, $1, $2, $3) }
-        methods.pointee.base.xWrite = { FileLayer.write($0, $1, $2, $3) }
+        methods.pointee.base.xRead = { ChecksumVFS.read($0, $1, $2, $3) }
+        methods.pointee.base.xWrite = { ChecksumVFS.write($0, $1, $2, $3) }
       case .log:
-        methods.pointee.base.xRead = { FileLayer.readLog($0, $1, $2, $3) }
-        methods.pointee.base.xWrite = { FileLayer.writeLog($0, $1, $2, $3) }
-      case .temporary: methods.pointee.base.xWrite = { FileLayer.writeTemporary($0, $1, $2, $3) }
+        methods.pointee.base.xRead = { ChecksumVFS.readLog($0, $1, $2, $3) }
+        methods.pointee.base.xWrite = { ChecksumVFS.writeLog($0, $1, $2, $3) }
+      case .temporary: methods.pointee.base.xWrite = { ChecksumVFS.writeTemporary($0, $1, $2, $3) }
       }
     }
     file?.pointee.pMethods = UnsafeRawPointer(methods).assumingMemoryBound(
@@ -185,12 +185,12 @@ final class FileLayer: @unchecked Sendable {
   {
     let methods = Self.extended(file)
     guard count == Self.pageSize else { return SQLITE_IOERR }
-    let layer: FileLayer = unretained(methods.owner)
+    let layer: ChecksumVFS = unretained(methods.owner)
     for observer in layer.observers.withLock({ $0 }) { observer.file?.save(pageAt: Int(offset)) }
     let page = layer.page
     page.copyMemory(from: UnsafeRawBufferPointer(start: bytes, count: page.count))
     page.storeBytes(
-      of: Self.seal(of: UnsafeRawBufferPointer(page), at: Int(offset)),
+      of: Self.pageTrailer(of: UnsafeRawBufferPointer(page), at: Int(offset)),
       toByteOffset: page.count - Self.reservedSize, as: UInt64.self)
     return methods.system.pointee.xWrite(file, page.baseAddress, count, offset)
   }
@@ -201,7 +201,8 @@ final class FileLayer: @unchecked Sendable {
     let methods = Self.extended(file)
     let code = methods.system.pointee.xRead(file, bytes, count, offset)
     guard code == SQLITE_OK, count == Self.pageSize,
-      let checksum = (unretained(methods.owner) as FileLayer).logChecksums.withLock({ $0[offset] }),
+      let checksum = (unretained(methods.owner) as ChecksumVFS).logChecksums.withLock({ $0[offset] }
+      ),
       checksum != CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
     else { return code }
     return raft_sqlite_bad_checksum
@@ -213,7 +214,7 @@ final class FileLayer: @unchecked Sendable {
     let methods = Self.extended(file)
     if count == Self.pageSize {
       let checksum = CRC32C.checksum(of: UnsafeRawBufferPointer(start: bytes, count: Self.pageSize))
-      (unretained(methods.owner) as FileLayer).logChecksums.withLock { $0[offset] = checksum }
+      (unretained(methods.owner) as ChecksumVFS).logChecksums.withLock { $0[offset] = checksum }
     }
     return methods.system.pointee.xWrite(file, bytes, count, offset)
   }
@@ -225,7 +226,7 @@ final class FileLayer: @unchecked Sendable {
     var size: Int64 = 0
     let code = methods.system.pointee.xFileSize(file, &size)
     guard code == SQLITE_OK else { return code }
-    guard end <= size || (unretained(methods.owner) as FileLayer).admitsGrowth(Int(end - size))
+    guard end <= size || (unretained(methods.owner) as ChecksumVFS).admitsGrowth(Int(end - size))
     else { return SQLITE_FULL }
     return methods.system.pointee.xWrite(file, bytes, count, offset)
   }

@@ -1,7 +1,7 @@
 internal import RaftSockets
 
 /// Sends the short frames of one turn of the loop in one write, since each group has few.
-final class FrameGatherer {
+final class FrameCoalescer {
   private static let bytesMax = 16 << 10
 
   private var bytes: [UInt8] = []
@@ -12,7 +12,7 @@ final class FrameGatherer {
     let isLong = head.count + rest.count > Self.bytesMax
     if isLong || self.connection !== connection { self.flush() }
     guard !isLong else { return connection.write(head, rest) }
-    if self.connection == nil { connection.loop.putOff { self.flush() } }
+    if self.connection == nil { connection.loop.deferToEndOfTurn { self.flush() } }
     self.connection = connection
     self.bytes += head
     self.bytes += rest

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftJSON
 
 /// Combines entries that are read one by one into as few chunks as possible.
-struct EntryGatherer {
+struct EntryChunker {
   /// The entries of the chunk that is being filled.
   private struct Open {
     let first: LogID

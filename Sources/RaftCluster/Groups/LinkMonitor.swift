@@ -6,7 +6,7 @@ package import Raft
 /// That also happens briefly when a server dies or returns, so it is *broken* only if it lasts.
 /// A broken link stays doubtful for a while after it heals, so that an unsteady one moves no leaderships
 /// back and forth.
-package struct Links {
+package struct LinkMonitor {
   private struct Outage {
     /// Since when the link is down; `nil` if it has healed.
     var since: Instant?

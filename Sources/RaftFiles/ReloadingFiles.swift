@@ -5,7 +5,7 @@ import RaftPlatform
 ///
 /// Looks at the files when the value is asked for, at most once a second. If what is there cannot be
 /// used, the earlier value stays, and the files are read again each time: the problem may pass.
-package final class ReplacedFiles<Value: Sendable, Problem: Error>: Sendable {
+package final class ReloadingFiles<Value: Sendable, Problem: Error>: Sendable {
   private struct State {
     var value: Value
     var stamps: [Stamp]

@@ -6,7 +6,7 @@ import RaftTCPTransport
 
 /// The state of a node in its cluster, as gauges in the text format of Prometheus; an alert is a
 /// comparison of one of them with a number.
-struct StandingGauges {
+struct NodeStateGauges {
   let standing: NodeStanding
   /// How long the node has had its present state, such as that of the leader.
   let stateAge: Duration
@@ -103,9 +103,9 @@ extension RaftServer {
   public var prometheusText: String {
     get async {
       // The groups of a host are not measured one by one.
-      let measures: MeasureBoard? =
+      let measures: MetricsCollector? =
         if case .standalone(let lifecycle) = self.role { lifecycle.measures } else { nil }
-      let gauges = await StandingGauges(
+      let gauges = await NodeStateGauges(
         standing: self.node.standing, stateAge: measures?.stateAge ?? .zero,
         isReady: self.readiness.passes, failuresTolerated: self.failuresTolerated)
       return (measures?.text ?? "") + gauges.text

@@ -3,9 +3,9 @@ internal import RaftCodec
 internal import RaftFiles
 
 /// Reads a log without changing it, and continues after corruption where possible; blocks.
-struct LogSurvey {
+struct LogInspector {
   /// A segment whose header could be read.
-  private struct Surveyed {
+  private struct InspectedSegment {
     let segment: SegmentFile
     let index: SegmentIndex
     let source: DiskIndex.Source
@@ -26,7 +26,7 @@ struct LogSurvey {
   var skipsCorruption = false
   /// The indexes from which entries may not continue those before them.
   private(set) var breaks: [LogIndex] = []
-  private var surveyed: [Surveyed] = []
+  private var inspectedSegments: [InspectedSegment] = []
   /// Whether the prelude of the last segment could be read.
   private var knowsState = false
 
@@ -49,20 +49,22 @@ struct LogSurvey {
       try self.fileSystem.status(of: self.layout.log) == nil
         ? nil : SegmentNames(try self.fileSystem.names(in: self.layout.log))
     }
-    guard let names, !names.row.isEmpty else {
-      return self.note(StoreDamage(self.layout.log, SegmentRow.isEmpty))
+    guard let names, !names.consecutive.isEmpty else {
+      return self.note(StoreDamage(self.layout.log, SegmentChain.isEmpty))
     }
-    if let owner, let damage = SegmentRow.missing(behind: names.row, owner, in: self.layout) {
+    if let owner,
+      let damage = SegmentChain.missing(behind: names.consecutive, owner, in: self.layout)
+    {
       self.note(damage)
     }
     for number in names.forgotten { try self.list(self.layout.segment(number), .forgotten) }
     var opened: [SegmentFile?] = []
-    for number in names.row { opened.append(try self.open(number, owner)) }
+    for number in names.consecutive { opened.append(try self.open(number, owner)) }
     for (place, segment) in opened.enumerated() {
       let isLast = place == opened.count - 1
-      try self.list(self.layout.segment(names.row[place]), isLast ? .active : .sealed)
+      try self.list(self.layout.segment(names.consecutive[place]), isLast ? .active : .sealed)
       guard let segment else { continue }
-      try self.survey(segment, before: isLast ? nil : opened[place + 1])
+      try self.inspect(segment, before: isLast ? nil : opened[place + 1])
       segment.release()
     }
     for name in names.spares {
@@ -99,7 +101,7 @@ struct LogSurvey {
     _ number: UInt64, _ owner: FolderIdentity?
   ) throws(StorageError) -> SegmentFile? {
     do throws(StorageError) {
-      return try SegmentRow.open(number, .readOnly, in: self.layout, self.fileSystem, owner)
+      return try SegmentChain.open(number, .readOnly, in: self.layout, self.fileSystem, owner)
     } catch {
       guard error.kind == .corrupted else { throw error }
       self.note(StoreDamage(error, self.layout.segment(number), at: 0))
@@ -119,13 +121,13 @@ struct LogSurvey {
   }
 
   /// Reads a segment: completely, or only its index.
-  private mutating func survey(
+  private mutating func inspect(
     _ segment: SegmentFile, before next: SegmentFile?
   ) throws(StorageError) {
     let row = self.inspection.segments.count - 1
     self.inspection.segments[row].version = Int(segment.header.version)
     let end = next?.header.previousEnd
-    if let next, var damage = try SegmentRow.damage(of: segment, before: next) {
+    if let next, var damage = try SegmentChain.damage(of: segment, before: next) {
       // Read the segment as if it had no successor.
       let (tail, _) = try self.scan(segment, through: nil, row)
       damage.lastReadable = tail.state.last
@@ -139,8 +141,8 @@ struct LogSurvey {
       do throws(StorageError) {
         let index = try segment.readIndex(at: offset, before: end)
         self.inspection.segments[row].recordsEnd = end.offset
-        self.surveyed.append(
-          Surveyed(segment: segment, index: index, source: .stored(at: offset), row: row))
+        self.inspectedSegments.append(
+          InspectedSegment(segment: segment, index: index, source: .stored(at: offset), row: row))
         return
       } catch {
         guard error.kind == .corrupted else { throw error }
@@ -162,11 +164,11 @@ struct LogSurvey {
   /// Reads all records of a segment; the verdict is `nil` if a record contradicts those before it.
   private mutating func scan(
     _ segment: SegmentFile, through end: SegmentPosition?, _ row: Int
-  ) throws(StorageError) -> (tail: LogTailReading, verdict: SegmentVerdict?) {
+  ) throws(StorageError) -> (tail: LastSegmentReplay, verdict: SegmentVerdict?) {
     if self.inspection.depth == .everything {
       try onDisk { () throws(FileError) in try segment.file().dropCache() }
     }
-    var tail = LogTailReading(segment.header)
+    var tail = LastSegmentReplay(segment.header)
     var place = SegmentHeader.size
     var hasOtherIndex = false
     defer { self.inspection.segments[row].recordsEnd = place }
@@ -194,7 +196,7 @@ struct LogSurvey {
   }
 
   private mutating func judge(
-    _ verdict: SegmentVerdict?, _ tail: LogTailReading, _ segment: SegmentFile, _ row: Int,
+    _ verdict: SegmentVerdict?, _ tail: LastSegmentReplay, _ segment: SegmentFile, _ row: Int,
     before next: SegmentFile?
   ) throws(StorageError) {
     guard let verdict else { return }
@@ -214,15 +216,15 @@ struct LogSurvey {
       self.note(
         StoreDamage(
           segment.path, at: SegmentHeader.size, after: tail.state.last,
-          LogTailReading.stateIsLost(verdict)))
+          LastSegmentReplay.stateIsLost(verdict)))
     }
   }
 
   /// Takes over the state of the log; the last segment that is read decides.
-  private mutating func take(_ tail: LogTailReading, of segment: SegmentFile, _ row: Int) {
-    self.surveyed.append(
-      Surveyed(
-        segment: segment, index: tail.index, source: .atHand(tail.index.marks), row: row,
+  private mutating func take(_ tail: LastSegmentReplay, of segment: SegmentFile, _ row: Int) {
+    self.inspectedSegments.append(
+      InspectedSegment(
+        segment: segment, index: tail.index, source: .inMemory(tail.index.marks), row: row,
         isDetached: tail.isDetached))
     self.knowsState = tail.preludeEnd != nil
     let state = tail.state
@@ -235,7 +237,7 @@ struct LogSurvey {
 
   /// The entries between the last one read and the next segment.
   private static func lost(
-    behind tail: LogTailReading, before next: SegmentFile?
+    behind tail: LastSegmentReplay, before next: SegmentFile?
   ) -> ClosedRange<LogIndex>? {
     guard let last = next?.header.previousLogID?.index, tail.index.next <= last else { return nil }
     return tail.index.next...last
@@ -247,7 +249,7 @@ struct LogSurvey {
   private mutating func arrange() {
     var parts: [DiskIndex.Part] = []
     var limit: LogIndex?
-    for found in self.surveyed.reversed() {
+    for found in self.inspectedSegments.reversed() {
       let end = limit.map { min($0, found.index.next) } ?? found.index.next
       if found.index.lowestNext < end, found.index.highest != nil {
         parts.append(
@@ -266,12 +268,12 @@ struct LogSurvey {
 
   /// Checks whether the segments fit together and to the identity.
   private mutating func checkWhole(_ first: SegmentHeader?) {
-    for (found, next) in zip(self.surveyed, self.surveyed.dropFirst())
+    for (found, next) in zip(self.inspectedSegments, self.inspectedSegments.dropFirst())
     where next.segment.header.number == found.segment.header.number + 1 {
       guard found.index.next != next.segment.header.previousLogID.nextIndex,
         !self.inspection.damage.contains(where: { $0.path == found.segment.path })
       else { continue }
-      self.note(StoreDamage(next.segment.path, at: 0, SegmentRow.isDisconnected))
+      self.note(StoreDamage(next.segment.path, at: 0, SegmentChain.isDisconnected))
     }
     if let first, !self.knowsState {
       // The purged position is unknown, but the log cannot begin before its first segment.
@@ -293,7 +295,7 @@ struct LogSurvey {
   /// Reads the newest membership entry, if it is in the log and readable.
   private mutating func readMembership() throws(StorageError) {
     let ranges = self.inspection.segments
-    for found in self.surveyed.reversed() {
+    for found in self.inspectedSegments.reversed() {
       guard let entries = ranges[found.row].entries else { continue }
       guard let index = found.index.memberships.last(where: { entries.contains($0) }),
         index >= self.inspection.purged.nextIndex
