@@ -103,7 +103,7 @@ extension Decoder {
       start = end
     }
     var records: [ShardRecord] = []
-    guard FormerShards.read(bytes, into: &records) else { throw Refused() }
+    guard LegacyShards.read(bytes, into: &records) else { throw Refused() }
     return records
   }
 

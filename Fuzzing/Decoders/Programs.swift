@@ -46,7 +46,7 @@ extension Decoder {
         },
         read: { bytes in
           var map: [Key: VersionedValue] = [:]
-          var members = MapMembers()
+          var members = MapSnapshotParser()
           members.take(Array(bytes.prefix(bytes.count / 2))) { map[$0] = $1 }
           members.take(Array(bytes.dropFirst(bytes.count / 2))) { map[$0] = $1 }
           try members.finish { map[$0] = $1 }

@@ -14,7 +14,7 @@
 public struct Simulation {
   private let scenario: Scenario
   /// Is shown every fault that comes, with its number; a test plants its bug here.
-  var spy: ((Fault, Int) throws(Finding) -> Void)?
+  var onFault: ((Fault, Int) throws(Finding) -> Void)?
 
   /// A run that has not begun.
   ///
@@ -33,7 +33,7 @@ public struct Simulation {
   ///   into words, and the run is many times faster.
   public func run(trace: ((TraceRecord) -> Void)? = nil) -> SimulationReport {
     let world = World(self.scenario, trace: trace)
-    world.spy = self.spy
+    world.onFault = self.onFault
     var violation: Violation?
     do {
       try world.runThroughChaos()

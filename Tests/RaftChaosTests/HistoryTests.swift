@@ -69,10 +69,10 @@ struct HistoryTests {
     history.succeed(first, with: .written(version: 5))
     let second = history.invoke(.write(2), onKey: 0, byClient: 0)
     history.succeed(second, with: .written(version: 6))
-    #expect(FinalCheck.judge(history) == [])
+    #expect(FinalCheck.checkLinearizability(history) == [])
     let read = history.invoke(.read, onKey: 0, byClient: 1)
     history.succeed(read, with: .read(RegisterState(value: 1, version: 5)))
-    let finding = try #require(FinalCheck.judge(history).first)
+    let finding = try #require(FinalCheck.checkLinearizability(history).first)
     #expect(finding.contains("key 0 is not linearizable since #2 ended"))
   }
 
@@ -83,7 +83,7 @@ struct HistoryTests {
     history.succeed(write, with: .written(version: 5))
     let read = history.invoke(.read, onKey: 3, byClient: 1)
     history.succeed(read, with: .read(.absent))
-    #expect(FinalCheck.judge(history).count == 1)
+    #expect(FinalCheck.checkLinearizability(history).count == 1)
   }
 
   @Test("A finding decides about the exit status and names its seed and the folder")

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("The orchestrator of raft-chaos")
 struct OrchestratorTests {
-  private typealias Keys = [String: ServerClient.Found]
+  private typealias Keys = [String: ServerClient.StoredValue]
 
   private func options(_ line: String) throws -> OrchestrateOptions {
     let invocation = try Invocation(["orchestrate"] + line.split(separator: " ").map(String.init))
@@ -82,7 +82,7 @@ struct OrchestratorTests {
       ledger.begin(line)
       ledger.note(line, key == "c" ? .unknown("timeout") : .done(1))
     }
-    let found = ServerClient.Found(value: "production", version: 1)
+    let found = ServerClient.StoredValue(value: "production", version: 1)
     let (a, b): (Keys, Keys) = (["a": found], ["b": found])
     #expect(ledger.violations(inReplicas: [[a, a, a], [b, b, ["b": found, "c": found]]]) == [])
     #expect(

@@ -59,7 +59,7 @@ struct PowerCutTests {
     #expect(link("\(data)/log/a", "\(medium)/live/\(number)") == 0)
     try self.write([9], to: "\(data)/log/b")
     var chance = SeededGenerator(seed: seed)
-    _ = try PowerCut(data: data, medium: medium).strike(&chance)
+    _ = try PowerCut(data: data, medium: medium).apply(&chance)
     #expect(try self.files.status(of: medium) == nil)
     return (
       try self.files.readFile(at: "\(data)/log/a"),
@@ -100,7 +100,7 @@ struct PowerCutTests {
     header[49] = 0x01
     try self.write(header, to: last)
     let sealed = SealedData(in: folder.path)
-    #expect(try sealed.segments() == [SealedData.Stretch(path: first, length: 300)])
+    #expect(try sealed.segments() == [SealedData.Extent(path: first, length: 300)])
     var chance = SeededGenerator(seed: 4)
     for _ in 0..<20 {
       let before = try self.files.readFile(at: first)

@@ -74,7 +74,7 @@ struct ProcessTests {
     "Programs are found beside a program, and beside a bundle of tests",
     arguments: ["/b/raftctl", "/b/all.xctest", "/b/all.xctest/Contents/MacOS/all"])
   func siblings(program: String) {
-    #expect(OwnProgram.sibling("raft-kv", of: program) == "/b/raft-kv")
+    #expect(CurrentExecutable.sibling("raft-kv", of: program) == "/b/raft-kv")
   }
 
   @Test("A temporary folder has its real path, however TMPDIR is written", .exitsProcess)

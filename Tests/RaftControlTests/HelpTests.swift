@@ -7,7 +7,7 @@ struct HelpTests {
   private static func help(_ program: String, _ subcommand: Substring = "") async throws -> String {
     let words = subcommand.split(separator: " ").map(String.init) + ["--help"]
     let child = try await ChildProcess.start(
-      OwnProgram.sibling(program), words, standardError: "/dev/null")
+      CurrentExecutable.sibling(program), words, standardError: "/dev/null")
     #expect(await child.end(within: .seconds(60).patient) == .exited(0))
     for line in child.output.split(separator: "\n") { #expect(line.count <= 100, "\(line)") }
     return child.output
@@ -32,7 +32,7 @@ struct HelpTests {
 
   @Test("--version names the program, its traits and formats", arguments: OptionVariables.programs)
   func version(program: String) throws {
-    let process = try PipedProcess(OwnProgram.sibling(program), ["--version"], .shared)
+    let process = try PipedProcess(CurrentExecutable.sibling(program), ["--version"], .shared)
     let lines = String(decoding: process.readAll(), as: UTF8.self).split(separator: "\n")
     #expect(process.reap() == .exited(0))
     try #require(lines.count > 3)
@@ -57,7 +57,8 @@ struct HelpTests {
     ])
   func environment(line: String, expected: String) throws {
     let script = "PATH=\"$0:$PATH\"; \(line) 2>&1"
-    let process = try PipedProcess("/bin/sh", ["-c", script, OwnProgram.sibling("")], .shared)
+    let process = try PipedProcess(
+      "/bin/sh", ["-c", script, CurrentExecutable.sibling("")], .shared)
     let output = String(decoding: process.readAll(), as: UTF8.self)
     #expect(process.reap() == .exited(ExitCode.usage.rawValue))
     #expect(output.contains(expected), "\(output)")

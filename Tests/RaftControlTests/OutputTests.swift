@@ -15,7 +15,7 @@ struct OutputTests {
   private static func run(_ line: String) async throws -> (status: Int32?, errors: String) {
     let folder = try TemporaryFolder(prefix: "output-tests-")
     defer { folder.remove() }
-    let programs = try OwnProgram.sibling("")
+    let programs = try CurrentExecutable.sibling("")
     let errors = "\(folder.path)/errors"
     let shell = try await ChildProcess.start(
       "/bin/sh", ["-c", "PATH=\(programs):$PATH; \(line)"], standardError: errors)

@@ -66,7 +66,7 @@ struct DemoTests {
       #expect(pids.count == 3)
       #expect(pids.filter(Program.isRunning) == pids)
       demo.signal(signal)
-      let expected: ChildProcess.Ending =
+      let expected: ChildProcess.Termination =
         switch signal {
         case SIGTERM: .exited(143)
         case SIGINT: .exited(130)

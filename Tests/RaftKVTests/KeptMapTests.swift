@@ -18,7 +18,7 @@ struct KeptMapTests {
     var replica = KVReplica(keptIn: store.machine)
     #expect(try await replica.recover() == position)
     #expect(replica.digest == KVReplica().digest)
-    try store.machine.apply([.put([1], under: KeptRow.key(Key("a")))], at: position)
+    try store.machine.apply([.put([1], under: PersistentRow.key(Key("a")))], at: position)
     await #expect(throws: StorageError.self) { try await replica.recover() }
     await store.close()
   }

@@ -12,13 +12,13 @@ import Testing
 enum Program {
   /// How a process ended, and what it wrote.
   struct Outcome: Equatable {
-    let ending: ChildProcess.Ending?
+    let ending: ChildProcess.Termination?
     let output: String
     let errors: String
   }
 
   /// Where the program lies: beside the tests that are built together with it.
-  static let path = (try? OwnProgram.sibling("raft-kv")) ?? "raft-kv"
+  static let path = (try? CurrentExecutable.sibling("raft-kv")) ?? "raft-kv"
 
   /// Calls the body with a temporary directory for data and standard error.
   static func withFolder(_ body: (String) async throws -> Void) async throws {

@@ -220,7 +220,7 @@ struct ObjectPartsTests {
       for number in 0..<count { writer.member("k,\"\\{\(number)", "v}],\(number)\\\"") }
     }
     let bytes = writer.finish()
-    var parts = ObjectParts()
+    var parts = JSONObjectSplitter()
     var names: [String] = []
     var partCount = 1
     for start in stride(from: 0, to: bytes.count, by: size) {

@@ -129,7 +129,7 @@ struct SortedMapTests {
 
   private static func map(of bytes: [UInt8], inPiecesOf size: Int) throws -> Map {
     var map = Map()
-    var members = MapMembers()
+    var members = MapSnapshotParser()
     for start in stride(from: 0, to: bytes.count, by: size) {
       members.take(Array(bytes[start...].prefix(size))) { map[$0] = $1 }
     }

@@ -40,7 +40,7 @@ struct TextTests {
     try self.withFolder(files) { folder in
       let source = try LineSource(path: folder + "/")
       let name = folder.split(separator: "/").last ?? ""
-      #expect(source.census == LineSource.Census(files: 3, lines: 5))
+      #expect(source.census == LineSource.Counts(files: 3, lines: 5))
       #expect(
         self.lines(of: source) == [
           Line(key: "\(name)/a/deep/x.md:1", text: "caf\u{E9}"),
@@ -63,7 +63,7 @@ struct TextTests {
       #expect(symlink(folder, "\(folder)/circle") == 0)
       let source = try LineSource(path: folder)
       #expect(
-        source.census == LineSource.Census(files: 1, lines: 1, otherFiles: 2, longLines: 1))
+        source.census == LineSource.Counts(files: 1, lines: 1, otherFiles: 2, longLines: 1))
       let lines = self.lines(of: source)
       #expect(lines.map(\.text) == ["short"])
       #expect(lines.first?.key.hasSuffix("/long:2") == true)

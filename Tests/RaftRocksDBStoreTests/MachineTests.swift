@@ -10,17 +10,17 @@ import Testing
 struct MachineTests {
   private static let suite = StateMachineSuite(
     makingMachine: {
-      let place = PassingDirectory()
-      return KeptMap(
+      let place = ScopedDirectory()
+      return PersistentMap(
         store: try await RocksDBStore.open(directory: place.path, node: 1), place: place)
     },
     makingCommand: { number in
-      KeptMap.Command(
+      PersistentMap.Command(
         key: [UInt8(number % 7), 0], value: number % 11 == 5 ? nil : [UInt8(number), 255, 0])
     },
     observing: { machine in try await machine.rows() })
 
-  private let directory = PassingDirectory()
+  private let directory = ScopedDirectory()
 
   private func open() async throws -> RocksDBStore {
     try await RocksDBStore.open(directory: self.directory.path, node: 1)
@@ -33,7 +33,7 @@ struct MachineTests {
 
   @Test("What was applied is there after reopening, with how far it reaches")
   func reopening() async throws {
-    var map = KeptMap(store: try await self.open())
+    var map = PersistentMap(store: try await self.open())
     #expect(try await map.recover() == nil)
     for number in 0..<20 as Range<UInt8> {
       _ = try map.apply(.init(key: [number], value: [number, 1]), in: context(UInt64(number)))
@@ -42,7 +42,7 @@ struct MachineTests {
     let rows = try await map.rows()
     #expect(rows.count == 19)
     await map.store.close()
-    map = KeptMap(store: try await self.open())
+    map = PersistentMap(store: try await self.open())
     #expect(try await map.recover() == LogID(term: 2, node: 1, index: 20))
     #expect(try await map.rows() == rows)
     await map.store.close()
@@ -62,7 +62,7 @@ struct MachineTests {
     store = try await self.open()
     #expect(try store.machine.recover() == position(4))
     #expect(try store.machine.notes() == [[2], [3]])
-    #expect(try await KeptMap(store: store).rows() == [MachineRow(key: [], value: [7])])
+    #expect(try await PersistentMap(store: store).rows() == [MachineRow(key: [], value: [7])])
     try store.machine.clear()
     #expect(try store.machine.notes().isEmpty)
     await store.log.close()
@@ -70,12 +70,12 @@ struct MachineTests {
 
   @Test("A restoration that was interrupted leaves a machine that holds nothing")
   func interruptedRestoration() async throws {
-    var map = KeptMap(store: try await self.open())
+    var map = PersistentMap(store: try await self.open())
     _ = try map.apply(.init(key: [1], value: [1]), in: context(7))
     try map.table.clear()
     try map.table.fill([MachineRow(key: [2], value: [2])])
     await map.store.close()
-    map = KeptMap(store: try await self.open())
+    map = PersistentMap(store: try await self.open())
     #expect(try await map.recover() == nil)
     #expect(try await map.rows() == [])
     await map.store.close()
@@ -83,7 +83,7 @@ struct MachineTests {
 
   @Test("A snapshot that ends within a row, or has another form, is refused and leaves nothing")
   func badContent() async throws {
-    let map = KeptMap(store: try await self.open())
+    let map = PersistentMap(store: try await self.open())
     let meta = SnapshotMeta(
       lastLogID: context(9).logID,
       membership: LoggedMembership(

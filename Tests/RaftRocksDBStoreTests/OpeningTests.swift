@@ -9,7 +9,7 @@ import Testing
 
 @Suite("A RocksDB store is opened for whom it belongs to, and whole")
 struct OpeningTests {
-  private let temporary = PassingDirectory()
+  private let temporary = ScopedDirectory()
   private var directory: String { self.temporary.path }
 
   private func open(

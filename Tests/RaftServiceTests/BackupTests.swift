@@ -20,7 +20,7 @@ struct BackupTests {
   @Test("A download has the state, reports progress, and replaces a file only when it is intact")
   func download() async throws {
     try await BackupSite.with { site in
-      let server = try await site.cluster(Tape(), in: "old", of: 1)[0]
+      let server = try await site.cluster(RecordingMachine(), in: "old", of: 1)[0]
       try await server.write([UInt8](repeating: 7, count: 700_000), within: Self.limit)
       let steps = Guarded<[BackupProgress]>([])
       let info = try await Backup.download(to: site.file) { step in
@@ -60,7 +60,7 @@ struct BackupTests {
   @Test("Only four transfers are open at once, and finished ones do not count")
   func bounded() async throws {
     try await BackupSite.with { site in
-      let server = try await site.cluster(Tape(), in: "old", of: 1)[0]
+      let server = try await site.cluster(RecordingMachine(), in: "old", of: 1)[0]
       for _ in 0..<5 { try await Backup.download(to: site.file, call: server.respondToBackup) }
       for _ in 0..<4 {
         _ = try await server.respondToBackup([UInt8](encoding: Backup.Request.begin(isLocal: true)))
@@ -101,7 +101,7 @@ struct BackupTests {
       for path in ["", site.directory, "\(site.directory)/missing/file"] {
         await #expect(throws: StorageError.self) { try await server.backUp(to: path) }
       }
-      let witness = try await site.start(Tape(), in: "witness", at: 1, of: 0) {
+      let witness = try await site.start(RecordingMachine(), in: "witness", at: 1, of: 0) {
         $0.configuration.role = .witness
       }
       let error = await #expect(throws: ClusterError.self) {

@@ -34,7 +34,7 @@ struct KeyTableTests {
   }
 
   private static func bytes(of state: ServiceState) async throws -> [UInt8] {
-    try await Self.stored(ServiceState.Frozen(state: state, machine: Tape()).write)
+    try await Self.stored(ServiceState.Frozen(state: state, machine: RecordingMachine()).write)
   }
 
   private static func state(_ bytes: [UInt8]) async throws -> ServiceState {
@@ -90,7 +90,7 @@ struct KeyTableTests {
         Self.record(until: UInt64(number) * 100_000, index: UInt64(number), []), for: key(number))
     }
     #expect(state.keys.byteCount <= 70 * count)
-    let frozen = ServiceState.Frozen(state: state, machine: Tape())
+    let frozen = ServiceState.Frozen(state: state, machine: RecordingMachine())
     state.keys.add(Self.record(until: .max), for: "later")
     #expect(
       frozen.keys.pages.last?.block === state.keys.freeze().pages[frozen.keys.pages.count - 1].block

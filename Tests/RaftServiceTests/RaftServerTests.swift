@@ -21,7 +21,8 @@ struct RaftServerTests {
 
   /// Runs the body beside a server, and shuts it down.
   private static func with(
-    _ server: RaftServer<Tape>, _ body: (RaftNode<Tape>) async throws -> Void
+    _ server: RaftServer<RecordingMachine>,
+    _ body: (RaftNode<RecordingMachine>) async throws -> Void
   ) async throws {
     async let end: Void = server.run()
     do {
@@ -38,7 +39,7 @@ struct RaftServerTests {
   func restart() async throws {
     try await Self.withFolder { folder in
       let first = try await RaftServer(
-        id: 1, machine: Tape(), at: "127.0.0.1:0", in: folder, metadata: ["api": "a"])
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder, metadata: ["api": "a"])
       #expect(first.member.metadata == ["api": "a"])
       #expect(!first.member.address.hasSuffix(":0"))
       try await Self.with(first) { node in
@@ -47,7 +48,8 @@ struct RaftServerTests {
         #expect(try await node.write([1]) == 1)
       }
       let second = try await RaftServer(
-        id: 1, machine: Tape(), at: "127.0.0.1:0", in: folder, advertising: "server-1:7")
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder, advertising: "server-1:7"
+      )
       #expect(second.member.address == "server-1:7")
       try await Self.with(second) { node in
         try await node.wait(for: .servingLeader, within: Self.limit)
@@ -68,7 +70,7 @@ struct RaftServerTests {
     }
     let store = MemoryLogStore()
     let server = try await RaftServer(
-      id: 1, machine: Tape(), logStore: store, snapshotStore: MemorySnapshotStore(),
+      id: 1, machine: RecordingMachine(), logStore: store, snapshotStore: MemorySnapshotStore(),
       options: options)
     try await server.run {
       await withTaskExecutorPreference(server.executor) {
@@ -92,14 +94,16 @@ struct RaftServerTests {
   @Test("Corruption is logged, and stops a server that the quorum does not need")
   func corruption() async throws {
     try await Self.withFolder { folder in
-      func start(_ id: NodeID) async throws -> (server: RaftServer<Tape>, logged: Promise<String>) {
+      func start(_ id: NodeID) async throws -> (
+        server: RaftServer<RecordingMachine>, logged: Promise<String>
+      ) {
         let logged = Promise<String>()
         var options = ServerOptions(address: "127.0.0.1:0")
         options.stopsOnCorruption = true
         options.logger = NodeLogger(level: .error) { logged.keep($0.message) }
         let store = try await FileStore.open(directory: "\(folder)/\(id)", node: id)
         let server = try await RaftServer(
-          id: id, machine: Tape(), logStore: store.log, snapshotStore: store.snapshots,
+          id: id, machine: RecordingMachine(), logStore: store.log, snapshotStore: store.snapshots,
           options: options)
         return (server, logged)
       }
@@ -135,7 +139,7 @@ struct RaftServerTests {
       var options = ServerOptions(address: "127.0.0.1:0")
       options.logger = NodeLogger { _ in }
       let server = try await RaftServer(
-        id: 1, machine: Tape(), logStore: log, snapshotStore: MemorySnapshotStore(),
+        id: 1, machine: RecordingMachine(), logStore: log, snapshotStore: MemorySnapshotStore(),
         options: options)
       try await server.run { _ = try? await server.node.bootstrap(with: [server.member]) }
     }
@@ -162,13 +166,13 @@ struct RaftServerTests {
   func refused() async throws {
     try await Self.withFolder { folder in
       let first = try await RaftServer(
-        id: 1, machine: Tape(), at: "127.0.0.1:0", in: "\(folder)/1")
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(folder)/1")
       await #expect(throws: (any Error).self) {
         _ = try await RaftServer(
-          id: 2, machine: Tape(), at: first.member.address, in: "\(folder)/2")
+          id: 2, machine: RecordingMachine(), at: first.member.address, in: "\(folder)/2")
       }
       let second = try await RaftServer(
-        id: 2, machine: Tape(), at: "127.0.0.1:0", in: "\(folder)/2")
+        id: 2, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(folder)/2")
       for server in [first, second] { try await Self.with(server) { _ in } }
     }
   }
@@ -176,11 +180,12 @@ struct RaftServerTests {
   @Test("A server that never ran frees its folder and its port by shutdown()")
   func neverRan() async throws {
     try await Self.withFolder { folder in
-      let first = try await RaftServer(id: 1, machine: Tape(), at: "127.0.0.1:0", in: folder)
+      let first = try await RaftServer(
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder)
       await first.shutdown()
       try await first.run()
       let second = try await RaftServer(
-        id: 1, machine: Tape(), at: first.member.address, in: folder)
+        id: 1, machine: RecordingMachine(), at: first.member.address, in: folder)
       #expect(second.member.address == first.member.address)
       await second.shutdown()
     }
@@ -189,16 +194,18 @@ struct RaftServerTests {
   @Test("A server advertises the host name that it was given, not the resolved address")
   func name() async throws {
     try await Self.withFolder { folder in
-      let server = try await RaftServer(id: 1, machine: Tape(), at: "localhost:0", in: folder)
+      let server = try await RaftServer(
+        id: 1, machine: RecordingMachine(), at: "localhost:0", in: folder)
       await server.shutdown()
       #expect(server.member.address.hasPrefix("localhost:"))
       #expect(server.member.address != "localhost:0")
       let error = await #expect(throws: TCPTransportError.self) {
-        _ = try await RaftServer(id: 1, machine: Tape(), at: "0.0.0.0:0", in: folder)
+        _ = try await RaftServer(id: 1, machine: RecordingMachine(), at: "0.0.0.0:0", in: folder)
       }
       #expect(error?.description.contains("advertising") == true)
       let open = try await RaftServer(
-        id: 1, machine: Tape(), at: "127.0.0.1:0", in: folder, advertising: "server-1:0")
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder, advertising: "server-1:0"
+      )
       await open.shutdown()
       #expect(open.member.address.hasPrefix("server-1:"))
       #expect(open.member.address != "server-1:0")
@@ -210,7 +217,7 @@ struct RaftServerTests {
     await #expect(processExitsWith: .exitCode(7)) {
       try await Self.withFolder { folder in
         let server = try await RaftServer(
-          id: 1, machine: Tape(), at: "127.0.0.1:0", in: folder)
+          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder)
         let signals = Task { await terminate() }
         try await server.runUntilTerminated()
         await signals.value
@@ -220,7 +227,7 @@ struct RaftServerTests {
     await #expect(processExitsWith: .signal(SIGTERM)) {
       try await Self.withFolder { folder in
         let server = try await RaftServer(
-          id: 1, machine: Tape(), at: "127.0.0.1:0", in: folder)
+          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder)
         let signals = Task { await terminate() }
         try await server.runUntilTerminated()
         await signals.value
@@ -238,7 +245,8 @@ private struct Wrapper: Transport {
   func connection(to member: Member) -> any PeerConnection { self.base.connection(to: member) }
 }
 
-/// Sends this process SIGTERM as soon as it handles the signal; before, the signal would end it at once.
+/// Sends this process SIGTERM as soon as it handles the signal; before, the signal would end it at
+/// once.
 private func terminate() async {
   var action = sigaction()
   // The handler is the first field, under another name on each system.

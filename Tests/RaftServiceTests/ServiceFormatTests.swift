@@ -61,7 +61,7 @@ struct ServiceFormatTests {
       return try await writer.commit().read()
     }
     let context = ApplyContext(logID: position, timestamp: .epoch)
-    var (state, tape) = (ServiceState(), Tape())
+    var (state, tape) = (ServiceState(), RecordingMachine())
     _ = state.coordination.apply(.acquire(.init("l", by: "o", lease: .seconds(1))), in: context)
     state.keys.add(Self.record(until: 5), for: "k")
     _ = tape.apply([0xAB], in: context)

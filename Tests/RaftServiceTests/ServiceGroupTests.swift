@@ -103,7 +103,8 @@ struct ServiceGroupTests {
   @Test("A node can still be run without a group")
   func alone() async throws {
     let node = try RaftNode(
-      id: 1, machine: Tape(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+      id: 1, machine: RecordingMachine(), logStore: MemoryLogStore(),
+      snapshotStore: MemorySnapshotStore(),
       transport: InProcessNetwork().transport(for: 1))
     async let end: Void = node.run()
     try await node.bootstrap(with: [Member(id: 1, address: "server-1")])
@@ -114,7 +115,8 @@ struct ServiceGroupTests {
   @Test("A graceful shutdown ends a node that runs without a server")
   func node() async throws {
     let node = try RaftNode(
-      id: 1, machine: Tape(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+      id: 1, machine: RecordingMachine(), logStore: MemoryLogStore(),
+      snapshotStore: MemorySnapshotStore(),
       transport: InProcessNetwork().transport(for: 1))
     let group = ServiceGroup(
       services: [node], logger: Logger(label: "node") { _ in InMemoryLogHandler() })

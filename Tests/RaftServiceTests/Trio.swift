@@ -9,7 +9,7 @@ import TestPace
 struct Trio: Sendable {
   static let limit = Duration.seconds(20).patient
 
-  let servers: [RaftServer<Tape>]
+  let servers: [RaftServer<RecordingMachine>]
   let logs: [InMemoryLogHandler]
   let loggers: [Logger]
 
@@ -30,18 +30,20 @@ struct Trio: Sendable {
     var configuration = Configuration()
     // A write without a quorum delays the end of the work that waits for it.
     configuration.abandonWritesAfter = .milliseconds(600)
-    var servers: [RaftServer<Tape>] = []
+    var servers: [RaftServer<RecordingMachine>] = []
     for (place, logger) in self.loggers.enumerated() {
       servers.append(
         try await RaftServer(
-          id: NodeID(UInt64(place + 1)), machine: Tape(), at: "127.0.0.1:0",
+          id: NodeID(UInt64(place + 1)), machine: RecordingMachine(), at: "127.0.0.1:0",
           in: "\(folder)/\(place)", configuration: configuration, logger: logger))
     }
     self.servers = servers
   }
 
   /// Runs some of the servers beside the body, and then stops them.
-  func run(_ servers: ArraySlice<RaftServer<Tape>>, beside body: () async throws -> Void)
+  func run(
+    _ servers: ArraySlice<RaftServer<RecordingMachine>>, beside body: () async throws -> Void
+  )
     async throws
   {
     try await withThrowingTaskGroup(of: Void.self) { group in

@@ -35,6 +35,6 @@ struct NetworkTests {
     #expect(network.release(from: 1, to: 2).map(\.to) == [2])
     #expect(!network.isHeld(self.append(to: 2, entryCount: 0)))
     #expect(network.isHeld(self.append(to: 3, entryCount: 0)))
-    #expect(network.unleash().map(\.to) == [3])
+    #expect(network.releaseAll().map(\.to) == [3])
   }
 }

@@ -17,7 +17,7 @@ struct CertificateNameTests {
     try await EventLoop.with { loop in
       var configuration = HTTPServer.Configuration()
       configuration.security = try .tls(certificates: server, mode: mode)
-      configuration.screen = try AccessControl(file: access) { _ in }.screen { _ in .operate }
+      configuration.screen = try AccessControl(file: access) { _ in }.authorize { _ in .operate }
       let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
         .text("hello \($0.identity?.name ?? "-")")
       }
@@ -62,7 +62,7 @@ struct CertificateNameTests {
         for file in [nil, list] {
           var configuration = HTTPServer.Configuration()
           configuration.security = try .tls(certificates: server)
-          configuration.screen = try AccessControl(file: file) { _ in }.screen { _ in .read }
+          configuration.screen = try AccessControl(file: file) { _ in }.authorize { _ in .read }
           let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop, configuration) {
             _ in
             .text("")

@@ -53,12 +53,12 @@ struct RulesTests {
       (3, 2, (8, 2), [(9, 3)], .mismatch(agreesThrough: 5)),
       (3, 2, (5, 3), [(6, 3)], .mismatch(agreesThrough: 2)),
       (3, 2, (2, 2), [(3, 3)], .mismatch(agreesThrough: 0)),
-    ] as [(UInt64, UInt64, (UInt64, UInt64), [(UInt64, UInt64)], AppendJudgement)])
+    ] as [(UInt64, UInt64, (UInt64, UInt64), [(UInt64, UInt64)], AppendDecision)])
   func judgements(
     epoch: UInt64, known: UInt64, previous: (UInt64, UInt64), records: [(UInt64, UInt64)],
-    expected: AppendJudgement
+    expected: AppendDecision
   ) {
-    let judgement = AppendJudgement(
+    let judgement = AppendDecision(
       epoch: Epoch(epoch), known: Epoch(known), previous: Self.point(previous.0, previous.1),
       records: records.map { Self.point($0.0, $0.1) }, in: Self.shape)
     #expect(judgement == expected)
@@ -98,11 +98,11 @@ struct RulesTests {
       // Nothing of it is here.
       ((4, 1), [(9, 3)], .store(keep: 4, known: 0)),
       ((8, 4), [(12, 4)], .store(keep: 8, known: 0)),
-    ] as [((UInt64, UInt64), [(UInt64, UInt64)], AppendJudgement)])
+    ] as [((UInt64, UInt64), [(UInt64, UInt64)], AppendDecision)])
   func mergedRecords(
-    previous: (UInt64, UInt64), records: [(UInt64, UInt64)], expected: AppendJudgement
+    previous: (UInt64, UInt64), records: [(UInt64, UInt64)], expected: AppendDecision
   ) {
-    let judgement = AppendJudgement(
+    let judgement = AppendDecision(
       epoch: Epoch(5), known: Epoch(5), previous: Self.point(previous.0, previous.1),
       records: records.map { Self.point($0.0, $0.1) }, in: Self.mergedShape)
     #expect(judgement == expected)
@@ -121,14 +121,14 @@ struct RulesTests {
     assignment.tenure = Epoch(1)
     assignment.inSync = [ServerID(1), ServerID(2), ServerID(3)]
     assignment.filling = []
-    var first = PrimaryTenure(of: ServerID(1), assignment, beginning: 1, opensAt: .zero)
+    var first = PrimaryEpochState(of: ServerID(1), assignment, beginning: 1, opensAt: .zero)
     first.store(through: 3)
     first.confirm(by: ServerID(2), through: 3, askedIn: Epoch(1))
     first.confirm(by: ServerID(3), through: 2, askedIn: Epoch(1))
 
     let shape = Self.log((1, 1), (2, 1))
-    func judgement(known: Epoch?) -> AppendJudgement {
-      AppendJudgement(
+    func judgement(known: Epoch?) -> AppendDecision {
+      AppendDecision(
         epoch: Epoch(1), known: known, previous: Self.point(2, 1), records: [Self.point(3, 1)],
         in: shape)
     }
@@ -184,7 +184,7 @@ struct RulesTests {
 
   @Test("A tenure opens when all in sync have its first record and the time before it is over")
   func opening() {
-    var tenure = PrimaryTenure(
+    var tenure = PrimaryEpochState(
       of: ServerID(1), Self.assignment(epoch: 5), beginning: 10, opensAt: .seconds(1))
     #expect(tenure.receivers == [ServerID(2), ServerID(3)])
     tenure.store(through: 10)
@@ -199,7 +199,7 @@ struct RulesTests {
 
   @Test("Acknowledged is what the own disk and all others that count have")
   func acknowledging() {
-    var tenure = PrimaryTenure(
+    var tenure = PrimaryEpochState(
       of: ServerID(1), Self.assignment(epoch: 5), beginning: 1, opensAt: .zero)
     tenure.confirm(by: ServerID(2), through: 8, askedIn: Epoch(5))
     #expect(tenure.acknowledged == 0)
@@ -213,7 +213,7 @@ struct RulesTests {
 
   @Test("Who is admitted counts from then on; what it confirmed before its filling began does not")
   func admission() {
-    var tenure = PrimaryTenure(
+    var tenure = PrimaryEpochState(
       of: ServerID(1), Self.assignment(epoch: 5), beginning: 1, opensAt: .zero)
     tenure.store(through: 100)
     tenure.confirm(by: ServerID(2), through: 100, askedIn: Epoch(5))
@@ -246,7 +246,7 @@ struct RulesTests {
   func lateAnswers() {
     var assignment = Self.assignment(epoch: 8)
     assignment.tenure = Epoch(8)
-    var tenure = PrimaryTenure(of: ServerID(1), assignment, beginning: 15, opensAt: .zero)
+    var tenure = PrimaryEpochState(of: ServerID(1), assignment, beginning: 15, opensAt: .zero)
     tenure.store(through: 15)
     tenure.confirm(by: ServerID(2), through: 15, askedIn: Epoch(8))
     // Server 3 has been filled since epoch 5; others were the primary in between.

@@ -63,7 +63,7 @@ extension World {
 
   /// Everything that a primary has to send arrives, and gets a response.
   private mutating func sendAtOnce(
-    _ replica: Replica, _ tenure: PrimaryTenure, _ shard: ShardID, from id: ServerID
+    _ replica: Replica, _ tenure: PrimaryEpochState, _ shard: ShardID, from id: ServerID
   ) throws(Breach) {
     for to in tenure.receivers {
       let previous = tenure.confirmed(by: to)
@@ -161,7 +161,7 @@ extension World {
     var replica = process.replicas[message.shard] ?? Replica()
     let epoch = self.flaw == .followsAnyEpoch ? Epoch(.max) : message.epoch
     let isReady = process.hasOwnStart || self.flaw == .followsBeforeItsStart
-    let judgement = AppendJudgement(
+    let judgement = AppendDecision(
       epoch: epoch, known: isReady ? replica.known : nil, previous: message.previous,
       records: message.records.map(\.point), in: replica.log.shape)
     var confirmed: UInt64?

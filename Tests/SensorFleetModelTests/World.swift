@@ -67,7 +67,7 @@ struct World {
     /// What the next process finds if this one ends now.
     var disk = Log()
     var known = Epoch.zero
-    var tenure: PrimaryTenure?
+    var tenure: PrimaryEpochState?
     var waiters: [Waiter] = []
     var next: [ServerID: UInt64] = [:]
   }
@@ -188,7 +188,7 @@ struct World {
     } else {
       let sequence = replica.log.end + 1
       let wait = Ownership.waiting(for: Self.ownership)
-      replica.tenure = PrimaryTenure(
+      replica.tenure = PrimaryEpochState(
         of: id, assignment, beginning: sequence,
         opensAt: self.flaw == .takesOverAtOnce ? .zero : self.now(id) + wait)
       replica.waiters = []

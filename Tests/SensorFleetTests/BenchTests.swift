@@ -22,7 +22,7 @@ struct NumberedReadingsTests {
     var moments = MomentReader()
     moments.unit = .ms
     let now = WallClock.now
-    let quick = QuickLines.parse(text, now: now, moments)
+    let quick = FastLineParser.parse(text, now: now, moments)
     let careful = ReadingBatch(
       LineProtocol.parse(String(decoding: text, as: UTF8.self), now: now, moments))
     for batch in [quick, careful] {

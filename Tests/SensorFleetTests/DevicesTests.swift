@@ -86,7 +86,7 @@ struct DeviceListTests {
   "The list of devices of a whole fleet", .realTime, .serialized, .timeLimit(.minutes(3)))
 struct FleetDevicesTests {
   private static func devices(
-    _ query: String, at server: FleetProcess, _ rig: FleetRig
+    _ query: String, at server: FleetProcess, _ rig: LocalFleet
   ) async throws -> DevicePage {
     let response = try await rig.send(.get, "/devices?\(query)", to: server)
     #expect(response.status == .ok, "\(response.text)")
@@ -129,7 +129,7 @@ struct FleetDevicesTests {
   /// Makes a fleet in which each shard has one server.
   ///
   /// - Returns: A server with shards that is not the first one.
-  private static func form(servers count: Int, _ rig: FleetRig) async throws -> FleetProcess {
+  private static func form(servers count: Int, _ rig: LocalFleet) async throws -> FleetProcess {
     try await rig.form(servers: count, shards: 6, replicas: 1, inMotion: 4)
     let first = rig.all[0].id
     try await rig.settle("another server to have shards") { fleet in

@@ -83,7 +83,7 @@ struct InfluxTests {
     #expect(Output.write("write token s3\nread token r3\n", toFile: "\(folder.path)/access"))
     let access = try AccessControl(file: "\(folder.path)/access") { _ in }
     let request = HTTPRequest(.post, target, headers: ["Authorization": field])
-    guard case .reject(let response) = FleetAPI.screen(request, by: access) else {
+    guard case .reject(let response) = FleetAPI.authorize(request, by: access) else {
       #expect(status == 0)
       return
     }

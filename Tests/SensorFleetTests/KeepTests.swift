@@ -78,7 +78,8 @@ struct KeepingFleetTests {
   @Test("Any server takes the time, all have it, and a shorter one needs a word more")
   func keeping() async throws {
     try await RigFixture.withFleet(servers: 2, shards: 2, replicas: 2) { rig, _ in
-      func run(_ words: String...) async throws -> (ending: ChildProcess.Ending?, text: String) {
+      func run(_ words: String...) async throws -> (ending: ChildProcess.Termination?, text: String)
+      {
         let result = try await RigFixture.run(
           words + ["--cluster", "\(rig.all[1].api)"], within: .seconds(30))
         return (result.ending, result.output)
@@ -190,7 +191,7 @@ struct KeepingFleetTests {
   }
 
   /// Waits until all servers know for how many days readings are kept.
-  private static func wait(for days: Int?, _ rig: FleetRig) async throws {
+  private static func wait(for days: Int?, _ rig: LocalFleet) async throws {
     for server in rig.all {
       try await rig.wait(for: "server \(server.id) to know it") {
         let fleet = await rig.client.configuration(of: server.api)

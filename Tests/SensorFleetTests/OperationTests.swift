@@ -12,7 +12,7 @@ import Testing
 /// What happens to a fleet on its operator's ordinary day.
 @Suite("A fleet that is operated", .realTime, .serialized, .timeLimit(.minutes(5)))
 struct OperationTests {
-  private static func store(_ seed: UInt64, in rig: FleetRig) async throws -> FleetLedger {
+  private static func store(_ seed: UInt64, in rig: LocalFleet) async throws -> FleetLedger {
     let ledger = FleetLedger()
     let source = ReadingSource(seed: seed, devices: 30, batch: 30)
     let batch = try #require(source.next())
@@ -162,7 +162,7 @@ struct OperationTests {
 
   /// Calls the body with a server whose disk can fail.
   private static func withFakeDisk(
-    _ body: (FleetRig, FakeDisk) async throws -> Void
+    _ body: (LocalFleet, FakeDisk) async throws -> Void
   ) async throws {
     let program = try RigFixture.path()
     let library = program.dropLast("sensor-fleet".count) + "libraft-faults.so"

@@ -50,7 +50,7 @@ struct QuickLinesTests {
     moments.unit = [nil, nil, .s, .ms, .us, .ns].randomElement(using: &dice)!
     let text = Self.text(&dice)
     let careful = ReadingBatch(LineProtocol.parse(text, now: Self.now, moments))
-    let quick = QuickLines.parse(Array(text.utf8), now: Self.now, moments)
+    let quick = FastLineParser.parse(Array(text.utf8), now: Self.now, moments)
     #expect(quick.rejected == careful.rejected)
     #expect(quick.leftOut == careful.leftOut)
     #expect(quick.rows.map(\.row) == careful.rows.map(\.row))

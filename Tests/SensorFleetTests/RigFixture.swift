@@ -10,17 +10,17 @@ import TestPace
 /// Fleets of processes for tests.
 enum RigFixture {
   /// Where the program lies: beside the tests that are built together with it.
-  static func path() throws -> String { try OwnProgram.sibling("sensor-fleet") }
+  static func path() throws -> String { try CurrentExecutable.sibling("sensor-fleet") }
 
   /// Calls the body with a rig and its temporary directory, and removes both.
   static func withRig(
     arguments: [String] = [], program: String? = nil,
-    _ body: (FleetRig, String) async throws -> Void
+    _ body: (LocalFleet, String) async throws -> Void
   ) async throws {
     let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
     defer { folder.remove() }
     try await HTTPClient.with { http in
-      let rig = FleetRig(
+      let rig = LocalFleet(
         ServerList(), program: try program ?? Self.path(), folder: folder.path,
         arguments: arguments, http: http, timeline: Timeline { _ in })
       let result = await outcome { try await body(rig, folder.path) }
@@ -32,7 +32,7 @@ enum RigFixture {
   /// Calls the body with the rig of a formed fleet, and its directory.
   static func withFleet(
     servers: Int, shards: Int, replicas: Int, inMotion: Int = 4, arguments: [String] = [],
-    program: String? = nil, _ body: (FleetRig, String) async throws -> Void
+    program: String? = nil, _ body: (LocalFleet, String) async throws -> Void
   ) async throws {
     try await self.withRig(arguments: arguments, program: program) { rig, folder in
       try await rig.form(servers: servers, shards: shards, replicas: replicas, inMotion: inMotion)
@@ -63,7 +63,7 @@ enum RigFixture {
   /// Runs the program to its end, or sends it the signal when the time is over.
   static func run(
     _ words: [String], within limit: Duration = .seconds(20), or signal: Int32 = SIGKILL
-  ) async throws -> (ending: ChildProcess.Ending?, output: String, errors: String) {
+  ) async throws -> (ending: ChildProcess.Termination?, output: String, errors: String) {
     let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
     defer { folder.remove() }
     let errors = "\(folder.path)/errors"
@@ -79,7 +79,7 @@ enum RigFixture {
   }
 }
 
-extension FleetRig {
+extension LocalFleet {
   /// Sends a request to one server, by default the first.
   func send(
     _ method: HTTPMethod, _ target: String, _ text: String = "", to server: FleetProcess? = nil

@@ -22,7 +22,7 @@ extension Guide.Option {
     ]
   }
 
-  /// The option that chooses a ``MessageForm``.
+  /// The option that chooses a ``WireFormat``.
   package static let transport = Self(
     "transport", "tcp|http",
     "How messages are sent to peers: as binary frames over TCP, with JSON as a fallback, or always "

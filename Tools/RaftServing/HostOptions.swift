@@ -8,7 +8,7 @@ package protocol HostOptions: Sendable {
   /// The port for the other servers.
   var raft: ServedAddress { get }
   /// The form of the messages between servers.
-  var transport: MessageForm { get }
+  var transport: WireFormat { get }
   /// How the ports are protected.
   var security: SecurityOptions { get }
   /// Timeouts and policies.

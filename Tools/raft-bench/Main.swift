@@ -109,7 +109,7 @@ enum Main {
   }
 
   private nonisolated static func fail(_ error: any Error) -> Never {
-    Output.complain("raft-bench: \(error)\n")
+    Output.writeError("raft-bench: \(error)\n")
     exit(1)
   }
 }

@@ -6,7 +6,7 @@ internal import RaftConcurrency
 /// The rows in which a state machine keeps its state on the disk, and how far that reaches.
 ///
 /// ```swift
-/// struct KeptMap: DurableStateMachine {
+/// struct PersistentMap: DurableStateMachine {
 ///   let table: RocksDBMachineTable
 ///   var durableStore: (any DurableStore)? { self.table }
 ///

@@ -8,28 +8,28 @@ struct Checkers {
   var stateMachineSafety = StateMachineSafety()
   let leaderAppendOnly = LeaderAppendOnly()
   let committedNeverLost = CommittedNeverLost()
-  var monotony: Monotony
-  let quietTransfers = QuietTransfers()
+  var monotonicity: Monotonicity
+  let noAppendsDuringTransfer = NoAppendsDuringTransfer()
   let configurationOverlap = ConfigurationOverlap()
-  var promisesKept: PromisesKept
-  var candidacies: Candidacies
+  var voteSafety: VoteSafety
+  var campaignValidity: CampaignValidity
   let quorumContact = QuorumContact()
   let exclusiveLease = ExclusiveLease()
-  var backedLeases: BackedLeases
+  var leaseSafety: LeaseSafety
   var clientOracle = ClientOracle()
   let memoryBounds: MemoryBounds
-  let soundProgress = SoundProgress()
-  let wholeCopies: WholeCopies
+  let progressSafety = ProgressSafety()
+  let witnessSafety: WitnessSafety
 
   init(_ plan: Plan) {
     self.electionSafety = ElectionSafety(rule: plan.rule)
-    self.monotony = Monotony(rule: plan.rule, nodeCount: plan.nodeCount)
-    self.promisesKept = PromisesKept(rule: plan.rule, nodeCount: plan.nodeCount)
-    self.candidacies = Candidacies(
+    self.monotonicity = Monotonicity(rule: plan.rule, nodeCount: plan.nodeCount)
+    self.voteSafety = VoteSafety(rule: plan.rule, nodeCount: plan.nodeCount)
+    self.campaignValidity = CampaignValidity(
       nodeCount: plan.nodeCount, electionTimeout: plan.configuration.electionTimeoutMin,
       patience: plan.configuration.leaderPatience)
-    self.backedLeases = BackedLeases(nodeCount: plan.nodeCount)
-    self.wholeCopies = WholeCopies(witnesses: plan.witnesses)
+    self.leaseSafety = LeaseSafety(nodeCount: plan.nodeCount)
+    self.witnessSafety = WitnessSafety(witnesses: plan.witnesses)
     self.memoryBounds = MemoryBounds(
       configuration: plan.configuration, nodeCount: plan.nodeCount,
       appendBytesMax: SimulatedEntry.byteCount
@@ -41,51 +41,51 @@ struct Checkers {
     _ node: SimulatedNode, _ input: Input, voteBefore: Vote, at instant: Instant
   ) throws(Finding) {
     let vote = node.engine.vote
-    try self.monotony.stepped(
+    try self.monotonicity.stepped(
       node.id, vote: vote, committed: node.engine.committed, applied: node.engine.applied)
     switch input {
     case .appendReceived(let header, _, _, _):
       if vote == header.vote {
-        self.promisesKept.promised(node.id, under: vote, for: header.promise, at: instant)
-        self.backedLeases.promised(node.id, for: header.promise, at: instant)
-        if header.promise > 0 { self.candidacies.heard(vote, by: node.id, at: instant) }
+        self.voteSafety.promised(node.id, under: vote, for: header.promise, at: instant)
+        self.leaseSafety.promised(node.id, for: header.promise, at: instant)
+        if header.promise > 0 { self.campaignValidity.heard(vote, by: node.id, at: instant) }
       }
     case .connectionEnded(let peer):
-      self.candidacies.lost(peer, by: node.id)
+      self.campaignValidity.lost(peer, by: node.id)
     case .voteRequested(let request, _, _):
       if vote != voteBefore, request.transferredFrom != voteBefore || !voteBefore.isCommitted {
-        try self.promisesKept.stood(node.id, behind: vote, at: instant)
+        try self.voteSafety.supportedCandidate(node.id, behind: vote, at: instant)
       }
     case .appendAnswered(.higherVote(let barring), let sent, _):
       guard vote == voteBefore, let lead = node.engine.lead,
         node.engine.effective?.isVoter(node.id) ?? false,
         lead.progress(of: sent.peer)?.session == sent.session
       else { break }
-      try self.candidacies.goesOn(vote, refusedBehind: barring)
+      try self.campaignValidity.goesOn(vote, refusedBehind: barring)
     case .preVoteRequested:
       guard vote == voteBefore else {
         throw Finding(
           .promisesKept, "a pre-vote request made node \(node.id) adopt \(vote)")
       }
     case .transferRequested(let request, _):
-      try self.promisesKept.tookOver(
+      try self.voteSafety.tookOver(
         node.id, asked: request, from: voteBefore, to: vote,
         isHeld: vote == voteBefore
           || (request.lastLogID.map { node.disk.holdsDurably($0) } ?? true))
     default:
-      if case .electionRequested = input { self.candidacies.wanted(node.id) }
+      if case .electionRequested = input { self.campaignValidity.wanted(node.id) }
       if vote != voteBefore, !vote.isCommitted, vote.leader.node == node.id {
-        try self.promisesKept.stood(node.id, behind: vote, at: instant)
+        try self.voteSafety.supportedCandidate(node.id, behind: vote, at: instant)
       }
     }
     if vote != voteBefore, vote.leader.node == node.id, case .campaigning = node.engine.role {
-      try self.stood(node, because: input)
+      try self.campaigned(node, because: input)
     }
     let entryCount = node.engine.log.purged.nextIndex.distance(to: node.engine.log.last.nextIndex)
     let io = node.engine.io
     if case .readRequested(let wish, _) = input { node.noteRead(wish, at: instant) }
     try self.memoryBounds.check(
-      node.standing.load,
+      node.cachedStatus.load,
       .init(
         entryCount: entryCount, questionCount: node.questionCount,
         writeCount: Int(io.submitted - io.flushed), readCount: node.readDeadlines.count),
@@ -93,13 +93,13 @@ struct Checkers {
   }
 
   /// A node stands for election.
-  private mutating func stood(_ node: SimulatedNode, because input: Input) throws(Finding) {
+  private mutating func campaigned(_ node: SimulatedNode, because input: Input) throws(Finding) {
     let isAsking =
       switch input {
       case .elapsed, .electionRequested, .preVoteAnswered: true
       default: false
       }
-    try self.candidacies.stood(
+    try self.campaignValidity.campaigned(
       node.id, for: node.engine.vote,
       asked: isAsking && node.engine.switches.contains(.preVote) ? node.engine.effective : nil)
   }
@@ -113,8 +113,8 @@ struct Checkers {
       throw Finding(
         .promisesKept, "node \(node.id) would vote as it must not, for \(request): \(node.summary)")
     }
-    try self.promisesKept.stood(node.id, behind: request.vote, at: instant)
-    try self.candidacies.granted(
+    try self.voteSafety.supportedCandidate(node.id, behind: request.vote, at: instant)
+    try self.campaignValidity.granted(
       request.vote, by: node.id, behind: node.engine.vote, at: instant)
   }
 
@@ -122,12 +122,12 @@ struct Checkers {
   func answered(
     _ node: SimulatedNode, by peer: SimulatedNode, among nodes: [SimulatedNode], at now: Int64
   ) throws(Finding) {
-    try self.backedLeases.answered(node, among: nodes, at: now)
+    try self.leaseSafety.answered(node, among: nodes, at: now)
     guard let lead = node.engine.lead,
       let progress = lead.progress(of: peer.id)
     else { return }
     if case .lostData(let confirmed)? = progress.trouble {
-      try self.soundProgress.missing(
+      try self.progressSafety.missing(
         confirmed, at: peer.id, by: node.engine.vote.leader, hasLost: peer.hasBeenEmptied)
     }
     guard node.engine.effective?.member(peer.id) != nil,
@@ -150,7 +150,7 @@ struct Checkers {
     _ peer: SimulatedNode, _ known: LogID, for leader: LeaderID, in life: Incarnation?
   ) throws(Finding) {
     let disk = peer.disk(of: life)
-    try self.soundProgress.answered(
+    try self.progressSafety.answered(
       by: peer.id, to: leader, known: known, isHeld: disk?.holdsDurably(known) ?? false,
       vote: disk?.durable.vote)
   }
@@ -161,7 +161,7 @@ struct Checkers {
     at now: Int64
   ) throws(Finding) {
     let leader = node.engine.vote.leader
-    try self.wholeCopies.elected(leader)
+    try self.witnessSafety.elected(leader)
     try self.exclusiveLease.elected(node, among: nodes, at: now)
     try self.electionSafety.elected(leader, node: node.id, life: node.life)
     if let membership = node.engine.effective {
@@ -171,7 +171,7 @@ struct Checkers {
       }
     }
     try self.leaderCompleteness.elected(leader, log: node.disk.readable.log, history)
-    self.promisesKept.elected(node.id)
+    self.voteSafety.elected(node.id)
   }
 
   /// A node commits everything through this position, for the first time in the cluster.
@@ -184,7 +184,7 @@ struct Checkers {
       memberships: [state.effective.membership, state.committed.membership].compactMap(\.self)
     ) { id, life in nodes[Int(id.rawValue) - 1].disk(of: life)?.holdsDurably(logID) ?? false
     }
-    try self.wholeCopies.committed(
+    try self.witnessSafety.committed(
       logID, holders: nodes.filter { $0.disk.holdsDurably(logID) }.map(\.id))
     for other in nodes where other.leads && other.id != node.id {
       try self.leaderCompleteness.committed(
@@ -195,21 +195,21 @@ struct Checkers {
 
   /// A node lost its disk.
   mutating func lostDisk(_ node: NodeID) {
-    self.promisesKept.lostDisk(node)
-    self.backedLeases.emptied(node)
+    self.voteSafety.lostDisk(node)
+    self.leaseSafety.emptied(node)
   }
 
   /// A node starts with what its disk holds; its clock may have jumped.
   mutating func started(_ node: SimulatedNode, clockBefore: Instant, at now: Int64) throws(Finding)
   {
-    self.monotony.started(
+    self.monotonicity.started(
       node.id, vote: node.engine.vote, committed: node.engine.committed,
       applied: node.engine.applied)
-    self.candidacies.started(node.id)
+    self.campaignValidity.started(node.id)
     let clock = node.clock.instant(at: now)
-    let longest = BackedLeases.longest(of: node)
-    self.backedLeases.started(node.id, clock: clock, clockBefore: clockBefore, longest: longest)
-    try self.promisesKept.started(
+    let longest = LeaseSafety.longest(of: node)
+    self.leaseSafety.started(node.id, clock: clock, clockBefore: clockBefore, longest: longest)
+    try self.voteSafety.started(
       node.id, vote: node.engine.vote, clock: clock, clockBefore: clockBefore, longest: longest)
   }
 }

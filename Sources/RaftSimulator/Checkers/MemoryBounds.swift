@@ -8,7 +8,7 @@ struct MemoryBounds {
   let appendBytesMax: Int
 
   /// What a node has under way, beside the engine.
-  struct Surroundings {
+  struct Usage {
     /// Entries in its log, those in a snapshot alone not counted.
     let entryCount: Int
     /// Requests that it has not responded to.
@@ -19,7 +19,7 @@ struct MemoryBounds {
     let readCount: Int
   }
 
-  func check(_ load: EngineLoad, _ around: Surroundings, node: NodeID) throws(Finding) {
+  func check(_ load: EngineLoad, _ around: Usage, node: NodeID) throws(Finding) {
     let window = self.configuration.appendWindow
     try self.require(
       load.inflightMax, atMost: window == 0 ? PeerFlowControl.windowMax : window,

@@ -4,7 +4,7 @@ import RaftEngine
 /// without contact takes no writes, and its probes neither ask for promises nor delay elections.
 struct QuorumContact {
   /// The state of a node that is compared before and after an input.
-  struct Scene {
+  struct Observation {
     let vote: Vote
     let last: LogID?
     /// Whether the node leads and has contact with a quorum; `nil` if it does not lead.
@@ -13,7 +13,7 @@ struct QuorumContact {
 
   /// A node was asked for its vote, or for writes.
   func stepped(
-    _ node: NodeID, _ input: Input, from before: Scene, to after: Scene
+    _ node: NodeID, _ input: Input, from before: Observation, to after: Observation
   ) throws(Finding) {
     switch input {
     case .voteRequested(let request, _, _):
@@ -48,7 +48,7 @@ struct QuorumContact {
   }
 }
 
-extension QuorumContact.Scene {
+extension QuorumContact.Observation {
   init(_ engine: Engine, at now: Instant) {
     var hasContact: Bool?
     if let lead = engine.lead {

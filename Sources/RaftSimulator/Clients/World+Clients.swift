@@ -11,20 +11,20 @@ extension World {
   /// The longest that a client waits for a response.
   private static let patience = 2000 * milliseconds
 
-  func clientsAct() throws(Finding) {
+  func stepClients() throws(Finding) {
     if self.phase == .chaos {
-      return try self.play(.request, always: self.clientsLook, self.clientsAsk)
+      return try self.play(.request, always: self.pollClients, self.clientsAsk)
     }
     // The responses show whether the cluster recovers, so no request is left out.
     guard self.phase == .healing else { return }
-    self.clientsLook()
+    self.pollClients()
     try self.clientsAsk()
   }
 
   /// Clients look at the clock: some go away, and one may ask something later.
-  private func clientsLook() {
-    self.agenda.add(.client, at: self.now + self.dice.duration(upTo: self.plan.clientGap) + 1)
-    self.loseHope()
+  private func pollClients() {
+    self.eventQueue.add(.client, at: self.now + self.dice.duration(upTo: self.plan.clientGap) + 1)
+    self.timeOutCalls()
   }
 
   private func clientsAsk() throws(Finding) {
@@ -118,7 +118,7 @@ extension World {
   }
 
   /// Clients that waited too long go away.
-  private func loseHope() {
+  private func timeOutCalls() {
     var count = 0
     for call in self.openCalls {
       if self.calls[call].outcome == .pending {
@@ -143,7 +143,7 @@ extension World {
   func abandonWrites(after last: LogID?, on node: SimulatedNode) {
     let kept = node.waitingWrites.prefix { $0.index < last.nextIndex }.count
     guard kept < node.waitingWrites.count else { return }
-    if !node.standing.isLeader { self.coverage.deposedWithPendingWrites += 1 }
+    if !node.cachedStatus.isLeader { self.coverage.deposedWithPendingWrites += 1 }
     for write in node.waitingWrites[kept...] { self.answer(write.call, .unknown) }
     node.waitingWrites.removeSubrange(kept...)
   }
@@ -157,7 +157,7 @@ extension World {
     let call = self.call(.read, on: node)
     let floor = self.checkers.clientOracle.acknowledged
     guard node.pausedUntil <= self.now else {
-      self.agenda.add(
+      self.eventQueue.add(
         .readAsked(node.id, life: node.life, call: call, floor: floor), at: self.now)
       return
     }

@@ -18,7 +18,7 @@ struct SimulatedDisk {
     var committed: LogID?
     var log = SimulatedLog()
 
-    mutating func carryOut(_ write: Write) {
+    mutating func apply(_ write: Write) {
       switch write {
       case .vote(let vote): self.vote = vote
       case .cluster(let cluster): self.cluster = cluster
@@ -48,7 +48,7 @@ struct SimulatedDisk {
   var pendingCount: Int { self.pending.count }
 
   mutating func write(_ write: Write, _ io: IOID? = nil) {
-    self.readable.carryOut(write)
+    self.readable.apply(write)
     self.pending.append((write, io))
   }
 
@@ -57,7 +57,7 @@ struct SimulatedDisk {
     var reported: IOID?
     for _ in 0..<count {
       let (write, io) = self.pending.removeFirst()
-      self.durable.carryOut(write)
+      self.durable.apply(write)
       reported = io ?? reported
     }
     return reported

@@ -15,7 +15,7 @@ extension World {
     guard !node.isFlushing, node.disk.pendingCount > 0 else { return }
     node.isFlushing = true
     let time = max(node.stalledUntil, self.now) + self.dice.duration(upTo: self.flushDelay)
-    self.agenda.add(.flush(node.id, life: node.life), at: time)
+    self.eventQueue.add(.flush(node.id, life: node.life), at: time)
   }
 
   /// Some of the oldest writes become durable; the report may come late, and after later ones.
@@ -23,7 +23,7 @@ extension World {
     // The end of a stall flushes at once what was to be flushed later.
     guard node.isFlushing, node.disk.pendingCount > 0 else { return }
     guard node.stalledUntil <= self.now else {
-      self.agenda.add(.flush(node.id, life: node.life), at: node.stalledUntil)
+      self.eventQueue.add(.flush(node.id, life: node.life), at: node.stalledUntil)
       return
     }
     if node.failsNextFlush {
@@ -37,7 +37,7 @@ extension World {
     let count = self.dice.happens(perMille: 300) ? self.dice.number(in: 1...pending) : pending
     if let io = node.disk.flush(count) {
       let delay = self.dice.duration(upTo: self.flushDelay)
-      self.agenda.add(.flushed(node.id, life: node.life, io), at: self.now + delay)
+      self.eventQueue.add(.flushed(node.id, life: node.life, io), at: self.now + delay)
     }
     self.startFlush(node)
   }

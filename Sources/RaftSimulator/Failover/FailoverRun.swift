@@ -19,7 +19,7 @@ final class FailoverRun {
     self.world = World(
       self.scenario,
       plan: Plan(study.configuration.engine, nodeCount: nodeCount, networkDelay: delay))
-    self.world.network.weather = .init(stragglersPerMille: 0, delay: delay)
+    self.world.network.conditions = .init(stragglersPerMille: 0, delay: delay)
   }
 
   /// For how long nobody led, and how many leaders there were afterwards.
@@ -36,31 +36,31 @@ final class FailoverRun {
   private func play() throws(Finding) -> (time: Int64, changes: Int) {
     let world = self.world
     try world.found()
-    world.agenda.add(.client, at: world.now)
-    try world.run { self.commander(after: nil) == nil && world.now < 60_000 * milliseconds }
+    world.eventQueue.add(.client, at: world.now)
+    try world.run { self.establishedLeader(after: nil) == nil && world.now < 60_000 * milliseconds }
     try world.run(through: world.now + Int64(world.dice.number(in: 500...2500)) * milliseconds)
-    guard let leader = self.commander(after: nil) else {
+    guard let leader = self.establishedLeader(after: nil) else {
       throw Finding(.liveness, "no leader before the fault: \(world.nodes.map(\.summary))")
     }
     let vote = leader.engine.vote
     let changes = world.coverage.leaderChanges
-    try self.bring(to: leader)
+    try self.injectFault(at: leader)
     let start = world.now
-    try world.run { self.commander(after: vote) == nil && world.now < start + self.span }
+    try world.run { self.establishedLeader(after: vote) == nil && world.now < start + self.span }
     let time = min(world.now, start + self.span) - start
     try world.run(through: start + self.span)
     return (time, world.coverage.leaderChanges - changes)
   }
 
   /// A leader that has committed an entry of its own, of a later vote than this one.
-  private func commander(after vote: Vote?) -> SimulatedNode? {
+  private func establishedLeader(after vote: Vote?) -> SimulatedNode? {
     self.world.nodes.first { node in
       node.isUp && node.leads && node.engine.vote.leader == node.engine.committed?.leader
         && vote.map { $0.leader < node.engine.vote.leader } ?? true
     }
   }
 
-  private func bring(to leader: SimulatedNode) throws(Finding) {
+  private func injectFault(at leader: SimulatedNode) throws(Finding) {
     let others = self.world.nodes.map(\.id).filter { $0 != leader.id }
     let one = others[self.world.dice.below(others.count)]
     switch self.trouble {

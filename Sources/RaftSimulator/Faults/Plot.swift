@@ -3,26 +3,26 @@ import RaftEngine
 /// A sequence of ordinary faults of the network, disks and operators, in the order that is most
 /// likely to expose a bug.
 enum Plot {
-  case respite(Respite)
+  case respite(QuietPeriod)
   case returning(ReturningMember)
   case diverging(DivergingTail)
-  case deaf(DeafLeader)
-  case handingOn(HandingOn)
+  case deaf(StaleLeader)
+  case handingOn(ChainedTransfer)
 
   /// A period without faults, in which the cluster converges; then another sequence runs alone.
-  struct Respite {
-    enum Act {
+  struct QuietPeriod {
+    enum Phase {
       case gathering
       case prologue
     }
 
-    var act = Act.gathering
+    var act = Phase.gathering
   }
 
   /// A peer's responses are on their way while it is removed, perhaps gets an empty disk, and is
   /// added again; then they arrive.
   struct ReturningMember {
-    enum Act {
+    enum Phase {
       case removal
       case addition
       case arrival
@@ -32,13 +32,13 @@ enum Plot {
     let peer: NodeID
     let losesDisk: Bool
     let deadline: Int64
-    var act = Act.removal
+    var act = Phase.removal
   }
 
   /// A node writes what reaches no other, is cut off, and comes back to a leader that has gone on;
   /// that leader's entries arrive haltingly, its heartbeats at once.
   struct DivergingTail {
-    enum Act {
+    enum Phase {
       case parting
       case reunion
       case halting(turns: Int)
@@ -47,25 +47,25 @@ enum Plot {
     let leader: LeaderID
     let node: NodeID
     let deadline: Int64
-    var act = Act.parting
+    var act = Phase.parting
   }
 
   /// A leader is paused while the responses to its last messages are held back and another leader
   /// is elected; then it gets a read, then the old responses, and resumes.
-  struct DeafLeader {
-    enum Act {
+  struct StaleLeader {
+    enum Phase {
       case stop
       case question
     }
 
     let leader: LeaderID
-    var act = Act.stop
+    var act = Phase.stop
   }
 
   /// A leader hands over and its successor hands on at once, as when servers are restarted one
   /// after the other; one voter hears nothing from the one between.
-  struct HandingOn {
-    enum Act {
+  struct ChainedTransfer {
+    enum Phase {
       case election
       case arrival
     }
@@ -75,6 +75,6 @@ enum Plot {
     let next: NodeID
     let voter: NodeID
     let deadline: Int64
-    var act = Act.election
+    var act = Phase.election
   }
 }

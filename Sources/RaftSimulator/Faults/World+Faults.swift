@@ -2,12 +2,12 @@ import RaftCollections
 import RaftEngine
 
 extension World {
-  func faultComes() throws(Finding) {
+  func injectNextFault() throws(Finding) {
     guard self.phase == .chaos else { return }
     try self.play(
       .fault,
       always: {
-        self.agenda.add(.fault, at: self.now + self.dice.duration(upTo: self.plan.faultGap) + 1)
+        self.eventQueue.add(.fault, at: self.now + self.dice.duration(upTo: self.plan.faultGap) + 1)
       },
       { () throws(Finding) in
         guard self.undisturbedUntil <= self.now else { return }
@@ -16,15 +16,15 @@ extension World {
         for weight in weights {
           drawn -= weight.weight
           guard drawn < 0 else { continue }
-          self.coverage.count(fault: PlainWords.split("\(weight.fault)"))
-          try self.spy?(weight.fault, self.pieces[.fault])
-          try self.bring(weight.fault)
+          self.coverage.count(fault: ValueFormatter.split("\(weight.fault)"))
+          try self.onFault?(weight.fault, self.pieces[.fault])
+          try self.inject(weight.fault)
           break
         }
       })
   }
 
-  func bring(_ fault: Fault) throws(Finding) {
+  func inject(_ fault: Fault) throws(Finding) {
     let node = self.drawNode()
     let leader = self.drawLeader()
     switch fault {
@@ -39,8 +39,8 @@ extension World {
       self.trace(.fault, "all links carry messages again", mark: .linksCut([]))
     case .hold: self.hold(leader ?? node, node)
     case .slowLinks: self.slowDown(node)
-    case .unleash: self.unleash()
-    case .weather: self.changeWeather()
+    case .unleash: self.releaseHeldPackets()
+    case .weather: self.changeNetworkConditions()
     case .crash:
       // A supervisor may be quicker than the promises that its node gave.
       self.crash(node, restAtMost: (self.dice.isHeads() ? 20 : 800) * milliseconds)
@@ -98,7 +98,7 @@ extension World {
       }
     }
     self.trace(
-      .fault, "the network splits, \(PlainWords.of(direction))",
+      .fault, "the network splits, \(ValueFormatter.of(direction))",
       mark: .linksCut(self.network.cutLinks))
   }
 
@@ -137,16 +137,16 @@ extension World {
     self.trace(.fault, node, "its messages take \(delay / milliseconds) ms longer")
   }
 
-  func unleash() {
-    for packet in self.network.unleash() { self.carry(packet) }
+  func releaseHeldPackets() {
+    for packet in self.network.releaseAll() { self.scheduleDelivery(packet) }
     self.trace(.fault, "nothing is held back")
   }
 
-  private func changeWeather() {
-    self.network.weather = .init(
+  private func changeNetworkConditions() {
+    self.network.conditions = .init(
       lossPerMille: self.plan.lossPerMille, duplicatesPerMille: self.plan.duplicatesPerMille,
       stragglersPerMille: self.dice.pick([0, 50, 300]), delay: self.plan.networkDelay)
-    self.trace(.fault, "the weather of the network: \(PlainWords.of(self.network.weather))")
+    self.trace(.fault, "the weather of the network: \(ValueFormatter.of(self.network.conditions))")
   }
 
   /// An operator wants another leader, or two operators want two of them.
@@ -180,13 +180,14 @@ extension World {
   }
 
   /// Sometimes schedules a crash, pause or partition of a leader that begins a membership change.
-  func layAmbush(for node: SimulatedNode) {
+  func scheduleTargetedFault(for node: SimulatedNode) {
     guard self.phase == .chaos, self.dice.happens(perMille: 300),
       self.scenario.profile.weights.contains(where: { $0.fault == .crashDuringChange })
     else { return }
-    self.agenda.add(
+    self.eventQueue.add(
       .ambush(node.id, life: node.life),
-      at: self.now + self.dice.duration(upTo: 4 * self.network.weather.delay + 20 * milliseconds))
+      at: self.now + self.dice.duration(upTo: 4 * self.network.conditions.delay + 20 * milliseconds)
+    )
   }
 
   func ambush(_ id: NodeID, life: Int) throws(Finding) {

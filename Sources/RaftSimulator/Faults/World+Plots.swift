@@ -2,23 +2,23 @@ import RaftCollections
 import RaftEngine
 
 extension World {
-  func goOn(with plot: Plot) throws(Finding) {
+  func advance(with plot: Plot) throws(Finding) {
     guard self.phase == .chaos else { return }
     switch plot {
-    case .respite(let plot): try self.goOn(plot)
-    case .returning(let plot): try self.goOn(plot)
-    case .diverging(let plot): self.goOn(plot)
-    case .deaf(let plot): try self.goOn(plot)
-    case .handingOn(let plot): try self.goOn(plot)
+    case .respite(let plot): try self.advance(plot)
+    case .returning(let plot): try self.advance(plot)
+    case .diverging(let plot): self.advance(plot)
+    case .deaf(let plot): try self.advance(plot)
+    case .handingOn(let plot): try self.advance(plot)
     }
   }
 
   private func schedule(_ plot: Plot, in duration: Int64) {
-    self.agenda.add(.plot(plot), at: self.now + duration)
+    self.eventQueue.add(.plot(plot), at: self.now + duration)
   }
 
   /// The node that leads under this leadership, if it still does so and can act.
-  private func acting(_ leader: LeaderID) -> SimulatedNode? {
+  private func activeLeader(_ leader: LeaderID) -> SimulatedNode? {
     let node = self.node(leader.node)
     guard node.leads, node.engine.vote.leader == leader, node.pausedUntil <= self.now else {
       return nil
@@ -37,7 +37,7 @@ extension World {
     self.schedule(.respite(.init()), in: 1000 * milliseconds)
   }
 
-  private func goOn(_ plot: Plot.Respite) throws(Finding) {
+  private func advance(_ plot: Plot.QuietPeriod) throws(Finding) {
     switch plot.act {
     case .gathering:
       if let leader = self.drawLeader(), let membership = leader.engine.effective {
@@ -48,12 +48,12 @@ extension World {
       self.schedule(
         .respite(.init(act: .prologue)), in: self.dice.duration(upTo: 2000 * milliseconds))
     case .prologue:
-      try self.bring(self.dice.pick([.returningMember, .deafLeader]))
+      try self.inject(self.dice.pick([.returningMember, .deafLeader]))
     }
   }
 
   /// A fault sequence is over: faults come again.
-  private func endRespite() { self.undisturbedUntil = min(self.undisturbedUntil, self.now) }
+  private func endQuietPeriod() { self.undisturbedUntil = min(self.undisturbedUntil, self.now) }
 
   // MARK: A member that returns
 
@@ -74,10 +74,10 @@ extension World {
     self.schedule(.returning(plot), in: self.dice.duration(upTo: 100 * milliseconds))
   }
 
-  private func goOn(_ old: Plot.ReturningMember) throws(Finding) {
+  private func advance(_ old: Plot.ReturningMember) throws(Finding) {
     var plot = old
-    guard let leader = self.acting(plot.leader), self.now < plot.deadline else {
-      self.endRespite()
+    guard let leader = self.activeLeader(plot.leader), self.now < plot.deadline else {
+      self.endQuietPeriod()
       return self.release(from: plot.peer, to: plot.leader.node)
     }
     let state = leader.engine.membership
@@ -101,7 +101,7 @@ extension World {
     case .arrival:
       guard state.effective.membership?.member(plot.peer) != nil else { break }
       self.trace(.fault, leader, "the responses of n\(plot.peer) arrive")
-      self.endRespite()
+      self.endQuietPeriod()
       return self.release(from: plot.peer, to: leader.id)
     }
     self.schedule(.returning(plot), in: 10 * milliseconds)
@@ -164,7 +164,7 @@ extension World {
       .diverging(plot), in: 10 * milliseconds + self.dice.duration(upTo: 150 * milliseconds))
   }
 
-  private func goOn(_ old: Plot.DivergingTail) {
+  private func advance(_ old: Plot.DivergingTail) {
     var plot = old
     let node = self.node(plot.node)
     let successor = self.nodes.first {
@@ -220,18 +220,18 @@ extension World {
       self.network.hold(from: other.id, to: leader.id)
     }
     self.trace(.fault, leader, "the responses that it waits for are held back")
-    let plot = Plot.DeafLeader(leader: leader.engine.vote.leader)
+    let plot = Plot.StaleLeader(leader: leader.engine.vote.leader)
     self.schedule(.deaf(plot), in: self.dice.duration(upTo: 100 * milliseconds))
     // The responses to the round that this one sends will be among those that arrive late.
     if self.dice.isHeads() { try self.askRead(of: leader, Self.askingEveryone) }
   }
 
-  private func goOn(_ old: Plot.DeafLeader) throws(Finding) {
+  private func advance(_ old: Plot.StaleLeader) throws(Finding) {
     var plot = old
     let leader = self.node(plot.leader.node)
     switch plot.act {
     case .stop:
-      guard let leader = self.acting(plot.leader) else { break }
+      guard let leader = self.activeLeader(plot.leader) else { break }
       leader.pausedUntil = self.now + 2000 * milliseconds
       self.coverage.pauses += 1
       self.trace(.fault, leader, "is paused", mark: .paused(until: leader.pausedUntil))
@@ -253,7 +253,7 @@ extension World {
       self.trace(.fault, leader, "goes on, and is asked", mark: .paused(until: self.now))
       try self.askRead(of: leader, Self.askingEveryone)
     }
-    self.endRespite()
+    self.endQuietPeriod()
     for other in self.nodes { self.release(from: other.id, to: leader.id) }
   }
 
@@ -272,13 +272,13 @@ extension World {
     self.dice.shuffle(&others)
     self.network.hold(from: successor, to: others[0])
     self.trace(.fault, self.node(successor), "its messages to n\(others[0]) are held back")
-    let plot = Plot.HandingOn(
+    let plot = Plot.ChainedTransfer(
       leader: leader.engine.vote.leader, successor: successor, next: others[1], voter: others[0],
       deadline: self.now + 500 * milliseconds)
     self.schedule(.handingOn(plot), in: 2 * milliseconds)
   }
 
-  private func goOn(_ old: Plot.HandingOn) throws(Finding) {
+  private func advance(_ old: Plot.ChainedTransfer) throws(Finding) {
     var plot = old
     let node = self.node(plot.successor)
     guard plot.act == .election, self.now < plot.deadline else {

@@ -36,7 +36,7 @@ extension World {
   /// Whether a message that has not arrived carries a membership: its writer may have forgotten it.
   private var isMembershipUnderWay: Bool {
     self.network.waiting.contains(where: \.hasMembership)
-      || self.agenda.contains(where: {
+      || self.eventQueue.contains(where: {
         if case .delivered(let packet) = $0 { packet.hasMembership } else { false }
       })
   }

@@ -38,11 +38,11 @@ struct LinearizationSearch {
   /// For each step the number of changes with lesser versions that must be placed before it.
   private var ranks: [Int?]
   private var nextRank = 0
-  private var audiences: Audiences
+  private var observers: PendingObservers
   /// The audience of what the register holds.
   private var audience: Int?
   private var placed: PlacedSteps
-  private var searched = SearchedStates()
+  private var searched = VisitedStates()
   /// What the register holds after the steps that are placed.
   private(set) var register = RegisterModel()
   private var placements: [Placement] = []
@@ -52,8 +52,8 @@ struct LinearizationSearch {
 
   init(of history: KeyHistory) {
     self.history = history
-    self.audiences = Audiences(in: history)
-    self.audience = self.audiences.ofAbsence
+    self.observers = PendingObservers(in: history)
+    self.audience = self.observers.ofAbsence
     self.requiredLeft = history.requiredCount
     self.placed = PlacedSteps(
       requiredCount: history.requiredCount,
@@ -115,7 +115,7 @@ struct LinearizationSearch {
       self.effort += 1
       let number = self.nodes[cursor].step
       let isInTurn = self.ranks[number].map { $0 == self.nextRank } ?? true
-      let isAlone = self.audiences.hasSeen(self.audience, before: number)
+      let isAlone = self.observers.hasSeen(self.audience, before: number)
       if isInTurn, isAlone, let after = self.register.after(self.history.steps[number]) {
         self.placed.insert(number)
         let isNew = self.searched.insert(self.placed, after)
@@ -136,9 +136,9 @@ struct LinearizationSearch {
       Placement(
         node: node, before: self.register, audienceBefore: self.audience, isForced: isForced))
     self.register = register
-    self.audiences.leave(number)
+    self.observers.leave(number)
     if self.history.steps[number].written != nil {
-      self.audience = self.audiences.ofValue(writtenBy: number)
+      self.audience = self.observers.ofValue(writtenBy: number)
     }
     self.placed.insert(number)
     if self.ranks[number] != nil { self.nextRank += 1 }
@@ -160,7 +160,7 @@ struct LinearizationSearch {
       self.placed.remove(number)
       self.register = last.before
       self.audience = last.audienceBefore
-      self.audiences.enter(number)
+      self.observers.enter(number)
       if !last.isForced { return last.node }
     }
     return nil

@@ -14,10 +14,10 @@ extension World {
       throw Finding(.soundCommands, "applies what it has not: \(first)...\(logID) \(node.summary)")
     }
     node.machine.handedOver = logID
-    self.give(.apply(ArraySlice(Array(entries))), to: node)
+    self.enqueue(.apply(ArraySlice(Array(entries))), to: node)
   }
 
-  func give(_ work: RegisterMachine.Work, to node: SimulatedNode) {
+  func enqueue(_ work: RegisterMachine.Work, to node: SimulatedNode) {
     node.machine.queue.append(work)
     self.startMachine(node)
   }
@@ -26,7 +26,7 @@ extension World {
     guard !node.isMachineBusy, !node.machine.queue.isEmpty else { return }
     node.isMachineBusy = true
     let delay = self.dice.duration(upTo: self.machineDelay)
-    self.agenda.add(.machine(node.id, life: node.life), at: self.now + delay)
+    self.eventQueue.add(.machine(node.id, life: node.life), at: self.now + delay)
   }
 
   func work(_ node: SimulatedNode) throws(Finding) {
@@ -45,7 +45,7 @@ extension World {
       guard let place = node.received.firstIndex(where: { $0.meta == meta }) else {
         throw Finding(.soundCommands, "installs a snapshot that it has not: \(meta)")
       }
-      try self.checkers.wholeCopies.takesOver(meta, node: node.id)
+      try self.checkers.witnessSafety.takesOver(meta, node: node.id)
       self.coverage.snapshotInstalls += 1
       node.machine.state = node.received[place].state
       node.received.removeFirst(place + 1)
@@ -60,7 +60,7 @@ extension World {
   private func apply(_ entry: SimulatedEntry, on node: SimulatedNode) throws(Finding) {
     try self.checkers.stateMachineSafety.applies(
       entry, after: node.machine.state.applied, node: node.id, self.history)
-    try self.checkers.wholeCopies.applies(entry, node: node.id)
+    try self.checkers.witnessSafety.applies(entry, node: node.id)
     let outcome = node.machine.state.apply(
       entry, entry.kind == .command ? self.calls[Int(entry.payload)] : nil)
     if entry.membership >= 0 {
@@ -113,8 +113,8 @@ extension World {
 
   func receiveSnapshot(_ ticket: Ticket, on node: SimulatedNode) {
     guard case .snapshot(_, _, _, let snapshot, _) = node.question(ticket) else { return }
-    let delay = self.dice.duration(upTo: 10 * self.network.weather.delay)
-    self.agenda.add(
+    let delay = self.dice.duration(upTo: 10 * self.network.conditions.delay)
+    self.eventQueue.add(
       .snapshotReceived(node.id, life: node.life, snapshot, ticket), at: self.now + delay)
   }
 

@@ -3,7 +3,7 @@ import RaftEngine
 /// Which links work, and how well.
 struct SimulatedNetwork {
   /// How the network treats messages that it carries.
-  struct Weather {
+  struct Conditions {
     /// How many messages of a thousand are lost, come twice, or are overtaken by far.
     var lossPerMille = 0
     var duplicatesPerMille = 0
@@ -12,7 +12,7 @@ struct SimulatedNetwork {
     var delay: Int64 = milliseconds
   }
 
-  var weather = Weather()
+  var conditions = Conditions()
   let nodeCount: Int
   private var cut: [Bool]
   private var slow: [Int64]
@@ -86,7 +86,7 @@ struct SimulatedNetwork {
   }
 
   /// No link holds messages back any more; returns those that waited.
-  mutating func unleash() -> [Packet] {
+  mutating func releaseAll() -> [Packet] {
     for link in self.held.indices {
       self.held[link] = false
       self.stuck[link] = false

@@ -26,8 +26,8 @@ extension World {
     of node: SimulatedNode, with peer: SimulatedNode, after pause: Int64 = 0
   ) {
     guard node.isUp, !self.network.isCut(from: peer.id, to: node.id) else { return }
-    let delay = self.dice.duration(upTo: 2 * self.network.weather.delay)
-    self.agenda.add(
+    let delay = self.dice.duration(upTo: 2 * self.network.conditions.delay)
+    self.eventQueue.add(
       .connectionEnded(node.id, life: node.life, with: peer.id), at: self.now + pause + delay)
   }
 }

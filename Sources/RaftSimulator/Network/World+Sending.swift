@@ -8,14 +8,14 @@ extension World {
     self.network.number(&packet)
     if self.isTraced { self.tracer.sent(packet, in: self) }
     guard !self.network.isCut(from: packet.from, to: packet.to),
-      !self.dice.happens(perMille: self.network.weather.lossPerMille)
+      !self.dice.happens(perMille: self.network.conditions.lossPerMille)
     else {
       self.coverage.messagesLost += 1
       return self.lost(packet)
     }
     switch self.rules.verdict(on: packet, packet.kind, from: packet.from, to: packet.to) {
     case .carry: break
-    case .twice: self.carry(packet)
+    case .twice: self.scheduleDelivery(packet)
     case .lose: return self.lost(packet)
     case .hold: return
     }
@@ -23,27 +23,27 @@ extension World {
       self.coverage.messagesHeld += 1
       return self.network.keepWaiting(packet)
     }
-    self.carry(packet)
+    self.scheduleDelivery(packet)
   }
 
   /// Most messages are quick; some overtake others by far.
-  func carry(_ packet: Packet) {
-    let weather = self.network.weather
+  func scheduleDelivery(_ packet: Packet) {
+    let weather = self.network.conditions
     let isStraggler = self.dice.happens(perMille: weather.stragglersPerMille)
     let delay =
       50_000 + self.dice.duration(upTo: weather.delay) * (isStraggler ? 8 : 1)
       + self.network.extraDelay(from: packet.from, to: packet.to)
-    self.agenda.add(.delivered(packet), at: self.now + delay)
+    self.eventQueue.add(.delivered(packet), at: self.now + delay)
     if self.dice.happens(perMille: weather.duplicatesPerMille) {
       self.coverage.messagesDuplicated += 1
       let later = delay + self.dice.duration(upTo: 4 * weather.delay)
-      self.agenda.add(.delivered(packet), at: self.now + later)
+      self.eventQueue.add(.delivered(packet), at: self.now + later)
     }
   }
 
   /// What a link held back goes on its way.
   func release(from: NodeID, to: NodeID) {
-    for packet in self.network.release(from: from, to: to) { self.carry(packet) }
+    for packet in self.network.release(from: from, to: to) { self.scheduleDelivery(packet) }
   }
 
   /// Losses of appends are reported sometimes, those of snapshots always.
@@ -69,17 +69,17 @@ extension World {
   }
 
   /// Whether a sender is always notified that a message failed.
-  enum Certainty {
+  enum FailureReporting {
     case sometimes
     case always
   }
 
-  func reportFailure(to id: NodeID, life: Int, _ sent: SentRequest, _ certainty: Certainty) {
+  func reportFailure(to id: NodeID, life: Int, _ sent: SentRequest, _ certainty: FailureReporting) {
     let isScripted = self.plan.script != nil
     guard certainty == .always || isScripted || self.dice.isHeads() else { return }
     let delay = isScripted ? milliseconds : self.dice.duration(upTo: 200 * milliseconds)
     let failure = isScripted ? .lost : self.dice.pick(PeerFailure.allCases)
-    self.agenda.add(.failed(id, life: life, failure, sent), at: self.now + delay)
+    self.eventQueue.add(.failed(id, life: life, failure, sent), at: self.now + delay)
   }
 
   /// A message meant another incarnation of its receiver's data.
@@ -94,7 +94,7 @@ extension World {
     self.lost(packet)
     guard !self.network.isCut(from: node.id, to: packet.from) else { return }
     let delay = self.dice.duration(upTo: 20 * milliseconds)
-    self.agenda.add(
+    self.eventQueue.add(
       .refused(packet.from, life: packet.fromLife, by: node.id, reached), at: self.now + delay)
   }
 
@@ -103,7 +103,7 @@ extension World {
   ) {
     guard self.dice.isHeads() else { return }
     let delay = self.dice.duration(upTo: 200 * milliseconds)
-    self.agenda.add(
+    self.eventQueue.add(
       .transferFailed(id, life: life, by: peer, under: request.from), at: self.now + delay)
   }
 

@@ -32,7 +32,7 @@ public struct TimelineRecorder {
   public mutating func record(_ record: TraceRecord) {
     let moment = self.moment(of: record)
     for node in [record.node, record.peer] {
-      if let node { self.meet(node) }
+      if let node { self.register(node) }
     }
     switch record.kind {
     case .input: self.addStep(record, moment)
@@ -43,7 +43,7 @@ public struct TimelineRecorder {
     case .fault:
       self.timeline.faults.append(
         Timeline.Fault(
-          moment: moment, node: record.node, text: TraceWording.plain(record.text),
+          moment: moment, node: record.node, text: TraceFormatter.plain(record.text),
           mark: record.mark))
     case .client: self.addCall(record, moment)
     }
@@ -69,7 +69,7 @@ public struct TimelineRecorder {
     return Timeline.Moment(order: self.order, step: record.step, time: record.time)
   }
 
-  private mutating func meet(_ node: NodeID) {
+  private mutating func register(_ node: NodeID) {
     guard !self.timeline.nodes.contains(node) else { return }
     let place = self.timeline.nodes.firstIndex { $0 > node } ?? self.timeline.nodes.count
     self.timeline.nodes.insert(node, at: place)
@@ -89,7 +89,7 @@ public struct TimelineRecorder {
     self.timeline.steps.append(
       Timeline.Step(
         moment: moment, node: node, kind: Self.name(of: record.text),
-        text: TraceWording.plain(record.text), message: message, before: self.states[node]))
+        text: TraceFormatter.plain(record.text), message: message, before: self.states[node]))
   }
 
   /// The name of an input: what stands before its details.
@@ -102,11 +102,11 @@ public struct TimelineRecorder {
     if let last = self.timeline.steps.indices.last, self.timeline.steps[last].after == nil,
       self.timeline.steps[last].node == record.node
     {
-      self.timeline.steps[last].commands.append(TraceWording.plain(record.text))
+      self.timeline.steps[last].commands.append(TraceFormatter.plain(record.text))
     } else if let last = self.timeline.faults.indices.last,
       self.timeline.faults[last].node == record.node
     {
-      self.timeline.faults[last].text += "\n\(TraceWording.plain(record.text))"
+      self.timeline.faults[last].text += "\n\(TraceFormatter.plain(record.text))"
     }
   }
 
@@ -130,7 +130,7 @@ public struct TimelineRecorder {
     self.messagePlaces[number] = self.timeline.messages.count
     self.timeline.messages.append(
       Timeline.Message(
-        number: number, name: name, text: TraceWording.plain(String(content)), from: from, to: to,
+        number: number, name: name, text: TraceFormatter.plain(String(content)), from: from, to: to,
         sent: moment))
   }
 
@@ -148,10 +148,10 @@ public struct TimelineRecorder {
       self.callPlaces[number] = self.timeline.calls.count
       self.timeline.calls.append(
         Timeline.Call(
-          number: number, node: node, question: TraceWording.plain(record.text), asked: moment))
+          number: number, node: node, question: TraceFormatter.plain(record.text), asked: moment))
     case .ended(let number, let ending):
       guard let place = self.callPlaces[number] else { return }
-      self.timeline.calls[place].answer = TraceWording.plain(record.text)
+      self.timeline.calls[place].answer = TraceFormatter.plain(record.text)
       self.timeline.calls[place].ending = ending
       self.timeline.calls[place].ended = moment
     default:

@@ -79,14 +79,14 @@ extension Packet.Content {
       \(Self.text(header.committed)), session \(sent.session) message \(sent.message)
       """
     case .appendAnswer(let outcome, let sent):
-      "\(PlainWords.of(outcome)), session \(sent.session) message \(sent.message)"
-    case .vote(let request), .preVote(let request): PlainWords.of(request)
-    case .voteAnswer(let response, let vote): "\(PlainWords.of(response)) under \(vote)"
-    case .preVoteAnswer(let response, let vote): "\(PlainWords.of(response)) about \(vote)"
+      "\(ValueFormatter.of(outcome)), session \(sent.session) message \(sent.message)"
+    case .vote(let request), .preVote(let request): ValueFormatter.of(request)
+    case .voteAnswer(let response, let vote): "\(ValueFormatter.of(response)) under \(vote)"
+    case .preVoteAnswer(let response, let vote): "\(ValueFormatter.of(response)) about \(vote)"
     case .snapshot(let vote, let snapshot, _): "\(vote) through \(snapshot.meta.lastLogID)"
     case .snapshotAnswer(let vote, let logID, _): "\(vote) through \(logID)"
-    case .transfer(let request): PlainWords.of(request)
-    case .transferAnswer(let response, let vote): "\(PlainWords.of(response)) under \(vote)"
+    case .transfer(let request): ValueFormatter.of(request)
+    case .transferAnswer(let response, let vote): "\(ValueFormatter.of(response)) under \(vote)"
     }
   }
 

@@ -2,10 +2,10 @@ import Raft
 
 /// The words of one command, read from left to right.
 struct CommandReader {
-  let word: CommandWord
+  let word: CommandKeyword
   private var words: ArraySlice<Substring>
 
-  init(_ word: CommandWord, _ words: ArraySlice<Substring>) {
+  init(_ word: CommandKeyword, _ words: ArraySlice<Substring>) {
     self.word = word
     self.words = words
   }
@@ -16,8 +16,8 @@ struct CommandReader {
   var isFollowedByArrow: Bool { self.words.dropFirst().first == "->" }
 
   /// The fault that names what was found and the form of the command.
-  func fault(_ problem: String) -> CommandFault {
-    CommandFault("\(problem); the form is '\(self.word.form)'")
+  func fault(_ problem: String) -> CommandError {
+    CommandError("\(problem); the form is '\(self.word.form)'")
   }
 
   /// Takes the next word if it is this one.
@@ -27,23 +27,23 @@ struct CommandReader {
     return true
   }
 
-  mutating func take(_ what: String) throws(CommandFault) -> Substring {
+  mutating func take(_ what: String) throws(CommandError) -> Substring {
     guard let word = self.words.popFirst() else { throw self.fault("\(what) is missing") }
     return word
   }
 
-  mutating func expect(_ word: String) throws(CommandFault) {
+  mutating func expect(_ word: String) throws(CommandError) {
     let found = try self.take("'\(word)'")
     guard found == word[...] else { throw self.fault("expected '\(word)', found '\(found)'") }
   }
 
-  func finish() throws(CommandFault) {
+  func finish() throws(CommandError) {
     if let word = self.words.first { throw self.fault("'\(word)' is one word too many") }
   }
 
   // MARK: Values
 
-  mutating func number(_ what: String) throws(CommandFault) -> Int {
+  mutating func number(_ what: String) throws(CommandError) -> Int {
     let word = try self.take(what)
     guard let number = Int(word), (0...100_000).contains(number) else {
       throw self.fault("\(what) must be a number, not '\(word)'")
@@ -51,7 +51,7 @@ struct CommandReader {
     return number
   }
 
-  mutating func node() throws(CommandFault) -> NodeID {
+  mutating func node() throws(CommandError) -> NodeID {
     let word = try self.take("a node")
     guard let id = Self.node(word) else {
       throw self.fault("a node is a number from 1 to 9, not '\(word)'")
@@ -69,13 +69,13 @@ struct CommandReader {
     return ids
   }
 
-  mutating func someNodes() throws(CommandFault) -> [NodeID] {
+  mutating func someNodes() throws(CommandError) -> [NodeID] {
     let ids = self.nodes()
     guard ids.isEmpty else { return ids }
     throw self.fault(self.next.map { "expected a node, found '\($0)'" } ?? "which node?")
   }
 
-  mutating func register() throws(CommandFault) -> Int {
+  mutating func register() throws(CommandError) -> Int {
     let word = try self.take("a register")
     guard let place = Self.registers.firstIndex(of: word) else {
       throw self.fault("a register is a, b, c or d, not '\(word)'")
@@ -83,7 +83,7 @@ struct CommandReader {
     return place
   }
 
-  mutating func duration() throws(CommandFault) -> Int64 {
+  mutating func duration() throws(CommandError) -> Int64 {
     let word = try self.take("a duration")
     for (unit, length) in [("ms", milliseconds), ("s", 1000 * milliseconds)]
     where word.hasSuffix(unit) {
@@ -95,7 +95,7 @@ struct CommandReader {
     throw self.fault("a duration is written as 200ms or 3s, up to 600s, not '\(word)'")
   }
 
-  mutating func route() throws(CommandFault) -> (NodeID, NodeID, TranscriptCommand.Ways) {
+  mutating func route() throws(CommandError) -> (NodeID, NodeID, TranscriptCommand.Direction) {
     let one = try self.node()
     let arrow = try self.take("'->'")
     guard arrow == "->" || arrow == "<->" else {
@@ -106,14 +106,14 @@ struct CommandReader {
     return (one, other, arrow == "->" ? .oneWay : .bothWays)
   }
 
-  mutating func oneWay() throws(CommandFault) -> (NodeID, NodeID) {
+  mutating func oneWay() throws(CommandError) -> (NodeID, NodeID) {
     let (from, to, ways) = try self.route()
     guard ways == .oneWay else { throw self.fault("only one direction at a time") }
     return (from, to)
   }
 
   /// A kind of message; `nil` for all.
-  mutating func kind() throws(CommandFault) -> MessageKind? {
+  mutating func kind() throws(CommandError) -> MessageKind? {
     let word = try self.take("a kind of message")
     if word == "messages" { return nil }
     guard let kind = MessageKind(rawValue: String(word)) else {
@@ -123,7 +123,7 @@ struct CommandReader {
     return kind
   }
 
-  mutating func vote() throws(CommandFault) -> Vote {
+  mutating func vote() throws(CommandError) -> Vote {
     let word = try self.take("a vote")
     let isCommitted = word.hasSuffix("*")
     guard let leader = Self.leader(isCommitted ? word.dropLast() : word) else {
@@ -132,7 +132,7 @@ struct CommandReader {
     return Vote(leader: leader, isCommitted: isCommitted)
   }
 
-  mutating func position() throws(CommandFault) -> LogID {
+  mutating func position() throws(CommandError) -> LogID {
     let word = try self.take("a position")
     guard let logID = Self.position(word) else {
       throw self.fault("a position is written as T3-N1.4, not '\(word)'")
@@ -140,7 +140,7 @@ struct CommandReader {
     return logID
   }
 
-  mutating func positionOrNothing() throws(CommandFault) -> LogID? {
+  mutating func positionOrNothing() throws(CommandError) -> LogID? {
     self.skip("nothing") ? nil : try self.position()
   }
 

@@ -23,7 +23,7 @@ struct DiskContent {
 
   /// How a command of a client is shown.
   static func text(register: Int, value: UInt64) -> String {
-    value >= TranscriptOpening.firstValue
+    value >= TranscriptSetup.firstValue
       ? "x" : "\(CallText.register(register))=\(value)"
   }
 }

@@ -40,7 +40,7 @@ public struct Transcript: Hashable, Sendable {
       if content.isEmpty || line.hasPrefix("#") {
         parts.append(.prose(String(line)))
       } else if content.startIndex == line.startIndex {
-        do throws(CommandFault) {
+        do throws(CommandError) {
           let command = try TranscriptCommand(String(content))
           parts.append(
             .command(command, text: String(content), line: number, replies: []))

@@ -2,7 +2,7 @@ import Raft
 
 /// Commands that prepare a cluster, and those of its network.
 extension TranscriptCommand {
-  static func readOpening(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  static func readOpening(_ reader: inout CommandReader) throws(CommandError) -> Self {
     switch reader.word {
     case .cluster: return try self.readCluster(&reader)
     case .rule:
@@ -29,7 +29,7 @@ extension TranscriptCommand {
   }
 
   /// `3:`, the node that the rest of the command is about.
-  static func readOwner(_ reader: inout CommandReader) throws(CommandFault) -> NodeID {
+  static func readOwner(_ reader: inout CommandReader) throws(CommandError) -> NodeID {
     let word = try reader.take("a node")
     guard word.hasSuffix(":"), let id = CommandReader.node(word.dropLast()) else {
       throw reader.fault("expected 'NODE:', found '\(word)'")
@@ -37,7 +37,7 @@ extension TranscriptCommand {
     return id
   }
 
-  private static func readCluster(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readCluster(_ reader: inout CommandReader) throws(CommandError) -> Self {
     var counts = (voters: 0, witnesses: 0, learners: 0, spares: 0)
     repeat {
       let count = try reader.number("how many")
@@ -62,7 +62,7 @@ extension TranscriptCommand {
       spares: counts.spares)
   }
 
-  private static func readLimits(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readLimits(_ reader: inout CommandReader) throws(CommandError) -> Self {
     var limits: [Limit] = []
     repeat {
       let name = try reader.take("a limit")
@@ -81,7 +81,7 @@ extension TranscriptCommand {
   /// `3`, `3/2`, or either with `=` and a membership.
   private static func readEntry(
     _ reader: inout CommandReader
-  ) throws(CommandFault) -> PreparedEntry {
+  ) throws(CommandError) -> PreparedEntry {
     let word = try reader.take("an entry")
     let parts = word.split(separator: "=", maxSplits: 1)
     guard let leader = parts.first.flatMap({ self.writer($0) }), leader.term > 0 else {
@@ -108,7 +108,7 @@ extension TranscriptCommand {
 
   private static func readNodes(
     _ text: Substring, _ open: Character, _ close: Character, _ reader: CommandReader
-  ) throws(CommandFault) -> [NodeID] {
+  ) throws(CommandError) -> [NodeID] {
     let ids = text.dropFirst().dropLast().split(separator: ",").map { CommandReader.node($0) }
     guard text.first == open, text.last == close, !ids.isEmpty, !ids.contains(nil) else {
       throw reader.fault("a membership is written as [1,2]&[2,3]+{4}, not '\(text)'")
@@ -118,7 +118,7 @@ extension TranscriptCommand {
 
   // MARK: Network
 
-  static func readNetwork(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  static func readNetwork(_ reader: inout CommandReader) throws(CommandError) -> Self {
     switch reader.word {
     case .cut:
       let (one, other, ways) = try reader.route()

@@ -2,18 +2,18 @@ import Raft
 
 extension TranscriptCommand {
   /// Reads a command.
-  init(_ line: String) throws(CommandFault) {
+  init(_ line: String) throws(CommandError) {
     let words = line.split(separator: " ", omittingEmptySubsequences: true)
-    guard let first = words.first, let word = CommandWord(rawValue: String(first)) else {
-      let all = CommandWord.allCases.map(\.rawValue).joined(separator: ", ")
-      throw CommandFault("there is no command '\(words.first ?? "")'; there are \(all)")
+    guard let first = words.first, let word = CommandKeyword(rawValue: String(first)) else {
+      let all = CommandKeyword.allCases.map(\.rawValue).joined(separator: ", ")
+      throw CommandError("there is no command '\(words.first ?? "")'; there are \(all)")
     }
     var reader = CommandReader(word, words.dropFirst())
     self = try Self.read(&reader)
     try reader.finish()
   }
 
-  private static func read(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func read(_ reader: inout CommandReader) throws(CommandError) -> Self {
     switch reader.word {
     case .cluster, .rule, .limits, .prevote, .log, .vote, .committed:
       try self.readOpening(&reader)
@@ -48,7 +48,7 @@ extension TranscriptCommand {
 
   // MARK: Clients
 
-  private static func readWrite(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readWrite(_ reader: inout CommandReader) throws(CommandError) -> Self {
     let node = try reader.node()
     let parts = try reader.take("REGISTER=VALUE").split(separator: "=")
     guard parts.count == 2, let register = CommandReader.registers.firstIndex(of: parts[0]),
@@ -59,7 +59,7 @@ extension TranscriptCommand {
     return .write(node, register: register, value: value)
   }
 
-  private static func readRead(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readRead(_ reader: inout CommandReader) throws(CommandError) -> Self {
     let node = try reader.node()
     let register = try reader.register()
     let barrierFrom = reader.skip("by") ? try reader.node() : nil
@@ -68,13 +68,13 @@ extension TranscriptCommand {
 
   // MARK: Leadership and members
 
-  private static func readTransfer(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readTransfer(_ reader: inout CommandReader) throws(CommandError) -> Self {
     guard reader.isFollowedByArrow else { return .transfer(from: try reader.node(), to: nil) }
     let (from, to) = try reader.oneWay()
     return .transfer(from: from, to: to)
   }
 
-  private static func readChange(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readChange(_ reader: inout CommandReader) throws(CommandError) -> Self {
     let node = try reader.node()
     var changes: [MembershipChange] = []
     repeat {
@@ -109,7 +109,7 @@ extension TranscriptCommand {
 
   private static func readRole(
     _ reader: inout CommandReader
-  ) throws(CommandFault) -> Member.Role {
+  ) throws(CommandError) -> Member.Role {
     guard reader.skip("as") else { return .replica }
     try reader.expect("witness")
     return .witness
@@ -117,7 +117,7 @@ extension TranscriptCommand {
 
   // MARK: Messages and time
 
-  private static func readQuestion(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readQuestion(_ reader: inout CommandReader) throws(CommandError) -> Self {
     let node = try reader.node()
     let isPreVote = reader.skip("before")
     if !isPreVote { try reader.expect("for") }
@@ -127,7 +127,7 @@ extension TranscriptCommand {
       node, vote, last: try reader.positionOrNothing(), isPreVote ? .preVote : .vote)
   }
 
-  private static func readAppend(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readAppend(_ reader: inout CommandReader) throws(CommandError) -> Self {
     let node = try reader.node()
     let vote = try reader.vote()
     try reader.expect("after")
@@ -135,11 +135,11 @@ extension TranscriptCommand {
     let entries = reader.skip("entries") ? reader.positions() : []
     let committed = reader.skip("committed") ? try reader.position() : nil
     return .tell(
-      HandmadeAppend(
+      InjectedAppend(
         to: node, vote: vote, previous: previous, entries: entries, committed: committed))
   }
 
-  private static func readGoal(_ reader: inout CommandReader) throws(CommandFault) -> Self {
+  private static func readGoal(_ reader: inout CommandReader) throws(CommandError) -> Self {
     if reader.skip("leader") { return .until(.anyLeader) }
     let node = try reader.node()
     let role = try reader.take("a role")

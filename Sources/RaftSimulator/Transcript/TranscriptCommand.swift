@@ -19,13 +19,13 @@ enum TranscriptCommand: Hashable {
   }
 
   /// Until when time goes on.
-  enum Goal: Hashable {
+  enum WaitTarget: Hashable {
     case anyLeader
     case role(NodeID, String)
   }
 
   /// An append that is injected in the name of a leader.
-  struct HandmadeAppend: Hashable {
+  struct InjectedAppend: Hashable {
     let to: NodeID
     let vote: Vote
     let previous: LogID?
@@ -55,12 +55,12 @@ enum TranscriptCommand: Hashable {
   case look(NodeID, register: Int)
 
   // Network.
-  case cut(NodeID, NodeID, Ways)
-  case mend(NodeID, NodeID, Ways)
+  case cut(NodeID, NodeID, Direction)
+  case mend(NodeID, NodeID, Direction)
   case isolate([NodeID])
   case split([[NodeID]])
   case heal
-  case hold(MessageKind?, NodeID, NodeID, Ways, after: Int)
+  case hold(MessageKind?, NodeID, NodeID, Direction, after: Int)
   case drop(MessageKind?, from: NodeID, to: NodeID)
   case duplicate(MessageKind?, from: NodeID, to: NodeID)
   case release
@@ -79,11 +79,11 @@ enum TranscriptCommand: Hashable {
 
   // Messages made by hand.
   case ask(NodeID, Vote, last: LogID?, Question)
-  case tell(HandmadeAppend)
+  case tell(InjectedAppend)
 
   // Time, and what there is to see.
   case advance(Int64)
-  case until(Goal)
+  case until(WaitTarget)
   case show([NodeID])
   case logs([NodeID])
 
@@ -94,7 +94,7 @@ enum TranscriptCommand: Hashable {
   }
 
   /// In which directions between two nodes.
-  enum Ways: Hashable {
+  enum Direction: Hashable {
     case oneWay
     case bothWays
   }

@@ -15,7 +15,7 @@ extension TranscriptError: CustomStringConvertible {
 }
 
 /// What is wrong with a command, wherever it stands.
-struct CommandFault: Error, Equatable {
+struct CommandError: Error, Equatable {
   let problem: String
   /// The line, if it is not that of the command that is being run.
   var line: Int?

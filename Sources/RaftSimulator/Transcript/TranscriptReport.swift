@@ -55,14 +55,14 @@ extension Transcript {
     var replies: [[String]] = []
     var mismatches: [TranscriptReport.Mismatch] = []
     var failure: TranscriptError?
-    var player: TranscriptPlayer?
+    var player: TranscriptRunner?
     var last = 1
-    do throws(CommandFault) {
+    do throws(CommandError) {
       for case .command(let command, let text, let line, let expected) in self.parts {
         last = line
         var actual: [String] = []
         if !command.isOpening {
-          if player == nil { player = TranscriptPlayer(try self.opening(), on: simulator) }
+          if player == nil { player = TranscriptRunner(try self.opening(), on: simulator) }
           actual = try player?.play(command, text) ?? []
         }
         replies.append(actual)
@@ -80,8 +80,8 @@ extension Transcript {
       recorded: self.text(with: replies))
   }
 
-  private func opening() throws(CommandFault) -> TranscriptOpening {
-    try TranscriptOpening(
+  private func opening() throws(CommandError) -> TranscriptSetup {
+    try TranscriptSetup(
       self.parts.compactMap { part in
         if case .command(let command, _, let line, _) = part, command.isOpening {
           (command, line)

@@ -33,7 +33,7 @@ final class SimulatedNode {
   }
 
   /// What is asked of the engine so often that it is taken note of once a step.
-  struct Standing {
+  struct CachedStatus {
     let isLeader: Bool
     let deadline: Instant
     let load: EngineLoad
@@ -48,7 +48,7 @@ final class SimulatedNode {
 
   let id: NodeID
   private(set) var engine: Engine
-  private(set) var standing: Standing
+  private(set) var cachedStatus: CachedStatus
   var clock: SimulatedClock
   var disk = SimulatedDisk()
   /// The incarnation of the data on the disk.
@@ -94,12 +94,12 @@ final class SimulatedNode {
     self.id = id
     self.incarnation = incarnation
     self.engine = engine
-    self.standing = Standing(&self.engine)
+    self.cachedStatus = CachedStatus(&self.engine)
     self.clock = clock
     self.machine = machine
   }
 
-  var leads: Bool { self.isUp && self.standing.isLeader }
+  var leads: Bool { self.isUp && self.cachedStatus.isLeader }
 
   /// One line for people, however long the log.
   var summary: String {
@@ -116,20 +116,20 @@ final class SimulatedNode {
   // MARK: Engine
 
   func step(_ input: Input, at instant: Instant) {
-    Self.step(&self.engine, input, instant, &self.standing)
+    Self.step(&self.engine, input, instant, &self.cachedStatus)
   }
 
   private static func step(
-    _ engine: inout Engine, _ input: Input, _ instant: Instant, _ standing: inout Standing
+    _ engine: inout Engine, _ input: Input, _ instant: Instant, _ standing: inout CachedStatus
   ) {
     engine.step(input, at: instant)
-    standing = Standing(&engine)
+    standing = CachedStatus(&engine)
   }
 
   /// A new run begins with this engine.
   func start(_ engine: Engine) {
     self.engine = engine
-    self.standing = Standing(&self.engine)
+    self.cachedStatus = CachedStatus(&self.engine)
   }
 
   /// Takes over what the engine wants done.

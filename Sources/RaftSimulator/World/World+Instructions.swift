@@ -3,16 +3,16 @@ import RaftEngine
 
 /// What the runtime of a node does.
 extension World {
-  func carryOut(_ node: SimulatedNode, leadBefore: Vote? = nil) throws(Finding) {
+  func execute(_ node: SimulatedNode, leadBefore: Vote? = nil) throws(Finding) {
     node.drainCommands()
     for place in node.batch.indices {
-      self.trace(.command, node, PlainWords.of(node.batch[place]))
-      try self.carryOut(node.batch[place], of: node, leadBefore)
+      self.trace(.command, node, ValueFormatter.of(node.batch[place]))
+      try self.execute(node.batch[place], of: node, leadBefore)
     }
     node.batch.removeAll(keepingCapacity: true)
   }
 
-  private func carryOut(
+  private func execute(
     _ instruction: Instruction, of node: SimulatedNode, _ leadBefore: Vote?
   ) throws(Finding) {
     switch instruction {
@@ -45,10 +45,11 @@ extension World {
           from: header.previous.nextIndex, through: through)
       else {
         throw Finding(
-          .soundCommands, "sends what it has not: \(PlainWords.of(instruction)) of \(node.summary)")
+          .soundCommands,
+          "sends what it has not: \(ValueFormatter.of(instruction)) of \(node.summary)")
       }
       if let last = entries.last?.logID, self.role(of: peer, by: node) == .witness {
-        try self.checkers.wholeCopies.sends(
+        try self.checkers.witnessSafety.sends(
           last, to: peer, isHeld: self.isHeldByReplica(last, of: node))
       }
       self.sendAppend(header, entries, to: peer, message, isSized: isSized, of: node)
@@ -60,11 +61,11 @@ extension World {
       }
       self.send(header, [], to: peer, message, of: node)
     case .requestVote(let peer, let request):
-      try self.checkers.promisesKept.spoke(
+      try self.checkers.voteSafety.sentMessage(
         node.id, under: request.vote, durable: node.disk.durable.vote)
       self.send(self.packet(from: node, to: peer, .vote(request)))
     case .requestPreVote(let peer, let request):
-      try self.checkers.candidacies.asked(request.vote, at: node.clock.instant(at: self.now))
+      try self.checkers.campaignValidity.asked(request.vote, at: node.clock.instant(at: self.now))
       self.send(self.packet(from: node, to: peer, .preVote(request)))
     case .sendTransfer(let peer, let request):
       self.coverage.transfersRequested += 1
@@ -79,18 +80,18 @@ extension World {
       let offered = snapshot.form(for: self.role(of: peer, by: node))
       self.send(self.packet(from: node, to: peer, .snapshot(vote, offered, sent)))
     case .apply(let logID):
-      if leadBefore == nil, !node.standing.isLeader {
+      if leadBefore == nil, !node.cachedStatus.isLeader {
         try self.checkers.stateMachineSafety.handsOver(
           logID, isHeld: node.disk.holdsDurably(logID), node: node.id)
       }
       try self.apply(through: logID, on: node)
     case .buildSnapshot:
-      self.give(.build, to: node)
+      self.enqueue(.build, to: node)
     case .receiveSnapshot(_, let ticket):
       self.receiveSnapshot(ticket, on: node)
     case .installSnapshot(let meta):
       node.machine.handedOver = meta.lastLogID
-      self.give(.install(meta), to: node)
+      self.enqueue(.install(meta), to: node)
     case .respond(let ticket, let response):
       try self.respond(ticket, response, of: node)
     case .stop(let reason):
@@ -153,7 +154,7 @@ extension World {
     let count = min(entries.count, self.plan.entriesPerMessage)
     let sent = self.sent(header, to: peer, message, of: node)
     if !isSized || count < entries.count {
-      self.agenda.add(
+      self.eventQueue.add(
         .sized(
           node.id, life: node.life, through: entries[entries.startIndex + count - 1].index,
           byteCount: SimulatedEntry.byteCount * count, sent),
@@ -196,7 +197,7 @@ extension World {
     }
     try self.checkers.configurationOverlap.proposed(
       LoggedMembership(logID: logID, membership: membership), after: current, self.history)
-    if membership.isJoint { self.layAmbush(for: node) }
+    if membership.isJoint { self.scheduleTargetedFault(for: node) }
   }
 
   private func appendReceived(
@@ -215,7 +216,7 @@ extension World {
       throw Finding(
         .soundCommands, "takes \(first)...\(last) behind \(String(describing: log.last))")
     }
-    try self.checkers.wholeCopies.stores(entries, node: node.id)
+    try self.checkers.witnessSafety.stores(entries, node: node.id)
     self.coverage.positionsWithheld += entries.count { $0.kind == .withheld }
     try self.checkers.logMatching.received(entries, after: log.chain, node: node.id)
     self.write(.append(entries), io, on: node)
@@ -225,7 +226,7 @@ extension World {
     after last: LogID?, on node: SimulatedNode, _ leadBefore: Vote?
   ) throws(Finding) {
     let log = node.disk.readable.log
-    if let vote = leadBefore, node.standing.isLeader, node.engine.vote == vote {
+    if let vote = leadBefore, node.cachedStatus.isLeader, node.engine.vote == vote {
       throw self.checkers.leaderAppendOnly.truncated(after: last, leadingSince: vote)
     }
     try self.checkers.committedNeverLost.truncated(
@@ -275,7 +276,8 @@ extension World {
   ) throws(Finding) {
     guard let question = node.answered(ticket) else {
       throw Finding(
-        .soundCommands, "two responses to \(ticket): \(PlainWords.of(response)) of \(node.summary)")
+        .soundCommands,
+        "two responses to \(ticket): \(ValueFormatter.of(response)) of \(node.summary)")
     }
     self.onResponse?(ticket, response)
     switch (question, response) {
@@ -284,10 +286,10 @@ extension World {
       self.answer(.appendAnswer(outcome, sent), from: node, to: peer, life)
     case (.vote(let peer, let life, let request), .vote(let answer)):
       if answer.isGranted {
-        try self.checkers.promisesKept.spoke(
+        try self.checkers.voteSafety.sentMessage(
           node.id, under: request.vote, durable: node.disk.durable.vote)
       } else {
-        self.checkers.candidacies.refused(request.vote.term, by: node.id)
+        self.checkers.campaignValidity.refused(request.vote.term, by: node.id)
       }
       self.answer(
         .voteAnswer(node.stating(answer), under: request.vote), from: node, to: peer, life)
@@ -323,7 +325,8 @@ extension World {
       break
     default:
       throw Finding(
-        .soundCommands, "responds to \(PlainWords.of(question)) with \(PlainWords.of(response))")
+        .soundCommands,
+        "responds to \(ValueFormatter.of(question)) with \(ValueFormatter.of(response))")
     }
   }
 
@@ -343,7 +346,7 @@ extension World {
   }
 
   private func confirms(_ logID: LogID?, of node: SimulatedNode) throws(Finding) {
-    try self.checkers.promisesKept.confirms(
+    try self.checkers.voteSafety.confirms(
       node.id, through: logID, vote: node.engine.vote, durable: node.disk.durable.vote,
       isHeld: logID.map { node.disk.holdsDurably($0) } ?? true)
   }

@@ -39,7 +39,7 @@ extension World {
     guard node.isUp else { return }
     self.losePower(node, .someWrites)
     self.endConnections(of: node)
-    self.agenda.add(.started(node.id), at: self.now + self.dice.duration(upTo: rest))
+    self.eventQueue.add(.started(node.id), at: self.now + self.dice.duration(upTo: rest))
   }
 
   /// What of the writes that are not known to be durable survives a loss of power.
@@ -53,7 +53,7 @@ extension World {
   /// The node loses power.
   func losePower(_ node: SimulatedNode, _ survivors: Survivors) {
     self.coverage.crashes += 1
-    if node.standing.isLeader, !node.waitingWrites.isEmpty {
+    if node.cachedStatus.isLeader, !node.waitingWrites.isEmpty {
       self.coverage.deposedWithPendingWrites += 1
     }
     for question in node.openQuestions {
@@ -104,7 +104,7 @@ extension World {
     self.trace(.fault, node, "starts: \(node.engine)", mark: .cameUp)
     node.observed = node.disk.snapshot?.meta.lastLogID.index
     try self.checkers.started(node, clockBefore: clockBefore, at: self.now)
-    try self.carryOut(node)
+    try self.execute(node)
     try self.observe(node)
     self.setTimer(node)
     // Whoever founds a cluster tries until it is done.

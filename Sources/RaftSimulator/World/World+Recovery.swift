@@ -14,9 +14,9 @@ extension World {
 
   func runThroughChaos() throws(Finding) {
     try self.found()
-    self.agenda.add(.client, at: self.now)
+    self.eventQueue.add(.client, at: self.now)
     if !self.scenario.profile.weights.isEmpty {
-      self.agenda.add(.fault, at: self.now + self.plan.faultGap)
+      self.eventQueue.add(.fault, at: self.now + self.plan.faultGap)
     }
     try self.run { self.steps < self.scenario.steps }
   }
@@ -52,7 +52,7 @@ extension World {
       try self.run { self.now < pause }
       do {
         return try check()
-      } catch  where self.now < deadline && self.agenda.count > 0 {
+      } catch  where self.now < deadline && self.eventQueue.count > 0 {
         continue
       }
     }
@@ -67,15 +67,15 @@ extension World {
   /// Ends all faults of the network, the nodes and the disks, and starts the nodes that are down.
   func liftTroubles() {
     self.network.heal()
-    self.network.weather = .init()
-    self.unleash()
+    self.network.conditions = .init()
+    self.releaseHeldPackets()
     for node in self.nodes {
       node.pausedUntil = min(node.pausedUntil, self.now)
       node.stalledUntil = min(node.stalledUntil, self.now)
       if node.isUp, node.isFlushing {
-        self.agenda.add(.flush(node.id, life: node.life), at: self.now)
+        self.eventQueue.add(.flush(node.id, life: node.life), at: self.now)
       }
-      if !node.isUp { self.agenda.add(.started(node.id), at: self.now) }
+      if !node.isUp { self.eventQueue.add(.started(node.id), at: self.now) }
     }
     self.trace(.fault, "all links carry messages again", mark: .linksCut([]))
   }

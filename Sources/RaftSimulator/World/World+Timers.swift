@@ -6,18 +6,18 @@ extension World {
   func timerIsDue(_ node: SimulatedNode) throws(Finding) {
     node.timer = nil
     let instant = node.clock.instant(at: self.now)
-    guard node.standing.deadline <= instant else { return self.setTimer(node) }
+    guard node.cachedStatus.deadline <= instant else { return self.setTimer(node) }
     try self.step(node, .elapsed)
-    guard node.standing.deadline > instant else {
+    guard node.cachedStatus.deadline > instant else {
       throw Finding(.soundCommands, "the timer stays due: \(node.summary)")
     }
   }
 
   func setTimer(_ node: SimulatedNode) {
-    let due = node.standing.deadline
+    let due = node.cachedStatus.deadline
     guard due != .distantFuture, node.timer.map({ due < $0 }) ?? true else { return }
     node.timer = due
     let time = max(node.clock.worldTime(at: due), self.now)
-    self.agenda.add(.timer(node.id, life: node.life, due: due), at: time)
+    self.eventQueue.add(.timer(node.id, life: node.life, due: due), at: time)
   }
 }

@@ -42,7 +42,7 @@ final class World {
   var phase = Phase.chaos
   /// Until when no fault is injected, because a fault sequence runs alone.
   var undisturbedUntil: Int64 = 0
-  var agenda = TimerQueue<Event>()
+  var eventQueue = TimerQueue<Event>()
   var nodes: [SimulatedNode] = []
   var network: SimulatedNetwork
   /// Every membership that was ever proposed.
@@ -60,7 +60,7 @@ final class World {
   /// The fault, ambush or request that is being run.
   var piece: (kind: Scenario.Piece, number: Int)?
   /// Is shown every fault that comes; a test plants its bug here.
-  var spy: ((Fault, Int) throws(Finding) -> Void)?
+  var onFault: ((Fault, Int) throws(Finding) -> Void)?
   var tickets: UInt64 = 0
   /// Payloads of entries that no client gave begin here.
   var ownPayloads: UInt64 = 1 << 48
@@ -148,7 +148,7 @@ final class World {
 
   /// Lets things happen until the condition holds, or nothing more can happen.
   func run(while condition: () -> Bool) throws(Finding) {
-    while condition(), let (time, event) = self.agenda.next() {
+    while condition(), let (time, event) = self.eventQueue.next() {
       self.now = max(self.now, time)
       try self.handle(event)
     }
@@ -156,7 +156,7 @@ final class World {
 
   /// Lets everything happen that happens through this time.
   func run(through time: Int64) throws(Finding) {
-    while let (time, event) = self.agenda.next(through: time) {
+    while let (time, event) = self.eventQueue.next(through: time) {
       self.now = max(self.now, time)
       try self.handle(event)
     }
@@ -167,62 +167,64 @@ final class World {
     switch event {
     case .timer(let id, let life, let due):
       // Another timer may have been set since.
-      guard self.node(id).timer == due, let node = self.awake(id, life, event) else { return }
+      guard self.node(id).timer == due, let node = self.runnableNode(id, life, event) else {
+        return
+      }
       try self.timerIsDue(node)
     case .delivered(let packet):
       guard self.node(packet.to).isUp else { return self.lost(packet) }
-      guard let node = self.awake(packet.to, packet.life, event) else { return }
+      guard let node = self.runnableNode(packet.to, packet.life, event) else { return }
       try self.deliver(packet, to: node)
     case .failed(let id, let life, let failure, let sent):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.step(node, .peerFailed(failure, sent))
     case .sized(let id, let life, let last, let byteCount, let sent):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.step(node, .appendSent(through: last, byteCount: byteCount, sent))
     case .refused(let id, let life, let peer, let reached):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.step(node, .contactRefused(by: peer, reached: reached))
     case .transferFailed(let id, let life, let peer, let vote):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.step(node, .transferAnswered(nil, from: peer, under: vote))
     case .connectionEnded(let id, let life, let peer):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       self.coverage.connectionsEnded += 1
       try self.step(node, .connectionEnded(with: peer))
     case .flush(let id, let life):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       self.flush(node)
     case .flushed(let id, let life, let io):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.step(node, .flushed(io))
     case .machine(let id, let life):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.work(node)
     case .snapshotReceived(let id, let life, let snapshot, let ticket):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.received(snapshot, ticket, on: node)
     case .started(let id):
       try self.start(self.node(id))
     case .client:
-      try self.clientsAct()
+      try self.stepClients()
     case .fault:
-      try self.faultComes()
+      try self.injectNextFault()
     case .ambush(let id, let life):
       try self.ambush(id, life: life)
     case .plot(let plot):
-      try self.goOn(with: plot)
+      try self.advance(with: plot)
     case .readAsked(let id, let life, let call, let floor):
-      guard let node = self.awake(id, life, event) else { return }
+      guard let node = self.runnableNode(id, life, event) else { return }
       try self.read(call, floor: floor, on: node)
     }
   }
 
   /// The node, unless it has restarted since; a paused node gets the event later.
-  private func awake(_ id: NodeID, _ life: Int, _ event: Event) -> SimulatedNode? {
+  private func runnableNode(_ id: NodeID, _ life: Int, _ event: Event) -> SimulatedNode? {
     let node = self.node(id)
     guard node.isUp, node.life == life || life == 0 else { return nil }
     guard node.pausedUntil <= self.now else {
-      self.agenda.add(event, at: node.pausedUntil)
+      self.eventQueue.add(event, at: node.pausedUntil)
       return nil
     }
     return node
@@ -234,22 +236,22 @@ final class World {
   func step(_ node: SimulatedNode, _ input: Input) throws(Finding) {
     self.steps += 1
     self.trace(
-      .input, node, peer: self.arriving?.from, PlainWords.of(input),
+      .input, node, peer: self.arriving?.from, ValueFormatter.of(input),
       mark: self.arriving.map { .arrived(message: $0.number) })
     let before = node.engine.vote
-    let wasLeader = node.standing.isLeader
-    let transfer = QuietTransfers.Scene(node.engine)
+    let wasLeader = node.cachedStatus.isLeader
+    let transfer = NoAppendsDuringTransfer.Observation(node.engine)
     let instant = node.clock.instant(at: self.now)
-    let conduct = self.conduct(of: node, given: input, at: instant)
-    let due = node.standing.deadline
-    let late = wasLeader ? SoundProgress.LateAnswer(input, to: node.engine) : nil
+    let conduct = self.observeLeader(of: node, given: input, at: instant)
+    let due = node.cachedStatus.deadline
+    let late = wasLeader ? ProgressSafety.LateAnswer(input, to: node.engine) : nil
     node.step(input, at: instant)
     try self.checkers.stepped(node, input, voteBefore: before, at: instant)
-    if wasLeader, !node.standing.isLeader, node.engine.stalledSince != nil {
+    if wasLeader, !node.cachedStatus.isLeader, node.engine.stalledSince != nil {
       self.coverage.leadersStalled += 1
     }
     if let late {
-      try self.checkers.soundProgress.answeredLate(
+      try self.checkers.progressSafety.answeredLate(
         late, to: node.id, after: .init(of: late.peer, in: node.engine))
     }
     if let conduct {
@@ -260,13 +262,14 @@ final class World {
       header.vote == before
     {
       try self.checkers.quorumContact.probed(
-        node.id, from: due, to: node.standing.deadline, at: instant)
+        node.id, from: due, to: node.cachedStatus.deadline, at: instant)
     }
-    try self.checkers.quietTransfers.stepped(node.id, from: transfer, to: .init(node.engine))
+    try self.checkers.noAppendsDuringTransfer.stepped(
+      node.id, from: transfer, to: .init(node.engine))
     if let target = node.engine.transferTarget {
-      try self.checkers.wholeCopies.handsOver(to: target)
+      try self.checkers.witnessSafety.handsOver(to: target)
     }
-    if node.standing.isLeader {
+    if node.cachedStatus.isLeader {
       switch input {
       case .appendAnswered(_, let sent, _), .snapshotAnswered(_, _, let sent, _):
         try self.checkers.answered(
@@ -274,7 +277,7 @@ final class World {
       default: break
       }
     }
-    try self.carryOut(node, leadBefore: wasLeader ? before : nil)
+    try self.execute(node, leadBefore: wasLeader ? before : nil)
     try self.observe(node)
     self.setTimer(node)
     self.fingerprint.add(UInt64(bitPattern: self.now))
@@ -285,10 +288,10 @@ final class World {
   }
 
   /// How a leader stands before an input that its contact decides about.
-  private func conduct(
+  private func observeLeader(
     of node: SimulatedNode, given input: Input, at instant: Instant
-  ) -> QuorumContact.Scene? {
-    guard node.standing.isLeader else { return nil }
+  ) -> QuorumContact.Observation? {
+    guard node.cachedStatus.isLeader else { return nil }
     return switch input {
     case .voteRequested, .proposed: .init(node.engine, at: instant)
     default: nil
@@ -297,7 +300,7 @@ final class World {
 
   /// What a step has changed for the whole cluster.
   func observe(_ node: SimulatedNode) throws(Finding) {
-    if node.standing.isLeader, node.led != node.engine.vote.leader {
+    if node.cachedStatus.isLeader, node.led != node.engine.vote.leader {
       node.led = node.engine.vote.leader
       self.coverage.leaderChanges += 1
       try self.checkers.elected(node, among: self.nodes, self.history, at: self.now)

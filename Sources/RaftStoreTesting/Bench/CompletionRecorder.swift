@@ -98,11 +98,12 @@ final class CompletionRecorder: Sendable {
     let (watermark, failure) = self.state.withLock { ($0.watermark, $0.failure) }
     let expected = "write \(sequence) becomes durable within \(described(limit))"
     if let failure {
-      throw Deviation(
+      throw ExpectationFailure(
         expected: expected, found: "the store failed at \(failure.io): \(failure.error)")
     }
     guard watermark < sequence else { return }
-    throw Deviation(expected: expected, found: "the store reported only writes up to \(watermark)")
+    throw ExpectationFailure(
+      expected: expected, found: "the store reported only writes up to \(watermark)")
   }
 
   /// Waits until the store reports a failure; no write after `last` may be durable.
@@ -111,7 +112,7 @@ final class CompletionRecorder: Sendable {
     await self.wait(for: sequence, within: limit)
     try self.expectNothingDurable(after: last)
     guard self.state.withLock({ $0.failure }) == nil else { return }
-    throw Deviation(
+    throw ExpectationFailure(
       expected: "the failure of write \(sequence), or of one before it, within \(described(limit))",
       found: "no report")
   }
@@ -120,7 +121,7 @@ final class CompletionRecorder: Sendable {
   func expectNothingDurable(after last: UInt64) throws {
     let watermark = self.state.withLock { $0.watermark }
     guard watermark > last else { return }
-    throw Deviation(
+    throw ExpectationFailure(
       expected: "no write after \(last) to be reported as durable: the device fails",
       found: "write \(watermark) was")
   }
@@ -133,12 +134,12 @@ final class CompletionRecorder: Sendable {
     let (returned, reports) = self.state.withLock { ($0.returned, $0.reports) }
     for (sequence, count) in reports.sorted(by: { $0.key < $1.key }) {
       if returned[sequence] == .flushed {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "no call of the completion of write \(sequence), durable when it returned",
           found: "\(count) call\(count == 1 ? "" : "s")")
       }
       guard count == 1 else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "at most one call of the completion of write \(sequence)",
           found: "\(count) calls")
       }

@@ -67,7 +67,7 @@ struct LogModel: Sendable {
     try expect(stored.purged, is: self.purged, "last purged position")
     try expect(stored.last, is: self.last, "last position")
     guard !self.watermarks.contains(stored.committed) else { return }
-    throw Deviation(
+    throw ExpectationFailure(
       expected: "commit mark: "
         + self.watermarks.map { described($0) }.joined(separator: " or "),
       found: "commit mark: \(described(stored.committed))")

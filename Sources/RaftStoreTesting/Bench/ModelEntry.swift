@@ -29,7 +29,7 @@ package struct ModelEntry: Equatable, Sendable {
       found.timestamp.nanoseconds, is: self.timestamp.nanoseconds,
       "nanoseconds in the timestamp of \(place)")
     guard found.membership == self.membership else {
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "membership of \(place): \(Self.wholly(self.membership))",
         found: "membership of \(place): \(Self.wholly(found.membership))")
     }

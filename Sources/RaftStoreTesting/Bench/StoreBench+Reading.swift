@@ -16,7 +16,7 @@ extension StoreBench {
     var found = 0
     for entry in slices.lazy.flatMap(ModelEntry.list) {
       guard entry.logID.index < self.model.next else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "no entry \(entry.logID.index): the log ends at \(described(self.model.last))",
           found: "entry \(entry.logID)")
       }
@@ -65,9 +65,9 @@ extension StoreBench {
         from: index, through: last ?? index + 9, byteLimit: StoreBench.ample)
     } catch {
       guard error.kind != .missing else { return }
-      throw Deviation(expected: expected, found: "the error \"\(error.kind)\": \(error)")
+      throw ExpectationFailure(expected: expected, found: "the error \"\(error.kind)\": \(error)")
     }
-    throw Deviation(expected: expected, found: "entries \(slices)")
+    throw ExpectationFailure(expected: expected, found: "entries \(slices)")
   }
 
   private func slices(
@@ -76,7 +76,7 @@ extension StoreBench {
     do {
       return try await self.log.entries(from: first, through: last, byteLimit: byteLimit)
     } catch {
-      throw Deviation(expected: "entries from \(first) on", error: error)
+      throw ExpectationFailure(expected: "entries from \(first) on", error: error)
     }
   }
 
@@ -85,13 +85,13 @@ extension StoreBench {
     of slices: [EntrySlice], from first: LogIndex, through last: LogIndex
   ) throws {
     guard !slices.isEmpty else {
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "at least one entry of \(first)...\(last)", found: "an empty result")
     }
     var next = first
     for slice in slices {
       guard slice.first == next, slice.last <= last else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "entries from \(next) on, through \(last) at the most", found: "\(slice)")
       }
       next = slice.last.next
@@ -104,7 +104,7 @@ extension StoreBench {
     let total = slices.reduce(0) { $0 + $1.byteCount }
     let beforeLast = total - last.payload(at: last.last).count
     guard beforeLast > 2 * max(0, byteLimit) else { return }
-    throw Deviation(
+    throw ExpectationFailure(
       expected: "about \(byteLimit) bytes of payload, or a single entry",
       found: "\(total) bytes in \(slices.reduce(0) { $0 + $1.count }) entries")
   }

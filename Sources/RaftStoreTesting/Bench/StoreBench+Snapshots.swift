@@ -24,7 +24,7 @@ extension StoreBench {
     _ meta: SnapshotMeta, content: [UInt8]
   ) async throws -> any StoredSnapshot {
     guard let latest = try await self.snapshots.latest() else {
-      throw Deviation(expected: "the snapshot at \(meta.lastLogID)", found: "no snapshot")
+      throw ExpectationFailure(expected: "the snapshot at \(meta.lastLogID)", found: "no snapshot")
     }
     try await Self.expectSnapshot(latest, is: meta, content: content)
     return latest
@@ -33,7 +33,7 @@ extension StoreBench {
   /// Expects that there is no snapshot.
   func expectNoSnapshot() async throws {
     guard let latest = try await self.snapshots.latest() else { return }
-    throw Deviation(expected: "no snapshot", found: "one at \(latest.meta.lastLogID)")
+    throw ExpectationFailure(expected: "no snapshot", found: "one at \(latest.meta.lastLogID)")
   }
 
   /// Expects a snapshot to have this description and content.
@@ -57,7 +57,7 @@ extension StoreBench {
   static func expectContent(_ found: [UInt8], is content: [UInt8]) throws {
     guard found != content else { return }
     let offset = zip(found, content).enumerated().first { $0.element.0 != $0.element.1 }?.offset
-    throw Deviation(
+    throw ExpectationFailure(
       expected: "\(content.count) bytes of content",
       found: "\(found.count) bytes that differ from byte "
         + "\(offset ?? min(found.count, content.count)) on")
@@ -78,12 +78,12 @@ extension StoreBench {
       lastLogID: LogID(term: term, node: 1, index: index),
       membership: LoggedMembership(
         logID: LogID(term: 1, node: 1, index: 0), membership: Memberships.simple),
-      timestamp: EntryMaking.timestamp(at: index), form: form)
+      timestamp: EntryFactory.timestamp(at: index), form: form)
   }
 
   /// Content that depends on the seed.
   static func content(_ byteCount: Int, seed: UInt64) -> [UInt8] {
-    EntryMaking.payload(
+    EntryFactory.payload(
       of: LogID(term: 9, node: 9, index: LogIndex(seed)), byteCount: byteCount)
   }
 

@@ -5,7 +5,7 @@ extension StoreBench {
   func append(byteCounts: [Int]) {
     self.append(
       EntrySlice(
-        EntryMaking.chunk(leader: self.leader, first: self.model.next, byteCounts: byteCounts)))
+        EntryFactory.chunk(leader: self.leader, first: self.model.next, byteCounts: byteCounts)))
   }
 
   /// Appends commands of 16 bytes, as one chunk.
@@ -22,7 +22,7 @@ extension StoreBench {
   func append(_ kind: EntryKind, byteCount: Int = 0, at timestamp: Timestamp? = nil) {
     self.append(
       EntrySlice(
-        EntryMaking.chunk(
+        EntryFactory.chunk(
           leader: self.leader, first: self.model.next, byteCounts: [byteCount], kind: kind,
           timestamp: timestamp)))
   }
@@ -31,7 +31,7 @@ extension StoreBench {
   func append(_ membership: Membership) {
     self.append(
       EntrySlice(
-        EntryMaking.chunk(
+        EntryFactory.chunk(
           leader: self.leader, first: self.model.next, membership: membership)))
   }
 

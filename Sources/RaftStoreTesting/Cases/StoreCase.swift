@@ -58,7 +58,7 @@ public struct StoreCase: Sendable, Identifiable {
       try outcome.get()
     } catch {
       throw StoreFinding(
-        caseName: self.name, contract: self.contract, deviation: Deviation(error))
+        caseName: self.name, contract: self.contract, deviation: ExpectationFailure(error))
     }
   }
 
@@ -78,7 +78,7 @@ public struct StoreCase: Sendable, Identifiable {
       case .use:
         ("stores that can be opened again", "a factory whose stores keep nothing after closing")
       }
-    throw Deviation(
+    throw ExpectationFailure(
       expected: expected + ": take StoreTestSuite.cases(for:) to leave the cases out that these"
         + " stores are not made for", found: found)
   }

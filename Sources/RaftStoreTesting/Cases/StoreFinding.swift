@@ -9,7 +9,7 @@ public struct StoreFinding: Error, Hashable, Sendable {
   /// What was found instead.
   public let found: String
 
-  init(caseName: String, contract: String, deviation: Deviation) {
+  init(caseName: String, contract: String, deviation: ExpectationFailure) {
     self.caseName = caseName
     self.contract = contract
     self.expected = deviation.expected

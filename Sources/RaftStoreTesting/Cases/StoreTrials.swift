@@ -50,7 +50,7 @@ public enum StoreTrial: Hashable, Sendable {
 /// The parts of a factory that change a location from outside; `nil` if it does not have them.
 struct StoreDevice: Sendable {
   /// Copies what a power cut leaves; takes a seed.
-  var cut: (@Sendable (UInt64) throws -> StoreRemains)?
+  var cut: (@Sendable (UInt64) throws -> CrashImage)?
   /// Lets the device fail, or repairs it.
   var setBroken: (@Sendable (Bool) -> Void)?
   /// Changes bytes in copies of the location.
@@ -65,7 +65,7 @@ struct StoreDevice: Sendable {
 }
 
 /// What a power cut left of a location.
-struct StoreRemains: Sendable {
+struct CrashImage: Sendable {
   let open: @Sendable () async throws -> StorePair
   let remove: @Sendable () async throws -> Void
 }
@@ -73,11 +73,11 @@ struct StoreRemains: Sendable {
 extension CrashingStoreFactory {
   fileprivate func cutter(
     of place: any Sendable
-  ) -> (@Sendable (UInt64) throws -> StoreRemains)? {
+  ) -> (@Sendable (UInt64) throws -> CrashImage)? {
     guard let place = place as? Place else { return nil }
     return { seed in
       let left = try self.remains(of: place, seed: seed)
-      return StoreRemains(
+      return CrashImage(
         open: { try await self.openStores(at: left) },
         remove: { try await self.removePlace(left) })
     }

@@ -51,7 +51,7 @@ extension StoreBench {
   /// Corrupts the log, and expects an error or one of these models.
   fileprivate func expectLogDamageTold(_ possible: [LogModel]) async throws {
     try await self.expectTold(.log) { stores in
-      let found = try await PowerCutFinding(stores.log)
+      let found = try await LogAfterPowerCut(stores.log)
       try found.expectOne(of: possible[...])
     }
   }
@@ -60,7 +60,7 @@ extension StoreBench {
   fileprivate func expectSnapshotDamageTold(_ meta: SnapshotMeta, content: [UInt8]) async throws {
     try await self.expectTold(.snapshots) { stores in
       guard let latest = try await stores.snapshots.latest() else {
-        throw Deviation(expected: "an error, or the snapshot", found: "no snapshot")
+        throw ExpectationFailure(expected: "an error, or the snapshot", found: "no snapshot")
       }
       try await Self.expectSnapshot(latest, is: meta, content: content)
     }
@@ -70,12 +70,12 @@ extension StoreBench {
     _ medium: StoreMedium, _ look: (StorePair) async throws -> Void
   ) async throws {
     guard let damage = self.device.damage else {
-      throw Deviation(expected: "a DamagingStoreFactory", found: "another one")
+      throw ExpectationFailure(expected: "a DamagingStoreFactory", found: "another one")
     }
     await self.close()
     let byteCount = try damage.byteCount(medium)
     guard byteCount > 0 else {
-      throw Deviation(expected: "bytes of the \(medium) to corrupt", found: "none")
+      throw ExpectationFailure(expected: "bytes of the \(medium) to corrupt", found: "none")
     }
     let step = (byteCount + Self.damagesMax - 1) / Self.damagesMax
     for offset in stride(from: 0, to: byteCount, by: step) {
@@ -83,8 +83,8 @@ extension StoreBench {
       do {
         try await Self.look(into: copy, look)
       } catch {
-        let deviation = Deviation(error)
-        throw Deviation(
+        let deviation = ExpectationFailure(error)
+        throw ExpectationFailure(
           expected: "\(deviation.expected), or an error that reports the corruption, if byte "
             + "\(offset) of \(byteCount) of the \(medium) is changed",
           found: deviation.found)
@@ -95,7 +95,7 @@ extension StoreBench {
 
   /// Opens the stores and runs the body; a corruption error is accepted.
   private static func look(
-    into copy: StoreRemains, _ look: (StorePair) async throws -> Void
+    into copy: CrashImage, _ look: (StorePair) async throws -> Void
   ) async throws {
     do {
       let stores = try await copy.open()

@@ -21,7 +21,7 @@ public protocol DamagingStoreFactory: StoreFactory {
 /// The functions that corrupt the bytes at a location.
 struct StoreDamage: Sendable {
   let byteCount: @Sendable (StoreMedium) throws -> Int
-  let damaged: @Sendable (StoreMedium, Int) throws -> StoreRemains
+  let damaged: @Sendable (StoreMedium, Int) throws -> CrashImage
 }
 
 extension DamagingStoreFactory {
@@ -31,7 +31,7 @@ extension DamagingStoreFactory {
       byteCount: { try self.byteCount(of: $0, at: place) },
       damaged: { medium, offset in
         let copy = try self.copy(of: place, damaging: medium, at: offset)
-        return StoreRemains(
+        return CrashImage(
           open: { try await self.openStores(at: copy) },
           remove: { try await self.removePlace(copy) })
       })

@@ -98,7 +98,7 @@ public enum FailureSuite {
         try await bench.expectLatest(StoreBench.meta(at: 10), content: content)
         return
       }
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "an error of begin, write or commit on a failing device", found: "a snapshot")
     },
   ]
@@ -121,7 +121,7 @@ public enum FailureSuite {
       await bench.close()
       try bench.setBroken(false)
       try await bench.openAfterFailure()
-      let found = try await PowerCutFinding(bench.loaded, bench.log)
+      let found = try await LogAfterPowerCut(bench.loaded, bench.log)
       var next = before
       next.vote = after.vote
       var possible = [before, next]
@@ -146,7 +146,7 @@ extension StoreBench {
   /// Lets the device fail, or repairs it.
   fileprivate func setBroken(_ isBroken: Bool) throws {
     guard let set = self.device.setBroken else {
-      throw Deviation(expected: "a FailingStoreFactory", found: "another one")
+      throw ExpectationFailure(expected: "a FailingStoreFactory", found: "another one")
     }
     set(isBroken)
   }

@@ -30,7 +30,7 @@ struct DirectoryNode {
   }
 
   /// A failed sync: the changes stay visible, but no later sync makes them durable.
-  mutating func strand() {
+  mutating func failSync() {
     self.unsynced = []
   }
 

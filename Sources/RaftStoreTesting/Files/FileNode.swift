@@ -35,7 +35,7 @@ struct FileNode {
   }
 
   /// A failed sync: the changes stay readable, but no later sync makes them durable.
-  mutating func strand() {
+  mutating func failSync() {
     self.unsynced = []
   }
 

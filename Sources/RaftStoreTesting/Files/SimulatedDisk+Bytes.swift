@@ -91,7 +91,7 @@ extension SimulatedDisk {
 
   mutating func sync(_ handle: Handle) throws(FileError) {
     if let fault = try self.fault(.mutates, .sync, handle.path) {
-      self.files[handle.node]!.strand()
+      self.files[handle.node]!.failSync()
       throw self.refusal(.sync, handle.path, fault, file: handle.node)
     }
     self.files[handle.node]!.sync()

@@ -130,7 +130,7 @@ extension SimulatedDisk {
     let fault = try self.fault(.mutates, .syncDirectory, path)
     let node = try self.findDirectory(.syncDirectory, path)
     if let fault {
-      self.directories[node]!.strand()
+      self.directories[node]!.failSync()
       throw self.refusal(.syncDirectory, path, fault)
     }
     self.directories[node]!.sync()

@@ -48,7 +48,7 @@ extension LogStoreSuite {
         try await bench.readAll(from: 0, through: 89, byteLimit: 1)
         return
       }
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "at least 8 calls to read six megabytes by about 700 000 bytes",
         found: "\(calls) calls")
     },
@@ -83,7 +83,7 @@ extension StoreBench {
           run: EntryRun(
             leader: self.leader, first: self.model.next, count: payloads.count,
             byteCount: bytes.count, kind: .command,
-            timestamp: EntryMaking.timestamp(at: self.model.next)),
+            timestamp: EntryFactory.timestamp(at: self.model.next)),
           bytes: bytes, ends: ends)))
   }
 }

@@ -64,9 +64,9 @@ extension LogStoreSuite {
       let logID = LogID(leader: leader, index: entry.logID.index)
       try expect(entry.logID, is: logID, "position of entry \(logID.index)")
       let byteCount = logID.index < 3 ? 16 : Self.byteCount(at: logID.index)
-      guard entry.payload.elementsEqual(EntryMaking.payload(of: logID, byteCount: byteCount))
+      guard entry.payload.elementsEqual(EntryFactory.payload(of: logID, byteCount: byteCount))
       else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "the payload that entry \(logID) was appended with", found: "another one")
       }
     }

@@ -44,7 +44,7 @@ extension LogStoreSuite {
   ]
 
   /// The state that readers know: the log when the last write had returned.
-  private struct Standing: Sendable {
+  private struct PublishedState: Sendable {
     var model: LogModel
     /// Odd while a write is running.
     var version = 0
@@ -55,7 +55,7 @@ extension LogStoreSuite {
     _ bench: StoreBench, rounds: Int, write: (Int) -> Void
   ) async throws {
     bench.append(byteCounts: [8, 8, 8, 8, 8, 8])
-    let standing = Guarded(Standing(model: bench.model))
+    let standing = Guarded(PublishedState(model: bench.model))
     let log = bench.log
     try await withThrowingTaskGroup(of: Void.self) { group in
       for reader in 0..<3 {
@@ -83,7 +83,8 @@ extension LogStoreSuite {
   }
 
   private static func read(
-    _ log: any LogStore, beside standing: Guarded<Standing>, _ generator: inout SeededGenerator
+    _ log: any LogStore, beside standing: Guarded<PublishedState>,
+    _ generator: inout SeededGenerator
   ) async throws {
     let before = standing.withLock { $0 }
     let range = before.model.start.rawValue..<before.model.next.rawValue
@@ -96,7 +97,7 @@ extension LogStoreSuite {
     } catch {
       let isQuiet = before.version % 2 == 0 && standing.withLock { $0.version } == before.version
       guard error.kind == .missing, !isQuiet else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "entry \(first), or the error \"missing\" if it was removed", error: error)
       }
       return
@@ -104,9 +105,9 @@ extension LogStoreSuite {
     try StoreBench.expectOrder(of: slices, from: first, through: last)
     let found = slices.flatMap(ModelEntry.list)
     for entry in found {
-      let payload = EntryMaking.payload(of: entry.logID, byteCount: entry.payload.count)
+      let payload = EntryFactory.payload(of: entry.logID, byteCount: entry.payload.count)
       guard entry.payload.elementsEqual(payload) else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "the payload that entry \(entry.logID) was appended with", found: "another one")
       }
     }
@@ -116,7 +117,7 @@ extension LogStoreSuite {
     }
     for entry in found {
       guard entry.logID.index < before.model.next else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "no entry \(entry.logID.index): it was cut off", found: "entry \(entry.logID)")
       }
       try before.model.entry(entry.logID.index).expectSame(entry)

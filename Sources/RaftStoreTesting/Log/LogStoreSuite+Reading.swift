@@ -82,7 +82,7 @@ extension LogStoreSuite {
       "Of a slice only its own entries are stored, not its whole chunk",
       contract: "append adds the entries of the slice; the chunk may hold others"
     ) { bench in
-      let chunk = EntryMaking.chunk(
+      let chunk = EntryFactory.chunk(
         leader: bench.leader, first: 0, byteCounts: Array(repeating: 20, count: 12))
       bench.append(EntrySlice(chunk, offsets: 0..<3))
       try await bench.expectContents()
@@ -136,7 +136,7 @@ extension LogStoreSuite {
       }
       let calls = try await bench.readAll(from: 0, through: 69, byteLimit: 300)
       guard calls < 5 else { return }
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "at least 5 calls to read 4 kilobytes by about 300 bytes",
         found: "\(calls) calls")
     },

@@ -28,7 +28,7 @@ public enum LogStoreSuite {
     ) { bench in
       let other = try await bench.loadedElsewhere().incarnation
       guard other == bench.loaded.incarnation else { return }
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "two incarnations of two fresh stores", found: "\(other) in both of them")
     },
   ]

@@ -31,7 +31,7 @@ struct MixedHistory {
   private mutating func append(on bench: StoreBench) {
     let count = Int.random(in: 1...20, using: &self.generator)
     let byteCounts = (0..<count).map { _ in Int.random(in: 0...120, using: &self.generator) }
-    let chunk = EntryMaking.chunk(
+    let chunk = EntryFactory.chunk(
       leader: bench.leader, first: bench.model.next, byteCounts: byteCounts)
     let kept = Int.random(in: 1...count, using: &self.generator)
     bench.append(EntrySlice(chunk, offsets: 0..<kept))

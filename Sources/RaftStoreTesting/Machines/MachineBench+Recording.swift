@@ -16,7 +16,7 @@ extension MachineBench {
       let command = self.command(number, raising: &version)
       let logID = Self.logID(number)
       let position = Position(
-        logID, EntryMaking.timestamp(at: logID.index), Self.terms(version: version))
+        logID, EntryFactory.timestamp(at: logID.index), Self.terms(version: version))
       if let command {
         var writer = PayloadWriter()
         writer.encode(command, of: Machine.self)
@@ -31,7 +31,8 @@ extension MachineBench {
     return steps
   }
 
-  /// The history in a server's stores: all of the log, or what follows the snapshot if it is purged.
+  /// The history in a server's stores: all of the log, or what follows the snapshot if it is
+  /// purged.
   func history(in log: any LogStore, _ snapshots: any SnapshotStore) async throws -> [Step] {
     let stored = try await log.load()
     var machine = try await self.makingMachine()
@@ -55,7 +56,8 @@ extension MachineBench {
       }
     }
     if let purged = stored.purged, next <= purged.index {
-      throw Deviation(expected: "a snapshot through \(purged), which is purged", found: "none")
+      throw ExpectationFailure(
+        expected: "a snapshot through \(purged), which is purged", found: "none")
     }
     while let end = stored.last?.index, next <= end {
       let slices = try await log.entries(from: next, through: end, byteLimit: 1 << 20)
@@ -79,7 +81,7 @@ extension MachineBench {
       }
     }
     guard let last else {
-      throw Deviation(expected: "entries or a snapshot", found: "empty stores")
+      throw ExpectationFailure(expected: "entries or a snapshot", found: "empty stores")
     }
     return steps + [try await self.state(of: &machine, at: last)]
   }
@@ -125,7 +127,8 @@ extension MachineBench {
     do {
       return MachineRecording.text(of: try await machine.apply(Machine.decode(reader), in: context))
     } catch {
-      throw Deviation(expected: "entry \(position.logID) is decoded and applied", error: error)
+      throw ExpectationFailure(
+        expected: "entry \(position.logID) is decoded and applied", error: error)
     }
   }
 
@@ -141,13 +144,14 @@ extension MachineBench {
     do {
       return try await self.machine(restoredFrom: writer.commit())
     } catch {
-      throw Deviation(expected: "the snapshot at \(context.logID) is restored", error: error)
+      throw ExpectationFailure(
+        expected: "the snapshot at \(context.logID) is restored", error: error)
     }
   }
 
   private func context(at position: Position) throws -> ApplyContext {
     guard 1 <= position.version, position.version <= Machine.version else {
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "a machine of version \(position.version) or higher, for \(position.logID)",
         found: "version \(Machine.version)")
     }

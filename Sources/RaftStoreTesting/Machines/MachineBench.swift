@@ -49,7 +49,7 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
       guard let command = self.command(number, raising: &version) else { continue }
       let logID = Self.logID(number)
       let context = ApplyContext(
-        logID: logID, timestamp: EntryMaking.timestamp(at: logID.index), version: version)
+        logID: logID, timestamp: EntryFactory.timestamp(at: logID.index), version: version)
       _ = try await machine.apply(command, in: context)
     }
   }

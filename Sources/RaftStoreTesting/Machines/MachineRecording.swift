@@ -18,7 +18,7 @@ struct MachineRecording: Codable, Sendable {
 
     func context() throws -> ApplyContext {
       guard let logID = LogID(self.logID) else {
-        throw Deviation(expected: "a log position in the recording", found: self.logID)
+        throw ExpectationFailure(expected: "a log position in the recording", found: self.logID)
       }
       return ApplyContext(
         logID: logID, timestamp: Timestamp(nanoseconds: self.time), version: self.version)

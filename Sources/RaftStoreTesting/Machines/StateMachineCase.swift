@@ -33,7 +33,7 @@ public struct StateMachineCase: Sendable, Identifiable {
       try await self.body()
     } catch {
       throw StoreFinding(
-        caseName: self.name, contract: self.contract, deviation: Deviation(error))
+        caseName: self.name, contract: self.contract, deviation: ExpectationFailure(error))
     }
   }
 }

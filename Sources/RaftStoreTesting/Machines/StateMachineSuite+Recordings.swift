@@ -57,7 +57,8 @@ extension StateMachineSuite {
       return try await MachineRecording(histories: histories()).bytes()
     } catch {
       throw StoreFinding(
-        caseName: "A history can be recorded", contract: Self.unchanged, deviation: Deviation(error)
+        caseName: "A history can be recorded", contract: Self.unchanged,
+        deviation: ExpectationFailure(error)
       )
     }
   }

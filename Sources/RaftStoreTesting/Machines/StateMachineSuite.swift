@@ -63,7 +63,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
         let fresh = try await bench.observe(bench.machine(after: 0))
         let changed = try await bench.observe(bench.machine(after: 50))
         guard changed == fresh else { return }
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "another state after fifty commands than before", found: "the same")
       },
       StateMachineCase(
@@ -168,7 +168,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
           return
         }
         guard reader.hasThrown else { return }
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "an error, since the reader threw one", found: "a successful return")
       },
       StateMachineCase(
@@ -184,7 +184,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
           return
         }
         guard writer.hasThrown else { return }
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "an error, since the sink threw one", found: "a successful return")
       },
     ]

@@ -11,7 +11,7 @@ final class PowerCutRecord: Sendable {
     let acknowledged: Int
     /// The last committed snapshot.
     let snapshot: LogID?
-    let remains: StoreRemains
+    let remains: CrashImage
   }
 
   /// A snapshot whose writing has begun.
@@ -28,14 +28,14 @@ final class PowerCutRecord: Sendable {
     var drafts: [Draft] = []
     var snapshot: LogID?
     var moments: [Moment] = []
-    var failure: Deviation?
+    var failure: ExpectationFailure?
     var seed: UInt64 = 0
   }
 
   private let state: Guarded<State>
-  private let cutting: @Sendable (UInt64) throws -> StoreRemains
+  private let cutting: @Sendable (UInt64) throws -> CrashImage
 
-  init(_ start: LogModel, cutting: @escaping @Sendable (UInt64) throws -> StoreRemains) {
+  init(_ start: LogModel, cutting: @escaping @Sendable (UInt64) throws -> CrashImage) {
     self.state = Guarded(State(models: [start]))
     self.cutting = cutting
   }
@@ -81,7 +81,8 @@ final class PowerCutRecord: Sendable {
         name: name, acknowledged: acknowledged, snapshot: snapshot, remains: remains)
       self.state.withLock { $0.moments.append(moment) }
     } catch {
-      let deviation = Deviation(expected: "the remains of a power cut \(name)", error: error)
+      let deviation = ExpectationFailure(
+        expected: "the remains of a power cut \(name)", error: error)
       self.state.withLock { $0.failure = $0.failure ?? deviation }
     }
   }

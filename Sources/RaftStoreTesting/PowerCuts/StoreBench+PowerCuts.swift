@@ -4,7 +4,7 @@ extension StoreBench {
   /// From now on, takes a copy after a simulated power cut at each report and after each call.
   func cutEverywhere() throws {
     guard let cut = self.device.cut else {
-      throw Deviation(expected: "a CrashingStoreFactory", found: "another one")
+      throw ExpectationFailure(expected: "a CrashingStoreFactory", found: "another one")
     }
     let past = PowerCutRecord(self.model, cutting: cut)
     self.past = past
@@ -28,8 +28,8 @@ extension StoreBench {
       do {
         try await self.expect(moment, of: past, use)
       } catch {
-        let deviation = Deviation(error)
-        throw Deviation(
+        let deviation = ExpectationFailure(error)
+        throw ExpectationFailure(
           expected: "\(deviation.expected), if the power is cut \(moment.name)",
           found: deviation.found)
       }
@@ -47,14 +47,14 @@ extension StoreBench {
         _ = try await Recovery(logStore: pair.log, snapshotStore: pair.snapshots)
       } catch {
         await pair.log.close()
-        throw Deviation(expected: "stores that a node starts with", error: error)
+        throw ExpectationFailure(expected: "stores that a node starts with", error: error)
       }
       await pair.log.close()
     }
     let first = try await moment.remains.open()
-    var found: PowerCutFinding
+    var found: LogAfterPowerCut
     do {
-      found = try await PowerCutFinding(first.log)
+      found = try await LogAfterPowerCut(first.log)
       if use == .stores { try found.expectOne(of: possible) }
       try await self.expectSnapshot(in: first, at: moment, of: past)
       try await self.append(to: first.log, &found)
@@ -64,9 +64,9 @@ extension StoreBench {
     }
     await first.log.close()
     let second = try await moment.remains.open()
-    let again: PowerCutFinding
+    let again: LogAfterPowerCut
     do {
-      again = try await PowerCutFinding(second.log)
+      again = try await LogAfterPowerCut(second.log)
     } catch {
       await second.log.close()
       throw error
@@ -76,10 +76,10 @@ extension StoreBench {
   }
 
   /// Appends to what was found, so that the next opening must find it as well.
-  private func append(to log: any LogStore, _ found: inout PowerCutFinding) async throws {
+  private func append(to log: any LogStore, _ found: inout LogAfterPowerCut) async throws {
     let leader = LeaderID(term: Term(1 << 40), node: 1)
     let slice = EntrySlice(
-      EntryMaking.chunk(leader: leader, first: found.stored.last.nextIndex, byteCounts: [33]))
+      EntryFactory.chunk(leader: leader, first: found.stored.last.nextIndex, byteCounts: [33]))
     let vote = Vote(leader: leader, isCommitted: true)
     let recorder = CompletionRecorder()
     for body in [{ log.save(vote, completion: $0) }, { log.append(slice, completion: $0) }]
@@ -100,14 +100,15 @@ extension StoreBench {
   ) async throws {
     guard let latest = try await pair.snapshots.latest() else {
       guard let snapshot = moment.snapshot else { return }
-      throw Deviation(expected: "the snapshot at \(snapshot)", found: "no snapshot")
+      throw ExpectationFailure(expected: "the snapshot at \(snapshot)", found: "no snapshot")
     }
     let logID = latest.meta.lastLogID
     if let snapshot = moment.snapshot, logID < snapshot {
-      throw Deviation(expected: "the snapshot at \(snapshot)", found: "the one at \(logID)")
+      throw ExpectationFailure(
+        expected: "the snapshot at \(snapshot)", found: "the one at \(logID)")
     }
     guard let draft = past.draft(at: logID) else {
-      throw Deviation(expected: "a snapshot that was written", found: "one at \(logID)")
+      throw ExpectationFailure(expected: "a snapshot that was written", found: "one at \(logID)")
     }
     try await Self.expectSnapshot(latest, is: draft.meta, content: draft.content)
   }

@@ -34,9 +34,9 @@ extension StoreBench {
     } catch let error as StorageError where error.kind == .corrupted {
       return
     } catch {
-      throw Deviation(expected: expected, error: error)
+      throw ExpectationFailure(expected: expected, error: error)
     }
-    throw Deviation(expected: expected, found: "a node that started")
+    throw ExpectationFailure(expected: expected, found: "a node that started")
   }
 
   /// Appends a membership entry.

@@ -137,7 +137,7 @@ public enum SnapshotStoreSuite {
       let changed = try await bench.store(StoreBench.meta(at: 3), pieces: [other])
       try expect(cut.meta.contentHash, is: whole.meta.contentHash, "hash of the same content")
       guard changed.meta.contentHash == whole.meta.contentHash else { return }
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "another hash for content that differs in one bit",
         found: "\(changed.meta.contentHash) for both")
     },
@@ -165,7 +165,7 @@ public enum SnapshotStoreSuite {
           try await bench.expectLatest(StoreBench.meta(at: 5), content: content)
           continue
         }
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "content that was not announced to be rejected", found: "a snapshot")
       }
       let writer = try await bench.snapshots.begin(announced)

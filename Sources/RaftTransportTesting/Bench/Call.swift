@@ -32,7 +32,7 @@ final class Call<Response: Sendable>: Sendable {
   /// Waits for the end of the call; throws a deviation if it does not end.
   func result() async throws -> Result<Response, TransportError> {
     guard let result = await self.results.next(within: self.patience) else {
-      throw Deviation(expected: "the end of \(self.name)", found: "it goes on and on")
+      throw ExpectationFailure(expected: "the end of \(self.name)", found: "it goes on and on")
     }
     return result
   }
@@ -50,7 +50,7 @@ final class Call<Response: Sendable>: Sendable {
     switch try await self.result() {
     case .success(let response): return response
     case .failure(let error):
-      throw Deviation(expected: "a response to \(self.name)", error: error)
+      throw ExpectationFailure(expected: "a response to \(self.name)", error: error)
     }
   }
 
@@ -58,7 +58,7 @@ final class Call<Response: Sendable>: Sendable {
   func failure(because reason: String) async throws -> TransportError {
     switch try await self.result() {
     case .success(let response):
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "an error of \(self.name), because \(reason)", found: "response \(response)")
     case .failure(let error): return error
     }

@@ -83,7 +83,7 @@ extension TransportBench {
   }
 }
 
-extension Arrival {
+extension ReceivedMessage {
   /// Sends a plain response.
   func succeed() {
     let vote = VoteResponse(vote: Samples.vote, isGranted: true, lastLogID: nil)

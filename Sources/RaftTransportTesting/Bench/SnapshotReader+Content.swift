@@ -17,9 +17,9 @@ extension SnapshotReader {
     switch await read.next(within: patience) {
     case .success(let bytes)?: return bytes
     case .failure(let error)?:
-      throw Deviation(expected: "the whole content of a snapshot", error: error)
+      throw ExpectationFailure(expected: "the whole content of a snapshot", error: error)
     case nil:
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "the whole content of a snapshot", found: "its end does not arrive")
     }
   }

@@ -7,11 +7,11 @@ internal import RaftStoreTesting
 final class TestServer: Sendable {
   let id: NodeID
   let door: TransportDoor
-  private let arrivals: Inbox<Arrival>
+  private let arrivals: Inbox<ReceivedMessage>
   /// The peers of which a connection has ended.
   let ended: Inbox<NodeID>
   /// All messages so far, to respond to them at the end; `nil` when the server stops.
-  private let known: Guarded<[Arrival]?>
+  private let known: Guarded<[ReceivedMessage]?>
   private let task: Task<Void, Never>
   private let patience: Duration
 
@@ -23,9 +23,9 @@ final class TestServer: Sendable {
     let node = try RaftNode(
       id: id, machine: SilentMachine(), logStore: MemoryLogStore(),
       snapshotStore: MemorySnapshotStore(), transport: NoTransport(), seed: id.rawValue)
-    let arrivals = Inbox<Arrival>()
+    let arrivals = Inbox<ReceivedMessage>()
     let ended = Inbox<NodeID>()
-    let known = Guarded<[Arrival]?>([])
+    let known = Guarded<[ReceivedMessage]?>([])
     self.id = id
     self.arrivals = arrivals
     self.ended = ended
@@ -33,7 +33,7 @@ final class TestServer: Sendable {
     self.patience = patience
     self.task = node.forwardMessages { message in
       if case .connectionEnded(let peer) = message { ended.add(peer) }
-      guard let arrival = Arrival(message) else { return }
+      guard let arrival = ReceivedMessage(message) else { return }
       guard known.withLock({ $0?.append(arrival) }) != nil else {
         return arrival.fail(Self.stopped)
       }
@@ -60,32 +60,35 @@ final class TestServer: Sendable {
   }
 
   /// Takes the message of this call; throws a deviation if it does not arrive.
-  func next<Response>(of call: Call<Response>) async throws -> Arrival {
+  func next<Response>(of call: Call<Response>) async throws -> ReceivedMessage {
     let end = ContinuousClock.now + self.patience
     while ContinuousClock.now < end {
       if let arrival = await self.arrivals.next(within: .milliseconds(20)) { return arrival }
       // The message may have arrived just before the call ended.
       if call.hasEnded, self.arrivals.count == 0 {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "\(call.name) arrives at the peer", found: try await call.outcome())
       }
     }
-    throw Deviation(expected: "\(call.name) arrives at the peer", found: "nothing arrives")
+    throw ExpectationFailure(expected: "\(call.name) arrives at the peer", found: "nothing arrives")
   }
 
   /// Takes the next message; throws a deviation if none arrives.
-  func next(_ expected: String) async throws -> Arrival {
+  func next(_ expected: String) async throws -> ReceivedMessage {
     guard let arrival = await self.arrivals.next(within: self.patience) else {
-      throw Deviation(expected: "\(expected) arrives at the peer", found: "nothing arrives")
+      throw ExpectationFailure(
+        expected: "\(expected) arrives at the peer", found: "nothing arrives")
     }
     return arrival
   }
 
   /// Takes the next message; `nil` if none arrives within this pause.
-  func next(after pause: Duration) async -> Arrival? { await self.arrivals.next(within: pause) }
+  func next(after pause: Duration) async -> ReceivedMessage? {
+    await self.arrivals.next(within: pause)
+  }
 
   /// Responds to each message that arrives, until the returned task is cancelled.
-  func answerAll(_ answer: @escaping @Sendable (Arrival) -> Void) -> Task<Void, Never> {
+  func answerAll(_ answer: @escaping @Sendable (ReceivedMessage) -> Void) -> Task<Void, Never> {
     Task {
       while !Task.isCancelled {
         guard let arrival = await self.arrivals.next(within: .milliseconds(100)) else { continue }

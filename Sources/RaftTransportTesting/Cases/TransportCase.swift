@@ -54,7 +54,7 @@ public struct TransportCase: Sendable, Identifiable {
       try await factory.removeNetwork(network)
     } catch {
       throw TransportFinding(
-        caseName: self.name, contract: self.contract, deviation: Deviation(error))
+        caseName: self.name, contract: self.contract, deviation: ExpectationFailure(error))
     }
   }
 }

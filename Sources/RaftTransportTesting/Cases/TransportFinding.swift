@@ -11,7 +11,7 @@ public struct TransportFinding: Error, Hashable, Sendable {
   /// What was found instead.
   public let found: String
 
-  init(caseName: String, contract: String, deviation: Deviation) {
+  init(caseName: String, contract: String, deviation: ExpectationFailure) {
     self.caseName = caseName
     self.contract = contract
     self.expected = deviation.expected

@@ -103,7 +103,7 @@ enum AppendRules {
       }
       let error = try await call.failure(because: "it has twice the largest length")
       guard case .tooLarge = error else {
-        throw Deviation(expected: "the error tooLarge", error: error)
+        throw ExpectationFailure(expected: "the error tooLarge", error: error)
       }
       if let connection = connection as? any AppendStreaming {
         try await Self.expectStreamRefuses(tooLarge, over: connection, on: bench)
@@ -121,7 +121,7 @@ enum AppendRules {
     connection.stream(tooLarge, reply: AppendReply { replies.add($0) })
     let reply = await replies.next(within: bench.patience)
     guard case .failure(.tooLarge)? = reply else {
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "the error tooLarge of a streamed append",
         found: reply.map { "\($0)" } ?? "no reply")
     }

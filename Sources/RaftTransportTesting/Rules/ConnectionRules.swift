@@ -22,7 +22,7 @@ enum ConnectionRules {
       switch error {
       case .connectionLost, .timedOut: break
       default:
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "\(kind.name) that reached the peer: the error connectionLost",
           error: error)
       }
@@ -107,7 +107,7 @@ enum ConnectionRules {
     try expect(peer.ended.count, is: 0, "ended connections while the peer runs")
     await bench.stop(own)
     guard let ended = await peer.ended.next(within: bench.patience) else {
-      throw Deviation(
+      throw ExpectationFailure(
         expected: "connectionEnded(with: 1)",
         found: "no call; if the end of a process ends no connections, let the factory's "
           + "reportsEndedConnections be false")

@@ -43,7 +43,7 @@ enum ErrorRules {
         try await peer.next(of: call).fail(answer)
         let error = try await call.failure(because: "the node responded with \(answer)")
         guard case .remote = error else {
-          throw Deviation(
+          throw ExpectationFailure(
             expected: "\(kind.name) rejected with \(answer): the error remote",
             error: error)
         }
@@ -67,7 +67,7 @@ enum ErrorRules {
         switch error {
         case .unreachable, .connectionLost, .timedOut: break
         default:
-          throw Deviation(
+          throw ExpectationFailure(
             expected: "\(kind.name): the error unreachable, connectionLost or timedOut",
             error: error)
         }

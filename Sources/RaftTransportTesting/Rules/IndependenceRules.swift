@@ -74,7 +74,7 @@ enum IndependenceRules {
     try await Self.expectAnswer(to: .append, over: connection, at: peer, on: bench)
     let received = try await arrived.content.content(waitingAtMost: bench.patience)
     guard received == content else {
-      throw Deviation(expected: "the content that was sent", found: "other bytes")
+      throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
     }
     // Nor has it installed the snapshot.
     try await Self.expectSignals(over: connection, to: peer, on: bench)

@@ -28,7 +28,7 @@ enum SnapshotRules {
       let received = try await arrived.content.content(waitingAtMost: bench.patience)
       try expect(received.count, is: content.count, "bytes of the snapshot")
       guard received == content else {
-        throw Deviation(expected: "the content that was sent", found: "other bytes")
+        throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
       }
       answer(.success(response))
       try expect(try await call.answer(), is: response, "response to the snapshot")

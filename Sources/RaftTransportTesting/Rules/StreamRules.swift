@@ -89,10 +89,10 @@ enum StreamRules {
     await bench.stop(peer)
     try await Self.stream(1..<2, over: connection, replies, on: bench)
     guard let reply = await replies.next(within: bench.patience) else {
-      throw Deviation(expected: "a failure of the append", found: "no reply")
+      throw ExpectationFailure(expected: "a failure of the append", found: "no reply")
     }
     if case .success(let response) = reply.result {
-      throw Deviation(expected: "a failure of the append", found: "response \(response)")
+      throw ExpectationFailure(expected: "a failure of the append", found: "response \(response)")
     }
     connection.close()
     try expect(replies.count, is: 0, "further replies")
@@ -106,7 +106,7 @@ enum StreamRules {
     try await Self.stream(0..<1, over: connection, replies, on: bench)
     try await peer.next("an append").fail(.refused(refusal))
     guard case .failure(let error)? = await replies.next(within: bench.patience)?.result else {
-      throw Deviation(expected: "the rejection", found: "no failure")
+      throw ExpectationFailure(expected: "the rejection", found: "no failure")
     }
     try expect(error, is: .refused(refusal), "error of the append")
   }
@@ -144,13 +144,15 @@ enum StreamRules {
     var missing: Set = [0, 1]
     while !missing.isEmpty {
       guard let reply = await replies.next(within: bench.patience) else {
-        throw Deviation(expected: "a reply for each append", found: "none for \(missing.sorted())")
+        throw ExpectationFailure(
+          expected: "a reply for each append", found: "none for \(missing.sorted())")
       }
       guard missing.remove(reply.number) != nil else {
-        throw Deviation(expected: "one reply for each append", found: "two for \(reply.number)")
+        throw ExpectationFailure(
+          expected: "one reply for each append", found: "two for \(reply.number)")
       }
       if reply.number == 1, case .success(let response) = reply.result {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "a failure of an append to a closed connection", found: "response \(response)"
         )
       }
@@ -180,18 +182,19 @@ enum StreamRules {
     var missing = Set(0..<count)
     for _ in 0..<count {
       guard let reply = await replies.next(within: bench.patience) else {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "a reply for each of \(count) appends",
           found: "none for \(missing.sorted().prefix(10))")
       }
       guard missing.remove(reply.number) != nil else {
-        throw Deviation(expected: "one reply for each append", found: "two for \(reply.number)")
+        throw ExpectationFailure(
+          expected: "one reply for each append", found: "two for \(reply.number)")
       }
       switch reply.result {
       case .success(let response):
         try expect(response, is: Self.response(to: reply.number), "response to \(reply.number)")
       case .failure(let error):
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "the response to append \(reply.number)", error: error)
       }
     }

@@ -30,7 +30,7 @@ enum TimeRules {
       switch error {
       case .unreachable, .connectionLost, .timedOut: errors[kind] = error
       default:
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "\(kind.name): the error timedOut, connectionLost or unreachable",
           error: error)
       }
@@ -46,7 +46,7 @@ enum TimeRules {
       if case (let kind, .unreachable(let reason))? = errors.first(where: {
         $0.key.name == arrival.kind
       }) {
-        throw Deviation(
+        throw ExpectationFailure(
           expected: "\(kind.name) does not arrive after the error unreachable: \(reason)",
           found: "it arrives")
       }
@@ -67,7 +67,7 @@ enum TimeRules {
       }
     }
     let end = ContinuousClock.now + bench.patience
-    var late: Arrival?
+    var late: ReceivedMessage?
     while late == nil, ContinuousClock.now < end {
       // On a busy machine the time may be over before the message leaves.
       let first = ask(1, within: Self.limit)
@@ -75,7 +75,8 @@ enum TimeRules {
       late = await peer.next(after: Self.limit)
     }
     guard let late else {
-      throw Deviation(expected: "a vote request arrives at the peer", found: "nothing arrives")
+      throw ExpectationFailure(
+        expected: "a vote request arrives at the peer", found: "nothing arrives")
     }
     let second = ask(2, within: .seconds(1))
     late.succeed()
@@ -129,6 +130,7 @@ extension TransportBench {
       }
       try await ContinuousClock().sleep(for: .milliseconds(20))
     }
-    throw Deviation(expected: "\(kind.name) gets a response again", found: "\(outcome) each time")
+    throw ExpectationFailure(
+      expected: "\(kind.name) gets a response again", found: "\(outcome) each time")
   }
 }

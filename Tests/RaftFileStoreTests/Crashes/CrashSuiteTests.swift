@@ -36,7 +36,7 @@ struct CrashSuiteTests {
     "What was reported is there after a crash before each operation, and nothing that was not begun",
     arguments: Self.lives)
   func crashes(_ life: CrashLife) async throws {
-    var judge = CrashJudge(life)
+    var judge = CrashChecker(life)
     let moments = try await life.live()
     #expect(moments.map(\.operation) == Array(1...moments.count))
     #expect(moments.last?.acknowledged == life.lastReported)
@@ -53,7 +53,7 @@ struct CrashSuiteTests {
     "A start that crashes itself, before each of its operations, harms nothing",
     arguments: Self.lives)
   func crashesOfStarts(_ life: CrashLife) async throws {
-    var judge = CrashJudge(life)
+    var judge = CrashChecker(life)
     let moments = try await life.live()
     let step = CrashScale.count(part: 29, whole: 6)
     for place in stride(from: 0, to: moments.count, by: step) {
@@ -69,7 +69,7 @@ struct CrashSuiteTests {
     "What was reported is there after a failure of each operation, with the power on or off",
     arguments: Self.lives)
   func failures(_ life: CrashLife) async throws {
-    var judge = CrashJudge(life)
+    var judge = CrashChecker(life)
     let count = try await life.countOperations()
     for operation in stride(from: 1, through: count, by: CrashScale.count(part: 11, whole: 1)) {
       for fault in FileFault.allCases {

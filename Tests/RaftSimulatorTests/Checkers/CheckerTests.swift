@@ -7,7 +7,7 @@ import Testing
 struct CheckerTests {
   @Test("Sound progress: a member has what its leader counts as matched")
   func soundProgress() {
-    let checker = SoundProgress()
+    let checker = ProgressSafety()
     let leader = vote(3, 1).leader
     expectFinding(.soundProgress) {
       try checker.answered(by: 2, to: leader, known: id(3, 1, 7), isHeld: false, vote: vote(3, 1))
@@ -21,7 +21,7 @@ struct CheckerTests {
 
   @Test("Sound progress: only a member that lost data is reported to have")
   func falseLoss() {
-    let checker = SoundProgress()
+    let checker = ProgressSafety()
     let leader = vote(3, 1).leader
     expectFinding(.soundProgress) { try checker.missing(7, at: 2, by: leader, hasLost: false) }
     expectFinding(nil) { try checker.missing(7, at: 2, by: leader, hasLost: true) }
@@ -48,8 +48,8 @@ struct CheckerTests {
 
   @Test("Sound progress: what was asked before a member was added again counts for nothing")
   func lateAnswer() {
-    let checker = SoundProgress()
-    let before = SoundProgress.LateAnswer(peer: 2, session: 5, matched: nil, message: 0)
+    let checker = ProgressSafety()
+    let before = ProgressSafety.LateAnswer(peer: 2, session: 5, matched: nil, message: 0)
     for (matched, message) in [(LogIndex(7), UInt64(0)), (nil, 3)] {
       expectFinding(.soundProgress) {
         try checker.answeredLate(
@@ -66,7 +66,7 @@ struct CheckerTests {
 
   @Test("Candidacies: a leader campaigns again if a member voted for a rival of its term")
   func barredLeader() {
-    let checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
+    let checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
     let leadership = Vote(leader: vote(3, 1).leader, isCommitted: true)
     let barring = Vote(leader: vote(3, 2).leader, isCommitted: false)
     expectFinding(.candidacies) { try checker.goesOn(leadership, refusedBehind: barring) }
@@ -216,7 +216,7 @@ struct CheckerTests {
 
   @Test("Monotony: nothing goes back in one run")
   func monotony() {
-    var checker = Monotony(rule: .onePerTerm, nodeCount: 2)
+    var checker = Monotonicity(rule: .onePerTerm, nodeCount: 2)
     func step(_ vote: Vote, _ committed: LogID?, _ applied: LogID?) -> Property? {
       finding { try checker.stepped(2, vote: vote, committed: committed, applied: applied) }
     }

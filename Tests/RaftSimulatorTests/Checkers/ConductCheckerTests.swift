@@ -12,13 +12,13 @@ struct ConductCheckerTests {
       _ grants: [(Vote, NodeID)], question: Vote? = nil, for own: Vote, asked: Membership?
     ) -> Property? {
       finding {
-        var checker = Candidacies(nodeCount: 5, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 5, electionTimeout: 150, patience: 150)
         let now = Instant(nanoseconds: 0)
         try checker.asked(question ?? own, at: now)
         for (vote, voter) in grants {
           try checker.granted(vote, by: voter, behind: .initial, at: now)
         }
-        try checker.stood(1, for: own, asked: asked)
+        try checker.campaigned(1, for: own, asked: asked)
       }
     }
     #expect(stands([(vote(2, 1), 3)], for: vote(2, 1), asked: three) == nil)
@@ -41,11 +41,11 @@ struct ConductCheckerTests {
   func refusedRounds() {
     func stands(in term: UInt64, restarted: Bool) -> Property? {
       finding {
-        var checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
         checker.refused(4, by: 1)
         checker.refused(2, by: 1)
         if restarted { checker.started(1) }
-        try checker.stood(1, for: vote(term, 1), asked: nil)
+        try checker.campaigned(1, for: vote(term, 1), asked: nil)
       }
     }
     #expect(stands(in: 4, restarted: false) == .candidacies)
@@ -61,7 +61,7 @@ struct ConductCheckerTests {
       restarted: Bool = false
     ) -> Property? {
       finding {
-        var checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
         checker.heard(leader, by: 2, at: Instant(nanoseconds: 100))
         if let lost { checker.lost(lost, by: 2) }
         if restarted { checker.started(2) }
@@ -80,9 +80,11 @@ struct ConductCheckerTests {
 
   @Test("Candidacies: after three pre-vote rounds the next come an election timeout apart")
   func patientCandidates() {
-    func finds(_ moments: [Int64], _ before: (inout Candidacies) -> Void = { _ in }) -> Property? {
+    func finds(_ moments: [Int64], _ before: (inout CampaignValidity) -> Void = { _ in })
+      -> Property?
+    {
       finding {
-        var checker = Candidacies(nodeCount: 3, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
         for (place, moment) in moments.enumerated() {
           if place == moments.count - 1 { before(&checker) }
           try checker.asked(vote(2, 1), at: Instant(nanoseconds: moment))
@@ -156,7 +158,7 @@ struct ConductCheckerTests {
   @Test("Backed leases: a promise binds as long as it was given, and as a restart remembers it")
   func bonds() {
     let now = Instant(nanoseconds: 100)
-    var checker = BackedLeases(nodeCount: 2)
+    var checker = LeaseSafety(nodeCount: 2)
     #expect(checker.rest(of: 1, at: now, longest: 60) == 0)
     checker.promised(1, for: 50, at: now)
     checker.promised(1, for: 0, at: Instant(nanoseconds: 140))
@@ -172,7 +174,7 @@ struct ConductCheckerTests {
 
   @Test("Backed leases: no lease holds when no quorum is bound any more")
   func unbackedLease() {
-    let checker = BackedLeases(nodeCount: 1)
+    let checker = LeaseSafety(nodeCount: 1)
     for (holds, property) in [(true, .exclusiveLease), (false, nil)] as [(Bool, Property?)] {
       expectFinding(property) {
         try checker.check(

@@ -14,7 +14,7 @@ struct MemoryBoundsTests {
       configuration: configuration, nodeCount: 3, appendBytesMax: 24)
   }
 
-  private static let around = MemoryBounds.Surroundings(
+  private static let around = MemoryBounds.Usage(
     entryCount: 5, questionCount: 6, writeCount: 2, readCount: 12)
 
   private static let full = {

@@ -7,26 +7,28 @@ import Testing
 struct PromiseCheckerTests {
   @Test("Promises kept: what a node says is on its disk, and it waits as long as it promised")
   func promisesKept() {
-    var checker = PromisesKept(rule: .onePerTerm, nodeCount: 3)
+    var checker = VoteSafety(rule: .onePerTerm, nodeCount: 3)
     let now = Instant(nanoseconds: 100)
     expectFinding(nil) {
-      try checker.spoke(1, under: vote(2, 2), durable: vote(2, 2))
-      try checker.stood(1, behind: vote(3, 3), at: now)
+      try checker.sentMessage(1, under: vote(2, 2), durable: vote(2, 2))
+      try checker.supportedCandidate(1, behind: vote(3, 3), at: now)
       try checker.confirms(
         1, through: id(1, 1, 0), vote: vote(2, 2), durable: vote(2, 2), isHeld: true)
     }
-    expectFinding(.promisesKept) { try checker.spoke(1, under: vote(4, 2), durable: vote(3, 2)) }
+    expectFinding(.promisesKept) {
+      try checker.sentMessage(1, under: vote(4, 2), durable: vote(3, 2))
+    }
     expectFinding(.promisesKept) {
       try checker.confirms(
         1, through: id(1, 1, 0), vote: vote(2, 2), durable: vote(2, 2), isHeld: false)
     }
     checker.promised(1, under: vote(2, 2).committed, for: 50, at: now)
     expectFinding(.promisesKept) {
-      try checker.stood(1, behind: vote(5, 3), at: Instant(nanoseconds: 149))
+      try checker.supportedCandidate(1, behind: vote(5, 3), at: Instant(nanoseconds: 149))
     }
     expectFinding(nil) {
-      try checker.stood(1, behind: vote(5, 2), at: Instant(nanoseconds: 149))
-      try checker.stood(1, behind: vote(5, 3), at: Instant(nanoseconds: 150))
+      try checker.supportedCandidate(1, behind: vote(5, 2), at: Instant(nanoseconds: 149))
+      try checker.supportedCandidate(1, behind: vote(5, 3), at: Instant(nanoseconds: 150))
     }
     expectFinding(.promisesKept) {
       try checker.started(1, vote: vote(1, 3), clock: now, clockBefore: now, longest: 50)
@@ -37,7 +39,7 @@ struct PromiseCheckerTests {
       expectFinding(property) {
         try checker.started(
           1, vote: vote(4, 2), clock: start, clockBefore: Instant(nanoseconds: 120), longest: 20)
-        try checker.stood(1, behind: vote(5, 3), at: Instant(nanoseconds: moment))
+        try checker.supportedCandidate(1, behind: vote(5, 3), at: Instant(nanoseconds: moment))
       }
     }
   }
@@ -58,9 +60,11 @@ struct PromiseCheckerTests {
 
   @Test("Quiet transfers: nothing is added while a leader hands over, as long as it does")
   func quietTransfers() {
-    let checker = QuietTransfers()
+    let checker = NoAppendsDuringTransfer()
     let leader = vote(3, 1).committed
-    func scene(_ target: NodeID?, _ index: UInt64, _ vote: Vote? = nil) -> QuietTransfers.Scene {
+    func scene(_ target: NodeID?, _ index: UInt64, _ vote: Vote? = nil)
+      -> NoAppendsDuringTransfer.Observation
+    {
       .init(vote: vote ?? leader, target: target, last: id(3, 1, index))
     }
     expectFinding(nil) {
@@ -74,7 +78,7 @@ struct PromiseCheckerTests {
 
   @Test("Promises kept: only the leader behind which a node stands may ask it to take over")
   func takingOver() {
-    var checker = PromisesKept(rule: .manyPerTerm, nodeCount: 3)
+    var checker = VoteSafety(rule: .manyPerTerm, nodeCount: 3)
     let leader = vote(3, 1).committed
     let own = vote(4, 2)
     func finds(
@@ -98,27 +102,27 @@ struct PromiseCheckerTests {
     for (stored, property) in [(vote(3, 1).committed, .promisesKept), (vote(2, 3).committed, nil)]
       as [(Vote, Property?)]
     {
-      var checker = PromisesKept(rule: .manyPerTerm, nodeCount: 3)
+      var checker = VoteSafety(rule: .manyPerTerm, nodeCount: 3)
       let now = Instant(nanoseconds: 5)
       checker.promised(2, under: vote(3, 1).committed, for: 100, at: now)
       expectFinding(property) {
         try checker.started(2, vote: stored, clock: now, clockBefore: now, longest: 100)
-        try checker.stood(2, behind: vote(4, 3), at: now)
+        try checker.supportedCandidate(2, behind: vote(4, 3), at: now)
       }
     }
   }
 
   @Test("Promises kept: only a transfer request releases a node from its promise")
   func letOff() {
-    var checker = PromisesKept(rule: .manyPerTerm, nodeCount: 3)
+    var checker = VoteSafety(rule: .manyPerTerm, nodeCount: 3)
     let leader = vote(3, 1).committed
     let now = Instant(nanoseconds: 5)
     checker.promised(2, under: leader, for: 100, at: now)
-    expectFinding(.promisesKept) { try checker.stood(2, behind: vote(5, 2), at: now) }
+    expectFinding(.promisesKept) { try checker.supportedCandidate(2, behind: vote(5, 2), at: now) }
     expectFinding(nil) {
       let request = TransferRequest(from: leader, to: 2, lastLogID: nil)
       try checker.tookOver(2, asked: request, from: leader, to: vote(4, 2), isHeld: true)
-      try checker.stood(2, behind: vote(5, 2), at: now)
+      try checker.supportedCandidate(2, behind: vote(5, 2), at: now)
     }
   }
 }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Whole copies: the checker reports violations and nothing else")
 struct WholeCopiesTests {
-  private static let checker = WholeCopies(witnesses: [3])
+  private static let checker = WitnessSafety(witnesses: [3])
   private static let whole = log([id(1, 1, 0), id(1, 1, 1)])[...]
   private static let withheld = ArraySlice(Self.whole.map { $0.form(for: .witness) })
 

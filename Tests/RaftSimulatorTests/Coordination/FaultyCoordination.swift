@@ -27,7 +27,7 @@ struct FaultyCoordination: CoordinationMachine {
     case concealsGaps
 
     /// Who must find it.
-    var promise: CoordinationPromise {
+    var promise: CoordinationInvariant {
       switch self {
       case .repeats, .repeatsSecretly, .loses: .exactlyOnce
       case .crowds, .hurries: .heldPermits

@@ -17,18 +17,18 @@ struct NodeChecksTests {
   }
 
   private static func call(
-    _ wish: CallBook.Wish, _ outcome: CallBook.Outcome, from begun: Int, to ended: Int?
-  ) -> CallBook.Call {
-    CallBook.Call(
+    _ wish: CallHistory.Wish, _ outcome: CallHistory.Outcome, from begun: Int, to ended: Int?
+  ) -> CallHistory.Call {
+    CallHistory.Call(
       client: 1, node: 1, wish: wish, begun: begun, operations: [], ended: ended, outcome: outcome)
   }
 
-  private static func done(_ index: UInt64, found: UInt64 = 0) -> CallBook.Outcome {
+  private static func done(_ index: UInt64, found: UInt64 = 0) -> CallHistory.Outcome {
     .written([.init(index: LogIndex(index), isEffective: true, found: found)])
   }
 
   /// Checks two writes in a row, and then a read with this outcome.
-  private static func finding(ofLastRead outcome: CallBook.Outcome) -> Finding? {
+  private static func finding(ofLastRead outcome: CallHistory.Outcome) -> Finding? {
     NodeChecks(
       lines: Self.lines(Self.first, Self.second),
       calls: [

@@ -28,7 +28,7 @@ struct SimulatedStoreTests {
       }
       store.note(committed: LogID(term: 1, node: 1, index: 0))
       _ = store.save(vote, completion: completion)
-      withExtendedLifetime(station) { executor.goOn(for: 1_000_000, probe: {}) }
+      withExtendedLifetime(station) { executor.advance(for: 1_000_000, probe: {}) }
       #expect(reports.withLock { $0.map { $0?.kind } } == [.io])
     }
   }

@@ -15,7 +15,8 @@ enum SimulatorProcess {
     if let cores, access("/usr/bin/taskset", X_OK) == 0 {
       words += ["/usr/bin/taskset", "-c", cores]
     }
-    words += [try OwnProgram.sibling("raft-sim")] + line.split(separator: " ").map(String.init)
+    words +=
+      [try CurrentExecutable.sibling("raft-sim")] + line.split(separator: " ").map(String.init)
     let folder = try TemporaryFolder(prefix: "raft-sim-tests-")
     defer { folder.remove() }
     let errors = "\(folder.path)/errors"

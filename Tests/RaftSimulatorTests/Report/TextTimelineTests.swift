@@ -36,10 +36,10 @@ struct TextTimelineTests {
   @Test("Tells names of modules and wrappers apart from what a value says")
   func wording() {
     #expect(
-      TraceWording.plain("a(RaftEngine.B(x: Optional(T1-N1.0), y: (Optional(Raft.C()), nil)))")
+      TraceFormatter.plain("a(RaftEngine.B(x: Optional(T1-N1.0), y: (Optional(Raft.C()), nil)))")
         == "a(B(x: T1-N1.0, y: (C(), nil)))")
-    #expect(TraceWording.plain("no wrapper") == "no wrapper")
-    #expect(TraceWording.plain("Optional(Optional(open") == "open")
+    #expect(TraceFormatter.plain("no wrapper") == "no wrapper")
+    #expect(TraceFormatter.plain("Optional(Optional(open") == "open")
   }
 
   private static let golden = """

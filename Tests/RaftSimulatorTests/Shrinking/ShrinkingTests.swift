@@ -9,7 +9,7 @@ struct ShrinkingTests {
   private static func run(_ scenario: Scenario) -> SimulationReport {
     var simulation = Simulation(scenario)
     var hasStalled = false
-    simulation.spy = { fault, number throws(Finding) in
+    simulation.onFault = { fault, number throws(Finding) in
       if fault == .stallLeaderDisk { hasStalled = true }
       guard hasStalled, fault == .crashAll else { return }
       throw Finding(.committedNeverLost, "planted: fault \(number) after a stall")
@@ -46,7 +46,7 @@ struct ShrinkingTests {
       scenario.faults = faults
       var simulation = Simulation(scenario)
       var kinds: [Int: Fault] = [:]
-      simulation.spy = { fault, number throws(Finding) in kinds[number] = fault }
+      simulation.onFault = { fault, number throws(Finding) in kinds[number] = fault }
       #expect(simulation.run().violation == nil)
       return kinds
     }

@@ -9,15 +9,16 @@ struct PlainWordsTests {
   @Test("Inputs and commands are printed without names of types")
   func words() {
     let vote = Vote(leader: LeaderID(term: 2, node: 1), isCommitted: false)
-    #expect(PlainWords.of(Input.elapsed) == "elapsed")
+    #expect(ValueFormatter.of(Input.elapsed) == "elapsed")
     #expect(
-      PlainWords.of(Input.applied(through: LogID(term: 1, node: 1, index: 4)))
+      ValueFormatter.of(Input.applied(through: LogID(term: 1, node: 1, index: 4)))
         == "applied (through T1-N1.4, byte count 0)")
     #expect(
-      PlainWords.of(Instruction.saveVote(vote, IOID(sequence: 3, vote: vote, logID: nil)))
+      ValueFormatter.of(Instruction.saveVote(vote, IOID(sequence: 3, vote: vote, logID: nil)))
         .hasPrefix("save vote (T2-N1, #3 T2-N1"))
-    #expect(PlainWords.of(Instruction.truncate(after: nil)) == "truncate (after nothing)")
-    #expect(PlainWords.of(Instruction.refuseProposed(.noQuorum)) == "refuse proposed (no quorum)")
+    #expect(ValueFormatter.of(Instruction.truncate(after: nil)) == "truncate (after nothing)")
+    #expect(
+      ValueFormatter.of(Instruction.refuseProposed(.noQuorum)) == "refuse proposed (no quorum)")
   }
 
   @Test(
@@ -27,6 +28,6 @@ struct PlainWordsTests {
       ("isGranted", "granted"), ("vote", "vote"), ("IOError", "IO error"), ("one", "one"),
     ])
   func names(name: String, words: String) {
-    #expect(PlainWords.split(name) == words)
+    #expect(ValueFormatter.split(name) == words)
   }
 }

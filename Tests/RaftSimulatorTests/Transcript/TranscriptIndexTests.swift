@@ -52,7 +52,7 @@ struct TranscriptIndexTests {
 
   @Test("The reference has every command with its form and its meaning")
   func commands() {
-    for word in CommandWord.allCases {
+    for word in CommandKeyword.allCases {
       let form = word.form.replacing("|", with: "\\|")
       #expect(Self.index.contains("| `\(form)` | \(word.meaning) |"), "\(word.rawValue)")
     }

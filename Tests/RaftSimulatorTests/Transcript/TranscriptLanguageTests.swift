@@ -31,12 +31,12 @@ struct TranscriptLanguageTests {
       "tell 2 T5-N1* after T1-N1.3 entries T5-N1.4 committed T1-N1.3", "advance 200ms",
       "until leader", "until 2 follows", "show", "show 1 2", "logs 3",
     ]
-    var words: Set<CommandWord> = []
+    var words: Set<CommandKeyword> = []
     for line in lines {
       _ = try TranscriptCommand(line)
-      words.insert(try #require(CommandWord(rawValue: String(line.prefix { $0 != " " }))))
+      words.insert(try #require(CommandKeyword(rawValue: String(line.prefix { $0 != " " }))))
     }
-    #expect(words.count == CommandWord.allCases.count)
+    #expect(words.count == CommandKeyword.allCases.count)
   }
 
   @Test(

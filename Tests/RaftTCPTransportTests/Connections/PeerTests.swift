@@ -36,7 +36,7 @@ struct PeerTests {
 
   @Test("A peer that responds with nonsense is unreachable", arguments: Nonsense.all)
   func nonsense(_ peer: Nonsense) async throws {
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       _ = try await connection.read()
       try await connection.write(Array(peer.answer.utf8))
       if !peer.answer.isEmpty { while try await connection.read() != nil {} }
@@ -54,7 +54,7 @@ struct PeerTests {
 
   @Test("A peer that never says whether it speaks frames is given up")
   func never() async throws {
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       while try await connection.read() != nil {}
     } _: { staged in
       await #expect(throws: TransportError.unreachable("it does not respond")) {
@@ -93,9 +93,9 @@ struct PeerTests {
 
   @Test("A peer that says byte by byte that it speaks frames is understood")
   func slow() async throws {
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       _ = try await connection.read()
-      for byte in StagedPeer.consent { try await connection.write([byte]) }
+      for byte in ScriptedPeer.consent { try await connection.write([byte]) }
       try await Self.serve(connection) { _ in .voteReply(Self.granted) }
     } _: { staged in
       try await staged.vote()
@@ -105,9 +105,9 @@ struct PeerTests {
 
   @Test("A response of another kind, or an invalid one, is distinguished from a lost one")
   func wrongAnswers() async throws {
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       _ = try await connection.read()
-      try await connection.write(StagedPeer.consent)
+      try await connection.write(ScriptedPeer.consent)
       try await Self.serve(connection) { frame in
         switch frame.exchange {
         case 1: return .snapshotProgress(0)
@@ -133,9 +133,9 @@ struct PeerTests {
 
   @Test("A server from before reads of followers refuses the request, and stays connected")
   func readsOfFollowers() async throws {
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       _ = try await connection.read()
-      try await connection.write(StagedPeer.consent)
+      try await connection.write(ScriptedPeer.consent)
       try await Self.serve(connection) { frame in
         // Servers respond like this to kinds that the format defines but they do not handle.
         guard case .readIndex = frame.message else { return .voteReply(Self.granted) }
@@ -160,9 +160,9 @@ struct PeerTests {
       .granted(barrier), .notLeader(Sample.vote), .unconfirmed, .granted(nil),
     ]
     let asked = Guarded<[ReadIndexRequest]>([])
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       _ = try await connection.read()
-      try await connection.write(StagedPeer.consent)
+      try await connection.write(ScriptedPeer.consent)
       try await Self.serve(connection) { frame in
         guard case .readIndex(let request) = frame.message else { return nil }
         asked.withLock { $0.append(request) }
@@ -188,9 +188,9 @@ struct PeerTests {
   func order() async throws {
     let count = 200
     let arrived = Guarded<[UInt64]>([])
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       _ = try await connection.read()
-      try await connection.write(StagedPeer.consent)
+      try await connection.write(ScriptedPeer.consent)
       try await Self.serve(connection) { frame in
         guard case .append(let message) = frame.message else { return nil }
         arrived.withLock { $0.append(message.header.session) }
@@ -235,10 +235,10 @@ struct PeerTests {
     @Sendable func draw(_ bound: UInt64) -> UInt64 { random.withLock { $0.next() % bound } }
     let count = 400
     let answers = Guarded([Int](repeating: 0, count: count))
-    try await StagedPeer.with { connection in
+    try await ScriptedPeer.with { connection in
       _ = try await connection.read()
       guard draw(4) > 0 else { return }
-      try await connection.write(StagedPeer.consent)
+      try await connection.write(ScriptedPeer.consent)
       try await Self.serve(connection) { _ in
         switch draw(30) {
         case 0: throw SocketError.closed

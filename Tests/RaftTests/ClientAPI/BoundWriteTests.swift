@@ -22,7 +22,7 @@ struct BoundWriteTests {
   @Test("Among many, those bound to another leadership are refused; the rest keep their order")
   func mixed() async throws {
     try await withSoloLeader(SoloNode()) { solo, _ in
-      let ear = Hearing<GatedLedger>()
+      let ear = ResponseRecorder<GatedLedger>()
       for number in 0..<6 as Range<UInt8> {
         let leadership =
           number % 3 == 1 ? LeaderID(term: 9, node: 1) : number % 3 == 2 ? Self.first : nil

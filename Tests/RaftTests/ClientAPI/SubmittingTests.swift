@@ -3,7 +3,7 @@ import Testing
 
 @Suite("Commands that are handed over without waiting", .timeLimit(.minutes(5)))
 struct SubmittingTests {
-  private typealias Ear = Hearing<GatedLedger>
+  private typealias Ear = ResponseRecorder<GatedLedger>
 
   private static func logID(_ index: LogIndex) -> LogID {
     LogID(leader: LeaderID(term: 1, node: 1), index: index)

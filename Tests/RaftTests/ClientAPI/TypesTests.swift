@@ -6,7 +6,7 @@ import Testing
 @Suite("The types of an application", .timeLimit(.minutes(5)))
 struct TypesTests {
   /// A machine whose command is a value of its own, and whose response is no value of bytes.
-  private struct Counters: Unkept {
+  private struct Counters: EmptySnapshotMachine {
     enum Command: Sendable {
       case add(UInt8, to: UInt8)
     }

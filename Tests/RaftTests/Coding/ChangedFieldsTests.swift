@@ -48,7 +48,7 @@ struct ChangedFieldsTests {
     _ machine: Machine, from source: some StateMachine, checksFields: Bool = true
   ) async throws -> Machine {
     var machine = machine
-    let snapshot = try await CodingTrial.snapshot(of: source, checksFields: checksFields)
+    let snapshot = try await CodingFixture.snapshot(of: source, checksFields: checksFields)
     try await machine.restore(from: snapshot.meta, reading: snapshot.read())
     return machine
   }
@@ -60,19 +60,19 @@ struct ChangedFieldsTests {
   @Test("An unknown field is an error with its path, unless it is retired or not checked")
   func unknownFields() async throws {
     let orders = [LaterOrder(), LaterOrder(coupon: "x")]
-    let nested = try CodingTrial.bytes(["hold": orders])
-    let text = await self.failure { try CodingTrial.value([String: [Order]].self, nested) }
+    let nested = try CodingFixture.bytes(["hold": orders])
+    let text = await self.failure { try CodingFixture.value([String: [Order]].self, nested) }
     #expect(text.contains("hold.coupon") && text.contains("retiredFields"))
-    var reader = PayloadReader(try CodingTrial.bytes(orders))
+    var reader = PayloadReader(try CodingFixture.bytes(orders))
     #expect(try First.decode(reader).count == 2)
     reader.rejectsUnknownFields = true
     #expect(throws: DecodingError.self) { try First.decode(reader) }
     #expect(try Retiring.decode(reader).count == 2)
-    #expect(try CodingTrial.value(Order.self, CodingTrial.bytes(LaterOrder())) == Order())
+    #expect(try CodingFixture.value(Order.self, CodingFixture.bytes(LaterOrder())) == Order())
     // A range reads two elements.
-    let triple = try CodingTrial.bytes([1, 2, 3])
+    let triple = try CodingFixture.bytes([1, 2, 3])
     #expect(
-      await self.failure { try CodingTrial.value(Range<Int>.self, triple) }.contains("element"))
+      await self.failure { try CodingFixture.value(Range<Int>.self, triple) }.contains("element"))
   }
 
   @Test("A type may write what it does not read, also in a set")
@@ -80,15 +80,15 @@ struct ChangedFieldsTests {
     struct Square: Codable, Hashable {
       var side: Int
       func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingTrial.Key.self)
+        var container = encoder.container(keyedBy: CodingFixture.Key.self)
         try container.encode(self.side, forKey: "side")
         if self.side > 5 { try container.encode(["m2": self.side * self.side], forKey: "area") }
       }
     }
     let squares = Set((0..<20).map(Square.init))
-    #expect(try CodingTrial.copy(squares) == squares)
-    let more = try CodingTrial.bytes([["side": 6, "area": 1], ["side": 1, "area": 1]])
-    #expect(throws: DecodingError.self) { try CodingTrial.value([Square].self, more) }
+    #expect(try CodingFixture.copy(squares) == squares)
+    let more = try CodingFixture.bytes([["side": 6, "area": 1], ["side": 1, "area": 1]])
+    #expect(throws: DecodingError.self) { try CodingFixture.value([Square].self, more) }
   }
 
   @Test("A command that is encoded by hand must pass the machine's decode")
@@ -142,8 +142,9 @@ struct ChangedFieldsTests {
 
   @Test("Arrays know their length, and numbers are read as bytes")
   func arrays() throws {
-    #expect(try CodingTrial.copy([SIMD3<Float>(1, 2, 3)]) == [[1, 2, 3]])
-    #expect(try CodingTrial.value([UInt8].self, CodingTrial.bytes([1, 255] as [Int])) == [1, 255])
+    #expect(try CodingFixture.copy([SIMD3<Float>(1, 2, 3)]) == [[1, 2, 3]])
+    #expect(
+      try CodingFixture.value([UInt8].self, CodingFixture.bytes([1, 255] as [Int])) == [1, 255])
   }
 
   @Test("A renamed property is not reset")

@@ -71,7 +71,7 @@ struct CodableMachineTests {
             try ["text": text].encode(to: encoder)
           }
         }
-        var map = encoder.container(keyedBy: CodingTrial.Key.self)
+        var map = encoder.container(keyedBy: CodingFixture.Key.self)
         // The error comes after pieces were written, and the constant is never read.
         try? map.encode(self.texts.map(Part.init) + [Part(text: nil)], forKey: "dropped")
         try map.encode(self.texts, forKey: "texts")

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The coder agrees with Foundation's JSON coders")
 struct FoundationComparisonTests {
-  private typealias Key = CodingTrial.Key
+  private typealias Key = CodingFixture.Key
 
   private indirect enum Sample: Codable, Hashable {
     case empty
@@ -50,10 +50,10 @@ struct FoundationComparisonTests {
       var dice = SeededGenerator(seed: seed)
       let sample = Sample(&dice, depth: 3)
       let json = try JSONDecoder().decode(Sample.self, from: JSONEncoder().encode(sample))
-      #expect(try CodingTrial.copy(sample) == json && json == sample, "seed \(seed)")
-      let canonical = try CodingTrial.bytes(sample, canonical: true)
-      #expect(try CodingTrial.bytes(json, canonical: true) == canonical, "seed \(seed)")
-      #expect(try CodingTrial.value(Sample.self, canonical) == sample, "seed \(seed)")
+      #expect(try CodingFixture.copy(sample) == json && json == sample, "seed \(seed)")
+      let canonical = try CodingFixture.bytes(sample, canonical: true)
+      #expect(try CodingFixture.bytes(json, canonical: true) == canonical, "seed \(seed)")
+      #expect(try CodingFixture.value(Sample.self, canonical) == sample, "seed \(seed)")
     }
   }
 
@@ -107,7 +107,8 @@ struct FoundationComparisonTests {
     for seed in 0..<200 {
       let script = Script(seed: UInt64(seed), steps: seed % 50)
       let json = try JSONDecoder().decode(Tree.self, from: JSONEncoder().encode(script))
-      #expect(try CodingTrial.value(Tree.self, CodingTrial.bytes(script)) == json, "seed \(seed)")
+      #expect(
+        try CodingFixture.value(Tree.self, CodingFixture.bytes(script)) == json, "seed \(seed)")
     }
   }
 
@@ -120,18 +121,18 @@ struct FoundationComparisonTests {
     let data = Data([0, 23, 24, 255])
     let new: [UInt8] = [1, 0xD8, 64, 0x44, 0, 23, 24, 255]
     let released: [UInt8] = [1, 0x9F, 0, 23, 24, 24, 24, 255, 0xFF]
-    #expect(try CodingTrial.bytes(data) == new)
-    #expect(try CodingTrial.bytes(data, released: true) == released)
+    #expect(try CodingFixture.bytes(data) == new)
+    #expect(try CodingFixture.bytes(data, released: true) == released)
     for bytes in [new, released] {
-      #expect(try CodingTrial.value(Data.self, bytes) == data)
-      #expect(try CodingTrial.value(Wrapper.self, bytes).data == data)
+      #expect(try CodingFixture.value(Data.self, bytes) == data)
+      #expect(try CodingFixture.value(Wrapper.self, bytes).data == data)
     }
     #expect(throws: DecodingError.self) {
-      try CodingTrial.value(Data.self, CodingTrial.bytes([1, 256]))
+      try CodingFixture.value(Data.self, CodingFixture.bytes([1, 256]))
     }
     let large = Data(repeating: 200, count: 1 << 20)
-    #expect(try CodingTrial.bytes(large).count == large.count + 8)
-    #expect(try CodingTrial.copy(large) == large)
+    #expect(try CodingFixture.bytes(large).count == large.count + 8)
+    #expect(try CodingFixture.copy(large) == large)
   }
 }
 

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("What is encoded can be read back", .timeLimit(.minutes(5)))
 struct ReadingBackTests {
-  private typealias Register = CodingTrial.Register
+  private typealias Register = CodingFixture.Register
 
   /// Nested arrays, without a recursive value that the test would have to release.
   private struct Nest: Codable, Equatable {
@@ -45,11 +45,11 @@ struct ReadingBackTests {
 
   @Test("A command is rejected if it is too deep, or if its own initializer rejects it")
   func commands() {
-    #expect(CodingTrial.rejection(of: Nest(256)) == "")
-    #expect(CodingTrial.rejection(of: Nest(257)).contains("256 levels"))
-    #expect(CodingTrial.rejection(of: Nest(.max)).contains("256 levels"))
-    #expect(CodingTrial.rejection(of: Positive(1)) == "")
-    #expect(CodingTrial.rejection(of: [Positive(-1)]).contains("Negative"))
+    #expect(CodingFixture.rejection(of: Nest(256)) == "")
+    #expect(CodingFixture.rejection(of: Nest(257)).contains("256 levels"))
+    #expect(CodingFixture.rejection(of: Nest(.max)).contains("256 levels"))
+    #expect(CodingFixture.rejection(of: Positive(1)) == "")
+    #expect(CodingFixture.rejection(of: [Positive(-1)]).contains("Negative"))
   }
 
   @Test("A deep command that is in a log already is decoded")
@@ -60,14 +60,14 @@ struct ReadingBackTests {
 
   @Test("A deep state has a snapshot, unless a release would have to read it")
   func deepState() async throws {
-    let snapshot = try await CodingTrial.snapshot(of: Register(value: Nest(50_000)))
+    let snapshot = try await CodingFixture.snapshot(of: Register(value: Nest(50_000)))
     var machine = Register<Nest>()
     try await machine.restore(from: snapshot.meta, reading: snapshot.read())
     #expect(machine.value == Nest(50_000))
-    _ = try await CodingTrial.snapshot(of: Register(value: Nest(255)), released: true)
+    _ = try await CodingFixture.snapshot(of: Register(value: Nest(255)), released: true)
     for machine in [Register(value: Nest(256)), Shared(Nest(256))] as [any StateMachine] {
       await #expect(throws: EncodingError.self) {
-        try await CodingTrial.snapshot(of: machine, released: true)
+        try await CodingFixture.snapshot(of: machine, released: true)
       }
     }
   }
@@ -75,7 +75,7 @@ struct ReadingBackTests {
   @Test("A state that cannot be read back has no snapshot, also if it is encoded by hand")
   func unreadableState() async throws {
     for machine in [Register(value: Positive(-1)), Shared(Positive(-1))] as [any StateMachine] {
-      await #expect(throws: EncodingError.self) { try await CodingTrial.snapshot(of: machine) }
+      await #expect(throws: EncodingError.self) { try await CodingFixture.snapshot(of: machine) }
     }
     await #expect(throws: EncodingError.self) {
       try await SnapshotEncoding.checking {
@@ -85,7 +85,7 @@ struct ReadingBackTests {
       }
     }
     let released = try await SnapshotEncoding.checking(writesReleasedForm: true) {
-      try CodingTrial.bytes(Int??.some(nil))
+      try CodingFixture.bytes(Int??.some(nil))
     }
     #expect(released == [1, 0xF6])
   }
@@ -96,7 +96,7 @@ struct ReadingBackTests {
     let link = Link()
     link.next = link
     defer { link.next = nil }
-    let error = #expect(throws: EncodingError.self) { try CodingTrial.bytes(link) }
+    let error = #expect(throws: EncodingError.self) { try CodingFixture.bytes(link) }
     #expect(String(describing: error).contains("contains itself"))
   }
 
@@ -105,18 +105,18 @@ struct ReadingBackTests {
     class Animal: Codable, @unchecked Sendable { var legs = 4 }
     final class Dog: Animal, @unchecked Sendable {
       override func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingTrial.Key.self)
+        var container = encoder.container(keyedBy: CodingFixture.Key.self)
         try super.encode(to: encoder)
         try container.encode("Rex", forKey: "name")
       }
     }
-    #expect(CodingTrial.rejection(of: [Animal()]) == "")
-    #expect(CodingTrial.rejection(of: [Animal(), Dog()]).contains("name"))
+    #expect(CodingFixture.rejection(of: [Animal()]) == "")
+    #expect(CodingFixture.rejection(of: [Animal(), Dog()]).contains("name"))
   }
 
   @Test("Sibling containers and late superclass encoders keep their own elements")
   func siblings() throws {
-    let value = CodingTrial.Custom { encoder in
+    let value = CodingFixture.Custom { encoder in
       var all = encoder.unkeyedContainer()
       let parent = all.superEncoder()
       var (one, other) = (all.nestedUnkeyedContainer(), all.nestedUnkeyedContainer())
@@ -126,65 +126,66 @@ struct ReadingBackTests {
       try [one.count, other.count, all.count].encode(to: parent)
       #expect(one.codingPath.map(\.intValue) == [1])
     }
-    #expect(try CodingTrial.bytes(value) == CodingTrial.bytes([[2, 1, 3], [1, 3], [2]]))
+    #expect(try CodingFixture.bytes(value) == CodingFixture.bytes([[2, 1, 3], [1, 3], [2]]))
   }
 
   @Test("An element whose error is caught leaves nothing behind")
   func caughtError() throws {
-    let failing = CodingTrial.Custom {
+    let failing = CodingFixture.Custom {
       try ["x": [1]].encode(to: $0)
       throw Positive.Negative()
     }
-    let value = CodingTrial.Custom { encoder in
-      var container = encoder.container(keyedBy: CodingTrial.Key.self)
+    let value = CodingFixture.Custom { encoder in
+      var container = encoder.container(keyedBy: CodingFixture.Key.self)
       try? container.encode(failing, forKey: "a")
       try container.encode(["y": 2], forKey: "b")
     }
-    #expect(try CodingTrial.bytes(value) == CodingTrial.bytes(["b": ["y": 2]]))
+    #expect(try CodingFixture.bytes(value) == CodingFixture.bytes(["b": ["y": 2]]))
   }
 
   @Test("A container that outlives its value is a fault")
   func escapedContainer() {
     var kept: (any UnkeyedEncodingContainer)?
     let values = [
-      CodingTrial.Custom { kept = $0.unkeyedContainer() }, .init { _ in try? kept?.encode(1) },
+      CodingFixture.Custom { kept = $0.unkeyedContainer() }, .init { _ in try? kept?.encode(1) },
     ]
-    #expect(throws: EncodingError.self) { try CodingTrial.bytes(values) }
+    #expect(throws: EncodingError.self) { try CodingFixture.bytes(values) }
   }
 
   @Test("Nested optionals keep their level, and a stored null stays nil")
   func nestedOptionals() throws {
     struct Patch: Codable, Equatable { var name: String??? }
     let names: [String???] = [nil, .some(nil), .some(.some(nil)), "a"]
-    #expect(try CodingTrial.copy(names) == names)
-    #expect(try CodingTrial.copy(names.map(Patch.init)) == names.map(Patch.init))
-    #expect(try CodingTrial.bytes(names) == [1, 0x9F, 0xF6, 0xE1, 0xE2, 0x61, 0x61, 0xFF])
-    let released = try CodingTrial.bytes(Patch(name: .some(nil)), released: true)
+    #expect(try CodingFixture.copy(names) == names)
+    #expect(try CodingFixture.copy(names.map(Patch.init)) == names.map(Patch.init))
+    #expect(try CodingFixture.bytes(names) == [1, 0x9F, 0xF6, 0xE1, 0xE2, 0x61, 0x61, 0xFF])
+    let released = try CodingFixture.bytes(Patch(name: .some(nil)), released: true)
     #expect(released.suffix(2) == [0xF6, 0xFF])
-    #expect(try CodingTrial.value(Patch.self, released) == Patch(name: nil))
+    #expect(try CodingFixture.value(Patch.self, released) == Patch(name: nil))
   }
 
   @Test("Numbers of 128 bits come back, and are not written for the releases")
   func wideNumbers() throws {
     let numbers: [Int128] = [.min, -1, 0, .max]
-    #expect(try CodingTrial.copy(numbers) == numbers)
-    #expect(try CodingTrial.copy(UInt128.max) == .max)
+    #expect(try CodingFixture.copy(numbers) == numbers)
+    #expect(try CodingFixture.copy(UInt128.max) == .max)
     let zeros = [UInt8](repeating: 0, count: 15)
-    #expect(try CodingTrial.bytes(-3 as Int128) == [1, 0xC3, 0x50] + zeros + [2])
-    #expect(try CodingTrial.value(Int128.self, CodingTrial.bytes(-3)) == -3)
+    #expect(try CodingFixture.bytes(-3 as Int128) == [1, 0xC3, 0x50] + zeros + [2])
+    #expect(try CodingFixture.value(Int128.self, CodingFixture.bytes(-3)) == -3)
     #expect(throws: DecodingError.self) {
-      try CodingTrial.value(Int128.self, CodingTrial.bytes(UInt128.max))
+      try CodingFixture.value(Int128.self, CodingFixture.bytes(UInt128.max))
     }
-    #expect(throws: EncodingError.self) { try CodingTrial.bytes(1 as Int128, released: true) }
+    #expect(throws: EncodingError.self) { try CodingFixture.bytes(1 as Int128, released: true) }
   }
 
   @Test("The canonical form sorts sets, and keeps the order of arrays and properties")
   func canonical() throws {
     struct Pair: Encodable { var z = [3, 1, 2], a = 1 }
-    #expect(try CodingTrial.bytes(Pair(), canonical: true) == CodingTrial.bytes(Pair()))
-    #expect(try CodingTrial.bytes(Set(0..<50), canonical: true) == CodingTrial.bytes(Array(0..<50)))
+    #expect(try CodingFixture.bytes(Pair(), canonical: true) == CodingFixture.bytes(Pair()))
+    #expect(
+      try CodingFixture.bytes(Set(0..<50), canonical: true) == CodingFixture.bytes(Array(0..<50)))
     let map = Dictionary(uniqueKeysWithValues: zip(0..<50, 0...))
-    let wrapped = try CodingTrial.bytes(CodingTrial.Custom(body: map.encode), canonical: true)
-    #expect(try CodingTrial.bytes(map, canonical: true) == wrapped)
+    let wrapped = try CodingFixture.bytes(CodingFixture.Custom(body: map.encode), canonical: true)
+    #expect(try CodingFixture.bytes(map, canonical: true) == wrapped)
   }
 }

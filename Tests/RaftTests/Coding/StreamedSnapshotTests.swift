@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Codable snapshots are written and read in pieces", .timeLimit(.minutes(5)))
 struct StreamedSnapshotTests {
-  private typealias Register = CodingTrial.Register
+  private typealias Register = CodingFixture.Register
 
   /// A store that notes the progress of the encoding at each write.
   private final class Recorder: SnapshotWriter {
@@ -147,7 +147,7 @@ struct StreamedSnapshotTests {
     init(_ way: Way) { self.way = way }
 
     init(from decoder: any Decoder) throws {
-      let map = try decoder.container(keyedBy: CodingTrial.Key.self)
+      let map = try decoder.container(keyedBy: CodingFixture.Key.self)
       self.way = try map.decode(Way.self, forKey: "way")
       func read() throws -> [Counted] { try map.decode([Counted].self, forKey: "numbers") }
       switch self.way {
@@ -164,7 +164,7 @@ struct StreamedSnapshotTests {
     }
 
     func encode(to encoder: any Encoder) throws {
-      var map = encoder.container(keyedBy: CodingTrial.Key.self)
+      var map = encoder.container(keyedBy: CodingFixture.Key.self)
       if self.way == .repeatedKey { try map.encode(Array(0..<200), forKey: "numbers") }
       try map.encode(self.way, forKey: "way")
       if self.way == .constant { try map.encode(7, forKey: "constant") }
@@ -189,7 +189,7 @@ struct StreamedSnapshotTests {
   private func restored<Value: Codable & Sendable>(
     _ type: Value.Type, _ bytes: [UInt8], discardStep: Int = 10
   ) async throws -> Value? {
-    var meta = try await CodingTrial.snapshot(of: Register(value: 0)).meta
+    var meta = try await CodingFixture.snapshot(of: Register(value: 0)).meta
     meta = SnapshotMeta(lastLogID: meta.lastLogID, membership: meta.membership)
     let writer = try await MemorySnapshotStore().begin(meta)
     try await writer.write([9, 9] + bytes)
@@ -209,7 +209,7 @@ struct StreamedSnapshotTests {
     for seed in 0..<40 as Range<UInt64> {
       var state = seed
       let sample = Sample(&state, depth: 3)
-      let whole = try CodingTrial.bytes(sample)
+      let whole = try CodingFixture.bytes(sample)
       for (pieceBytes, released) in [(1, true), (Int(state >> 56) + 2, true), (500, false)] {
         let store = Recorder()
         var stream = SnapshotStream(
@@ -218,7 +218,7 @@ struct StreamedSnapshotTests {
         let isEqual = store.bytes == (released ? [1] + sample.released : whole)
         #expect(isEqual, "seed \(seed), pieces of \(pieceBytes)")
       }
-      let bytes = try CodingTrial.bytes(Register(value: sample))
+      let bytes = try CodingFixture.bytes(Register(value: sample))
       let isRestored = try await self.restored(Sample.self, bytes) == sample
       #expect(isRestored, "seed \(seed)")
     }
@@ -246,7 +246,7 @@ struct StreamedSnapshotTests {
   func unusualCoding(way: Int) async throws {
     let value = Unusual(Unusual.Way.allCases[way])
     let bytes = try await self.written(value)
-    #expect(try bytes == CodingTrial.bytes(Register(value: value)))
+    #expect(try bytes == CodingFixture.bytes(Register(value: value)))
     #expect(try await self.restored(Unusual.self, bytes) == value)
   }
 
@@ -292,7 +292,7 @@ struct StreamedSnapshotTests {
     for value in values {
       await #expect(throws: EncodingError.self) { try await self.written(value) }
     }
-    #expect(try await self.written(list) == CodingTrial.bytes(Register(value: list)))
+    #expect(try await self.written(list) == CodingFixture.bytes(Register(value: list)))
   }
 
   @Test("The depth that the releases read counts from the state, not from a piece")
@@ -312,7 +312,7 @@ struct StreamedSnapshotTests {
       let store = Recorder()
       let result: Void? = try? await machine.freeze().write(to: store.sink(released: released))
       #expect((result != nil) == isWritten, "depth \(depth)")
-      if isWritten { #expect(try store.bytes == CodingTrial.bytes(machine)) }
+      if isWritten { #expect(try store.bytes == CodingFixture.bytes(machine)) }
     }
   }
 
@@ -348,7 +348,7 @@ struct StreamedSnapshotTests {
     let parent = Parent()
     let bytes = try await self.written(parent)
     #expect(parent.children[300]?.adoptions == 0)
-    #expect(try bytes == CodingTrial.bytes(Register(value: parent)))
+    #expect(try bytes == CodingFixture.bytes(Register(value: parent)))
   }
 
   @Test("A long state is decoded once while its pages are freed, and errors keep their paths")
@@ -358,7 +358,7 @@ struct StreamedSnapshotTests {
     let records = (0..<200).map {
       Record(id: Counted($0), text: String(repeating: "x", count: 3000))
     }
-    let bytes = try CodingTrial.bytes(Register(value: ["all": records]))
+    let bytes = try CodingFixture.bytes(Register(value: ["all": records]))
     let counts = Guarded((encoded: 0, decoded: 0))
     let restored = try await Counted.$counts.withValue(counts) {
       try await self.restored([String: [Record]].self, bytes, discardStep: 100_000)

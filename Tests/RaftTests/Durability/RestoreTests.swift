@@ -104,7 +104,7 @@ struct RestoreTests {
   @Test("A durable machine, and one without snapshots, apply each command once")
   func otherMachines() async throws {
     var disk = SimulatedFileSystem()
-    let durable = KeptLedger(disk: LedgerDisk())
+    let durable = PersistentLedger(disk: LedgerDisk())
     try await Self.write([1], to: durable, on: disk)
     disk = try await Self.restore(disk)
     #expect(try await Self.write([2], to: durable, on: disk).rawValue > UnsafeRecovery.indexMin)

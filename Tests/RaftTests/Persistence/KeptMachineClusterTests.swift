@@ -22,11 +22,11 @@ struct KeptMachineClusterTests {
 
   @Test("A leader that applied what its own disk then lost is not given it twice")
   func aheadOfItsLog() async throws {
-    let cluster = InProcessCluster<KeptLedger>()
+    let cluster = InProcessCluster<PersistentLedger>()
     cluster.configuration.snapshotAfter = nil
     let disks: [NodeID: LedgerDisk] = [1: LedgerDisk(), 2: LedgerDisk(), 3: LedgerDisk()]
     try await cluster.run {
-      for (id, disk) in disks { try cluster.start(id, machine: KeptLedger(disk: disk)) }
+      for (id, disk) in disks { try cluster.start(id, machine: PersistentLedger(disk: disk)) }
       try await cluster.node(1).bootstrap(with: [1, 2, 3].map(TestCluster.member))
       let leader = try await cluster.leader(among: cluster.ids)
       let disk = try #require(disks[leader.id])
@@ -35,7 +35,7 @@ struct KeptMachineClusterTests {
       await cluster.stop(leader.id)
       #expect(disk.now.lines.map(\.command) == (1...8).map { [$0] })
       let log = try await Self.log(cluster.log(of: leader.id), cutTo: 4)
-      let back = try cluster.start(leader.id, machine: KeptLedger(disk: disk), over: log)
+      let back = try cluster.start(leader.id, machine: PersistentLedger(disk: disk), over: log)
       let new = try await cluster.leader(among: cluster.ids)
       _ = try await new.write([9])
       try await back.waitUntilApplied(through: new.readBarrier())

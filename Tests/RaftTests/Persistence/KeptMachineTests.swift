@@ -8,7 +8,7 @@ struct KeptMachineTests {
   private typealias Stores = LedgerStores
 
   /// Waits until the node leads and all that was in the log is applied.
-  private static func settle(_ node: RaftNode<KeptLedger>) async throws {
+  private static func settle(_ node: RaftNode<PersistentLedger>) async throws {
     try await node.until(.servingLeader)
   }
 
@@ -17,7 +17,7 @@ struct KeptMachineTests {
     let stores = try Stores(through: 4)
     let disk = LedgerDisk()
     for round in 1...3 {
-      try await stores.live(KeptLedger(disk: disk)) { node in
+      try await stores.live(PersistentLedger(disk: disk)) { node in
         try await Self.settle(node)
         _ = try await node.write([UInt8(100 + round)])
       }
@@ -37,7 +37,7 @@ struct KeptMachineTests {
     #expect(recovery.engine.committed == Stores.logID(4))
     #expect(recovery.engine.applied == nil)
     let disk = LedgerDisk(last: Stores.logID(4), lines: Stores.lines(1...4))
-    try await stores.live(KeptLedger(disk: disk)) { node in try await Self.settle(node) }
+    try await stores.live(PersistentLedger(disk: disk)) { node in try await Self.settle(node) }
     #expect(disk.now.lines == Stores.lines(1...6))
   }
 
@@ -46,7 +46,7 @@ struct KeptMachineTests {
     let stores = try Stores(through: 6, members: [1, 2, 3])
     stores.log.note(committed: Stores.logID(5))
     let disk = LedgerDisk(last: Stores.logID(2), lines: Stores.lines(1...2))
-    try await stores.live(KeptLedger(disk: disk)) { node in
+    try await stores.live(PersistentLedger(disk: disk)) { node in
       try await node.until(.applied(atLeast: 5))
     }
     #expect(disk.now.lines == Stores.lines(1...5))
@@ -58,7 +58,7 @@ struct KeptMachineTests {
     try await stores.snapshot(through: 5)
     stores.log.purge(through: Stores.logID(4))
     let disk = LedgerDisk(last: Stores.logID(2), lines: Stores.lines(1...2))
-    try await stores.live(KeptLedger(disk: disk)) { node in try await Self.settle(node) }
+    try await stores.live(PersistentLedger(disk: disk)) { node in try await Self.settle(node) }
     #expect(disk.now.lines == Stores.lines(1...6))
     #expect(disk.now.restored == 1)
   }
@@ -70,7 +70,7 @@ struct KeptMachineTests {
       try await stores.snapshot(through: 5)
       stores.log.purge(through: Stores.logID(5))
       let disk = LedgerDisk(last: Stores.logID(kept), lines: Stores.lines(1...kept))
-      try await stores.live(KeptLedger(disk: disk)) { node in try await Self.settle(node) }
+      try await stores.live(PersistentLedger(disk: disk)) { node in try await Self.settle(node) }
       #expect(disk.now.lines == Stores.lines(1...6))
       #expect(disk.now.restored == 0)
     }
@@ -81,7 +81,7 @@ struct KeptMachineTests {
     let stores = try Stores(through: 6)
     stores.log.purge(through: Stores.logID(4))
     let disk = LedgerDisk(last: Stores.logID(2), lines: Stores.lines(1...2))
-    let failure = try await stores.failure(KeptLedger(disk: disk))
+    let failure = try await stores.failure(PersistentLedger(disk: disk))
     let error = try #require(failure?.storageError)
     #expect(error.kind == .corrupted)
     #expect(
@@ -99,7 +99,7 @@ struct KeptMachineTests {
       let stores = try Stores(through: 6)
       if let snapshot { try await stores.snapshot(through: snapshot) }
       let disk = LedgerDisk(last: LogID(leader: other, index: index))
-      let failure = try await stores.failure(KeptLedger(disk: disk))
+      let failure = try await stores.failure(PersistentLedger(disk: disk))
       let error = try #require(failure?.storageError)
       #expect(error.kind == .corrupted)
       #expect(error.message.contains("the machine's own data is of another node"))
@@ -112,7 +112,7 @@ struct KeptMachineTests {
     let stores = try Stores(through: 2)
     let disk = LedgerDisk()
     disk.update { $0.isUnreadable = true }
-    let failure = try await stores.failure(KeptLedger(disk: disk))
+    let failure = try await stores.failure(PersistentLedger(disk: disk))
     guard case .stateMachine(let text) = failure else {
       Issue.record("the node ended with \(String(describing: failure))")
       return

@@ -16,10 +16,10 @@ struct GuestTurnTests {
   }
 
   /// A machine that says on which thread it applied, and takes a while for some commands.
-  private struct Tracked: SynchronousStateMachine, Unkept {
+  private struct Tracked: SynchronousStateMachine, EmptySnapshotMachine {
     static let slow: UInt8 = 77
 
-    let clock: HeldClock
+    let clock: PausableClock
     let lines = Guarded<[Line]>([])
 
     /// How many commands were applied on this thread.
@@ -64,7 +64,7 @@ struct GuestTurnTests {
   /// and the clock.
   private static func withCluster(
     of count: UInt64, over store: (any LogStore)? = nil,
-    _ body: (RaftNode<Tracked>, [Tracked], HeldClock) async throws -> Void
+    _ body: (RaftNode<Tracked>, [Tracked], PausableClock) async throws -> Void
   ) async throws {
     let network = InProcessNetwork()
     // Threads that have to wait, for a sanitizer say, must not cost the leadership.
@@ -72,7 +72,7 @@ struct GuestTurnTests {
     configuration.electionTimeoutMin = .seconds(30)
     configuration.electionTimeoutMax = .seconds(60)
     configuration.snapshotAfter = nil
-    let clock = HeldClock()
+    let clock = PausableClock()
     let machines = (0..<count).map { _ in Tracked(clock: clock) }
     let nodes = try machines.enumerated().map { place, machine in
       let id = NodeID(UInt64(place + 1))

@@ -100,7 +100,7 @@ struct InconsistencyTests {
     }
     do throws(StorageError) {
       let recovery = try await Recovery(
-        logStore: StatedLogStore(stored, slices), snapshotStore: snapshots)
+        logStore: StubLogStore(stored, slices), snapshotStore: snapshots)
       try recovery.checkVoteAndMembership()
       Issue.record("started with \(recovery.engine)")
     } catch {
@@ -121,7 +121,7 @@ struct InconsistencyTests {
       incarnation: Incarnation(1), vote: Vote(leader: Self.three, isCommitted: true),
       purged: Self.at(Self.two, 4), last: Self.at(Self.two, 4), committed: Self.at(Self.two, 7))
     let recovery = try await Recovery(
-      logStore: StatedLogStore(cut, []), snapshotStore: snapshots)
+      logStore: StubLogStore(cut, []), snapshotStore: snapshots)
     try recovery.checkVoteAndMembership()
     #expect(recovery.engine.committed == last && recovery.engine.log.last == last)
   }
@@ -135,7 +135,7 @@ struct InconsistencyTests {
     _ = try await snapshots.begin(SnapshotMeta(lastLogID: last, membership: logged)).commit()
     let empty = StoredLog(incarnation: Incarnation(1))
     let recovery = try await Recovery(
-      logStore: StatedLogStore(empty, []), snapshotStore: snapshots)
+      logStore: StubLogStore(empty, []), snapshotStore: snapshots)
     #expect(recovery.engine.applied == last && recovery.engine.log.last == last)
   }
 }

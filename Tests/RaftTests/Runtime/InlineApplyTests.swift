@@ -22,10 +22,10 @@ struct InlineApplyTests {
   }
 
   /// A machine that says where it was applied.
-  private struct Prompt: SynchronousStateMachine, DurableStateMachine, Unkept {
+  private struct Prompt: SynchronousStateMachine, DurableStateMachine, EmptySnapshotMachine {
     struct Failure: Error {}
 
-    let clock: HeldClock
+    let clock: PausableClock
     var durableStore: (any DurableStore)?
     var count = 0
 
@@ -46,7 +46,7 @@ struct InlineApplyTests {
 
   /// Generic code knows of no more than a state machine.
   private static func node<Machine: StateMachine>(
-    anyOf machine: Machine, on clock: HeldClock
+    anyOf machine: Machine, on clock: PausableClock
   ) throws -> RaftNode<Machine> {
     try RaftNode(
       id: 1, machine: machine, logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
@@ -55,7 +55,7 @@ struct InlineApplyTests {
   }
 
   private static func node(
-    on clock: HeldClock, entriesMax: Int = 1024, store: EmptyStore? = nil
+    on clock: PausableClock, entriesMax: Int = 1024, store: EmptyStore? = nil
   ) throws -> RaftNode<Prompt> {
     var configuration = TestCluster.configuration
     configuration.inlineApplyEntriesMax = entriesMax
@@ -67,7 +67,7 @@ struct InlineApplyTests {
 
   /// Runs the node as a cluster of its own; returns how it ended.
   private static func serve(
-    _ node: RaftNode<Prompt>, holding clock: HeldClock,
+    _ node: RaftNode<Prompt>, holding clock: PausableClock,
     _ body: (RaftNode<Prompt>) async throws -> Void
   ) async throws -> Result<Void, NodeFailure> {
     // In real time, the first entries could count as late on a busy host.
@@ -88,7 +88,7 @@ struct InlineApplyTests {
 
   @Test("Few commands are applied by the core itself, more of them by the worker, all in order")
   func few() async throws {
-    let clock = HeldClock()
+    let clock = PausableClock()
     let node = try Self.node(on: clock, entriesMax: 2)
     let end = try await Self.serve(node, holding: clock) { node in
       let one = try await node.write([1])
@@ -105,7 +105,7 @@ struct InlineApplyTests {
 
   @Test("The worker applies all with a limit of none, an unknown type, or a database")
   func none() async throws {
-    let clocks = [HeldClock(), HeldClock(), HeldClock()]
+    let clocks = [PausableClock(), PausableClock(), PausableClock()]
     let nodes = [
       try Self.node(on: clocks[0], entriesMax: 0),
       try Self.node(anyOf: Prompt(clock: clocks[1]), on: clocks[1]),
@@ -121,7 +121,7 @@ struct InlineApplyTests {
 
   @Test("While the application has the machine, what is committed waits for the worker")
   func lent() async throws {
-    let clock = HeldClock()
+    let clock = PausableClock()
     let node = try Self.node(on: clock)
     _ = try await Self.serve(node, holding: clock) { node in
       let (isLent, isBack) = (Promise<Bool>(), Promise<Bool>())
@@ -142,7 +142,7 @@ struct InlineApplyTests {
 
   @Test("A machine that took long is left to the worker for a hundred times as long")
   func slow() async throws {
-    let clock = HeldClock()
+    let clock = PausableClock()
     let node = try Self.node(on: clock)
     _ = try await Self.serve(node, holding: clock) { node in
       let first = try await node.write([77])
@@ -161,7 +161,7 @@ struct InlineApplyTests {
 
   @Test("A machine that was a little late is asked again, and left to the worker the second time")
   func late() async throws {
-    let clock = HeldClock()
+    let clock = PausableClock()
     let node = try Self.node(on: clock)
     _ = try await Self.serve(node, holding: clock) { node in
       for command in [78, 1, 78, 78] as [UInt8] {
@@ -175,7 +175,7 @@ struct InlineApplyTests {
 
   @Test("When time is up, the rest of many commands is left to the worker, and all are in order")
   func timeIsUp() async throws {
-    let clock = HeldClock()
+    let clock = PausableClock()
     let node = try Self.node(on: clock)
     _ = try await Self.serve(node, holding: clock) { node in
       let commands = [[77]] + (0..<99).map { [UInt8($0 % 50)] }
@@ -191,7 +191,7 @@ struct InlineApplyTests {
   }
 
   /// Numbers its commands.
-  private struct Numbering: SynchronousStateMachine, Unkept {
+  private struct Numbering: SynchronousStateMachine, EmptySnapshotMachine {
     var count = 0
 
     mutating func apply(_ command: [UInt8], in context: ApplyContext) -> [Int] {
@@ -234,7 +234,7 @@ struct InlineApplyTests {
 
   @Test("A machine that throws ends the node, and its writer does not know the outcome")
   func throwing() async throws {
-    let clock = HeldClock()
+    let clock = PausableClock()
     let node = try Self.node(on: clock)
     let end = try await Self.serve(node, holding: clock) { node in
       let write = outcome { () async throws(WriteError) in try await node.write([66]) }
@@ -248,7 +248,7 @@ struct InlineApplyTests {
 
   @Test("The core goes on from where the worker is, and reports the progress that it had missed")
   func order() async throws {
-    let node = try Self.node(on: HeldClock())
+    let node = try Self.node(on: PausableClock())
     let worker = node.core.worker
     let heard = Promise<Bool>()
     let run = Task {

@@ -100,7 +100,7 @@ extension Command {
     }
     let variables = OptionVariables(of: self.program, in: OptionVariables.environment)
     for warning in variables.warnings(for: self.subcommands.flatMap(\.guide.options)) {
-      run.complain(warning)
+      run.printError(warning)
     }
     let text: String
     do {

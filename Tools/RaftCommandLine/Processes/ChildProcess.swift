@@ -8,7 +8,7 @@ package import RaftPlatform
 /// started it ends.
 package final class ChildProcess: Sendable {
   /// How a process ended.
-  package typealias Ending = PipedProcess.Ending
+  package typealias Termination = PipedProcess.Termination
 
   private struct State {
     var isReaped = false
@@ -23,7 +23,7 @@ package final class ChildProcess: Sendable {
   private let process: PipedProcess
   private let state = Guarded(State())
   private let firstLine = Promise<String>()
-  private let ending = Promise<Ending>()
+  private let ending = Promise<Termination>()
 
   private init(_ process: PipedProcess) {
     self.process = process
@@ -67,12 +67,12 @@ package final class ChildProcess: Sendable {
   }
 
   /// How the process ended; `nil` if it is still running after the limit.
-  package func end(within limit: Duration) async -> Ending? {
+  package func end(within limit: Duration) async -> Termination? {
     await self.ending.value(within: limit)
   }
 
   /// How the process ended; `nil` while it runs.
-  package var ended: Ending? { self.ending.current }
+  package var ended: Termination? { self.ending.current }
 
   /// The standard output so far, up to 1 MiB.
   package var output: String { self.state.withLock { String(decoding: $0.output, as: UTF8.self) } }
@@ -100,7 +100,7 @@ package final class ChildProcess: Sendable {
   }
 
   /// Waits for the end, and then lets the system reuse the process id.
-  private func reap() -> Ending {
+  private func reap() -> Termination {
     self.process.waitForEnd()
     return self.state.withLock { state in
       state.isReaped = true

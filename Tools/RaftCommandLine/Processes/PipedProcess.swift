@@ -4,7 +4,7 @@ package import RaftPlatform
 /// A process that this one started, with a pipe for its standard output.
 package struct PipedProcess: Sendable {
   /// How a process ended.
-  package enum Ending: Equatable, Sendable, CustomStringConvertible {
+  package enum Termination: Equatable, Sendable, CustomStringConvertible {
     case exited(Int32)
     case killed(signal: Int32)
 
@@ -18,7 +18,7 @@ package struct PipedProcess: Sendable {
   }
 
   /// What a process shares with the one that starts it.
-  package enum Bond: Equatable, Sendable {
+  package enum Isolation: Equatable, Sendable {
     /// It shares the terminal, signals and standard error: Ctrl-C reaches both.
     case shared
     /// It shares nothing: its standard input is empty, it has a process group of its own, and its
@@ -38,7 +38,7 @@ package struct PipedProcess: Sendable {
   ///
   /// - Throws: ``Failure`` if the system refuses.
   package init(
-    _ program: String, _ arguments: [String], _ bond: Bond
+    _ program: String, _ arguments: [String], _ bond: Isolation
   ) throws(Failure) {
     // Some parents let their children ignore this signal; then the exit status of a child is lost.
     signal(SIGCHLD, SIG_DFL)
@@ -59,7 +59,7 @@ package struct PipedProcess: Sendable {
   }
 
   private static func spawn(
-    _ program: String, _ arguments: [String], output: Int32, _ bond: Bond
+    _ program: String, _ arguments: [String], output: Int32, _ bond: Isolation
   ) throws(Failure) -> pid_t {
     var words: [UnsafeMutablePointer<CChar>?] = ([program] + arguments).map { strdup($0) }
     words.append(nil)
@@ -99,7 +99,7 @@ package struct PipedProcess: Sendable {
   }
 
   /// Waits for the end, and lets the system reuse the process id; to be called once.
-  package func reap() -> Ending {
+  package func reap() -> Termination {
     var status: Int32 = 0
     while waitpid(self.pid, &status, 0) < 0, errno == EINTR {}
     let signal = status & 0x7F

@@ -29,19 +29,19 @@ package struct ProgramRun: Sendable {
       guard let word = CommandLine.unsafeArgv[place], String(validatingCString: word) == nil
       else { continue }
       let error = UsageError("argument \(place) is not valid UTF-8")
-      Output.complain("\(program): \(error.text(of: program))\n")
+      Output.writeError("\(program): \(error.text(of: program))\n")
       exit(error.code.rawValue)
     }
   }
 
   /// Writes a line to standard error, after the program's name.
-  package func complain(_ line: String) {
-    Output.complain("\(self.program): \(line)\n")
+  package func printError(_ line: String) {
+    Output.writeError("\(self.program): \(line)\n")
   }
 
   /// Ends the process because of an invalid command line.
   package func refuse(_ error: UsageError) -> Never {
-    self.complain(error.text(of: self.program))
+    self.printError(error.text(of: self.program))
     exit(error.code.rawValue)
   }
 
@@ -70,7 +70,7 @@ package struct ProgramRun: Sendable {
     do throws(Failure) {
       if let parent { try endWithParent(parent) }
     } catch {
-      self.complain(error.message)
+      self.printError(error.message)
       exit(error.code.rawValue)
     }
     Task { @concurrent in
@@ -93,10 +93,10 @@ package struct ProgramRun: Sendable {
     do throws(Failure) {
       let report = try await work(self.stop)
       Output.write(report.output)
-      if let note = report.note { self.complain(note) }
+      if let note = report.note { self.printError(note) }
       return report.code
     } catch {
-      self.complain(error.message)
+      self.printError(error.message)
       return error.code
     }
   }

@@ -39,6 +39,6 @@ package func endWithParent(_ parent: Int32) throws(Failure) {
 ///   - reason: Why it does.
 package func requireLinux(for subject: String, because reason: String) {
   guard !isLinux else { return }
-  Output.complain("\(subject) runs only on Linux: \(reason)\n")
+  Output.writeError("\(subject) runs only on Linux: \(reason)\n")
   exit(ExitCode.unusable.rawValue)
 }

@@ -24,12 +24,12 @@ package enum Output {
   /// - Parameter reason: The system's error number.
   package static func end(because reason: Int32) {
     guard !Self.hasEnded.exchange(true, ordering: .relaxed), reason != EPIPE else { return }
-    Self.complain("standard output cannot be written: \(systemMessage(reason))\n")
+    Self.writeError("standard output cannot be written: \(systemMessage(reason))\n")
     atexit { _exit(ExitCode.failed.rawValue) }
   }
 
   /// Writes to standard error.
-  package static func complain(_ text: String) { _ = Self.write(text, to: STDERR_FILENO) }
+  package static func writeError(_ text: String) { _ = Self.write(text, to: STDERR_FILENO) }
 
   /// Whether standard error is a terminal.
   package static var isTerminal: Bool { isatty(STDERR_FILENO) == 1 }

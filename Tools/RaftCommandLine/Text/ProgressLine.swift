@@ -21,7 +21,7 @@ package final class ProgressLine: Sendable {
   ///   - output: Writes the text.
   package init(
     isTerminal: Bool = Output.isTerminal, interval: Duration = .seconds(2),
-    output: @escaping @Sendable (String) -> Void = { Output.complain($0) }
+    output: @escaping @Sendable (String) -> Void = { Output.writeError($0) }
   ) {
     self.isTerminal = isTerminal
     self.interval = isTerminal ? .milliseconds(100) : interval

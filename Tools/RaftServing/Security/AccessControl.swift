@@ -26,8 +26,8 @@ package struct AccessControl: Sendable {
   }
 
   /// A server's check of request heads, which rejects those that are not permitted.
-  package func screen(
-    needing right: @escaping @Sendable (HTTPRequest) -> Right
+  package func authorize(
+    needing right: @escaping @Sendable (HTTPRequest) -> Permission
   ) -> @Sendable (HTTPRequest) -> HTTPServer.Screening {
     { request in
       self.refusal(of: request, needing: right(request)).map { .reject($0) } ?? .accept
@@ -35,14 +35,14 @@ package struct AccessControl: Sendable {
   }
 
   /// The response to a request that is not permitted; `nil` if it is.
-  package func refusal(of request: HTTPRequest, needing needed: Right) -> HTTPResponse? {
+  package func refusal(of request: HTTPRequest, needing needed: Permission) -> HTTPResponse? {
     let list = self.list?.value
     let right =
       if let list {
         list.right(of: request)
       } else {
         // Plain connections exist only where the port accepts both for a while.
-        request.identity == nil || request.identity?.name != nil ? Right.operate : nil
+        request.identity == nil || request.identity?.name != nil ? Permission.operate : nil
       }
     if let right, right >= needed { return nil }
     let token = request.bearerToken

@@ -1,12 +1,12 @@
 package import RaftHTTP
 
 /// What a client may do at a server's port for clients; each right includes those before it.
-package enum Right: String, CaseIterable, Comparable, Sendable {
+package enum Permission: String, CaseIterable, Comparable, Sendable {
   case read
   case write
   case operate
 
-  package static func < (left: Right, right: Right) -> Bool {
+  package static func < (left: Permission, right: Permission) -> Bool {
     left.rank < right.rank
   }
 
@@ -24,9 +24,9 @@ package enum Right: String, CaseIterable, Comparable, Sendable {
 /// A text with a line for each grant: `read token s3cret`, `write certificate billing` or
 /// `read everyone`. A word that begins with `#` starts a comment.
 package struct AccessList: Sendable {
-  private var tokens: [(token: [UInt8], right: Right)] = []
-  private var certificates: [String: Right] = [:]
-  private var everyone: Right?
+  private var tokens: [(token: [UInt8], right: Permission)] = []
+  private var certificates: [String: Permission] = [:]
+  private var everyone: Permission?
 
   /// Parses the content of a file.
   package init(_ content: [UInt8]) throws(AccessListError) {
@@ -38,7 +38,7 @@ package struct AccessList: Sendable {
     for (number, line) in lines.enumerated() {
       let words = line.split(maxSplits: 2, whereSeparator: \.isWhitespace)
       guard let first = words.first, !first.hasPrefix("#") else { continue }
-      guard let right = Right(rawValue: first.lowercased()) else {
+      guard let right = Permission(rawValue: first.lowercased()) else {
         throw AccessListError(
           "line \(number + 1): the right is read, write or operate, not '\(first)'")
       }
@@ -68,12 +68,12 @@ package struct AccessList: Sendable {
     return String(text[first.startIndex..<name[name.count - 1].endIndex])
   }
 
-  private static func higher(_ one: Right?, _ other: Right?) -> Right? {
+  private static func higher(_ one: Permission?, _ other: Permission?) -> Permission? {
     [one, other].compactMap(\.self).max()
   }
 
   /// The highest right of the sender; `nil` if it has none.
-  package func right(of request: HTTPRequest) -> Right? {
+  package func right(of request: HTTPRequest) -> Permission? {
     guard request.identity?.isMember != true else { return .operate }
     var right = self.everyone
     if let name = request.identity?.name { right = Self.higher(right, self.certificates[name]) }
@@ -81,8 +81,8 @@ package struct AccessList: Sendable {
   }
 
   /// The highest right of a token; `nil` if it is unknown.
-  func right(ofToken token: [UInt8]) -> Right? {
-    var right: Right?
+  func right(ofToken token: [UInt8]) -> Permission? {
+    var right: Permission?
     for known in self.tokens where Self.areSame(known.token, token) {
       right = Self.higher(right, known.right)
     }

@@ -38,7 +38,7 @@ final class ClientLoad {
     var refusals = 0
     /// All others, and connections that broke.
     var errors = 0
-    var latencies = LatencyCounts()
+    var latencies = LatencyHistogram()
     var nanoseconds: UInt64 = 0
     /// The processor time of the clients' thread.
     var processorTime: UInt64 = 0

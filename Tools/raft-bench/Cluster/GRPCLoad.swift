@@ -61,7 +61,7 @@ struct GRPCLoad: Sendable {
   struct Tally {
     private(set) var calls = 0
     private var failures = 0
-    private var latencies = LatencyCounts()
+    private var latencies = LatencyHistogram()
 
     /// Counts a line of the log: start, HTTP status or -1 for a reset stream, and microseconds.
     mutating func add(call line: String) {

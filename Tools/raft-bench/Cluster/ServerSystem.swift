@@ -50,7 +50,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   }
 
   private static func program(_ options: ClusterOptions) throws(Failure) -> String {
-    let sibling = try OwnProgram.sibling("raft-kv")
+    let sibling = try CurrentExecutable.sibling("raft-kv")
     let program = options.program ?? sibling
     guard access(program, X_OK) == 0 else {
       throw Failure(

@@ -33,14 +33,14 @@ struct Curves {
     for round in 1...self.options.rounds {
       for line in lines.indices {
         for point in lines[line].points.indices {
-          Output.complain(
+          Output.writeError(
             "\rround \(round) of \(self.options.rounds), \(lines[line].curve.rawValue)        ")
           let options = lines[line].points[point].options
           lines[line].points[point].measured.append(try Measured(options))
         }
       }
     }
-    Output.complain("\r                                        \r")
+    Output.writeError("\r                                        \r")
     return lines
   }
 

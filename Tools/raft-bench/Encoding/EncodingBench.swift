@@ -10,14 +10,14 @@ struct EncodingBench {
   }
 
   /// One way from a command to bytes and back.
-  private struct Way: Sendable {
+  private struct Codec: Sendable {
     let name: String
     let encode: @Sendable (Assign, inout PayloadWriter) -> Void
     let decode: @Sendable (PayloadReader) throws -> Assign
   }
 
   private static let ways = [
-    Way(
+    Codec(
       name: "by hand",
       encode: { command, writer in
         writer.write(UInt8(1))
@@ -31,7 +31,7 @@ struct EncodingBench {
         return Assign(
           shard: try payload.read(), server: try payload.read(), zone: try payload.read())
       }),
-    Way(
+    Codec(
       name: "Codable",
       encode: { command, writer in writer.encode(command) },
       decode: { payload in

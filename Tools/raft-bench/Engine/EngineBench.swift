@@ -7,7 +7,7 @@ struct EngineBench {
   let options: EngineOptions
 
   func run() throws(BenchFailure) -> EngineReport {
-    var rows: [EngineLedger.Row] = []
+    var rows: [EngineCosts.Row] = []
     let before = ProcessFigures.allocations
     for scenario in self.options.scenarios {
       rows += try EngineRun(
@@ -22,7 +22,7 @@ struct EngineBench {
 /// The figures of all scenarios.
 struct EngineReport {
   let options: EngineOptions
-  let rows: [EngineLedger.Row]
+  let rows: [EngineCosts.Row]
   /// Of the whole run, what builds clusters and carries out commands included.
   let allocations: UInt64
 
@@ -37,7 +37,7 @@ struct EngineReport {
     }
   }
 
-  private static func write(_ row: EngineLedger.Row, to writer: inout JSONWriter) {
+  private static func write(_ row: EngineCosts.Row, to writer: inout JSONWriter) {
     writer.object { writer in
       writer.member("scenario", row.kind.scenario.rawValue)
       writer.member("event", row.kind.event)

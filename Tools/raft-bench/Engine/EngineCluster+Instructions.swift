@@ -55,7 +55,7 @@ extension EngineCluster {
   }
 
   private mutating func post(_ place: Int, _ input: Input) {
-    self.posts.append(Post(place: place, input: input))
+    self.posts.append(QueuedInput(place: place, input: input))
   }
 
   /// The index of a node.

@@ -13,7 +13,7 @@ struct EngineCluster {
   static let copies = 64
 
   /// An input for a node.
-  struct Post {
+  struct QueuedInput {
     let place: Int
     let input: Input
   }
@@ -34,7 +34,7 @@ struct EngineCluster {
   var nodes: [[Engine]]
   var now = Instant(nanoseconds: 1_000_000_000)
   /// The inputs that are still to be delivered.
-  var posts = Deque<Post>()
+  var posts = Deque<QueuedInput>()
   /// What the logs hold, the oldest first, without what all nodes have purged.
   var runs: [EntryRun] = []
   var purged: [LogIndex?]
@@ -48,7 +48,7 @@ struct EngineCluster {
   var answers: [Response] = []
   /// Whether steps are entered into the ledger.
   var isMeasuring = false
-  private(set) var ledger = EngineLedger()
+  private(set) var ledger = EngineCosts()
   private var commands: [Instruction] = []
   private let clockCost: Int64
 
@@ -138,7 +138,7 @@ struct EngineCluster {
 
   /// Delivers an input to a node, and carries out all that results from it.
   mutating func tell(_ place: Int, _ input: Input) throws(BenchFailure) {
-    self.posts.append(Post(place: place, input: input))
+    self.posts.append(QueuedInput(place: place, input: input))
     while !self.posts.isEmpty {
       let post = self.posts.removeFirst()
       try self.step(post.place, post.input)
@@ -181,7 +181,7 @@ struct EngineCluster {
     }
     if self.isMeasuring {
       self.ledger.add(
-        EngineLedger.Kind(
+        EngineCosts.Kind(
           scenario: self.scenario, state: state,
           event: EngineEvent.name(of: input, leadingTo: self.commands)),
         steps: Self.copies, nanoseconds: Int64(end - start) - self.clockCost, allocations: asked)

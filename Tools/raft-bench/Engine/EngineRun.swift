@@ -8,7 +8,7 @@ struct EngineRun {
   let rounds: Int
 
   /// What its steps cost.
-  func run() throws(BenchFailure) -> [EngineLedger.Row] {
+  func run() throws(BenchFailure) -> [EngineCosts.Row] {
     var cluster = try EngineCluster(
       self.scenario, count: self.members + (self.scenario == .membership ? 1 : 0),
       voters: self.members, self.configuration)

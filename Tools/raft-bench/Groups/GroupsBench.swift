@@ -162,7 +162,7 @@ private struct HostCluster: GroupCluster {
   init(groups: Int, in folder: String, _ http: HTTPClient) throws {
     (self.groups, self.http) = (groups, http)
     let (program, places) = (
-      try OwnProgram.path(), try (1...3).map { try ServerPlace(data: "\(folder)-\($0)") }
+      try CurrentExecutable.path(), try (1...3).map { try ServerPlace(data: "\(folder)-\($0)") }
     )
     let options = [
       "--groups", "\(groups)", "--peers", places.map { "\($0.raft)" }.joined(separator: ","),

@@ -53,7 +53,7 @@ struct BenchCluster {
   private func transport(of id: NodeID) -> any Transport {
     let direct = self.network.transport(for: id)
     guard let slow = self.slow else { return direct }
-    return LateTransport(direct, to: slow, by: .milliseconds(self.options.delay))
+    return DelayedTransport(direct, to: slow, by: .milliseconds(self.options.delay))
   }
 
   private func configuration(of id: NodeID) -> Configuration {

@@ -19,7 +19,7 @@ struct InProcessBench: Sendable {
       operations: min(self.options.operations / self.options.batch, self.options.echoCalls)
     ).run()
     let isQuick = self.options.echoCalls == 0
-    let distance = isQuick ? 0 : try CoreDistance.measure()
+    let distance = isQuick ? 0 : try CoreLatency.measure()
     let load = Load(
       clients: self.options.clients, operations: self.options.operations,
       batch: self.options.batch, payloadBytes: self.options.payloadBytes,
@@ -42,7 +42,7 @@ struct InProcessBench: Sendable {
     let state = try await shared.current.settle()
     let after = ProcessFigures()
     await shared.current.stop()
-    let distanceAfter = isQuick ? 0 : try CoreDistance.measure()
+    let distanceAfter = isQuick ? 0 : try CoreLatency.measure()
     let calls = (self.options.operations + self.options.batch - 1) / self.options.batch
     let written = calls * self.options.batch
     let unknown = tally.unknown.load(ordering: .relaxed)

@@ -21,7 +21,7 @@ struct Load: Sendable {
     /// Commands that some client has taken on.
     let taken = Atomic<Int>(0)
     let unknown = Atomic<Int>(0)
-    let latencies = Guarded(LatencyCounts())
+    let latencies = Guarded(LatencyHistogram())
     /// What the process had used when each part was begun, and when the last one was done.
     let marks = Guarded<[Mark]>([])
     /// What is to happen when certain commands are taken, the next one at the end.

@@ -8,12 +8,12 @@ struct LogOptions: Sendable {
   }
 
   /// What is measured in turns with the store.
-  enum Rival: String, CaseIterable, Sendable {
+  enum Baseline: String, CaseIterable, Sendable {
     case rocksdb
   }
 
   var store = Store.file
-  var rival: Rival?
+  var rival: Baseline?
   var entryBytes = 256
   var writers = 64
   var seconds = 5

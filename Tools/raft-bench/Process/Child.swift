@@ -6,7 +6,7 @@ enum Child {
   static func output(of arguments: [String]) throws(BenchFailure) -> String {
     let process: PipedProcess
     do throws(Failure) {
-      process = try PipedProcess(try OwnProgram.path(), arguments, .shared)
+      process = try PipedProcess(try CurrentExecutable.path(), arguments, .shared)
     } catch {
       throw BenchFailure(error.message)
     }

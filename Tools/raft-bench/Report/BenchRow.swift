@@ -16,7 +16,7 @@ struct BenchRow {
   /// How far apart the machine's cores were before and after, in nanoseconds.
   let coreDistance: (before: Double, after: Double)
   /// How long some calls took.
-  let latencies: LatencyCounts
+  let latencies: LatencyHistogram
   let peakMemory: Int
   /// What had been used when each part of the commands was begun, and at the end.
   let marks: [Load.Mark]

@@ -29,11 +29,11 @@ struct Sweep {
     }
     for round in 1...self.options.rounds {
       for place in lines.indices {
-        Output.complain("\rround \(round) of \(self.options.rounds), row \(place + 1) ")
+        Output.writeError("\rround \(round) of \(self.options.rounds), row \(place + 1) ")
         lines[place].measured.append(try Measured(lines[place].options))
       }
     }
-    Output.complain("\r                              \r")
+    Output.writeError("\r                              \r")
     return lines
   }
 

@@ -31,10 +31,12 @@ extension ServerClient {
     return await self.ask("/list", body, at: address, within: .seconds(5), Self.meaning)
   }
 
-  /// All keys, with the revision from which changes follow; from the leader, or as a server has them.
-  func listAll(at server: SocketAddress? = nil) async -> (revision: UInt64, keys: [String: Found])?
-  {
-    var keys: [String: Found] = [:]
+  /// All keys, with the revision from which changes follow; from the leader, or as a server has
+  /// them.
+  func listAll(at server: SocketAddress? = nil) async -> (
+    revision: UInt64, keys: [String: StoredValue]
+  )? {
+    var keys: [String: StoredValue] = [:]
     var revision: UInt64?
     var last: String?
     while !Task.isCancelled {
@@ -83,7 +85,7 @@ struct KeyPage: JSONShape, Sendable {
     let revision: UInt64
     let key: String
     /// `nil` if the key was removed.
-    let found: ServerClient.Found?
+    let found: ServerClient.StoredValue?
   }
 
   let revision: UInt64
@@ -100,7 +102,7 @@ struct KeyPage: JSONShape, Sendable {
         Entry(
           revision: try entry.optional("revision")?.uint64() ?? 0,
           key: try entry["key"].string(),
-          found: try entry.optional("value", as: ServerClient.Found.self)))
+          found: try entry.optional("value", as: ServerClient.StoredValue.self)))
     }
     self.entries = entries
   }

@@ -17,7 +17,7 @@ final class ServerClient: Sendable {
   }
 
   /// What a key holds: a text and the log position that wrote it.
-  struct Found: Equatable, Sendable {
+  struct StoredValue: Equatable, Sendable {
     let value: String
     let version: UInt64
   }
@@ -52,7 +52,7 @@ final class ServerClient: Sendable {
   var writer: SocketAddress { self.writesAnywhere ? self.anybody : self.likelyLeader }
 
   /// These are the servers.
-  func know(_ addresses: [SocketAddress]) {
+  func setServers(_ addresses: [SocketAddress]) {
     self.state.withLock { state in
       state.addresses = addresses
       state.leader = state.leader.flatMap { addresses.contains($0) ? $0 : nil }
@@ -78,7 +78,8 @@ final class ServerClient: Sendable {
     _ key: String, _ value: String, at address: SocketAddress
   ) async -> Outcome<UInt64> {
     let body = JSON.object(["Set": ["key": .string(key), "value": .string(value)]]).text()
-    let outcome: Outcome<ClientWriteResponse<FoundShape>> = await self.change(body, at: address)
+    let outcome: Outcome<ClientWriteResponse<ReadResponseBody>> = await self.change(
+      body, at: address)
     return outcome.map { $0.logID.index.rawValue }
   }
 
@@ -92,7 +93,8 @@ final class ServerClient: Sendable {
         "value": .string(value),
       ]
     ]).text()
-    let outcome: Outcome<ClientWriteResponse<FoundShape>> = await self.change(body, at: address)
+    let outcome: Outcome<ClientWriteResponse<ReadResponseBody>> = await self.change(
+      body, at: address)
     return outcome.map { response in
       response.data.found == nil ? nil : response.logID.index.rawValue
     }
@@ -112,7 +114,7 @@ final class ServerClient: Sendable {
   }
 
   /// How a key is read.
-  enum Reading: String, CaseIterable, Sendable {
+  enum ReadMode: String, CaseIterable, Sendable {
     /// At the leader, linearizably.
     case linearizable = "/linearizable_read"
     /// At the leader, linearizably as long as the others keep their promises to it.
@@ -125,17 +127,17 @@ final class ServerClient: Sendable {
 
   /// What a key holds.
   func read(
-    _ key: String, _ reading: Reading, at address: SocketAddress
-  ) async -> Outcome<Found?> {
+    _ key: String, _ reading: ReadMode, at address: SocketAddress
+  ) async -> Outcome<StoredValue?> {
     let body = JSON.string(key).text()
     guard reading == .linearizable || reading == .lease else {
       // Whatever the reason is: nothing was read.
       return await self.ask(reading.rawValue, body, at: address, within: self.limit) {
         (error: JSON) in ("\(error)", false, nil)
-      }.map { (shape: FoundShape) in shape.found }
+      }.map { (shape: ReadResponseBody) in shape.found }
     }
     return await self.ask(reading.rawValue, body, at: address, within: self.limit, Self.meaning)
-      .map { (shape: FoundShape) in shape.found }
+      .map { (shape: ReadResponseBody) in shape.found }
   }
 
   /// Interprets a failed read: it has no effect, and may name the leader.
@@ -257,7 +259,7 @@ extension ServerClient.Outcome {
   }
 }
 
-extension ServerClient.Found: JSONShape {
+extension ServerClient.StoredValue: JSONShape {
   init(json: JSONNode) throws(JSONError) {
     self.init(value: try json["value"].string(), version: try json["version"].uint64())
   }
@@ -271,11 +273,11 @@ extension ServerClient.Found: JSONShape {
 }
 
 /// `{"value":{"value":"…","version":3}}` or `{"value":null}`.
-struct FoundShape: JSONShape, Sendable {
-  let found: ServerClient.Found?
+struct ReadResponseBody: JSONShape, Sendable {
+  let found: ServerClient.StoredValue?
 
   init(json: JSONNode) throws(JSONError) {
-    self.found = try json.optional("value", as: ServerClient.Found.self)
+    self.found = try json.optional("value", as: ServerClient.StoredValue.self)
   }
 
   func write(to writer: inout JSONWriter) {

@@ -6,7 +6,7 @@ import RaftHTTP
 /// A lock is never given to another holder before it is free.
 final class Watcher: Sendable {
   private struct State {
-    var keys: [String: ServerClient.Found] = [:]
+    var keys: [String: ServerClient.StoredValue] = [:]
     var revision: UInt64 = 0
     var changes = 0
     var gaps = 0

@@ -63,7 +63,7 @@ struct Workload: Sendable {
           key, expecting: version, byClient: number, with: self.client, at: writer)
       default:
         let isElsewhere = Int.random(in: 0..<3, using: &chance) == 0
-        let reading: ServerClient.Reading =
+        let reading: ServerClient.ReadMode =
           isElsewhere
           ? self.readsAreStale ? .local : .follower
           : Bool.random(using: &chance) ? .lease : .linearizable

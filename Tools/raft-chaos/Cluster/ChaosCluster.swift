@@ -59,7 +59,7 @@ final class ChaosCluster: Sendable {
   func add() async throws(Failure) -> ChaosServer {
     let server = try await self.create()
     try await self.start(server)
-    self.client.know(self.servers.map(\.place.api))
+    self.client.setServers(self.servers.map(\.place.api))
     return server
   }
 
@@ -99,7 +99,7 @@ final class ChaosCluster: Sendable {
     for _ in 0..<count { _ = try await self.create() }
     self.state.withLock { $0.peers = $0.servers.map(\.place.raft) }
     for server in self.servers.shuffled() { try await self.start(server) }
-    self.client.know(self.servers.map(\.place.api))
+    self.client.setServers(self.servers.map(\.place.api))
     for server in self.servers {
       try await self.wait(for: "server \(server.id) to vote") { await self.isVoter(server) }
     }
@@ -183,7 +183,7 @@ final class ChaosCluster: Sendable {
   }
 
   /// All keys, from the leader.
-  func keys() async throws(Failure) -> [String: ServerClient.Found] {
+  func keys() async throws(Failure) -> [String: ServerClient.StoredValue] {
     try await poll(for: "a list of all keys", within: Self.stepTimeout) {
       await self.client.listAll()?.keys
     }

@@ -123,7 +123,7 @@ final class ChaosServer: Sendable {
   // MARK: Its disk
 
   /// From now on its syncs do nothing, if that mistake was planted.
-  func beginToLie() {
+  func disableSyncs() {
     self.control[.lyingSyncs] = self.launch.syncsLie ? 1 : 0
   }
 
@@ -132,7 +132,7 @@ final class ChaosServer: Sendable {
   func cutPower(_ chance: inout SeededGenerator) throws(Failure) -> Int {
     precondition(!self.isRunning, "server \(self.id) runs without power")
     return try PowerCut(data: self.data, medium: self.medium, isTotal: self.launch.syncsLie)
-      .strike(&chance)
+      .apply(&chance)
   }
 
   /// Kills it, and removes its data.

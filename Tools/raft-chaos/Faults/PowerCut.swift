@@ -9,7 +9,7 @@ import RaftFiles
 /// its last sync are all there or none.
 struct PowerCut {
   /// What became of the bytes of one file that were not synced.
-  private enum Fate: CaseIterable {
+  private enum UnsyncedOutcome: CaseIterable {
     case nothing
     case everything
     case beginning
@@ -30,7 +30,7 @@ struct PowerCut {
   /// Replaces the folder by what is left; returns how many bytes were lost.
   ///
   /// - Throws: ``Failure`` if the files cannot be read or written.
-  func strike(_ chance: inout SeededGenerator) throws(Failure) -> Int {
+  func apply(_ chance: inout SeededGenerator) throws(Failure) -> Int {
     let left = self.data + ".left"
     TemporaryFolder(existing: left).remove()
     do throws(FileError) {
@@ -107,7 +107,9 @@ struct PowerCut {
     let sectors = stride(from: 0, to: max(newer.count, bytes.count), by: Self.sector).filter {
       newer[Self.range($0, in: newer)] != bytes[Self.range($0, in: bytes)]
     }
-    guard !sectors.isEmpty, let fate = Fate.allCases.randomElement(using: &chance) else { return 0 }
+    guard !sectors.isEmpty, let fate = UnsyncedOutcome.allCases.randomElement(using: &chance) else {
+      return 0
+    }
     var kept: [Int]
     switch fate {
     case .nothing: kept = []

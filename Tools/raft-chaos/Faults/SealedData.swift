@@ -6,7 +6,7 @@ import RaftPlatform
 /// of its log, and its newest snapshot.
 struct SealedData {
   /// A part of a file in which every byte counts.
-  struct Stretch: Equatable {
+  struct Extent: Equatable {
     let path: String
     let length: Int
   }
@@ -32,34 +32,34 @@ struct SealedData {
   }
 
   /// The complete files of the log; the file behind each says where it ends.
-  func segments() throws(FileError) -> [Stretch] {
+  func segments() throws(FileError) -> [Extent] {
     let folder = self.data + "/log"
     let paths = try self.files.names(in: folder).filter { $0.hasSuffix(".log") }
       .map { "\(folder)/\($0)" }
-    var found: [Stretch] = []
+    var found: [Extent] = []
     for (path, next) in zip(paths, paths.dropFirst()) {
       let file = try self.files.open(next, .readOnly)
       defer { file.close() }
       let bytes = try file.read(exactly: 8, at: Self.previousEndOffset)
       found.append(
-        Stretch(path: path, length: bytes.reversed().reduce(0) { $0 << 8 | Int($1) }))
+        Extent(path: path, length: bytes.reversed().reduce(0) { $0 << 8 | Int($1) }))
     }
     return found
   }
 
   /// The newest snapshot, which a server reads when it starts.
-  func newestSnapshot() throws(FileError) -> Stretch? {
+  func newestSnapshot() throws(FileError) -> Extent? {
     let folder = self.data + "/snapshots"
     let names = try self.files.names(in: folder).filter { $0.hasSuffix(".snapshot") }
     guard let name = names.last, let status = try self.files.status(of: "\(folder)/\(name)") else {
       return nil
     }
-    return Stretch(path: "\(folder)/\(name)", length: status.size)
+    return Extent(path: "\(folder)/\(name)", length: status.size)
   }
 
   /// Changes one bit of one byte of these stretches, each byte as likely as the others.
   func flip(
-    oneOf stretches: [Stretch], _ chance: inout SeededGenerator
+    oneOf stretches: [Extent], _ chance: inout SeededGenerator
   ) throws(FileError) -> Flip? {
     let total = stretches.reduce(0) { $0 + $1.length }
     guard total > 0 else { return nil }

@@ -73,7 +73,7 @@ extension Storm {
       return self.tell("server \(server.id) stays: \(kind.rawValue)")
     }
     await server.retire()
-    self.cluster.client.know(self.cluster.servers.map(\.place.api))
+    self.cluster.client.setServers(self.cluster.servers.map(\.place.api))
     self.note(kind, "server \(server.id)")
   }
 

@@ -9,7 +9,7 @@ extension Storm {
   private static let jump = 86_400.0
 
   /// Cuts some ways for a while.
-  func divide(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
+  func partitionNetwork(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
     let all = self.cluster.servers.map(\.number).shuffled(using: &chance)
     guard all.count > 1 else { return }
     let leader = await self.cluster.leader()?.number ?? all[0]
@@ -38,7 +38,7 @@ extension Storm {
     let text = ways.sorted { ($0.from, $0.to) < ($1.from, $1.to) }
       .map { "\($0.from)→\($0.to)" }.joined(separator: " ")
     self.note(kind, "ways \(text)")
-    await self.rest(Self.partition, &chance)
+    await self.sleep(Self.partition, &chance)
     try await self.cluster.network.cut([])
   }
 

@@ -23,16 +23,16 @@ extension Storm {
       await server.process.kill()
       if kind == .powerCut { try self.cutPower(server, &chance) }
       self.note(kind, "server \(server.id)")
-      await self.rest(0...1500, &chance)
+      await self.sleep(0...1500, &chance)
     case .stopped:
       server.process.child?.signal(SIGSTOP)
       self.note(kind, "server \(server.id)")
-      await self.rest(Self.standstill, &chance)
+      await self.sleep(Self.standstill, &chance)
       server.process.child?.signal(SIGCONT)
     case .terminated:
       self.note(kind, "server \(server.id)")
       if server.isRunning { try await server.process.stop(within: .seconds(30)) }
-      await self.rest(0...800, &chance)
+      await self.sleep(0...800, &chance)
     case .bytesFlipped:
       try await self.flip(server, &chance)
     case .diskEmptied:
@@ -40,7 +40,7 @@ extension Storm {
       await server.emptyDisk()
       self.emptied.withLock { _ = $0.insert(server.id) }
       self.note(kind, "server \(server.id)")
-      await self.rest(0...800, &chance)
+      await self.sleep(0...800, &chance)
     default:
       try await self.trouble(server, kind, &chance)
     }
@@ -87,7 +87,7 @@ extension Storm {
   }
 
   /// Kills all of these at once, or cuts their power, and starts them again.
-  func fell(
+  func crash(
     _ servers: [ChaosServer], _ kind: FaultKind, _ chance: inout SeededGenerator
   ) async throws(Failure) {
     await withTaskGroup { group in
@@ -97,7 +97,7 @@ extension Storm {
       for server in servers { try self.cutPower(server, &chance) }
     }
     self.note(kind, "servers \(servers.map(\.id))")
-    await self.rest(0...500, &chance)
+    await self.sleep(0...500, &chance)
     for server in servers { try await self.cluster.start(server) }
   }
 
@@ -129,7 +129,7 @@ extension Storm {
     let before = control[seen]
     self.note(kind, "server \(server.id)")
     if kind == .diskStalled {
-      await self.rest(Self.standstill, &chance)
+      await self.sleep(Self.standstill, &chance)
       control.repairDisk()
     } else {
       let deadline = ContinuousClock.now.advanced(by: Self.encounter)

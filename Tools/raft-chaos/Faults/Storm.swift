@@ -26,11 +26,11 @@ struct Storm: Sendable {
   /// Brings faults until the time is over, and ends them all.
   ///
   /// - Throws: ``Failure`` if a server does what it must not.
-  func rage() async throws(Failure) {
+  func run() async throws(Failure) {
     let deadline = ContinuousClock.now.advanced(by: self.duration)
     let failure = await withTaskGroup(of: Failure?.self) { group in
       for side in [0, 1, 2] as [UInt64] {
-        group.addTask { await self.rage(side, until: deadline) }
+        group.addTask { await self.run(side, until: deadline) }
       }
       var first: Failure?
       for await failure in group {
@@ -43,7 +43,7 @@ struct Storm: Sendable {
     if let failure { throw failure }
   }
 
-  private func rage(_ side: UInt64, until deadline: ContinuousClock.Instant) async -> Failure? {
+  private func run(_ side: UInt64, until deadline: ContinuousClock.Instant) async -> Failure? {
     var chance = SeededGenerator(seed: self.seed &* 3 &+ side)
     let kinds = FaultKind.allCases.filter { self.kinds.contains($0) && $0.side == side }
       .flatMap { repeatElement($0, count: $0 == .diskEmptied ? 4 : 1) }
@@ -51,8 +51,8 @@ struct Storm: Sendable {
       while !Task.isCancelled, ContinuousClock.now < deadline,
         let kind = kinds.randomElement(using: &chance)
       {
-        try await self.bring(kind, &chance)
-        await self.rest(0...Self.restMax, &chance)
+        try await self.inject(kind, &chance)
+        await self.sleep(0...Self.restMax, &chance)
       }
       return nil
     } catch {
@@ -60,7 +60,7 @@ struct Storm: Sendable {
     }
   }
 
-  private func bring(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
+  private func inject(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
     switch kind {
     case .killed, .stopped, .terminated, .powerCut, .diskFull, .writeFailed, .syncFailed,
       .diskStalled, .bytesFlipped, .diskEmptied:
@@ -70,9 +70,9 @@ struct Storm: Sendable {
     case .allKilled, .allPowerCut:
       let servers = self.cluster.claimAll()
       defer { self.cluster.release(servers) }
-      try await self.fell(servers, kind, &chance)
+      try await self.crash(servers, kind, &chance)
     case .split, .leaderIsolated, .oneWay, .partial:
-      try await self.divide(kind, &chance)
+      try await self.partitionNetwork(kind, &chance)
     case .clockJumped:
       self.shiftClocks(&chance)
     case .certificatesReplaced:
@@ -93,7 +93,7 @@ struct Storm: Sendable {
   }
 
   /// Waits for some time from a range of milliseconds.
-  func rest(_ milliseconds: ClosedRange<Int>, _ chance: inout SeededGenerator) async {
+  func sleep(_ milliseconds: ClosedRange<Int>, _ chance: inout SeededGenerator) async {
     let time = Duration.milliseconds(Int.random(in: milliseconds, using: &chance))
     try? await ContinuousClock().sleep(for: time)
   }

@@ -46,9 +46,9 @@ final class HistoryLog: Sendable {
 
   /// Reads a register; returns the outcome.
   func read(
-    _ register: Int, _ reading: ServerClient.Reading, byClient client: Int,
+    _ register: Int, _ reading: ServerClient.ReadMode, byClient client: Int,
     with servers: ServerClient, at address: SocketAddress
-  ) async -> ServerClient.Outcome<ServerClient.Found?> {
+  ) async -> ServerClient.Outcome<ServerClient.StoredValue?> {
     let (id, _) = self.invoke(register, client) { _ in .read }
     let outcome = await servers.read(Self.name(register), reading, at: address)
     self.end(id, outcome) { .read(Self.state($0)) }
@@ -56,7 +56,7 @@ final class HistoryLog: Sendable {
   }
 
   /// What was found as the state of a register; a text that is no number was written by nobody.
-  private static func state(_ found: ServerClient.Found?) -> RegisterState {
+  private static func state(_ found: ServerClient.StoredValue?) -> RegisterState {
     guard let found else { return .absent }
     return RegisterState(value: UInt64(found.value) ?? .max, version: found.version)
   }

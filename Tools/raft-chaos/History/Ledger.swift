@@ -58,7 +58,7 @@ final class Ledger: Sendable {
   var unknownCount: Int { self.state.withLock { $0.unknown } }
 
   /// What shows that these keys are not the cluster's state at one point between two times.
-  func violations(in keys: [String: ServerClient.Found], from: Mark, to: Mark) -> [String] {
+  func violations(in keys: [String: ServerClient.StoredValue], from: Mark, to: Mark) -> [String] {
     let state = self.state.withLock { $0 }
     let newest = keys.values.map(\.version).max() ?? 0
     var found = keys.keys.filter { $0.hasPrefix("again-") }.sorted().map {
@@ -66,7 +66,7 @@ final class Ledger: Sendable {
     }
     for (place, (line, version)) in state.acknowledged.enumerated()
     where place < from.acknowledged || version <= newest {
-      guard keys[line.key] != ServerClient.Found(value: line.value, version: version) else {
+      guard keys[line.key] != ServerClient.StoredValue(value: line.value, version: version) else {
         continue
       }
       let there =

@@ -73,7 +73,7 @@ final class Clients: Sendable {
   }
 
   /// The keys of a server's replicas by group, with all that was acknowledged before the call.
-  func replicas(at address: SocketAddress) async -> [String: [String: ServerClient.Found]]? {
+  func replicas(at address: SocketAddress) async -> [String: [String: ServerClient.StoredValue]]? {
     guard self.site.options.shared.groups == nil else { return await self.client.keys(at: address) }
     guard case .done = await self.client.read("any", .follower, at: address) else { return nil }
     return await self.client.listAll(at: address).map { ["g0": $0.keys] }
@@ -82,7 +82,7 @@ final class Clients: Sendable {
 
 extension Ledger {
   /// What is lost or foreign in any replica; the argument has the replicas of each group.
-  func violations(inReplicas groups: [[[String: ServerClient.Found]]]) -> [String] {
+  func violations(inReplicas groups: [[[String: ServerClient.StoredValue]]]) -> [String] {
     let mark = self.mark
     for place in 0..<max(1, groups.map(\.count).max() ?? 0) {
       // A whole state, from one replica of each group.

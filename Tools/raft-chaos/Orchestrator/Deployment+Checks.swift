@@ -11,7 +11,7 @@ extension Deployment {
   func form() async throws(Failure) {
     try await self.start(self.servers)
     try await self.waitUntilReady()
-    if self.isOfHosts { try await self.order("/create", .null) }
+    if self.isOfHosts { try await self.request("/create", .null) }
     try await self.waitForWrites("in the new cluster")
   }
 
@@ -23,7 +23,7 @@ extension Deployment {
   }
 
   /// Repeats a call of `RaftHost` at any server until it succeeds.
-  func order(_ path: String, _ body: JSON) async throws(Failure) {
+  func request(_ path: String, _ body: JSON) async throws(Failure) {
     try await self.wait(for: "\(path) \(body.text()) in \(self.label)") {
       let outcome: ServerClient.Outcome<JSON> = await self.clients.client.ask(
         path, body.text(), at: self.clients.client.anybody, within: .seconds(10)
@@ -39,7 +39,7 @@ extension Deployment {
       groups = await self.clients.write(groups: groups)
       return groups.isEmpty ? nil : "\(self.label) acknowledges none in the groups \(groups)"
     }
-    if self.isOfHosts { try await self.order("/write-directory", .null) }
+    if self.isOfHosts { try await self.request("/write-directory", .null) }
   }
 
   /// Runs `raftctl` with the address of any running server, and then these options.
@@ -90,7 +90,7 @@ extension Deployment {
         return report.code == .done ? nil : report.text
       }
     }
-    var groups: [String: [[String: ServerClient.Found]]] = [:]
+    var groups: [String: [[String: ServerClient.StoredValue]]] = [:]
     let wanted = self.isOfHosts ? 3 : self.servers.count
     try await self.wait(for: "the keys of \(self.label)") {
       groups = [:]

@@ -82,7 +82,7 @@ final class Deployment {
   private func publish() {
     let addresses = self.running.map(\.api)
     self.clients.addresses.withLock { $0 = addresses }
-    self.clients.client.know(addresses)
+    self.clients.client.setServers(addresses)
   }
 
   /// The node ID in the ready line of a server.

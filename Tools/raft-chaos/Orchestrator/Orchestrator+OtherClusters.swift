@@ -21,7 +21,7 @@ extension Orchestrator {
     throws(Failure) -> Deployment
   {
     let label = "\(kind)\(self.round.number)"
-    let name = self.toss() ? label : self.production.clusterName
+    let name = self.randomBool() ? label : self.production.clusterName
     self.tell("\(label) has \(name.map { "the cluster name \($0)" } ?? "no cluster name")")
     return try Deployment(label, clusterName: name, at: self.site, reusing: addresses)
   }
@@ -72,7 +72,7 @@ extension Orchestrator {
   /// Gives the address of a stopped server to an empty one with other peers.
   func startStranger() async throws(Failure) {
     let server = self.shuffled()[0]
-    try await self.stop(server, gracefully: self.toss())
+    try await self.stop(server, gracefully: self.randomBool())
     let strangers = try self.deployment("stranger", reusing: [server.raft])
     try await self.run(strangers) {
       try await self.requireService(beside: strangers)
@@ -92,7 +92,7 @@ extension Orchestrator {
     let (production, size) = (self.production, self.production.servers.count)
     let neighbors = try self.deployment("neighbor", reusing: [production.addresses[size]])
     try await neighbors.form()
-    try await neighbors.stop([neighbors.servers[0]], gracefully: self.toss())
+    try await neighbors.stop([neighbors.servers[0]], gracefully: self.randomBool())
     let server = try production.add()
     self.tell("\(server.id) starts at the address of \(neighbors.servers[0].id)")
     try await production.start([server])
@@ -104,7 +104,7 @@ extension Orchestrator {
     try await neighbors.stop(neighbors.running, gracefully: false)
     try await production.waitUntilReady()
     try await self.moveGroups(to: [server])
-    try await self.stop(server, gracefully: self.toss())
+    try await self.stop(server, gracefully: self.randomBool())
     self.tell("\(neighbors.servers[0].id) returns to its address")
     try await self.run(neighbors) { try await self.requireService(beside: neighbors) }
     try await neighbors.verify()

@@ -44,19 +44,21 @@ final class Orchestrator {
     switch kind {
     case .restart, .kill:
       for server in self.shuffled() { try await self.replace(server, gracefully: kind == .restart) }
-    case .outage: try await self.outage(gracefully: self.toss())
+    case .outage: try await self.outage(gracefully: self.randomBool())
     case .newDisks: try await self.replaceDisks()
     case .rollback: try await self.rollBack()
     case .clone: try await self.clone()
     case .scale:
-      for size in [Clients.serversMax, 3, 4, self.toss() ? 3 : 4] { try await self.scale(to: size) }
+      for size in [Clients.serversMax, 3, 4, self.randomBool() ? 3 : 4] {
+        try await self.scale(to: size)
+      }
     case .stranger: try await self.startStranger()
     case .neighbor: try await self.shareAddress()
     case .slowNames: try await self.slowNames()
     }
   }
 
-  func toss() -> Bool { Bool.random(using: &self.chance) }
+  func randomBool() -> Bool { Bool.random(using: &self.chance) }
 
   func shuffled() -> [Server] { self.production.servers.shuffled(using: &self.chance) }
 
@@ -91,7 +93,7 @@ final class Orchestrator {
     async throws(Failure)
   {
     try await self.stop(server, gracefully: gracefully)
-    if self.toss() { try await self.requireMajority(without: server) }
+    if self.randomBool() { try await self.requireMajority(without: server) }
     change()
     try await self.production.start([server])
   }
@@ -123,25 +125,26 @@ final class Orchestrator {
       return try await self.production.start(servers)
     }
     for server in servers {
-      try await self.replace(server, gracefully: self.toss(), server.emptyVolume)
+      try await self.replace(server, gracefully: self.randomBool(), server.emptyVolume)
     }
   }
 
   private func rollBack() async throws(Failure) {
     let servers = self.shuffled()
     let (server, next) = (servers[0], servers[1])
-    let old = self.toss() ? self.oldVolumes.removeValue(forKey: server.id) : nil
+    let old = self.randomBool() ? self.oldVolumes.removeValue(forKey: server.id) : nil
     let volume = if let old { old } else { try await self.snapshot(of: server) }
     try await self.production.waitForWrites("after the snapshot")
-    try await self.stop(server, gracefully: self.toss())
-    // No protocol keeps a write whose only other copy is on a server that lags, if this one forgets it.
+    try await self.stop(server, gracefully: self.randomBool())
+    // No protocol keeps a write whose only other copy is on a server that lags, if this one forgets
+    // it.
     try await self.requireMajority(without: server)
     self.tell(
       "\(server.id) gets its volume from the start of the \(old == nil ? "round" : "cluster")")
     server.emptyVolume()
     try await SystemTool.run(["mv", volume, server.data])
     try await self.production.start([server])
-    try await self.stop(next, gracefully: self.toss())
+    try await self.stop(next, gracefully: self.randomBool())
     try await self.requireMajority(without: next)
     try await self.production.start([next])
   }
@@ -160,7 +163,7 @@ final class Orchestrator {
     (names[.hangingName], names[.lookupDelay]) = (0, 100)
     try await self.production.start([leader])
     // Which server leads is not seeded, so this may be the same one.
-    try await self.replace(self.shuffled()[0], gracefully: self.toss())
+    try await self.replace(self.shuffled()[0], gracefully: self.randomBool())
     try await self.production.waitUntilReady()
   }
 
@@ -187,7 +190,7 @@ final class Orchestrator {
       for server in (newcomers + others).prefix(3) {
         numbers.append(try await self.production.id(of: server))
       }
-      try await self.production.order("/move", .array(numbers.map { .number(JSONNumber($0)) }))
+      try await self.production.request("/move", .array(numbers.map { .number(JSONNumber($0)) }))
     }
   }
 
@@ -196,7 +199,7 @@ final class Orchestrator {
     let id = try await self.production.id(of: server)
     try await self.production.waitUntilReady()
     if self.production.isOfHosts {
-      try await self.production.order("/drain", .number(JSONNumber(id)))
+      try await self.production.request("/drain", .number(JSONNumber(id)))
     }
     try await self.production.wait(for: "raftctl remove to remove \(server.id)") {
       let report = try await self.site.raftctl(

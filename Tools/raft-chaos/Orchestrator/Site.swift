@@ -13,7 +13,7 @@ final class Site: Sendable {
     /// Finds them.
     init(_ options: ChaosOptions) throws(Failure) {
       (self.server, self.library) = try Stage.programs(options)
-      self.raftctl = try OwnProgram.sibling("raftctl")
+      self.raftctl = try CurrentExecutable.sibling("raftctl")
       guard access(self.raftctl, X_OK) == 0 else {
         throw Failure(
           .unusable, "\(self.raftctl) is missing: build it with 'swift build --product raftctl'")

@@ -81,7 +81,7 @@ final class BackupCheck: Sendable {
       case .success(let found): findings += found.map { "backup \(number): \($0)" }
       case .failure(let error): findings.append("backup \(number) is not restored: \(error)")
       }
-      findings += Round.surprises(restored)
+      findings += Round.unexpectedEvents(restored)
     }
     return findings
   }

@@ -176,10 +176,10 @@ struct FinalCheck: Sendable {
   // MARK: Linearizability
 
   /// Looks for one order that explains all responses; returns what has none.
-  func judge() -> [String] { Self.judge(self.history.history) }
+  func checkLinearizability() -> [String] { Self.checkLinearizability(self.history.history) }
 
   /// Looks for one order that explains all responses of a history; returns what has none.
-  static func judge(_ history: ClientHistory) -> [String] {
+  static func checkLinearizability(_ history: ClientHistory) -> [String] {
     switch LinearizabilityChecker().check(history) {
     case .linearizable: []
     case .violation(let evidence): ["\(evidence)"]

@@ -49,12 +49,12 @@ struct FlipRound: Sendable {
     }
     let check = FinalCheck(
       cluster: self.cluster, history: history, ledger: ledger, timeline: self.timeline)
-    findings += Round.surprises(self.cluster)
+    findings += Round.unexpectedEvents(self.cluster)
     if findings.isEmpty { findings += await check.recover() }
     loading.cancel()
     await loading.value
     if findings.isEmpty { findings += await check.compare(tally) }
-    findings += check.judge()
+    findings += check.checkLinearizability()
     return Round.sum(
       tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: self.seed,
       in: self.folder)

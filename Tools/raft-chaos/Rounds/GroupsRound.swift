@@ -18,9 +18,9 @@ struct GroupsRound: Sendable {
     let (round, tally, history, ledger) = (self.round, Guarded(Tally()), HistoryLog(), Ledger())
     try await self.cluster.found(Round.voters)
     try await self.cluster.wait(for: "the groups") {
-      await self.cluster.client.order("/create", .null) != nil
+      await self.cluster.client.request("/create", .null) != nil
     }
-    for server in self.cluster.servers { server.beginToLie() }
+    for server in self.cluster.servers { server.disableSyncs() }
     var load = Workload(
       client: self.cluster.client, history: history, ledger: ledger, seed: round.seed)
     // Most groups are quiescent most of the time, and many requests wait for an election.
@@ -33,10 +33,10 @@ struct GroupsRound: Sendable {
       tally: tally, tell: { round.timeline.tell($0) })
     var findings: [String] = []
     do throws(Failure) {
-      try await storm.rage()
+      try await storm.run()
       loading.cancel()
       await loading.value
-      if Round.surprises(self.cluster).isEmpty {
+      if Round.unexpectedEvents(self.cluster).isEmpty {
         try await self.recover()
         findings = try await self.compare(history, ledger, tally)
       }
@@ -44,7 +44,7 @@ struct GroupsRound: Sendable {
       guard error.code != .interrupted, !Task.isCancelled else { throw error }
       findings.append(error.message)
     }
-    findings += FinalCheck.judge(history.history)
+    findings += FinalCheck.checkLinearizability(history.history)
     return Round.sum(
       tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: round.seed,
       in: round.folder)
@@ -83,7 +83,7 @@ struct GroupsRound: Sendable {
         return if case .done = outcome { true } else { false }
       }
     }
-    var (states, findings) = ([String: [String: ServerClient.Found]](), [String]())
+    var (states, findings) = ([String: [String: ServerClient.StoredValue]](), [String]())
     for server in self.cluster.servers {
       let replicas = try await poll(
         for: "the keys of server \(server.id)", within: ChaosCluster.stepTimeout
@@ -108,9 +108,9 @@ extension Storm {
     let (client, ids) = (self.cluster.client, self.cluster.servers.map(\.number))
     guard kind == .groupMoved else {
       let id = JSON.number(JSONNumber(ids.randomElement(using: &chance) ?? 1))
-      if await client.order("/drain", id) != nil { self.note(kind, "server \(id.text())") }
+      if await client.request("/drain", id) != nil { self.note(kind, "server \(id.text())") }
       try? await self.cluster.wait(for: "", within: .seconds(10)) {
-        await client.order("/resume", id) != nil
+        await client.request("/resume", id) != nil
       }
       return
     }
@@ -120,7 +120,7 @@ extension Storm {
         let servers = Array(ids.shuffled(using: &chance).prefix(3))
         group.addTask {
           let body = JSON.array(([number] + servers).map { .number(JSONNumber($0)) })
-          if await client.order("/move", body) != nil {
+          if await client.request("/move", body) != nil {
             self.note(kind, "g\(number) to \(servers)")
           }
         }
@@ -131,7 +131,7 @@ extension Storm {
 
 extension ServerClient {
   /// Sends a request to any ``GroupServer``, or to this one; `nil` if it did not succeed.
-  func order(
+  func request(
     _ path: String, _ body: JSON, at address: SocketAddress? = nil,
     within limit: Duration = .seconds(10)
   ) async -> JSON? {
@@ -142,15 +142,15 @@ extension ServerClient {
   }
 
   func status(of address: SocketAddress) async -> GroupServerStatus? {
-    await self.order("/status", .null, at: address).flatMap {
+    await self.request("/status", .null, at: address).flatMap {
       GroupServerStatus(JSON.object(["Ok": $0]).jsonBytes())
     }
   }
 
   /// The keys of a server's replicas, by group.
-  func keys(at address: SocketAddress) async -> [String: [String: Found]]? {
+  func keys(at address: SocketAddress) async -> [String: [String: StoredValue]]? {
     guard
-      let body = await self.order("/keys", .null, at: address, within: ChaosCluster.stepTimeout)?
+      let body = await self.request("/keys", .null, at: address, within: ChaosCluster.stepTimeout)?
         .jsonBytes()
     else { return nil }
     return try? Dictionary(
@@ -159,7 +159,7 @@ extension ServerClient {
           group,
           try Dictionary(
             uniqueKeysWithValues: keys.elements().map { try Array($0.elements()) }.map {
-              (try $0[0].string(), try Found(json: $0[1]))
+              (try $0[0].string(), try StoredValue(json: $0[1]))
             })
         )
       })

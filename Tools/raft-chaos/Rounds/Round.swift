@@ -31,7 +31,7 @@ struct Round: Sendable {
     let history = HistoryLog()
     let ledger = Ledger()
     try await self.cluster.found(Self.voters)
-    for server in self.cluster.servers { server.beginToLie() }
+    for server in self.cluster.servers { server.disableSyncs() }
     var load = Workload(
       client: self.cluster.client, history: history, ledger: ledger, seed: self.seed)
     load.readsAreStale = self.options.readsAreStale
@@ -56,7 +56,7 @@ struct Round: Sendable {
       tally: tally, tell: { [timeline = self.timeline] in timeline.tell($0) })
     var findings: [String] = []
     do throws(Failure) {
-      try await storm.rage()
+      try await storm.run()
     } catch {
       if error.code == .interrupted || Task.isCancelled {
         loading.cancel()
@@ -67,7 +67,7 @@ struct Round: Sendable {
     let check = FinalCheck(
       cluster: self.cluster, history: history, ledger: ledger, timeline: self.timeline)
     // A cluster of which something is found already need not become whole.
-    findings += Self.surprises(self.cluster)
+    findings += Self.unexpectedEvents(self.cluster)
     if findings.isEmpty { findings += await check.recover() }
     backingUp.cancel()
     await backingUp.value
@@ -82,14 +82,14 @@ struct Round: Sendable {
     for (effect, count) in repeaters.counts + watcher.counts {
       tally.withLock { $0.count(effect, count) }
     }
-    findings += check.judge()
+    findings += check.checkLinearizability()
     return Self.sum(
       tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: self.seed,
       in: self.folder)
   }
 
   /// Ends and words of servers that no fault explains.
-  static func surprises(_ cluster: ChaosCluster) -> [String] {
+  static func unexpectedEvents(_ cluster: ChaosCluster) -> [String] {
     var findings = cluster.everyone.flatMap(\.process.failures)
     for server in cluster.everyone {
       let flipped = server.flips.map(\.path)
@@ -127,7 +127,7 @@ struct Round: Sendable {
       tally.count("syncs of servers", Int(server.control[.seenSyncs]))
       tally.count("readings of a clock that is off", Int(server.control[.seenShifted]))
     }
-    let late = Self.surprises(cluster).filter { !findings.contains($0) }
+    let late = Self.unexpectedEvents(cluster).filter { !findings.contains($0) }
     tally.findings = (findings + late).map { Tally.Finding(seed: seed, what: $0) }
     return tally
   }

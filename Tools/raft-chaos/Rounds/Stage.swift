@@ -36,7 +36,7 @@ struct Stage: Sendable {
   static func timeline(_ options: ChaosOptions) -> Timeline {
     Timeline(
       output: { text in
-        if options.format == .text { Output.write(text) } else { Output.complain(text) }
+        if options.format == .text { Output.write(text) } else { Output.writeError(text) }
       })
   }
 
@@ -56,15 +56,15 @@ struct Stage: Sendable {
   /// Finds the server program, and the library that is loaded before it.
   static func programs(_ options: ChaosOptions) throws(Failure) -> (server: String, library: String)
   {
-    let sibling = try OwnProgram.sibling("raft-kv")
-    let server = try options.groups == nil ? options.server ?? sibling : OwnProgram.path()
+    let sibling = try CurrentExecutable.sibling("raft-kv")
+    let server = try options.groups == nil ? options.server ?? sibling : CurrentExecutable.path()
     guard access(server, X_OK) == 0 else {
       throw Failure(
         .unusable,
         "no server program at \(server): build it with 'swift build', or name it with "
           + "--server PATH")
     }
-    let library = try OwnProgram.sibling("libraft-faults.so")
+    let library = try CurrentExecutable.sibling("libraft-faults.so")
     guard access(library, R_OK) == 0 else {
       throw Failure(
         .unusable, "\(library) is missing: build it with 'swift build --product raft-faults'")
@@ -88,11 +88,11 @@ struct Stage: Sendable {
 
   /// The network that is wanted; starts this program again where that is needed for it.
   func network() async throws(Failure) -> any Network {
-    if OwnNamespace.isInside { return try await NamespaceNetwork() }
+    if PrivateNamespace.isInside { return try await NamespaceNetwork() }
     guard self.options.network != .relays else {
       return try ProxyNetwork(delay: self.options.delay)
     }
-    guard let entrance = await OwnNamespace.entrance() else {
+    guard let entrance = await PrivateNamespace.entrance() else {
       guard self.options.network == .auto else {
         throw Failure(
           .unusable, "the system gives no network namespaces, or ip, unshare or nsenter is missing")
@@ -100,7 +100,7 @@ struct Stage: Sendable {
       return try ProxyNetwork(delay: .zero)
     }
     if self.options.folder == nil { self.folder.remove() }
-    try OwnNamespace.enter(entrance, Array(CommandLine.arguments.dropFirst()))
+    try PrivateNamespace.enter(entrance, Array(CommandLine.arguments.dropFirst()))
     preconditionFailure("this program is another one now")
   }
 

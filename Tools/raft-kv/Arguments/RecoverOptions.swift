@@ -4,7 +4,7 @@ import RaftCommandLine
 /// The options of an unsafe recovery.
 struct RecoverOptions: Equatable, Sendable {
   /// The confirmation that a change requires.
-  struct Order: Equatable, Sendable {
+  struct Confirmation: Equatable, Sendable {
     /// The end of the log, as a call without `--unsafe` printed it.
     let last: String
     /// The person who decided, and the reason.
@@ -20,7 +20,7 @@ struct RecoverOptions: Equatable, Sendable {
   /// How the result is printed.
   let format: OutputFormat
   /// The confirmation; `nil` to examine the folder only.
-  let order: Order?
+  let order: Confirmation?
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.id = try arguments.nodeID(try arguments.required("id"))
@@ -34,7 +34,7 @@ struct RecoverOptions: Equatable, Sendable {
       self.order = nil
       return
     }
-    self.order = Order(
+    self.order = Confirmation(
       last: try arguments.required("last"), reason: try arguments.required("reason"))
   }
 }

@@ -51,7 +51,7 @@ struct ServeOptions: Equatable, HostOptions {
   var quota: Int?
   var shutdownDelay = Duration.zero
   /// The form of the messages between servers.
-  var transport = MessageForm.tcp
+  var transport = WireFormat.tcp
   /// The limit for snapshots that are sent, in bytes a second; `nil` for no limit.
   var snapshotRate: Int?
   /// How the ports are protected.
@@ -101,7 +101,7 @@ struct ServeOptions: Equatable, HostOptions {
     self.configuration.role = try arguments.role()
     try self.takeSettings(arguments)
     if self.store == .rocksdb { self.configuration.machineVersionMax = 1 }
-    self.transport = try arguments.choice("transport", of: MessageForm.self) ?? .tcp
+    self.transport = try arguments.choice("transport", of: WireFormat.self) ?? .tcp
     if let rate = try arguments.magnitude("snapshot-rate", in: 0...(1 << 40)) {
       self.snapshotRate = rate > 0 ? rate : nil
     }

@@ -221,7 +221,7 @@ final class KVClient: Sendable {
   // MARK: Attempts
 
   /// The next step after an attempt that did not succeed.
-  enum Advice {
+  enum RetryAction {
     case askLeader(LeaderHint?)
     case retry(String)
     /// The leader has too much to do.
@@ -242,7 +242,7 @@ final class KVClient: Sendable {
   func ask<Value: JSONShape, Refusal: JSONShape>(
     _ path: String, _ body: [UInt8], isRepeatable: Bool, attempt: Duration? = nil,
     wait: Duration = .zero,
-    advice: (Refusal) -> Advice
+    advice: (Refusal) -> RetryAction
   ) async throws(ClientError) -> Answer<Value> {
     // The HTTP client must not repeat the request: the caller must learn of each repetition.
     var request = HTTPRequest(
@@ -304,11 +304,11 @@ final class KVClient: Sendable {
 
   private enum Outcome<Value> {
     case done(Value)
-    case advised(Advice)
+    case advised(RetryAction)
   }
 
   private static func outcome<Value: JSONShape, Refusal: JSONShape>(
-    of answer: Result<HTTPResponse, HTTPClientError>, advice: (Refusal) -> Advice
+    of answer: Result<HTTPResponse, HTTPClientError>, advice: (Refusal) -> RetryAction
   ) -> Outcome<Value> {
     switch answer {
     case .failure(let error):

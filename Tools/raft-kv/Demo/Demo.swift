@@ -51,7 +51,7 @@ struct Demo: Sendable {
   // MARK: Acts
 
   private func formCluster() async throws(Failure) -> KVClient {
-    let program = try OwnProgram.path()
+    let program = try CurrentExecutable.path()
     for id: NodeID in [1, 2, 3] {
       let location = try ServerPlace(data: "\(self.directory)/node-\(id)")
       self.servers.add(
@@ -127,7 +127,7 @@ struct Demo: Sendable {
     let start = ContinuousClock.now
     self.announce(
       try await self.servers.start(
-        4, program: OwnProgram.path(), in: self.directory, self.clusterOptions))
+        4, program: CurrentExecutable.path(), in: self.directory, self.clusterOptions))
     try await self.servers.wait(for: "node 4 to become a voter") {
       let report = try? await client.metrics(of: self.servers.all[0].api)
       return report?.committedMembership.membership?.isVoter(4) == true

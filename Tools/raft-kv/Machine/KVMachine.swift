@@ -77,7 +77,7 @@ struct KVMachine: KVMap, SynchronousStateMachine {
   ) async throws {
     var machine = KVMachine()
     machine.history = ChangeHistory(after: snapshot.lastLogID.index.rawValue)
-    var members = MapMembers()
+    var members = MapSnapshotParser()
     var next = try await content.next()
     try Self.rejectDatabase(beginning: next, at: snapshot.lastLogID)
     while let piece = next {

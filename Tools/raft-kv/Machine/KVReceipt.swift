@@ -6,7 +6,7 @@ import RaftSessions
 /// The map's response to a command or a read: `{"value":{…}}` or `{"value":null}`.
 struct KVResponse: Equatable, Sendable {
   /// The part of a response that only some commands have.
-  enum Addition: Equatable, Sendable {
+  enum Detail: Equatable, Sendable {
     /// Whether the conditions of a transaction held, and the result of each operation: the value that
     /// was set, deleted or asked for.
     case transaction(isMet: Bool, results: [VersionedValue?])
@@ -20,7 +20,7 @@ struct KVResponse: Equatable, Sendable {
   ///
   /// Of a transaction, the first result.
   let value: VersionedValue?
-  let addition: Addition?
+  let addition: Detail?
   /// How many of ``values`` are written in full; see ``ResponseBudget``.
   var fullCount = Int.max
   /// The estimated length of the JSON text; 0 unless a ``ResponseBudget`` has measured it.
@@ -33,7 +33,7 @@ struct KVResponse: Equatable, Sendable {
   }
 
   /// A response.
-  init(value: VersionedValue?, addition: Addition? = nil) {
+  init(value: VersionedValue?, addition: Detail? = nil) {
     self.value = value
     self.addition = addition
   }

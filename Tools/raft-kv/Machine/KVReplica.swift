@@ -75,7 +75,7 @@ struct KVReplica: SynchronousStateMachine, PartlyDurableMachine {
   @inline(__always)
   private static func receipt(of response: SessionResponse<KVReceipt>, at logID: LogID) -> KVReceipt
   {
-    let addition: KVResponse.Addition?
+    let addition: KVResponse.Detail?
     switch response {
     case .done(let receipt): return receipt
     case .opened(let session): addition = .session(session)

@@ -163,7 +163,7 @@ struct SQLiteMap: KVMap, DurableStateMachine, SynchronousStateMachine {
     try self.store.reset()
     try self.create()
     try self.load(at: snapshot.lastLogID)
-    var (members, entries) = (MapMembers(), [ValueMap.Entry]())
+    var (members, entries) = (MapSnapshotParser(), [ValueMap.Entry]())
     var isAtEnd = false
     while !isAtEnd {
       if let piece = try await content.next() {

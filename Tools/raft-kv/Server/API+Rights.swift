@@ -3,7 +3,7 @@ import RaftServing
 
 extension API {
   /// The right that a request needs; unknown ones need the highest.
-  static func right(for request: HTTPRequest) -> Right {
+  static func right(for request: HTTPRequest) -> Permission {
     switch String(request.path) {
     case "/write", "/write_many": .write
     case "/read", "/linearizable_read", "/lease_read", "/follower_read", "/get_linearizer",

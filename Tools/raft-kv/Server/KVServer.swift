@@ -87,7 +87,7 @@ struct KVServer: Sendable {
     host.settings.transport.snapshotBytesPerSecondMax = self.options.snapshotRate
     host.settings.transport.messageBytesMax = max(
       host.settings.transport.messageBytesMax, requestBytesMax / 3 * 4)
-    host.api.screen = host.security.access?.screen(needing: API.right)
+    host.api.screen = host.security.access?.authorize(needing: API.right)
     if !self.options.forwardsWrites, self.options.quota == nil { host.isBatched = API.isBatched }
     host.api.limits.bodyBytes = requestBytesMax
     // More than writes in flight, so that clients can read, and learn that writes are rejected.

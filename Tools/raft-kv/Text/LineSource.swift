@@ -12,7 +12,7 @@ struct Line: Equatable, Sendable {
 /// All lines of all text files under a path; each one is returned once, to any task.
 final class LineSource: Sendable {
   /// The numbers of files and lines that were found and skipped.
-  struct Census: Equatable, Sendable {
+  struct Counts: Equatable, Sendable {
     /// Text files.
     var files = 0
     /// Lines in them that are returned.
@@ -32,7 +32,7 @@ final class LineSource: Sendable {
   }
 
   /// The numbers of files and lines.
-  let census: Census
+  let census: Counts
   private let path: String
   private let state: Guarded<State>
 
@@ -41,7 +41,7 @@ final class LineSource: Sendable {
   /// - Throws: ``Failure`` if the path cannot be read.
   init(path: String) throws(Failure) {
     self.path = path
-    var census = Census()
+    var census = Counts()
     var texts: [String] = []
     for file in try TextTree.files(under: path) {
       guard let lines = Self.lines(of: file, under: path) else {
@@ -61,7 +61,7 @@ final class LineSource: Sendable {
   init(count: Int) {
     let lines = (1...count).map { Line(key: "demo:\($0)", text: "line \($0) of \(count)") }
     self.path = ""
-    self.census = Census(lines: count)
+    self.census = Counts(lines: count)
     self.state = Guarded(State(files: [], lines: lines[...]))
   }
 

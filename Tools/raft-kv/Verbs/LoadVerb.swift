@@ -45,7 +45,7 @@ struct LoadVerb {
   }
 
   private func report(
-    _ census: LineSource.Census, _ tally: Tally, took duration: Duration
+    _ census: LineSource.Counts, _ tally: Tally, took duration: Duration
   ) -> Report {
     let seconds = duration / .seconds(1)
     if self.format == .json {

@@ -20,7 +20,7 @@ struct Worker {
     // The seed comes first among a scenario's words; a worker is told its seeds by an option.
     let common = scenario.arguments.split(separator: " ").dropFirst().map(String.init)
     let words = ["work", "--seeds", "\(seeds.lowerBound)..\(seeds.upperBound)"] + common
-    self.process = try PipedProcess(try OwnProgram.path(), words, .shared)
+    self.process = try PipedProcess(try CurrentExecutable.path(), words, .shared)
     self.seeds = seeds
   }
 

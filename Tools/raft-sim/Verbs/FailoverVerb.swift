@@ -54,7 +54,7 @@ struct FailoverVerb: Equatable {
           self.write(result, isPreVoteEnabled)
           isKept = isKept && result.isKept
         } catch {
-          Output.complain("raft-sim: \(error.property.rawValue): \(error.evidence)\n")
+          Output.writeError("raft-sim: \(error.property.rawValue): \(error.evidence)\n")
           return 1
         }
       }

@@ -43,14 +43,14 @@ struct RecordingVerb {
     for file in self.options.files {
       guard let bytes = Self.content(of: file) else {
         let reason = String(cString: strerror(errno))
-        Output.complain(
+        Output.writeError(
           "raft-sim: \(file): \(reason); replay takes a seed, or files with recordings\n")
         return 1
       }
       do {
         recordings.append(try Recording(bytes))
       } catch {
-        Output.complain("raft-sim: \(file): \(error)\n")
+        Output.writeError("raft-sim: \(file): \(error)\n")
         return 1
       }
     }

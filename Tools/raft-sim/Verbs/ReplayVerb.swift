@@ -40,12 +40,12 @@ struct ReplayVerb {
 
   private static func status(of report: SimulationReport) -> Int32 {
     guard let violation = report.violation else { return 0 }
-    Output.complain("\(violation)\n")
+    Output.writeError("\(violation)\n")
     return 1
   }
 
   static func unwritable(_ path: String) -> Int32 {
-    Output.complain("raft-sim: \(path) cannot be written: check the directory and the disk\n")
+    Output.writeError("raft-sim: \(path) cannot be written: check the directory and the disk\n")
     return 1
   }
 }

@@ -20,7 +20,7 @@ struct RunVerb {
       if self.options.format == .json { Output.write(report.json + "\n") }
       if let violation = report.violation {
         progress.clear()
-        Output.complain("\(violation)\n")
+        Output.writeError("\(violation)\n")
       }
       progress.show("\(tally.runCount) of \(count) runs, \(tally.speed) steps/s")
       return tally.violationCount < Self.violationsMax
@@ -28,7 +28,7 @@ struct RunVerb {
     let trouble = runner.run()
     progress.clear()
     if let trouble {
-      Output.complain("raft-sim: \(trouble); try fewer --jobs\n")
+      Output.writeError("raft-sim: \(trouble); try fewer --jobs\n")
       return 1
     }
     return self.finish(tally)
@@ -41,9 +41,9 @@ struct RunVerb {
     case .text: Output.write(tally.table)
     }
     let shortfalls = tally.shortfalls
-    for shortfall in shortfalls { Output.complain("not met often enough: \(shortfall)\n") }
+    for shortfall in shortfalls { Output.writeError("not met often enough: \(shortfall)\n") }
     if tally.violationCount > 0 {
-      Output.complain("\(tally.violationCount) of \(tally.runCount) runs broke a property\n")
+      Output.writeError("\(tally.violationCount) of \(tally.runCount) runs broke a property\n")
     }
     return tally.violationCount == 0 && shortfalls.isEmpty ? 0 : 1
   }

@@ -7,11 +7,11 @@ struct ShrinkVerb {
 
   func run() -> Int32 {
     guard let violation = self.scenario.run().violation else {
-      Output.complain("seed \(self.scenario.seed) breaks nothing: there is nothing to shrink\n")
+      Output.writeError("seed \(self.scenario.seed) breaks nothing: there is nothing to shrink\n")
       return 0
     }
     let smallest = Shrinking(violation).smallest { attempt in
-      Output.complain("\(attempt.scenario.arguments): step \(attempt.step)\n")
+      Output.writeError("\(attempt.scenario.arguments): step \(attempt.step)\n")
     }
     Output.write("\(smallest)\n")
     return 1

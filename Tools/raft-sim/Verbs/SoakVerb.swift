@@ -55,11 +55,11 @@ struct SoakVerb {
       return found == nil
     }.run()
     if let trouble {
-      Output.complain("raft-sim: \(trouble); try fewer --jobs\n")
+      Output.writeError("raft-sim: \(trouble); try fewer --jobs\n")
       return 1
     }
     if let found {
-      Output.complain("\(found)\n")
+      Output.writeError("\(found)\n")
       return 1
     }
     Output.write(

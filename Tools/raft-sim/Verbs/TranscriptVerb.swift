@@ -25,14 +25,14 @@ struct TranscriptVerb: Equatable {
     var wrong = 0
     for file in self.files {
       guard let text = Self.read(file) else {
-        Output.complain("raft-sim: \(file) cannot be read\n")
+        Output.writeError("raft-sim: \(file) cannot be read\n")
         wrong += 1
         continue
       }
       do throws(TranscriptError) {
         if try !self.play(try Transcript(named: file, text: text), text) { wrong += 1 }
       } catch {
-        Output.complain("\(error)\n")
+        Output.writeError("\(error)\n")
         wrong += 1
       }
     }
@@ -52,12 +52,12 @@ struct TranscriptVerb: Equatable {
       // The first simulator's replies are what the second one must repeat.
       if self.isRecording, simulator == transcript.simulators[0], report.failure == nil {
         if report.recorded != text, !Output.write(report.recorded, toFile: transcript.name) {
-          Output.complain("raft-sim: \(transcript.name) cannot be written\n")
+          Output.writeError("raft-sim: \(transcript.name) cannot be written\n")
           isRight = false
         }
         transcript = try Transcript(named: transcript.name, text: report.recorded)
       } else if !report.isRight {
-        Output.complain("\(report)\n")
+        Output.writeError("\(report)\n")
         isRight = false
       }
     }

@@ -56,7 +56,7 @@ struct BackupVerb: Equatable, Sendable {
     let isEnd = progress.byteCount == progress.totalByteCount
     guard isEnd || shown.withLock({ $0 }) + .seconds(1) <= .now else { return }
     shown.withLock { $0 = .now }
-    Output.complain(
+    Output.writeError(
       "\(progress.byteCount) of \(progress.totalByteCount) bytes (\(Int(progress.fraction * 100))%)"
         + (Output.isTerminal && !isEnd ? "\r" : "\n"))
   }

@@ -7,7 +7,7 @@ import SensorFleetModel
 /// The options of a server.
 struct ServeOptions: Equatable, HostOptions {
   /// How a server without a cluster gets into one.
-  enum Entrance: Equatable, Sendable {
+  enum JoinMode: Equatable, Sendable {
     /// It already belongs to one, or waits until it is added as a member.
     case known
     case founds
@@ -21,9 +21,9 @@ struct ServeOptions: Equatable, HostOptions {
   var raft: ServedAddress
   var data: String
   var zone: String
-  var entrance = Entrance.known
+  var entrance = JoinMode.known
   /// The form of the log's messages to other servers.
-  var transport = MessageForm.tcp
+  var transport = WireFormat.tcp
   /// How the ports are protected.
   var security = SecurityOptions()
   var log = LogOptions()
@@ -54,7 +54,7 @@ struct ServeOptions: Equatable, HostOptions {
     if let text = arguments.value("join") {
       self.entrance = .joins(try arguments.address(text, of: "--join"))
     }
-    self.transport = try arguments.choice("transport", of: MessageForm.self) ?? .tcp
+    self.transport = try arguments.choice("transport", of: WireFormat.self) ?? .tcp
     self.security = try SecurityOptions(arguments)
     self.log = try LogOptions(arguments)
     if let size = try arguments.number("recent-size", in: 0...4096) {

@@ -15,14 +15,14 @@ struct BenchVerb {
     let options = self.options
     if let count = options.readings { return try await self.compare(count, until: stop) }
     let timeline = Timeline { _ in }
-    return try await RigStage(prefix: "sensor-fleet-bench-", isDataKept: false)
+    return try await FleetHarness(prefix: "sensor-fleet-bench-", isDataKept: false)
       .play(timeline, until: stop) { rig throws(Failure) in
         try await Self.measure(options, rig)
       }
   }
 
   private static func measure(
-    _ options: BenchOptions, _ rig: FleetRig
+    _ options: BenchOptions, _ rig: LocalFleet
   ) async throws(Failure) -> Report {
     try await rig.form(
       servers: options.servers, shards: options.shards, replicas: options.replicas, inMotion: 4)
@@ -67,7 +67,7 @@ struct BenchVerb {
     }
   }
 
-  private static func files(_ rig: FleetRig) async -> (records: Int, syncs: Int) {
+  private static func files(_ rig: LocalFleet) async -> (records: Int, syncs: Int) {
     var records = 0
     var syncs = 0
     for server in rig.running {
@@ -90,8 +90,8 @@ extension BenchVerb {
     }
     let options = self.options
     // Standard output is for the table alone.
-    let timeline = Timeline { Output.complain($0) }
-    return try await RigStage(prefix: "sensor-fleet-bench-", isDataKept: false)
+    let timeline = Timeline { Output.writeError($0) }
+    return try await FleetHarness(prefix: "sensor-fleet-bench-", isDataKept: false)
       .play(timeline, until: stop) { rig throws(Failure) in
         let load = LineLoad(
           readings: NumberedReadings(count: count), batch: options.batch, clients: options.clients,
@@ -119,7 +119,7 @@ extension BenchVerb {
 
   /// Leaves no process and no data: the next system gets the whole machine.
   private static func measureFleet(
-    _ options: BenchOptions, _ load: LineLoad, _ rig: FleetRig
+    _ options: BenchOptions, _ load: LineLoad, _ rig: LocalFleet
   ) async throws(Failure) -> StoreFigures {
     let fleet = MeasuredFleet(rig: rig, options: options)
     let figures = try await StoreMeasurement(store: fleet, load: load).run()
@@ -130,7 +130,7 @@ extension BenchVerb {
 
   /// Ends the server in any case, also when it is interrupted.
   private static func measureInfluxDB(
-    _ program: String, _ load: LineLoad, _ rig: FleetRig
+    _ program: String, _ load: LineLoad, _ rig: LocalFleet
   ) async -> Result<StoreFigures, Failure> {
     await outcome {
       let store = try MeasuredInfluxDB(program: program, folder: rig.folder, http: rig.http)

@@ -41,14 +41,14 @@ struct NumberedReadings: Equatable, Sendable {
   static func lines(_ numbers: some Collection<Int>) -> [UInt8] {
     [UInt8](unsafeUninitializedCapacity: numbers.count * Self.lineMax) { buffer, count in
       guard let start = buffer.baseAddress else { return }
-      var pen = Pen(place: start)
+      var pen = BufferWriter(place: start)
       for number in numbers { pen.write(reading: number) }
       count = pen.place - start
     }
   }
 
   /// Writes text into memory that has room for it; strings would cost more than the servers' work.
-  private struct Pen {
+  private struct BufferWriter {
     var place: UnsafeMutablePointer<UInt8>
 
     /// Writes the line of a reading.

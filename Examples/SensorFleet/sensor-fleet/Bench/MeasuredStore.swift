@@ -81,7 +81,7 @@ protocol MeasuredStore: Sendable {
 
 /// The fleet of a rig.
 struct MeasuredFleet: MeasuredStore {
-  let rig: FleetRig
+  let rig: LocalFleet
   let options: BenchOptions
 
   var name: String { "sensor-fleet" }

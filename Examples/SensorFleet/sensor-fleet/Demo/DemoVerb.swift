@@ -15,7 +15,7 @@ struct DemoVerb {
     } else {
       source = ReadingSource(seed: self.options.seed, devices: 200, batch: 20)
     }
-    return try await RigStage(prefix: "sensor-fleet-demo-", isDataKept: self.options.isDataKept)
+    return try await FleetHarness(prefix: "sensor-fleet-demo-", isDataKept: self.options.isDataKept)
       .play(timeline, until: stop) { rig throws(Failure) in
         try await FleetDemo(rig: rig, source: source).play()
         timeline.tell("no acknowledged reading was lost")

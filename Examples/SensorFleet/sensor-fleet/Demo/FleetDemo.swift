@@ -12,11 +12,11 @@ struct FleetDemo: Sendable {
   /// How long the rest of a table may take after the last step.
   private static let restTimeout: Duration = .seconds(30)
 
-  let rig: FleetRig
+  let rig: LocalFleet
   let source: ReadingSource
   private let ledger = FleetLedger()
 
-  init(rig: FleetRig, source: ReadingSource) {
+  init(rig: LocalFleet, source: ReadingSource) {
     self.rig = rig
     self.source = source
   }

@@ -7,7 +7,7 @@ import SensorFleetModel
 
 /// Reads all acknowledged readings back, and compares the servers' histories.
 struct FleetVerification: Sendable {
-  let rig: FleetRig
+  let rig: LocalFleet
   let ledger: FleetLedger
 
   /// How many devices are read at the same time.

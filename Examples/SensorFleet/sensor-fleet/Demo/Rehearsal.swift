@@ -43,7 +43,7 @@ struct Rehearsal: Sendable {
   /// it.
   private static let standstill: Duration = .milliseconds(3500)
 
-  let rig: FleetRig
+  let rig: LocalFleet
   let seed: UInt64
 
   /// Causes the faults of the seed, in an order that depends on the seed.

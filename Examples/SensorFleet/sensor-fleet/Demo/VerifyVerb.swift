@@ -20,7 +20,7 @@ struct VerifyVerb: Equatable, Sendable {
       let tally = Guarded(Rehearsal.Tally())
       // Most servers merge what they get all the time, as others do after many more readings.
       let recentSize = seed % 3 == 0 ? "32" : "0"
-      let report = try await RigStage(
+      let report = try await FleetHarness(
         prefix: "sensor-fleet-verify-", isDataKept: false,
         arguments: ["--allow-cuts", "--recent-size", recentSize]
       ).play(Timeline(), until: stop) { rig throws(Failure) in

@@ -6,7 +6,7 @@ enum WallClock {
   static var now: Int64 {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)
-    return Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000 + Cuts.clockShift
+    return Int64(time.tv_sec) * 1000 + Int64(time.tv_nsec) / 1_000_000 + InjectedFaults.clockShift
   }
 }
 

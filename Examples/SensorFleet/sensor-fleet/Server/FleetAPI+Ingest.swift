@@ -125,7 +125,7 @@ extension FleetAPI {
       guard String(validating: request.body, as: UTF8.self) != nil else {
         throw FieldError("text", "it is not UTF-8")
       }
-      rows = QuickLines.parse(
+      rows = FastLineParser.parse(
         request.body, now: now, options.moments, shardCount: shardCount, isInflux: isInflux)
     }
     rows.encode()

@@ -19,7 +19,7 @@ extension FleetAPI {
         "server \(leader) is of an older version: upgrade it first\n", .serviceUnavailable)
     }
     // Not as a proposal: an older leader checks the members' versions only on this route.
-    return await self.passOn(request, "/keep") { _ in
+    return await self.forwardToLeader(request, "/keep") { _ in
       for id in node.voterIDs + node.learnerIDs {
         if let member = node.member(id) { await self.fleet.status(of: member) }
       }

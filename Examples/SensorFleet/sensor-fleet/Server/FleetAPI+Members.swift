@@ -82,7 +82,7 @@ extension FleetAPI {
       guard isMember, wasGone || (receipt.refusal == nil && !isServing) else {
         return Self.response(to: receipt)
       }
-      return await self.passOn(
+      return await self.forwardToLeader(
         HTTPRequest(.post, "/part?server=\(id)"), "/leader/part", self.partHere)
     } catch {
       return .text("\(error)\n", .serviceUnavailable)

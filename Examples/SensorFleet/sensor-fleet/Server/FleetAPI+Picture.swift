@@ -13,7 +13,7 @@ extension FleetAPI {
     let configuration = self.fleet.host.configuration
     let sayings = await withTaskGroup(of: (ServerID, JSONFragment?).self) { group in
       for server in configuration.servers {
-        group.addTask { (server.id, await self.saying(of: server.id)) }
+        group.addTask { (server.id, await self.briefStatus(of: server.id)) }
       }
       return await group.reduce(into: [ServerID: JSONFragment]()) { $0[$1.0] = $1.1 }
     }
@@ -53,7 +53,7 @@ extension FleetAPI {
     }
   }
 
-  private func saying(of server: ServerID) async -> JSONFragment? {
+  private func briefStatus(of server: ServerID) async -> JSONFragment? {
     if server == self.fleet.id {
       return try? JSONFragment(Self.response { self.status(&$0, .brief) }.body)
     }

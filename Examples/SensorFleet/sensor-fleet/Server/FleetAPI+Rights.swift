@@ -3,7 +3,7 @@ import RaftServing
 
 extension FleetAPI {
   /// Checks the right for a request, and limits its body, before that is read.
-  static func screen(_ request: HTTPRequest, by access: AccessControl?) -> HTTPServer.Screening {
+  static func authorize(_ request: HTTPRequest, by access: AccessControl?) -> HTTPServer.Screening {
     let influx = InfluxRoute(request)
     let refusals = (influx == nil ? [request] : InfluxRoute.withBearerTokens(request)).map {
       access?.refusal(of: $0, needing: Self.right(for: request))
@@ -23,7 +23,7 @@ extension FleetAPI {
   }
 
   /// The right that a request needs; those of other servers, and unknown ones, need the highest.
-  static func right(for request: HTTPRequest) -> Right {
+  static func right(for request: HTTPRequest) -> Permission {
     switch String(request.path) {
     case "/ingest", "/write", "/api/v2/write", "/api/v3/write_lp": .write
     case "/", "/query", "/devices", "/status", "/fleet", "/configuration", "/metrics": .read

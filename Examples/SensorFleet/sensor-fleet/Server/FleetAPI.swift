@@ -80,11 +80,11 @@ struct FleetAPI: Sendable {
     case (.post, "/keep"):
       await self.keep(request)
     case (.post, "/abandon"):
-      await self.passOn(request, "/abandon", self.abandonHere)
+      await self.forwardToLeader(request, "/abandon", self.abandonHere)
     case (.post, "/join"):
-      await self.passOn(request, "/leader/join", self.joinHere)
+      await self.forwardToLeader(request, "/leader/join", self.joinHere)
     case (.post, "/part"):
-      await self.passOn(request, "/leader/part", self.partHere)
+      await self.forwardToLeader(request, "/leader/part", self.partHere)
     case (.post, "/replicate"):
       await self.replicate(request)
     case (.post, "/shard/ingest"):
@@ -122,7 +122,7 @@ struct FleetAPI: Sendable {
   }
 
   /// Forwards the request to the leader, unless this server leads.
-  func passOn(
+  func forwardToLeader(
     _ request: HTTPRequest, _ target: String, _ here: (HTTPRequest) async -> HTTPResponse
   ) async -> HTTPResponse {
     if self.fleet.node.isLeader { return await here(request) }
@@ -144,7 +144,7 @@ struct FleetAPI: Sendable {
     else { return .text("servers and milliseconds: numbers are expected\n", .badRequest) }
     if request.queryValue("disk") != nil { self.fleet.cuts.fillDisk(for: .milliseconds(time)) }
     if let days = request.queryValue("clock-days").flatMap({ Int16($0) }) {
-      Cuts.shiftClock(by: Int64(days) * 86_400_000, for: .milliseconds(time))
+      InjectedFaults.shiftClock(by: Int64(days) * 86_400_000, for: .milliseconds(time))
     }
     self.fleet.cuts.cut(servers.compactMap { $0.map { ServerID($0) } }, for: .milliseconds(time))
     return .text("done\n")

@@ -23,7 +23,7 @@ extension FleetHost {
   }
 
   /// The records of one shard that a server lacks.
-  private struct Want {
+  private struct MissingRecords {
     let shard: ShardID
     let epoch: Epoch
     let next: UInt64
@@ -36,11 +36,11 @@ extension FleetHost {
   ) throws(StoreError) -> ReplicationMessage? {
     let now = SteadyClock.now
     let (fleet, wanted) = self.state.withLock { state in
-      let wanted = state.shards.compactMap { id, shard -> Want? in
+      let wanted = state.shards.compactMap { id, shard -> MissingRecords? in
         guard let tenure = shard.tenure, tenure.receivers.contains(peer),
           tenure.confirmed(by: peer) < shard.last || shard.hasNews(for: peer, at: now)
         else { return nil }
-        return Want(
+        return MissingRecords(
           shard: id, epoch: tenure.epoch,
           next: min(shard.next[peer] ?? (tenure.beginning - 1), shard.last),
           acknowledged: tenure.acknowledged, isFilling: tenure.assignment.isFilling(peer))
@@ -126,7 +126,7 @@ extension FleetHost {
   ) throws(StoreError) -> ReplicationAnswer.Part? {
     let log = try store.log(of: part.shard)
     let known = self.state.withLock { $0.knownEpoch(of: part.shard, on: self.id) }
-    let judgement = AppendJudgement(
+    let judgement = AppendDecision(
       epoch: part.epoch, known: known, previous: part.previous,
       records: part.records.map(\.point), in: log.shape)
     let isStored: Bool

@@ -15,14 +15,15 @@ final class FleetHost: Sendable {
     var starts: UInt64?
     var shards: [ShardID: ShardState] = [:]
     var ownership: Ownership
-    var bells: [ServerID: AsyncStream<Void>.Continuation] = [:]
+    var wakeupStreams: [ServerID: AsyncStream<Void>.Continuation] = [:]
     var acknowledgedCount = 0
     /// Whether a tenure could not begin, since the disk had no room for its first record.
     var isAssignmentDue = false
     /// The fleet's time; `nil` until a majority has agreed on one.
     var time: FleetTime?
 
-    /// The time before which readings expire: both a majority and this server must find them too old.
+    /// The time before which readings expire: both a majority and this server must find them too
+    /// old.
     var expiry: Int64 {
       self.time.map { self.configuration.expiry(at: min($0.confirmed, WallClock.now)) } ?? .min
     }
@@ -32,8 +33,8 @@ final class FleetHost: Sendable {
       self.starts.map { self.configuration.server(id)?.starts ?? 0 >= $0 } ?? false
     }
 
-    /// The latest epoch of a shard that this server knows; `nil` until it has applied the log through
-    /// its own start.
+    /// The latest epoch of a shard that this server knows; `nil` until it has applied the log
+    /// through its own start.
     func knownEpoch(of shard: ShardID, on id: ServerID) -> Epoch? {
       guard self.hasBegun(id) else { return nil }
       return max(
@@ -165,7 +166,7 @@ final class FleetHost: Sendable {
         }
         lost += shard.endTenure()
         shard.begin(
-          PrimaryTenure(
+          PrimaryEpochState(
             of: self.id, assignment, beginning: last.sequence + 1,
             opensAt: self.opening(of: assignment, in: configuration)))
         shard.last += 1
@@ -189,15 +190,15 @@ final class FleetHost: Sendable {
       store.expiry.time = min(store.expiry.time, state.expiry)
       state.index = max(state.index, index)
       for server in configuration.servers where server.id != self.id {
-        if state.bells[server.id] == nil {
+        if state.wakeupStreams[server.id] == nil {
           let (_, bell) = AsyncStream<Void>.makeStream()
-          state.bells[server.id] = bell
+          state.wakeupStreams[server.id] = bell
           self.peersFound.yield(server.id)
         }
       }
     }
     Self.tell(lost, .unknown)
-    self.ringAll()
+    self.wakeAllSenders()
     let stored = begun
     return { for (shard, sequence) in stored { self.stored(shard, through: sequence) } }
   }
@@ -264,7 +265,7 @@ final class FleetHost: Sendable {
         state.shards[shard]?.waiters.append(
           .init(sequence: record.point.sequence, count: count, since: now, outcome: outcome))
       }
-      self.ring(shard)
+      self.wakeSenders(shard)
       return { self.stored(shard, through: record.point.sequence) }
     } orElse: {
       outcome.keep(.unknown)
@@ -279,7 +280,7 @@ final class FleetHost: Sendable {
       return self.takeAcknowledged(shard, &state)
     }
     Self.tell(done)
-    self.ring(shard)
+    self.wakeSenders(shard)
   }
 
   /// Removes the requests whose readings can be acknowledged now; only the shard's owner
@@ -320,22 +321,24 @@ final class FleetHost: Sendable {
   // MARK: Signals to send
 
   /// A stream with an element whenever there may be records to send to this server.
-  func bell(for peer: ServerID) -> AsyncStream<Void> {
+  func wakeups(for peer: ServerID) -> AsyncStream<Void> {
     let (stream, bell) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    self.state.withLock { $0.bells[peer] = bell }
+    self.state.withLock { $0.wakeupStreams[peer] = bell }
     bell.yield()
     return stream
   }
 
-  func ring(_ shard: ShardID) {
+  func wakeSenders(_ shard: ShardID) {
     self.state.withLock { state in
-      for peer in state.shards[shard]?.tenure?.receivers ?? [] { state.bells[peer]?.yield() }
+      for peer in state.shards[shard]?.tenure?.receivers ?? [] {
+        state.wakeupStreams[peer]?.yield()
+      }
     }
   }
 
-  func ringAll() {
+  func wakeAllSenders() {
     self.state.withLock { state in
-      for bell in state.bells.values { bell.yield() }
+      for bell in state.wakeupStreams.values { bell.yield() }
     }
   }
 
@@ -343,7 +346,7 @@ final class FleetHost: Sendable {
   func close() {
     self.peersFound.finish()
     self.state.withLock { state in
-      for bell in state.bells.values { bell.finish() }
+      for bell in state.wakeupStreams.values { bell.finish() }
     }
     self.endWaiting(olderThan: .zero)
   }

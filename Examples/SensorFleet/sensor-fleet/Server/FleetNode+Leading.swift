@@ -12,13 +12,13 @@ extension FleetNode {
   private static let balanceInterval: Duration = .seconds(2)
 
   /// Performs these duties whenever this server leads; returns when the node stops.
-  func lookAfterFleet() async {
+  func maintainFleet() async {
     await self.node.whileLeading { leadership in
-      await self.lookAfterFleet(under: leadership)
+      await self.maintainFleet(under: leadership)
     }
   }
 
-  private func lookAfterFleet(under leadership: RaftNode<FleetMachine>.Leadership) async {
+  private func maintainFleet(under leadership: RaftNode<FleetMachine>.Leadership) async {
     // A new leader has had no contact with any server yet, so all get the full time.
     let start = SteadyClock.now
     self.heard.withLock { $0 = [:] }

@@ -29,7 +29,7 @@ extension FleetNode {
   }
 
   /// Performs the leader's duties whenever this server leads; returns when the node stops.
-  func lookAfterMembers() async {
+  func maintainMembers() async {
     await self.node.whileLeading { leadership in
       var strangers: [ServerID: Duration] = [:]
       while !Task.isCancelled {

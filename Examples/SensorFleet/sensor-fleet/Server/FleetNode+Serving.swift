@@ -12,11 +12,11 @@ extension FleetNode {
   /// Runs all of them until the task is cancelled.
   func serve(_ logger: NodeLogger) async {
     await withTaskGroup { group in
-      group.addTask { await self.lookAfterFleet() }
-      group.addTask { await self.lookAfterMembers() }
-      group.addTask { await self.keepOwning(logger) }
+      group.addTask { await self.maintainFleet() }
+      group.addTask { await self.maintainMembers() }
+      group.addTask { await self.runOwnershipRenewal(logger) }
       group.addTask { await self.keepTime(logger) }
-      group.addTask { await self.keepWishing() }
+      group.addTask { await self.proposePendingCommands() }
       group.addTask { await self.sendToPeers() }
     }
   }
@@ -24,7 +24,7 @@ extension FleetNode {
   // MARK: Ownership
 
   /// Registers this server, and renews its ownership at intervals.
-  private func keepOwning(_ logger: NodeLogger) async {
+  private func runOwnershipRenewal(_ logger: NodeLogger) async {
     var told = ""
     var wasFull = false
     var trouble = ""
@@ -126,14 +126,14 @@ extension FleetNode {
 
   // MARK: Requests to the log
 
-  private func keepWishing() async {
+  private func proposePendingCommands() async {
     while !Task.isCancelled {
       for wish in self.host.wishes() {
         // The log shows the result; a command that is still needed is proposed again.
         _ = try? await self.propose(wish)
       }
       self.host.endWaiting(olderThan: FleetHost.ingestTimeout)
-      self.host.ringAll()
+      self.host.wakeAllSenders()
       try? await ContinuousClock().sleep(for: Self.wishInterval)
     }
   }
@@ -150,7 +150,7 @@ extension FleetNode {
 
   /// Sends a server the records that it lacks, one message at a time.
   private func send(to peer: ServerID) async {
-    for await _ in self.host.bell(for: peer) {
+    for await _ in self.host.wakeups(for: peer) {
       while !Task.isCancelled, let address = self.address(of: peer),
         let message = await self.host.message(for: peer)
       {

@@ -25,7 +25,7 @@ final class FleetNode: Sendable {
   let host: FleetHost
   let http: HTTPClient
   /// The servers to which this one sends nothing for a while.
-  let cuts: Cuts
+  let cuts: InjectedFaults
   /// When each server last made contact, while this one leads.
   let heard = Guarded<[ServerID: Duration]>([:])
   /// Which servers are of the first released version, each as of a start of its process.
@@ -44,7 +44,7 @@ final class FleetNode: Sendable {
   init(
     member: Member, identity: FleetIdentity, zone: String, data: String,
     server: RaftServer<FleetMachine>,
-    host: FleetHost, http: HTTPClient, cuts: Cuts
+    host: FleetHost, http: HTTPClient, cuts: InjectedFaults
   ) {
     self.cuts = cuts
     self.member = member

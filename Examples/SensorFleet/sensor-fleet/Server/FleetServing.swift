@@ -11,7 +11,7 @@ import SensorFleetModel
 struct FleetServing: Sendable {
   let options: ServeOptions
   let logger: NodeLogger
-  let cuts = Cuts()
+  let cuts = InjectedFaults()
 
   /// The configuration of the fleet is small.
   private static let logFiles = FileStoreConfiguration(
@@ -64,7 +64,7 @@ struct FleetServing: Sendable {
     host.api.load.requests = Self.ingestionsMax
     host.api.load.isCounted = { FleetAPI.right(for: $0) == .write }
     host.api.load.bodyBytes = Workload.bodyBytes
-    host.api.screen = { [access = host.security.access] in FleetAPI.screen($0, by: access) }
+    host.api.screen = { [access = host.security.access] in FleetAPI.authorize($0, by: access) }
     return host
   }
 

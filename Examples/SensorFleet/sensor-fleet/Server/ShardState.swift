@@ -29,7 +29,7 @@ struct ShardState {
   /// The last record of the log.
   var last: UInt64 = 0
   /// This server's tenure as the primary; `nil` if it is not.
-  var tenure: PrimaryTenure?
+  var tenure: PrimaryEpochState?
   /// The requests that came more than once in the tenure.
   var repeated = RepeatedRequests()
   /// The waiting requests, in the order of their records.
@@ -68,7 +68,7 @@ struct ShardState {
   }
 
   /// Begins a tenure with its first record.
-  mutating func begin(_ tenure: PrimaryTenure) {
+  mutating func begin(_ tenure: PrimaryEpochState) {
     self.tenure = tenure
     self.repeated = RepeatedRequests()
     self.next = [:]

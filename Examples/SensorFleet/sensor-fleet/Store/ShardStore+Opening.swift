@@ -17,8 +17,8 @@ extension ShardStore {
     let isGuarded: Bool
     do throws(FileError) {
       try files.createDirectoryDurably(blockFolder)
-      former = try FormerShards.shards(in: folder, files)
-      isGuarded = try FormerShards.isGuarded(folder, files)
+      former = try LegacyShards.shards(in: folder, files)
+      isGuarded = try LegacyShards.isGuarded(folder, files)
     } catch {
       throw .file(error)
     }
@@ -27,7 +27,7 @@ extension ShardStore {
     do throws(StoreError) {
       if !isGuarded {
         for (shard, path) in former {
-          let records = try FormerShards.records(in: path, files)
+          let records = try LegacyShards.records(in: path, files)
           entries += try await log.store(
             [.dropped(shard)] + records.map { .record($0, of: shard, acknowledged: 0) })
         }
@@ -49,8 +49,8 @@ extension ShardStore {
     _ former: [(shard: ShardID, path: String)], in folder: String, _ files: any FileSystem
   ) throws(StoreError) {
     do throws(FileError) {
-      try FormerShards.guardFolder(folder, files)
-      for (_, path) in former { try FormerShards.remove(path, files) }
+      try LegacyShards.guardFolder(folder, files)
+      for (_, path) in former { try LegacyShards.remove(path, files) }
     } catch {
       throw .file(error)
     }

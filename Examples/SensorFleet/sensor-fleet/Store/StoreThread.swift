@@ -13,7 +13,7 @@ final class StoreThread: Sendable {
   typealias Job = @Sendable (ShardStore) throws(StoreError) -> (@Sendable () -> Void)?
 
   /// What only the thread itself uses.
-  private final class Desk: @unchecked Sendable {
+  private final class ThreadState: @unchecked Sendable {
     let store: ShardStore
     /// The entries of the log before this one are on the disk.
     var durable: UInt64
@@ -42,7 +42,7 @@ final class StoreThread: Sendable {
   let ending = Promise<String>()
   /// Counters of the files' writes and syncs.
   let tally = Guarded(ShardStore.Tally())
-  private let desk: Desk
+  private let threadState: ThreadState
   private let worker: WorkerThread
   private let merger: WorkerThread
   private let reader: WorkerThread
@@ -74,11 +74,11 @@ final class StoreThread: Sendable {
   private init(
     _ store: sending ShardStore, worker: WorkerThread, merger: WorkerThread, reader: WorkerThread
   ) {
-    self.desk = Desk(store)
+    self.threadState = ThreadState(store)
     self.worker = worker
     self.merger = merger
     self.reader = reader
-    self.desk.store.whenDurable = { [weak self] end, error in
+    self.threadState.store.whenDurable = { [weak self] end, error in
       guard let self else { return }
       _ = self.worker.submit { self.settle(before: end, error) }
     }
@@ -114,28 +114,28 @@ final class StoreThread: Sendable {
     }
     await self.merger.stop()
     await self.reader.stop()
-    await self.desk.store.close()
+    await self.threadState.store.close()
     await self.worker.stop()
-    for caller in self.desk.waiting { caller.drop() }
+    for caller in self.threadState.waiting { caller.drop() }
     self.ending.keep("")
   }
 
   // MARK: On the thread
 
   private func carryOut(_ job: Job, orElse drop: @escaping @Sendable () -> Void) {
-    guard !self.desk.hasFailed else { return drop() }
-    self.desk.store.lookForRoom()
+    guard !self.threadState.hasFailed else { return drop() }
+    self.threadState.store.lookForRoom()
     do throws(StoreError) {
-      let complete = try job(self.desk.store)
+      let complete = try job(self.threadState.store)
       self.beginMerging()
       self.report()
       guard let complete else { return }
       // What a job found in memory may be on its way to the disk.
-      let end = self.desk.store.logEnd
-      if end <= self.desk.durable {
+      let end = self.threadState.store.logEnd
+      if end <= self.threadState.durable {
         complete()
       } else {
-        self.desk.waiting.append(Caller(end: end, complete: complete, drop: drop))
+        self.threadState.waiting.append(Caller(end: end, complete: complete, drop: drop))
       }
     } catch {
       drop()
@@ -145,37 +145,37 @@ final class StoreThread: Sendable {
 
   private func settle(before end: UInt64, _ error: StorageError?) {
     if let error { return self.fail(.log(error)) }
-    self.desk.store.tally.syncs += 1
-    self.desk.durable = max(self.desk.durable, end)
-    let count = self.desk.waiting.prefix { $0.end <= self.desk.durable }.count
-    let done = self.desk.waiting[..<count]
-    self.desk.waiting.removeFirst(count)
+    self.threadState.store.tally.syncs += 1
+    self.threadState.durable = max(self.threadState.durable, end)
+    let count = self.threadState.waiting.prefix { $0.end <= self.threadState.durable }.count
+    let done = self.threadState.waiting[..<count]
+    self.threadState.waiting.removeFirst(count)
     self.report()
     for caller in done { caller.complete() }
   }
 
   /// A failed sync is final: no later write is reported as stored.
   private func fail(_ error: StoreError) {
-    self.desk.hasFailed = true
-    let waiting = self.desk.waiting
-    self.desk.waiting = []
+    self.threadState.hasFailed = true
+    let waiting = self.threadState.waiting
+    self.threadState.waiting = []
     for caller in waiting { caller.drop() }
     self.ending.keep(Self.reason(error))
   }
 
   private func report() {
-    var tally = self.desk.store.tally
-    tally.isBacklogged = self.desk.store.isBacklogged
+    var tally = self.threadState.store.tally
+    tally.isBacklogged = self.threadState.store.isBacklogged
     self.tally.withLock { $0 = tally }
   }
 
   // MARK: Merging
 
   private func beginMerging() {
-    guard !self.desk.isMerging,
-      let round = self.desk.store.nextMergingRound(durable: self.desk.durable)
+    guard !self.threadState.isMerging,
+      let round = self.threadState.store.nextMergingRound(durable: self.threadState.durable)
     else { return }
-    self.desk.isMerging = self.merger.submit {
+    self.threadState.isMerging = self.merger.submit {
       let result = Result { () throws(StoreError) in try round.run() }
       _ = self.worker.submit { self.endMerging(result, of: round) }
     }
@@ -184,16 +184,16 @@ final class StoreThread: Sendable {
   private func endMerging(
     _ result: Result<[StoredBlock]?, StoreError>, of round: ShardStore.MergingRound
   ) {
-    self.desk.isMerging = false
+    self.threadState.isMerging = false
     do throws(StoreError) {
-      self.desk.store.tally.trouble = ""
-      try self.desk.store.install(
-        try result.get(), of: round, durable: self.desk.durable)
+      self.threadState.store.tally.trouble = ""
+      try self.threadState.store.install(
+        try result.get(), of: round, durable: self.threadState.durable)
     } catch {
       guard error.isOwnMistake else { return self.fail(error) }
       // The log keeps what is not merged.
-      self.desk.store.tally.trouble = error.description
-      self.desk.store.nextLook = SteadyClock.now + Self.mergingPause
+      self.threadState.store.tally.trouble = error.description
+      self.threadState.store.nextLook = SteadyClock.now + Self.mergingPause
     }
   }
 }

@@ -40,7 +40,7 @@ final class ClusterPlay: @unchecked Sendable {
   }
 
   func run() async {
-    let faults = NodeFaults(self.play) { self.cause($0, at: $1) }
+    let faults = NodeFaults(self.play) { self.inject($0, at: $1) }
     self.cluster.onChange = { station, new in
       self.record.note(new, of: station)
       if new.state == .leader { self.checkRemovals(by: new) }
@@ -76,11 +76,11 @@ final class ClusterPlay: @unchecked Sendable {
   }
 
   /// Causes a fault that differs from its form in other runs; returns `false` for the rest.
-  private func cause(_ fault: NodeFault, at station: NodeStation) -> Bool {
+  private func inject(_ fault: NodeFault, at station: NodeStation) -> Bool {
     // A bootstrap needs all peers at once, which the full rate of faults would rarely allow.
     if self.record.committed.membership == nil, self.world.happens(750) { return true }
     if self.record.committed.membership != nil {
-      if self.world.happens(60) { Outsider(beside: station, in: self.cluster).start() }
+      if self.world.happens(60) { ForeignServer(beside: station, in: self.cluster).start() }
       if self.hasOperator, self.world.happens(750) {
         if self.world.happens(40) { self.toReplace = self.cluster.stations }
         self.rollbacks.begin(at: station)
@@ -248,7 +248,7 @@ final class ClusterPlay: @unchecked Sendable {
       self.world.fail(.invariant, "writes succeed although a majority lost its disks")
     }
     if self.hasStopped { self.world.coverage.majoritiesLost += 1 }
-    await self.judge()
+    await self.checkFinalState()
     return self.world.violation == nil
   }
 
@@ -301,7 +301,7 @@ final class ClusterPlay: @unchecked Sendable {
     }
   }
 
-  private func judge() async {
+  private func checkFinalState() async {
     let lines = self.world.appliedCommands.map {
       SimulatedMachine.Line(index: $0.logID.index, command: $0.command, isEffective: true)
     }

@@ -87,7 +87,7 @@ final class ForwardingClients: @unchecked Sendable {
     let command = SimulatedCommand(
       value: self.play.lastValue, key: dice.below(SimulatedMachine.keyCount), expected: nil)
     if let token { self.fences[command.value] = (token, self.tokens.max() ?? 0) }
-    let call = self.play.book.begin(.write([command]), by: client, at: first.station.id)
+    let call = self.play.history.begin(.write([command]), by: client, at: first.station.id)
     var (response, isUncertain): (SimulatedMachine.Response?, Bool) = (nil, false)
     for attempt in 0..<(isKeyed ? dice.number(in: 1...3) : 1) {
       guard let life = attempt == 0 ? first : self.server(&dice), let server = life.server else {
@@ -113,7 +113,7 @@ final class ForwardingClients: @unchecked Sendable {
         }
       }
     }
-    self.play.book.end(
+    self.play.history.end(
       call, response.map { .written([$0]) } ?? (isUncertain ? .unknown : .refused(.noQuorum)))
   }
 
@@ -128,6 +128,6 @@ final class ForwardingClients: @unchecked Sendable {
         .invariant, "\(line.command) with token \(token) was applied after the grant of \(greatest)"
       )
     }
-    return NodeChecks(lines: lines, calls: self.play.book.calls).violation()
+    return NodeChecks(lines: lines, calls: self.play.history.calls).violation()
   }
 }

@@ -40,7 +40,7 @@ final class ReadinessProbes: @unchecked Sendable {
   private func check(_ life: NodeLife) {
     let station = life.station
     // The record has not yet seen what was committed in this step.
-    self.cluster.look()
+    self.cluster.checkInvariants()
     if !self.record.voters.contains(station.disk.incarnation) {
       self.world.fail(.invariant, "node \(station.id) is ready, but its disk has never had a vote")
     }

@@ -66,7 +66,7 @@ final class ClientRoute: @unchecked Sendable {
   }
 
   private func note(_ verb: String, _ value: Any) {
-    self.world.note(.client, "client \(self.client.number) \(verb): \(PlainWords.brief(value))")
+    self.world.note(.client, "client \(self.client.number) \(verb): \(ValueFormatter.brief(value))")
   }
 
   /// Another copy of a request comes to any server, at any time.

@@ -4,7 +4,7 @@ import RaftSessions
 
 /// A client that holds locks and semaphores, changes keys and watches them, over sessions that
 /// expire, and whose process stands still or ends now and then.
-final class CoordinatingClient: GuestClient, @unchecked Sendable {
+final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
   /// The locks, and a semaphore.
   static let names = ["lock/a", "lock/b", "semaphore"]
   private static let permits = 2

@@ -40,16 +40,17 @@ final class CoordinationRecord: @unchecked Sendable {
       guard let known = self.answers[index], !known.isSame(as: response) else { return }
       throw Finding(
         .stateMachineSafety,
-        "the response is \(PlainWords.of(response)), another node's was \(PlainWords.of(known))")
+        "the response is \(ValueFormatter.of(response)), another node's was \(ValueFormatter.of(known))"
+      )
     }
     self.last = index
     self.answers[index] = response
     self.state = state
     let effect = try self.once.applied(command, response, in: context, leaving: state)
     guard let effect else { return }
-    try self.permits.took(effect, leaving: state)
-    try self.tokens.took(effect, leaving: state)
-    self.changes.took(effect)
+    try self.permits.applied(effect, leaving: state)
+    try self.tokens.applied(effect, leaving: state)
+    self.changes.applied(effect)
   }
 
   /// The run is over, and all clients have their responses.

@@ -52,8 +52,8 @@ struct ExactlyOnce {
         guard response == first else {
           throw Self.broken(
             command,
-            "is retried and gets \(PlainWords.of(response)), not as the first time: "
-              + PlainWords.of(first))
+            "is retried and gets \(ValueFormatter.of(response)), not as the first time: "
+              + ValueFormatter.of(first))
         }
       } else {
         self.answers[place] = response
@@ -61,15 +61,15 @@ struct ExactlyOnce {
         effect = CoordinationEffect(command: command, response: response, context: context)
       }
     case (.open, .opened), (.close, .closed), (.open, .refused), (.once, .refused): break
-    default: throw Self.broken(command, "gets the response \(PlainWords.of(response))")
+    default: throw Self.broken(command, "gets the response \(ValueFormatter.of(response))")
     }
     if let effect {
       let alone = try? self.expected.apply(.plain(effect.command), in: context)
       guard case .done(effect.response) = alone else {
         throw Self.broken(
           effect.command,
-          "gets \(PlainWords.of(effect.response)), but without a session "
-            + PlainWords.of(alone as Any))
+          "gets \(ValueFormatter.of(effect.response)), but without a session "
+            + ValueFormatter.of(alone as Any))
       }
     }
     let expected = self.expected.machine
@@ -93,7 +93,7 @@ struct ExactlyOnce {
     for case (let command, .answered(let response)) in self.calls {
       guard let place = left[command]?.firstIndex(of: response) else {
         throw Self.broken(
-          command, "got the response \(PlainWords.of(response)), and had no such effect")
+          command, "got the response \(ValueFormatter.of(response)), and had no such effect")
       }
       left[command]?.remove(at: place)
     }
@@ -104,7 +104,7 @@ struct ExactlyOnce {
   }
 
   private static func broken(_ command: Any, _ what: String) -> Finding {
-    Finding(.exactlyOnce, "\(PlainWords.brief(command)) \(what)")
+    Finding(.exactlyOnce, "\(ValueFormatter.brief(command)) \(what)")
   }
 
   private static func bytes(of state: Coordination) -> [UInt8] {

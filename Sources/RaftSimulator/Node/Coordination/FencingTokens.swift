@@ -18,7 +18,7 @@ struct FencingTokens {
   private var names: [String: Name] = [:]
 
   /// A command took effect: looks at whom it gave a name, and at what it says of that.
-  mutating func took(
+  mutating func applied(
     _ effect: CoordinationEffect, leaving state: Coordination
   ) throws(Finding) {
     for name in CoordinatingClient.names {

@@ -24,7 +24,7 @@ struct HeldPermits {
   private var names: [Name] = []
 
   /// A command took effect.
-  mutating func took(
+  mutating func applied(
     _ effect: CoordinationEffect, leaving state: Coordination
   ) throws(Finding) {
     let now = effect.context.timestamp.nanoseconds

@@ -30,7 +30,7 @@ struct WatchedChanges {
   private var count = 0
 
   /// A command took effect.
-  mutating func took(_ effect: CoordinationEffect) {
+  mutating func applied(_ effect: CoordinationEffect) {
     guard case .commit(let transaction) = effect.command, case .committed = effect.response
     else { return }
     var changes: [Coordination.Change] = []
@@ -74,8 +74,8 @@ struct WatchedChanges {
         throw Finding(
           .watchedChanges,
           "after \(place.revision) a watch of \(prefix) delivers \(commit.revision) with "
-            + "\(PlainWords.brief(commit.changes)); next is "
-            + (next.map { "\(self.transactions[$0.0].revision) with \(PlainWords.brief($0.1))" }
+            + "\(ValueFormatter.brief(commit.changes)); next is "
+            + (next.map { "\(self.transactions[$0.0].revision) with \(ValueFormatter.brief($0.1))" }
               ?? "nothing"))
       }
       place = Place(count: next.0 + 1, revision: commit.revision)

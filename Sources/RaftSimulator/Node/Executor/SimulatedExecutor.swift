@@ -108,7 +108,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
   /// Does something, and goes on for so many virtual nanoseconds.
   ///
   /// For transcripts, whose next command comes from outside the run.
-  func goOn(for nanoseconds: Int64, probe: () -> Void, after action: () -> Void = {}) {
+  func advance(for nanoseconds: Int64, probe: () -> Void, after action: () -> Void = {}) {
     SimulatedThread.enter(self)
     defer { SimulatedThread.leave() }
     action()

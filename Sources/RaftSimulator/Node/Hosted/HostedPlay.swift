@@ -9,7 +9,7 @@ import RaftConcurrency
 /// else does.
 final class HostedPlay: @unchecked Sendable {
   /// What happens to a quiescent group.
-  private enum Trap: CaseIterable {
+  private enum QuiescentFault: CaseIterable {
     case leaderDies, leaderRestarts, leadersNodeFails, leadersDiskHangs
     case offerIsLost, followerStaysDown, followerReturns, followerReturnsBehind, onlyOneCanLead
     case budgetIsSpent, hostIsWrong
@@ -48,7 +48,9 @@ final class HostedPlay: @unchecked Sendable {
       await faults.heal()
       guard await self.play.endClients(), await self.settle("the faults") else { return }
       for _ in 0..<3 {
-        guard let trap = self.world.pick(Trap.allCases), await self.spring(trap) else { return }
+        guard let trap = self.world.pick(QuiescentFault.allCases), await self.inject(trap) else {
+          return
+        }
       }
     }
     self.play.enter("convergence")
@@ -61,12 +63,12 @@ final class HostedPlay: @unchecked Sendable {
   // MARK: Traps
 
   /// Returns whether the run goes on.
-  private func spring(_ trap: Trap) async -> Bool {
+  private func inject(_ trap: QuiescentFault) async -> Bool {
     guard let leader = self.cluster.leader, let voters = self.membership?.voters, voters.count > 2,
       let follower = self.world.pick(voters.filter { $0 != leader.id }).map(
         self.cluster.network.station)
     else { return true }
-    let name = PlainWords.split("\(trap)")
+    let name = ValueFormatter.split("\(trap)")
     self.play.enter("trap: \(name)")
     self.world.coverage.count(fault: name)
     switch trap {

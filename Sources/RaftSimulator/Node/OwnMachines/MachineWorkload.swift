@@ -49,7 +49,7 @@ public struct MachineWorkload<Machine: StateMachine>: Sendable {
   }
 }
 
-extension MachineWorkload: GuestWorkload {
+extension MachineWorkload: UserWorkload {
   var version: Int { Machine.version }
 
   func version(of command: [UInt8]) -> Int {
@@ -63,7 +63,7 @@ extension MachineWorkload: GuestWorkload {
     return writer.bytes
   }
 
-  func guest(of node: NodeID) -> any Guest {
-    MachineGuest(workload: self, machine: self.machine(node))
+  func guest(of node: NodeID) -> any UserMachine {
+    UserMachineAdapter(workload: self, machine: self.machine(node))
   }
 }

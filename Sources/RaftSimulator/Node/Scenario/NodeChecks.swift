@@ -3,12 +3,12 @@ import Raft
 /// What must be true of a run's calls, given what was applied in the end.
 struct NodeChecks {
   private let lines: [SimulatedMachine.Line]
-  private let calls: [CallBook.Call]
+  private let calls: [CallHistory.Call]
   /// Where each value stands in the lines.
   private let places: [UInt64: Int]
 
   /// Looks at the commands that the cluster agreed on, and the calls.
-  init(lines: [SimulatedMachine.Line], calls: [CallBook.Call]) {
+  init(lines: [SimulatedMachine.Line], calls: [CallHistory.Call]) {
     self.lines = lines
     self.calls = calls
     self.places = Dictionary(
@@ -32,7 +32,7 @@ struct NodeChecks {
 
   // MARK: Promises
 
-  private func brokenPromise(of call: CallBook.Call) -> String? {
+  private func brokenPromise(of call: CallHistory.Call) -> String? {
     switch (call.wish, call.outcome) {
     case (_, .pending):
       return "no response"
@@ -120,7 +120,7 @@ struct NodeChecks {
 
   /// The indexes of the first and the last command that a call made, or saw; twice the index, so
   /// that a read stands behind what it saw and before what comes next.
-  private func extent(of call: CallBook.Call) -> (Int, Int)? {
+  private func extent(of call: CallHistory.Call) -> (Int, Int)? {
     switch (call.wish, call.outcome) {
     case (.write(let commands), .written), (.write(let commands), .unknown):
       let places = commands.compactMap { self.places[$0.value] }
@@ -135,7 +135,7 @@ struct NodeChecks {
     }
   }
 
-  private func wrongRead(_ call: CallBook.Call, _ extent: Int) -> String? {
+  private func wrongRead(_ call: CallHistory.Call, _ extent: Int) -> String? {
     guard case .read(let key) = call.wish, case .read(let value, _) = call.outcome else {
       return nil
     }

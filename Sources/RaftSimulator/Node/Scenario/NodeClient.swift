@@ -6,7 +6,7 @@ struct NodeClient {
   let play: NodePlay
 
   private var world: NodeWorld { self.play.world }
-  private var book: CallBook { self.play.book }
+  private var history: CallHistory { self.play.history }
 
   /// Calls until the run stops its clients.
   ///
@@ -74,7 +74,7 @@ struct NodeClient {
   private func write(count: Int, at life: NodeLife, _ dice: inout Dice) async {
     var commands: [SimulatedCommand] = []
     for _ in 0..<count { commands.append(self.command(key: self.key(&dice), &dice)) }
-    await self.write(commands, at: life, dice.pick(Way.allCases))
+    await self.write(commands, at: life, dice.pick(WriteMethod.allCases))
   }
 
   private func compareAndSet(at life: NodeLife, _ dice: inout Dice) async {
@@ -85,7 +85,7 @@ struct NodeClient {
   }
 
   /// How a single command is written.
-  private enum Way: CaseIterable {
+  private enum WriteMethod: CaseIterable {
     case written
     /// Only under the leadership that the node knows of.
     case bound
@@ -107,10 +107,10 @@ struct NodeClient {
 
   @discardableResult
   private func write(
-    _ commands: [SimulatedCommand], at life: NodeLife, _ way: Way = .written
-  ) async -> CallBook.Outcome {
-    let call = self.book.begin(.write(commands), by: self.number, at: life.station.id)
-    let outcome: CallBook.Outcome
+    _ commands: [SimulatedCommand], at life: NodeLife, _ way: WriteMethod = .written
+  ) async -> CallHistory.Outcome {
+    let call = self.history.begin(.write(commands), by: self.number, at: life.station.id)
+    let outcome: CallHistory.Outcome
     do throws(WriteError) {
       outcome =
         commands.count == 1
@@ -122,12 +122,12 @@ struct NodeClient {
       outcome = .refused(error)
     }
     await life.station.untilAwake()
-    self.book.end(call, outcome)
+    self.history.end(call, outcome)
     return outcome
   }
 
   private static func write(
-    _ command: SimulatedCommand, on life: NodeLife, _ way: Way
+    _ command: SimulatedCommand, on life: NodeLife, _ way: WriteMethod
   ) async throws(WriteError) -> SimulatedMachine.Response {
     let node = life.node
     switch way {
@@ -167,12 +167,12 @@ struct NodeClient {
 
   /// Enters a read into the history; one that throws has read nothing.
   private func recordRead(
-    key: Int, at life: NodeLife, _ read: () async throws -> CallBook.Outcome
+    key: Int, at life: NodeLife, _ read: () async throws -> CallHistory.Outcome
   ) async {
-    let call = self.book.begin(.read(key: key), by: self.number, at: life.station.id)
+    let call = self.history.begin(.read(key: key), by: self.number, at: life.station.id)
     let outcome = (try? await read()) ?? .notRead
     await life.station.untilAwake()
-    self.book.end(call, outcome)
+    self.history.end(call, outcome)
   }
 
   private func policy() -> ReadPolicy {
@@ -202,7 +202,7 @@ struct NodeClient {
   /// Reads from any node, which asks the leader itself.
   private func readCurrent(key: Int, at life: NodeLife) async {
     await self.recordRead(key: key, at: life) {
-      let outcome: CallBook.Outcome = try await life.node.read(.linearizable(self.policy())) {
+      let outcome: CallHistory.Outcome = try await life.node.read(.linearizable(self.policy())) {
         .read($0.registers[key], at: $0.lines.last?.index)
       }
       if life.node.metrics.state != .leader { self.world.coverage.readsOfFollowers += 1 }
@@ -212,7 +212,7 @@ struct NodeClient {
 
   private static func look(
     at key: Int, in life: NodeLife
-  ) async throws(ReadError) -> CallBook.Outcome {
+  ) async throws(ReadError) -> CallHistory.Outcome {
     try await life.node.read { .read($0.registers[key], at: $0.lines.last?.index) }
   }
 }

@@ -70,7 +70,7 @@ final class NodeCluster: @unchecked Sendable {
     }
     node.observeInputs { [weak life] input in
       guard let life, !life.isDead, input.isOwnAffair else { return }
-      life.station.world.note(.input, life.station.id, PlainWords.of(input))
+      life.station.world.note(.input, life.station.id, ValueFormatter.of(input))
     }
     station.life = life
     self.lives.append(life)
@@ -159,14 +159,14 @@ final class NodeCluster: @unchecked Sendable {
       self.onEnd?(station, failure)
       if let failure {
         self.world.coverage.failures += 1
-        self.judge(failure, of: station)
+        self.checkFailure(failure, of: station)
       }
     }
     life.end()
   }
 
   /// A node may only fail for what was done to it.
-  private func judge(_ failure: NodeFailure, of station: NodeStation) {
+  private func checkFailure(_ failure: NodeFailure, of station: NodeStation) {
     switch failure {
     case .storage(let error) where error.message.hasPrefix("injected"): break
     case .stateMachine(let reason) where reason.contains("Failure"): break
@@ -187,7 +187,7 @@ final class NodeCluster: @unchecked Sendable {
   }
 
   /// Looks at all nodes for what must never be.
-  func look() {
+  func checkInvariants() {
     for station in self.stations {
       guard let life = station.life, life.seenVersion != life.node.metricsVersion else { continue }
       life.seenVersion = life.node.metricsVersion

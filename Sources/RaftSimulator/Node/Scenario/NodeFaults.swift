@@ -36,8 +36,8 @@ final class NodeFaults: @unchecked Sendable {
       let fault = dice.pick(kinds)
       let station = dice.pick(self.cluster.stations)
       self.world.play(number, with: dice) {
-        self.world.coverage.count(fault: PlainWords.split("\(fault)"))
-        self.cause(fault, at: station)
+        self.world.coverage.count(fault: ValueFormatter.split("\(fault)"))
+        self.inject(fault, at: station)
       }
     }
     self.world.isChaotic = false
@@ -59,7 +59,7 @@ final class NodeFaults: @unchecked Sendable {
     self.play.reviveAll()
   }
 
-  private func cause(_ fault: NodeFault, at chosen: NodeStation) {
+  private func inject(_ fault: NodeFault, at chosen: NodeStation) {
     let station = fault.isOfLeader ? self.cluster.leader ?? chosen : chosen
     guard !self.replacement(fault, station) else { return }
     switch fault {
@@ -267,7 +267,7 @@ final class NodeFaults: @unchecked Sendable {
     self.world.note(.fault, text, mark: .linksCut(links))
   }
 
-  private func changeAll(_ body: (inout NodeNetwork.Way) -> Void) {
+  private func changeAll(_ body: (inout NodeNetwork.Link) -> Void) {
     for one in self.cluster.stations {
       for other in self.cluster.stations where one.id != other.id {
         body(&self.cluster.network[one.id, other.id])
@@ -283,21 +283,21 @@ final class NodeFaults: @unchecked Sendable {
     let target = self.world.happens(300) ? nil : station.id
     let wish = "hand over to \(target.map { "n\($0)" } ?? "anybody")"
     self.world.note(.fault, leader.id, "shall \(wish)")
-    let call = self.play.book.begin(.other(wish), by: 0, at: leader.id)
+    let call = self.play.history.begin(.other(wish), by: 0, at: leader.id)
     Task {
       do throws(TransferError) {
         _ = try await leader.transferLeadership(to: target)
         self.world.coverage.transfersFinished += 1
-        self.play.book.end(call, .done)
+        self.play.history.end(call, .done)
       } catch .outcomeUnknown {
-        self.play.book.end(call, .unknown)
+        self.play.history.end(call, .unknown)
       } catch {
         switch error {
         case .givenUp: self.world.coverage.transfersGivenUp += 1
         case .replaced: self.world.coverage.transfersReplaced += 1
         default: break
         }
-        self.play.book.end(call, .notRead)
+        self.play.history.end(call, .notRead)
       }
     }
   }
@@ -309,7 +309,7 @@ final class NodeFaults: @unchecked Sendable {
       let membership = leader.metrics.effectiveMembership.membership,
       let id = self.world.pick(self.cluster.stations)?.id
     else { return }
-    let call = self.play.book.begin(
+    let call = self.play.history.begin(
       .other("change the membership \(membership) at n\(id)"), by: 0, at: leader.id)
     let isRetained = self.world.happens(500)
     let waits = self.world.happens(500)
@@ -328,11 +328,11 @@ final class NodeFaults: @unchecked Sendable {
             .removeVoters([id]), removedVoters: isRetained ? .becomeLearners : .leave)
         }
         self.world.coverage.membershipChanges += 1
-        self.play.book.end(call, .done)
+        self.play.history.end(call, .done)
       } catch .outcomeUnknown {
-        self.play.book.end(call, .unknown)
+        self.play.history.end(call, .unknown)
       } catch {
-        self.play.book.end(call, .notRead)
+        self.play.history.end(call, .notRead)
       }
     }
   }

@@ -4,7 +4,7 @@ import Raft
 final class NodePlay: @unchecked Sendable {
   let world: NodeWorld
   let cluster: NodeCluster
-  let book: CallBook
+  let history: CallHistory
   var lastValue: UInt64 = 0
   var clientsShallEnd = false
   private var clientsRunning = 0
@@ -14,7 +14,7 @@ final class NodePlay: @unchecked Sendable {
   init(world: NodeWorld, interposer: (any NodeInterposer)?) {
     self.world = world
     self.cluster = NodeCluster(world: world, interposer: interposer)
-    self.book = CallBook(world: world)
+    self.history = CallHistory(world: world)
   }
 
   /// Runs the whole scenario.
@@ -127,8 +127,8 @@ final class NodePlay: @unchecked Sendable {
 
   func endClients() async -> Bool {
     self.clientsShallEnd = true
-    return await self.wait(for: "the end of \(self.book.unanswered.prefix(3))") {
-      self.clientsRunning == 0 && self.book.outstanding == 0
+    return await self.wait(for: "the end of \(self.history.unanswered.prefix(3))") {
+      self.clientsRunning == 0 && self.history.outstanding == 0
     }
   }
 
@@ -157,7 +157,7 @@ final class NodePlay: @unchecked Sendable {
           return false
         }
       }
-      try await self.judge(end.0, leader)
+      try await self.checkCalls(end.0, leader)
     } catch {
       self.world.fail(.liveness, "a read after all faults are healed: \(error)")
     }
@@ -165,11 +165,11 @@ final class NodePlay: @unchecked Sendable {
   }
 
   /// Checks all calls against what the cluster agreed on in the end.
-  private func judge(
+  private func checkCalls(
     _ lines: [SimulatedMachine.Line], _ leader: RaftNode<SimulatedMachine>
   ) async throws(ReadError) {
-    self.world.fail(NodeChecks(lines: lines, calls: self.book.calls).violation())
-    switch LinearizabilityChecker().check(self.book.history) {
+    self.world.fail(NodeChecks(lines: lines, calls: self.history.calls).violation())
+    switch LinearizabilityChecker().check(self.history.history) {
     case .violation(let evidence): self.world.fail(.linearizability, "\(evidence)")
     case .undecided: self.world.coverage.undecidedHistories += 1
     case .linearizable: break

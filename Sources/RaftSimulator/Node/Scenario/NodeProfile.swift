@@ -36,12 +36,12 @@ public struct NodeProfile: Sendable {
   /// Whether nodes start with different versions of the state machine, and commands need new ones.
   var mixesVersions = false
   /// A machine that goes wrong, to see whether the nodes find out; `nil` for none.
-  var stray: Stray?
+  var stray: Divergence?
   /// The settings of a transcript; `nil` in runs with random faults.
   var script: ScriptedPlay?
 
   /// One command that one node's machine applies otherwise than all others do.
-  struct Stray: Sendable {
+  struct Divergence: Sendable {
     let node: NodeID
     /// The number of the command among all that the machine applied, from 1 on.
     let command: Int

@@ -19,7 +19,7 @@ public struct NodeSimulation {
   public let profile: NodeProfile
   private let interposer: (any NodeInterposer)?
   /// Makes what is there for one run; `nil` without machines beside the simulator's own.
-  private let guests: @Sendable () -> (any GuestWorkload)?
+  private let guests: @Sendable () -> (any UserWorkload)?
 
   /// A run that was not begun.
   ///
@@ -53,7 +53,7 @@ public struct NodeSimulation {
 
   init(
     _ scenario: Scenario, profile: NodeProfile? = nil, interposer: (any NodeInterposer)? = nil,
-    guests: @escaping @Sendable () -> (any GuestWorkload)?
+    guests: @escaping @Sendable () -> (any UserWorkload)?
   ) {
     precondition(scenario.subject != .engines, "simulated engines are run by Simulation")
     precondition(scenario.steps > 0, "a run of \(scenario.steps) steps")
@@ -93,7 +93,7 @@ public struct NodeSimulation {
       stepsMax: self.scenario.steps + self.profile.recoverySteps,
       probe: { choice in
         trace.step(choice, at: executor.now)
-        play.cluster.look()
+        play.cluster.checkInvariants()
         return world.violation == nil
       },
       body: {
@@ -127,7 +127,7 @@ public struct NodeSimulation {
       play.world.fail(
         .liveness,
         "nothing is ready and nobody sleeps; pending: "
-          + "\(play.book.unanswered.prefix(5).map(\.description)); \(play.state)")
+          + "\(play.history.unanswered.prefix(5).map(\.description)); \(play.state)")
     case .outOfSteps(let steps):
       play.world.fail(.liveness, "not finished after \(steps) steps; \(play.state)")
     }

@@ -70,7 +70,7 @@ final class NodeDisk: @unchecked Sendable {
 
   /// Makes a write durable.
   func keep(_ operation: Operation) {
-    Self.carry(out: operation, on: self.durable)
+    Self.apply(operation, to: self.durable)
     switch operation {
     case .append(let slice): self.newest = max(self.newest ?? slice.lastLogID, slice.lastLogID)
     case .purge(let logID): self.newest = max(self.newest ?? logID, logID)
@@ -88,7 +88,7 @@ final class NodeDisk: @unchecked Sendable {
   }
 
   /// Does to a memory store what an operation says.
-  static func carry(out operation: Operation, on store: MemoryLogStore) {
+  static func apply(_ operation: Operation, to store: MemoryLogStore) {
     let ignored = IOCompletion(
       io: IOID(sequence: 0, vote: .initial, logID: nil), report: { _, _ in })
     switch operation {
@@ -105,14 +105,14 @@ final class NodeDisk: @unchecked Sendable {
   func copy() async throws(StorageError) -> MemoryLogStore {
     let stored = try await self.durable.load()
     let copy = MemoryLogStore(incarnation: stored.incarnation)
-    if let cluster = stored.cluster { Self.carry(out: .adopt(cluster), on: copy) }
-    if let vote = stored.vote { Self.carry(out: .save(vote), on: copy) }
-    if let purged = stored.purged { Self.carry(out: .purge(purged), on: copy) }
-    if let committed = stored.committed { Self.carry(out: .note(committed), on: copy) }
+    if let cluster = stored.cluster { Self.apply(.adopt(cluster), to: copy) }
+    if let vote = stored.vote { Self.apply(.save(vote), to: copy) }
+    if let purged = stored.purged { Self.apply(.purge(purged), to: copy) }
+    if let committed = stored.committed { Self.apply(.note(committed), to: copy) }
     var next = stored.purged.nextIndex
     while let last = stored.last?.index, next <= last {
       let slices = try await self.durable.entries(from: next, through: last, byteLimit: .max)
-      for slice in slices { Self.carry(out: .append(slice), on: copy) }
+      for slice in slices { Self.apply(.append(slice), to: copy) }
       next = slices.last?.last.next ?? last.next
     }
     return copy

@@ -3,7 +3,7 @@ import Raft
 /// The network of a simulated run: what happens to each message on its way, as the seed decides.
 final class NodeNetwork: @unchecked Sendable {
   /// What is wrong with the way from one node to another.
-  struct Way {
+  struct Link {
     var isCut = false
     /// How many of a thousand messages are lost.
     var lossPerMille = 0
@@ -18,12 +18,12 @@ final class NodeNetwork: @unchecked Sendable {
   var rules = MessageRules<() -> Void>()
   /// Checks the appends and votes of a run with rollbacks.
   weak var rollbacks: Rollbacks?
-  private var ways: [[Way]]
+  private var ways: [[Link]]
   private var stations: [NodeStation] = []
 
   init(world: NodeWorld, nodeCount: Int) {
     self.world = world
-    let way = Way(delay: world.profile.networkDelay)
+    let way = Link(delay: world.profile.networkDelay)
     self.ways = Array(repeating: Array(repeating: way, count: nodeCount + 1), count: nodeCount + 1)
   }
 
@@ -32,13 +32,13 @@ final class NodeNetwork: @unchecked Sendable {
     self.stations = stations
   }
 
-  subscript(from: NodeID, to: NodeID) -> Way {
+  subscript(from: NodeID, to: NodeID) -> Link {
     get { self.ways[Int(from.rawValue)][Int(to.rawValue)] }
     set { self.ways[Int(from.rawValue)][Int(to.rawValue)] = newValue }
   }
 
   /// Changes the ways in both directions between two nodes.
-  func change(between one: NodeID, and other: NodeID, _ body: (inout Way) -> Void) {
+  func change(between one: NodeID, and other: NodeID, _ body: (inout Link) -> Void) {
     body(&self[one, other])
     body(&self[other, one])
   }
@@ -56,7 +56,7 @@ final class NodeNetwork: @unchecked Sendable {
 
   /// Mends all ways.
   func heal() {
-    let way = Way(delay: self.world.profile.networkDelay)
+    let way = Link(delay: self.world.profile.networkDelay)
     for from in self.ways.indices {
       for to in self.ways[from].indices { self.ways[from][to] = way }
     }

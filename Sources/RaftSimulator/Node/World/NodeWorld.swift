@@ -11,7 +11,7 @@ final class NodeWorld: @unchecked Sendable {
   let scenario: Scenario
   let profile: NodeProfile
   /// The user's own machines, if the run is one of those.
-  let guests: (any GuestWorkload)?
+  let guests: (any UserWorkload)?
   /// Where choices come from that belong to no piece of the run.
   private var dice: Dice
   var coverage = Coverage()
@@ -21,7 +21,7 @@ final class NodeWorld: @unchecked Sendable {
   private var fault: Int?
   /// Whether faults come.
   var isChaotic = true
-  var deployments = Deployments()
+  var deployments = MachineVersionTracker()
   /// Whether the profile's wrong clock was a minority of every configuration so far.
   private var isWrongClockOutvoted = true
   /// The first rule that was broken, and when.
@@ -33,7 +33,7 @@ final class NodeWorld: @unchecked Sendable {
 
   init(
     executor: SimulatedExecutor, trace: NodeTrace, scenario: Scenario, profile: NodeProfile,
-    guests: (any GuestWorkload)?
+    guests: (any UserWorkload)?
   ) {
     self.executor = executor
     self.trace = trace

@@ -46,7 +46,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     _ request: VoteRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> VoteResponse {
     try await self.exchange(
-      Message(.vote, "vote request", PlainWords.of(request)), within: limit
+      Message(.vote, "vote request", ValueFormatter.of(request)), within: limit
     ) { node, answer in
       let answer = self.network.rollbacks?.watchingVote(of: node.id, answer) ?? answer
       Self.answer(answer) { () async throws(RequestError) in
@@ -59,7 +59,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     _ request: VoteRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> VoteResponse {
     try await self.exchange(
-      Message(.preVote, "pre-vote request", PlainWords.of(request)), within: limit
+      Message(.preVote, "pre-vote request", ValueFormatter.of(request)), within: limit
     ) { node, answer in
       let answer = self.network.rollbacks?.watchingVote(of: node.id, answer) ?? answer
       Self.answer(answer) { () async throws(RequestError) in
@@ -87,7 +87,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) async throws(TransportError) -> TransferResponse {
     self.world.coverage.transfersRequested += 1
     return try await self.exchange(
-      Message(.transfer, "transfer request", PlainWords.of(request)), within: limit
+      Message(.transfer, "transfer request", ValueFormatter.of(request)), within: limit
     ) { node, answer in
       Self.answer(answer) { () async throws(RequestError) in
         try await node.respond(to: request, contact: contact)
@@ -99,7 +99,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     _ request: ReadBarrierRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> ReadBarrierResponse {
     try await self.exchange(
-      Message(.read, "read request", PlainWords.of(request)), within: limit
+      Message(.read, "read request", ValueFormatter.of(request)), within: limit
     ) { node, answer in
       Self.answer(answer) { () async throws(RequestError) in
         try await node.respond(to: request, contact: contact)
@@ -284,8 +284,8 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
 
   private static func line<Response>(_ result: Result<Response, RequestError>) -> String {
     switch result {
-    case .success(let response): PlainWords.of(response)
-    case .failure(let error): PlainWords.of(error)
+    case .success(let response): ValueFormatter.of(response)
+    case .failure(let error): ValueFormatter.of(error)
     }
   }
 }

@@ -118,7 +118,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
       if let failure = self.failure { completion?.failed(failure) }
       return .pending
     }
-    NodeDisk.carry(out: operation, on: self.visible)
+    NodeDisk.apply(operation, to: self.visible)
     // A device that needs no time is durable at once, like memory, as long as nothing waits.
     if self.disk.latency.upperBound == 0, !self.isFlushing, self.waiting.isEmpty,
       !self.disk.failsNextFlush

@@ -43,7 +43,7 @@ struct SimulatedMachine: SynchronousStateMachine {
   private let supported: Int
   private(set) var lines: [Line] = []
   private(set) var registers = [UInt64](repeating: 0, count: SimulatedMachine.keyCount)
-  private(set) var guest: (any Guest)?
+  private(set) var guest: (any UserMachine)?
   /// The fingerprint of all lines.
   private var fingerprint = Fingerprint(0)
   private var lastTimestamp = Timestamp.epoch
@@ -88,7 +88,7 @@ struct SimulatedMachine: SynchronousStateMachine {
       throw Failure()
     }
     self.checkOrder(context)
-    world.fail(Deployments.check(command, in: context, supported: self.supported))
+    world.fail(MachineVersionTracker.check(command, in: context, supported: self.supported))
     world.noteApplied(
       AppliedCommand(logID: context.logID, command: command, version: context.version),
       on: station.id)
@@ -158,7 +158,7 @@ struct SimulatedMachine: SynchronousStateMachine {
       self.registers[line.command.key] = line.command.value
     }
     try await self.guest?.restore(
-      from: snapshot, reading: GuestReader(first: rest, rest: content))
+      from: snapshot, reading: UserSnapshotReader(first: rest, rest: content))
     if let guest = self.guest, let last = self.lines.last {
       self.station.world.noteState(guest.state, after: last.index, on: self.station.id)
     }

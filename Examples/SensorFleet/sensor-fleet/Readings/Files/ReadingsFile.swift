@@ -7,7 +7,7 @@ protocol ReadingsFile: AnyObject {
   /// How much of it was read, in percent; `nil` if its length is not known.
   var percent: Int? { get }
   /// What was no reading, and no mistake.
-  var leftOut: LeftOut { get }
+  var leftOut: SkippedContent { get }
   /// The rows that overwrite values of earlier ones.
   var replacements: Replacements { get }
 

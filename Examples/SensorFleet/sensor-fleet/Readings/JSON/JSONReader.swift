@@ -4,7 +4,7 @@ import RaftJSON
 /// Reads the readings of a JSON file in batches; each value of the file can have several.
 final class JSONReader: ReadingsFile {
   let summary: [String]
-  private(set) var leftOut = LeftOut()
+  private(set) var leftOut = SkippedContent()
   private(set) var replacements: Replacements
 
   private let options: ReadingOptions

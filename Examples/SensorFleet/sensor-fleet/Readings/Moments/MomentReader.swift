@@ -183,11 +183,11 @@ struct MomentReader: Equatable, Sendable {
 
   private func written(_ text: String) throws(Fault) -> Int64 {
     var cursor = TextCursor(text)
-    var date = try WrittenDate(&cursor, self.order)
+    var date = try ParsedDate(&cursor, self.order)
     cursor.skip(" ,_")
     _ = cursor.take("Tt")
-    var clock = WrittenClock()
-    if cursor.isAtDigit { clock = try WrittenClock(&cursor) }
+    var clock = ParsedTimeOfDay()
+    if cursor.isAtDigit { clock = try ParsedTimeOfDay(&cursor) }
     cursor.skip(" ")
     let offset = cursor.isAtEnd || cursor.isAtDigit ? nil : try Self.offset(&cursor)
     cursor.skip(" ")

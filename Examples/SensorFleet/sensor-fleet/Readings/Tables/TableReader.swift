@@ -4,7 +4,7 @@ import RaftCommandLine
 final class TableReader: ReadingsFile {
   private static let influxAnnotations: Set<String> = ["#group", "#datatype", "#default"]
 
-  private(set) var leftOut = LeftOut()
+  private(set) var leftOut = SkippedContent()
   private(set) var replacements: Replacements
 
   private let form: TableForm

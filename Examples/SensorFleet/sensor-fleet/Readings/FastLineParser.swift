@@ -1,0 +1,144 @@
+/// Parses many lines quickly, as ``LineProtocol`` would.
+///
+/// That one understands each device and each name once. A later line that is made of the same words,
+/// plain numbers and a plain time needs no second look; every other line goes to it.
+struct FastLineParser {
+  private let now: Int64
+  private let moments: MomentReader
+  private(set) var batch: ReadingBatch
+  /// First words of lines that were understood, and their devices in the table.
+  private var words = NameIndex()
+  private var devices: [Int] = []
+  /// Names before a `=` that were understood, and their names in the table.
+  private var fields = NameIndex()
+  private var names: [Int] = []
+  private var values: [(name: Int, value: Double)] = []
+
+  /// Parses all lines of a text in UTF-8.
+  static func parse(
+    _ text: [UInt8], now: Int64, _ moments: MomentReader, shardCount: Int = 1,
+    isInflux: Bool = false
+  ) -> ReadingBatch {
+    var lines = FastLineParser(ReadingBatch(shardCount: shardCount), now: now, moments: moments)
+    text.withUnsafeBytes { text in
+      var start = 0
+      var number = 0
+      while start <= text.count {
+        var end = start
+        while end < text.count, text[end] != UInt8(ascii: "\n") { end += 1 }
+        number += 1
+        let line = UnsafeRawBufferPointer(rebasing: text[start..<end])
+        if !line.isEmpty, !lines.takeQuickly(line, number) {
+          var rows = ParsedRows()
+          end = LineProtocol.take(
+            text, from: start, number, now: now, moments, isInflux, into: &rows)
+          lines.take(rows, of: Array(line))
+          number += text[start..<end].count { $0 == UInt8(ascii: "\n") }
+        }
+        if lines.batch.isFull {
+          lines.batch.encode()
+          lines = FastLineParser(lines.batch, now: now, moments: moments)
+        }
+        start = end + 1
+      }
+    }
+    return lines.batch
+  }
+
+  private init(_ batch: ReadingBatch, now: Int64, moments: MomentReader) {
+    self.batch = batch
+    self.now = now
+    self.moments = moments
+  }
+
+  /// Takes a line that was parsed, and remembers its words.
+  private mutating func take(_ rows: ParsedRows, of line: [UInt8]) {
+    let devices = self.batch.take(rows)
+    // Backslashes and quotes may stand before separators.
+    guard let device = devices.first, let reading = rows.readings.first?.reading,
+      !line.contains(where: "\\\"\t".utf8.contains), !line.dropLast().contains(UInt8(ascii: "\r"))
+    else { return }
+    let parts = line.split(separator: 0x20)
+    let fields = parts[1].split(separator: UInt8(ascii: ","))
+    guard fields.count == reading.values.count else { return }
+    self.note(parts[0], as: device, in: \.words, \.devices)
+    for (field, value) in zip(fields, reading.values) {
+      let name = self.batch.name(value.name)
+      self.note(field.prefix { $0 != UInt8(ascii: "=") }, as: name, in: \.fields, \.names)
+    }
+  }
+
+  private mutating func note(
+    _ word: ArraySlice<UInt8>, as place: Int, in words: WritableKeyPath<Self, NameIndex>,
+    _ places: WritableKeyPath<Self, [Int]>
+  ) {
+    let slot = word.withUnsafeBytes { self[keyPath: words].place(of: $0) }
+    if slot == self[keyPath: places].count { self[keyPath: places].append(place) }
+  }
+
+  /// Takes a line of known words and plain numbers; returns `false` for every other one.
+  private mutating func takeQuickly(_ line: UnsafeRawBufferPointer, _ number: Int) -> Bool {
+    guard let space = line.firstIndex(of: 0x20),
+      let word = self.words.existing(UnsafeRawBufferPointer(rebasing: line[..<space]))
+    else { return false }
+    var place = space + 1
+    self.values.removeAll(keepingCapacity: true)
+    repeat {
+      let start = place
+      while place < line.count, line[place] != UInt8(ascii: "=") { place += 1 }
+      guard place < line.count,
+        let name = self.fields.existing(UnsafeRawBufferPointer(rebasing: line[start..<place]))
+      else { return false }
+      place += 1
+      guard let value = Self.number(line, &place) else { return false }
+      self.values.append((self.names[name], value))
+      guard place < line.count else { return false }
+      place += 1
+    } while line[place - 1] == UInt8(ascii: ",")
+    guard line[place - 1] == 0x20, self.values.count <= Reading.valuesMax,
+      let time = self.time(line, from: place), time >= 0, time <= self.now + Reading.futureMax
+    else { return false }
+    self.batch.take(number, device: self.devices[word], time: time, self.values)
+    return true
+  }
+
+  /// Reads digits to the end of the line as a time.
+  private func time(_ line: UnsafeRawBufferPointer, from start: Int) -> Int64? {
+    guard (1...18).contains(line.count - start) || line.count - start == 19 && line[start] < 0x39
+    else { return nil }
+    var number: Int64 = 0
+    for byte in line[start...] {
+      guard (0x30...0x39).contains(byte) else { return nil }
+      number = number * 10 + Int64(byte - 0x30)
+    }
+    return self.moments.milliseconds(number, digits: line.count - start)
+  }
+
+  private static let powers: [Double] = [
+    1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
+  ]
+
+  /// Reads a number of at most 15 digits, which a division gives exactly as its text means it.
+  private static func number(_ line: UnsafeRawBufferPointer, _ place: inout Int) -> Double? {
+    let isNegative = place < line.count && line[place] == UInt8(ascii: "-")
+    if isNegative { place += 1 }
+    var digits: Int64 = 0
+    var count = 0
+    var point: Int?
+    while place < line.count {
+      let byte = line[place]
+      if (0x30...0x39).contains(byte) {
+        digits = digits &* 10 &+ Int64(byte - 0x30)
+        count += 1
+      } else if byte == UInt8(ascii: "."), point == nil, count > 0 {
+        point = count
+      } else {
+        break
+      }
+      place += 1
+    }
+    guard (1...15).contains(count), point != count else { return nil }
+    let number = Double(digits) / Self.powers[count - (point ?? count)]
+    return isNegative ? -number : number
+  }
+}

@@ -1,0 +1,136 @@
+import RaftEngine
+
+/// Checks that a node campaigns only with reason: its term is above all terms that it rejected, and
+/// with pre-vote, a quorum of the voters granted its last pre-vote request (§9.6).
+///
+/// No node grants a pre-vote while it has a live leader, and no node repeats its requests too fast.
+struct CampaignValidity {
+  /// The pre-votes that a node was granted for one term.
+  private struct Round {
+    let vote: Vote
+    var granted: [NodeID]
+  }
+
+  private struct Candidate {
+    var rounds: [Round] = []
+    /// The vote for which the node asked last whether it could win.
+    var question: Vote?
+    /// The highest round in which the node refused somebody in its current run.
+    var refused: Term = 0
+    /// The leader whose message arrived last, and when; `nil` once its connection has ended.
+    var leader: (vote: Vote, heardAt: Instant)?
+    /// The pre-vote rounds since the last message of a leader, or since an operator asked for an
+    /// election: their count, and the times of the first and the last.
+    var questions: (count: Int64, first: Instant, last: Instant)?
+  }
+
+  private var candidates: [Candidate]
+  /// The shortest election timeout, in nanoseconds.
+  private let electionTimeout: Int64
+  /// How long a node considers its leader alive after a message, in nanoseconds.
+  private let patience: Int64
+
+  init(nodeCount: Int, electionTimeout: Int64, patience: Int64) {
+    self.candidates = Array(repeating: Candidate(), count: nodeCount)
+    self.electionTimeout = electionTimeout
+    self.patience = patience
+  }
+
+  /// A node took a message of its leader that asks for a promise.
+  mutating func heard(_ leader: Vote, by node: NodeID, at now: Instant) {
+    self.candidates[Int(node.rawValue) - 1].leader = (leader, now)
+    self.candidates[Int(node.rawValue) - 1].questions = nil
+  }
+
+  /// An operator wants a node to stand.
+  mutating func wanted(_ node: NodeID) {
+    self.candidates[Int(node.rawValue) - 1].questions = nil
+  }
+
+  /// A node's connection with a peer ended.
+  mutating func lost(_ peer: NodeID, by node: NodeID) {
+    let place = Int(node.rawValue) - 1
+    guard self.candidates[place].leader?.vote.leader.node == peer else { return }
+    self.candidates[place].leader = nil
+  }
+
+  /// A node asks a voter whether it could win with this vote; it asks all at the same time.
+  ///
+  /// Three rounds may follow quickly, as when a leader's connection ends after an operator's
+  /// request; later ones must be an election timeout apart.
+  mutating func asked(_ vote: Vote, at now: Instant) throws(Finding) {
+    let place = Int(vote.leader.node.rawValue) - 1
+    self.candidates[place].question = vote
+    var questions = self.candidates[place].questions ?? (0, now, now)
+    if questions.count == 0 || questions.last != now { questions.count += 1 }
+    questions.last = now
+    self.candidates[place].questions = questions
+    let span = questions.first.nanoseconds(to: now)
+    guard questions.count > 3 + span / self.electionTimeout else { return }
+    throw Finding(
+      .candidacies,
+      "node \(vote.leader.node) asked \(questions.count) times within \(span / milliseconds) ms")
+  }
+
+  /// A voter that stands behind a vote says that it would vote for another.
+  mutating func granted(
+    _ vote: Vote, by voter: NodeID, behind own: Vote, at now: Instant
+  ) throws(Finding) {
+    if let leader = self.candidates[Int(voter.rawValue) - 1].leader, leader.vote == own,
+      leader.vote.leader.node != vote.leader.node,
+      leader.heardAt.nanoseconds(to: now) < self.patience
+    {
+      throw Finding(
+        .candidacies,
+        "node \(voter) would vote for \(vote), and heard \(own) at \(leader.heardAt)")
+    }
+    let place = Int(vote.leader.node.rawValue) - 1
+    if let known = self.candidates[place].rounds.firstIndex(where: { $0.vote == vote }) {
+      self.candidates[place].rounds[known].granted.append(voter)
+    } else {
+      self.candidates[place].rounds.append(Round(vote: vote, granted: [voter]))
+    }
+  }
+
+  /// A node refuses a candidate of this round.
+  mutating func refused(_ term: Term, by node: NodeID) {
+    let place = Int(node.rawValue) - 1
+    self.candidates[place].refused = max(self.candidates[place].refused, term)
+  }
+
+  /// A node starts; what it asked and refused it does not remember.
+  mutating func started(_ node: NodeID) {
+    let index = Int(node.rawValue) - 1
+    self.candidates[index] = Candidate(rounds: self.candidates[index].rounds)
+  }
+
+  /// A leader goes on although a member refused it behind this vote.
+  ///
+  /// A node that voted for another candidate of the leader's term cannot follow in that term. Only
+  /// a new term frees it, so a leader that is a voter must campaign again.
+  func goesOn(_ leadership: Vote, refusedBehind vote: Vote) throws(Finding) {
+    guard vote.term == leadership.term, vote.leader != leadership.leader, !vote.isCommitted
+    else { return }
+    throw Finding(.candidacies, "\(leadership) goes on, although \(vote) bars a member")
+  }
+
+  /// A node stands for election.
+  ///
+  /// - Parameter asked: The membership whose voters it had to ask first; `nil` if it had not to.
+  mutating func campaigned(_ node: NodeID, for vote: Vote, asked: Membership?) throws(Finding) {
+    let place = Int(node.rawValue) - 1
+    guard vote.term > self.candidates[place].refused else {
+      throw Finding(
+        .candidacies,
+        "node \(node) campaigns for \(vote), and rejected term \(self.candidates[place].refused)")
+    }
+    // It may have refused others since it asked, and stand above them.
+    let question = self.candidates[place].question
+    self.candidates[place].question = nil
+    let granted = self.candidates[place].rounds.first { $0.vote == question }?.granted ?? []
+    self.candidates[place].rounds.removeAll { $0.vote.term <= vote.term }
+    guard let asked, !asked.isQuorum(where: { $0 == node || granted.contains($0) }) else { return }
+    throw Finding(
+      .candidacies, "node \(node) stands for \(vote) among \(asked), with consent of \(granted)")
+  }
+}
