@@ -22,7 +22,7 @@ extension Decoder {
           .dropped(ShardID(1)), .record(records[0], of: ShardID(1), acknowledged: 0),
           .record(records[1], of: ShardID(2), acknowledged: 2),
         ], write: { $0.bytes }, read: LogEntry.init),
-      Decoder("fleet-replication", oneOf: [replication, formerReplication, replicationAnswers]),
+      Decoder("fleet-replication", oneOf: [replication, formerReplication, replicationResponses]),
       Decoder(
         "fleet-stored-readings", [readings], write: { ReadingsCodec.encode($0) },
         read: ReadingsCodec.decode),
@@ -131,14 +131,14 @@ extension Decoder {
       isSame: { $0.bytes == $1.bytes })
   }
 
-  private static var replicationAnswers: Decoder {
+  private static var replicationResponses: Decoder {
     Decoder(
       "response",
       [
-        ReplicationAnswer([
+        ReplicationResponse([
           .stored(through: 1), .mismatch(agreesThrough: 2), .refused(known: Epoch(3)),
         ])
-      ], write: { $0.bytes }, read: ReplicationAnswer.init)
+      ], write: { $0.bytes }, read: ReplicationResponse.init)
   }
 
   // MARK: Readings

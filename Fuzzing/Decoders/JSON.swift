@@ -31,7 +31,7 @@ extension Decoder {
         }, read: { try AppendRequest(body: $0, contact: Sample.contact) },
         isSame: { $0.header == $1.header && $0.plainEntries == $1.plainEntries }),
       Decoder(
-        "json-append-responses", appendAnswers, write: Self.bytes(of:), read: Self.appendAnswer),
+        "json-append-responses", appendResponses, write: Self.bytes(of:), read: Self.appendResponse),
       Decoder(
         "json-snapshots",
         oneOf: [
@@ -119,7 +119,7 @@ extension Decoder {
       shape(
         ReadBarrierResponse.granted(Sample.position), .notLeader(Sample.vote), .unconfirmed),
       shape(
-        PieceAnswer.awaiting(offset: 7),
+        PieceResponse.awaiting(offset: 7),
         .done(SnapshotResponse(vote: Sample.vote, incarnation: Sample.incarnation))),
       shape(
         RequestError.refused(.wrongNode(meant: 1, reached: 2)),
@@ -132,7 +132,7 @@ extension Decoder {
 
   // MARK: Responses to appends, which are partly in header fields
 
-  private static var appendAnswers: [AppendResponse] {
+  private static var appendResponses: [AppendResponse] {
     [
       AppendResponse(outcome: .matched(through: Sample.position), incarnation: Sample.incarnation),
       AppendResponse(
@@ -143,22 +143,22 @@ extension Decoder {
   }
 
   private static func bytes(of response: AppendResponse) -> [UInt8] {
-    let answer = AppendAnswer(response: response, end: Sample.position)
+    let reply = AppendResponseShape(response: response, end: Sample.position)
     return Self.bytes(
       of: HTTPResponse(
-        headers: answer.headers,
-        body: Envelope<JSON, JSON>.success(Self.tree(of: answer)).jsonBytes()))
+        headers: reply.headers,
+        body: Envelope<JSON, JSON>.success(Self.tree(of: reply)).jsonBytes()))
   }
 
-  private static func tree(of answer: AppendAnswer) -> JSON {
-    guard let tree = try? JSON(parsing: answer.jsonBytes()) else { fatalError("\(answer)") }
+  private static func tree(of response: AppendResponseShape) -> JSON {
+    guard let tree = try? JSON(parsing: response.jsonBytes()) else { fatalError("\(response)") }
     return tree
   }
 
-  private static func appendAnswer(_ bytes: [UInt8]) throws -> AppendResponse {
+  private static func appendResponse(_ bytes: [UInt8]) throws -> AppendResponse {
     let reply = try PeerReply(try Self.response(bytes), to: .append)
     return try reply.content { json, headers throws(MessageFault) in
-      try AppendAnswer(
+      try AppendResponseShape(
         json: json, headers: headers, previous: Sample.position, end: Sample.position
       ).response
     }

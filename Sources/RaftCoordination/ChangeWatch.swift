@@ -45,7 +45,7 @@ public struct ChangeWatch: AsyncSequence, Sendable {
       guard !Task.isCancelled else { break }
       switch result {
       case nil: throw CoordinationError.watchTimedOut
-      case .success(let answer): return answer
+      case .success(let response): return response
       case .failure(let error):
         let start = failingSince ?? clock.now()
         guard clock.now() - start < .seconds(5) else { throw error }
@@ -72,8 +72,8 @@ public struct ChangeWatch: AsyncSequence, Sendable {
       while !Task.isCancelled {
         if let commit = self.commits.popFirst() { return .commit(commit) }
         let query = Coordination.Query.changes(under: self.watch.prefix, since: self.revision)
-        guard let answer = try await self.watch.ask(query) else { break }
-        guard case .changes(let changes) = answer else { throw CoordinationError.wrongAnswer }
+        guard let response = try await self.watch.ask(query) else { break }
+        guard case .changes(let changes) = response else { throw CoordinationError.wrongAnswer }
         switch changes {
         case .tooFarBehind(let revision):
           self.revision = revision

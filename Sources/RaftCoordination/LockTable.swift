@@ -26,7 +26,7 @@ struct LockTable: Sendable, Codable {
     func bytes(of claim: Claim) -> Int { self.name.utf8.count + claim.owner.utf8.count }
 
     /// The response for the owner of the claim at this index.
-    func answer(at place: Int) -> Coordination.Response {
+    func response(at place: Int) -> Coordination.Response {
       let claim = self.claims[place]
       return claim.token.map { .holds(claim: claim.number, token: $0) }
         ?? .waits(claim: claim.number)
@@ -91,7 +91,7 @@ struct LockTable: Sendable, Codable {
       table.note(claim, of: lock)
       lock.claims.append(claim)
       table.grant(&lock)
-      return lock.answer(at: lock.claims.count - 1)
+      return lock.response(at: lock.claims.count - 1)
     }
   }
 
@@ -105,7 +105,7 @@ struct LockTable: Sendable, Codable {
       // A request that was long on its way takes no time away.
       lock.claims[place].end = max(lock.claims[place].end, table.end(after: lease))
       table.ends[lock.claims[place].place] = lock.name
-      return lock.answer(at: place)
+      return lock.response(at: place)
     }
   }
 

@@ -15,7 +15,7 @@ final class ClientCore: LoopShutdownObserver {
 
   func start(
     _ exchange: Exchange, within limit: Duration,
-    _ continuation: CheckedContinuation<Exchange.Answer, Never>
+    _ continuation: CheckedContinuation<Exchange.Outcome, Never>
   ) {
     exchange.begin(on: self.loop, within: limit, continuation)
     guard !exchange.isDone else { return }

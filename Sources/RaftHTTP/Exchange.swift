@@ -2,7 +2,7 @@ import RaftSockets
 
 /// A request that waits for its response.
 final class Exchange {
-  typealias Answer = Result<HTTPResponse, HTTPClientError>
+  typealias Outcome = Result<HTTPResponse, HTTPClientError>
 
   /// The progress of the request.
   enum Stage {
@@ -20,7 +20,7 @@ final class Exchange {
   var delivery = HTTPClientError.Delivery.notSent
   var wasSentAgain = false
   private var isCancelled = false
-  private var continuation: CheckedContinuation<Answer, Never>?
+  private var continuation: CheckedContinuation<Outcome, Never>?
   private var timer: (loop: EventLoop, id: TimerID)?
 
   init(_ request: HTTPRequest, to address: SocketAddress) {
@@ -34,7 +34,7 @@ final class Exchange {
 
   /// Stores the continuation and starts the timeout.
   func begin(
-    on loop: EventLoop, within limit: Duration, _ continuation: CheckedContinuation<Answer, Never>
+    on loop: EventLoop, within limit: Duration, _ continuation: CheckedContinuation<Outcome, Never>
   ) {
     self.continuation = continuation
     guard !self.isCancelled else { return self.fail(.cancelled(.notSent)) }
@@ -66,12 +66,12 @@ final class Exchange {
     }
   }
 
-  private func finish(_ answer: Answer) {
+  private func finish(_ response: Outcome) {
     guard let continuation = self.continuation else { return }
     self.continuation = nil
     self.stage = .done
     if let timer = self.timer { timer.loop.cancel(timer.id) }
     self.timer = nil
-    continuation.resume(returning: answer)
+    continuation.resume(returning: response)
   }
 }

@@ -25,7 +25,8 @@ public final class HTTPClient: Sendable {
     public var idleTimeout: Duration
     /// How connections are encrypted; `nil`, the default, for plain text.
     ///
-    /// In the mode `allow`, a request that gets a Bearer challenge is sent again with the certificate.
+    /// In the mode `allow`, a request that gets a Bearer challenge is sent again with the
+    /// certificate.
     public var security: ConnectionSecurity?
     /// Returns header fields that each request gets, such as `Authorization`; called on the loop.
     public var headers: (@Sendable () -> HTTPHeaders)?
@@ -98,7 +99,8 @@ public final class HTTPClient: Sendable {
     let core = self.core
     let exchange = LoopConfined(Exchange(request, to: address), to: core.loop)
     let result = await withTaskCancellationHandler {
-      await withCheckedContinuation { (continuation: CheckedContinuation<Exchange.Answer, Never>) in
+      await withCheckedContinuation {
+        (continuation: CheckedContinuation<Exchange.Outcome, Never>) in
         let posting = core.loop.post {
           core.onLoop.start(exchange.onLoop, within: limit, continuation)
         }

@@ -64,7 +64,7 @@ final class RequestBatch {
         continue
       }
       connection.core.admission.end(sender.use, of: connection.share)
-      if let response = responses[place] { connection.answer(response, to: sender.number) }
+      if let response = responses[place] { connection.respond(response, to: sender.number) }
     }
   }
 }

@@ -171,7 +171,7 @@ extension ServerConnection {
     self.load.refusedUntil = .now + Admission.retryAfter
     self.load.isBodyRefused = false
     self.release()
-    self.answer(self.core.admission.refusal, to: self.requestNumber)
+    self.respond(self.core.admission.refusal, to: self.requestNumber)
   }
 
   /// Responds to a request whose body is not taken, and closes the connection.

@@ -3,7 +3,7 @@ package import RaftSockets
 /// Another protocol that a port offers for connections that begin with HTTP (RFC 9110 §7.8).
 package struct Upgrade: Sendable {
   /// The response to a request for the protocol.
-  package enum Answer {
+  package enum Decision {
     /// The connection changes to the protocol; the fields are sent with the response.
     case accepted(any UpgradedConnection, HTTPHeaders)
     /// The request gets an ordinary response.
@@ -13,10 +13,10 @@ package struct Upgrade: Sendable {
   /// The protocol's name in the field `Upgrade`.
   let name: String
   /// Called on the server's loop for each request for the protocol.
-  let take: @Sendable (HTTPRequest, Connection) -> Answer
+  let take: @Sendable (HTTPRequest, Connection) -> Decision
 
   package init(
-    to name: String, _ take: @escaping @Sendable (HTTPRequest, Connection) -> Answer
+    to name: String, _ take: @escaping @Sendable (HTTPRequest, Connection) -> Decision
   ) {
     self.name = name
     self.take = take

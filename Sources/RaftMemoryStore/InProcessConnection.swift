@@ -44,7 +44,7 @@ final class InProcessConnection: AppendStreaming {
     } catch {
       return reply(.failure(error))
     }
-    door.append(request) { [reply = consume reply] result in reply(self.answer(result)) }
+    door.append(request) { [reply = consume reply] result in reply(self.respond(result)) }
   }
 
   func append(
@@ -52,7 +52,7 @@ final class InProcessConnection: AppendStreaming {
   ) async throws(TransportError) -> AppendResponse {
     let door = try self.door()
     return try await self.call(within: limit) { end in
-      door.append(request) { end(self.answer($0)) }
+      door.append(request) { end(self.respond($0)) }
     }
   }
 
@@ -107,9 +107,9 @@ final class InProcessConnection: AppendStreaming {
     return try await self.call(within: limit) { end in
       Task {
         do throws(RequestError) {
-          end(self.answer(.success(try await question(door))))
+          end(self.respond(.success(try await question(door))))
         } catch {
-          end(self.answer(.failure(error)))
+          end(self.respond(.failure(error)))
         }
       }
     }
@@ -151,7 +151,7 @@ final class InProcessConnection: AppendStreaming {
   }
 
   /// Loses the response if the link back is cut.
-  private func answer<Response>(
+  private func respond<Response>(
     _ result: Result<Response, RequestError>
   ) -> Result<Response, TransportError> {
     guard self.network.isOpen(from: self.to, to: self.from) else {

@@ -24,14 +24,14 @@ enum TerminationSignal {
     }
     return await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
-        let answer = Self.state.withLock { state -> Int32?? in
+        let response = Self.state.withLock { state -> Int32?? in
           if let arrived = state.arrived { return .some(arrived) }
           if Task.isCancelled { return .some(nil) }
           state.waiting[number] = continuation
           return nil
         }
-        if let answer {
-          continuation.resume(returning: answer)
+        if let response {
+          continuation.resume(returning: response)
         } else {
           Self.watch()
         }

@@ -42,7 +42,7 @@ where Machine.Response: Codable {
       return true
     }
     return place.isLookup || place.serial < session.settled
-      || session.answers.contains { $0.serial == place.serial }
+      || session.responses.contains { $0.serial == place.serial }
   }
 
   /// The machine's digest; a `Codable` machine without one is compared as it is without sessions.
@@ -127,7 +127,7 @@ where Machine.Response: Codable {
     case .once(let command, let place):
       switch self.table.judge(place, now: context.timestamp) {
       case .apply: return .apply(command, place)
-      case .answer(let response): return .respond(.done(response))
+      case .response(let response): return .respond(.done(response))
       case .refuse(let refusal): return .respond(.refused(refusal))
       case .compare(let earlier):
         guard Self.canEncode(command, to: earlier.fingerprint) else {

@@ -34,11 +34,11 @@ extension SessionTable {
   /// Keeps the newest responses of a session that fit its limit.
   private mutating func trim(_ id: UInt64) {
     var room = Self.sessionBytesMax
-    for answer in (self.parts[Self.part(of: id)][id]?.answers ?? []).reversed() {
-      if answer.bytes <= room {
-        room -= answer.bytes
+    for response in (self.parts[Self.part(of: id)][id]?.responses ?? []).reversed() {
+      if response.bytes <= room {
+        room -= response.bytes
       } else {
-        self.discard(answer.serial, of: id)
+        self.discard(response.serial, of: id)
       }
     }
   }
@@ -50,17 +50,18 @@ extension SessionTable {
   }
 
   private func position(ofLarge serial: UInt64, in id: UInt64) -> Int? {
-    self.parts[Self.part(of: id)][id]?.answers.firstIndex { $0.serial == serial && $0.bytes > 0 }
+    self.parts[Self.part(of: id)][id]?.responses.firstIndex { $0.serial == serial && $0.bytes > 0 }
   }
 
   private mutating func discard(_ serial: UInt64, of id: UInt64) {
     let part = Self.part(of: id)
     guard let position = self.position(ofLarge: serial, in: id),
-      let answer = self.parts[part][id]?.answers[position]
+      let response = self.parts[part][id]?.responses[position]
     else { return }
-    let rest = Answer(serial: serial, fingerprint: answer.fingerprint, response: nil, bytes: 0)
-    self.parts[part][id]?.answers[position] = rest
-    self.usage.count(answer, times: -1)
+    let rest = StoredResponse(
+      serial: serial, fingerprint: response.fingerprint, response: nil, bytes: 0)
+    self.parts[part][id]?.responses[position] = rest
+    self.usage.count(response, times: -1)
     self.usage.count(rest, times: 1)
   }
 }

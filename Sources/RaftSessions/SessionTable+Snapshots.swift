@@ -12,7 +12,7 @@ extension SessionTable {
     for id in self.order {
       guard let session = self.parts[Self.part(of: id)][id] else { continue }
       // A piece holds whole sessions. Only a table that is not limited yet has such a large one.
-      guard session.answers.reduce(0, { $0 + $1.bytes }) <= Self.bytesMax else {
+      guard session.responses.reduce(0, { $0 + $1.bytes }) <= Self.bytesMax else {
         throw EncodingError.invalidValue(
           id, .init(codingPath: [], debugDescription: "the responses of a session are too large"))
       }
@@ -20,11 +20,11 @@ extension SessionTable {
       piece.write(session.lifetime)
       piece.write(session.lastUse.nanoseconds)
       piece.write(session.settled)
-      piece.write(UInt8(session.answers.count))
-      for answer in session.answers {
-        piece.write(answer.serial)
-        piece.write(answer.fingerprint)
-        piece.write(try await self.encoded(answer.response, for: sink))
+      piece.write(UInt8(session.responses.count))
+      for response in session.responses {
+        piece.write(response.serial)
+        piece.write(response.fingerprint)
+        piece.write(try await self.encoded(response.response, for: sink))
       }
       if piece.bytes.count >= 1 << 16 {
         try await sink.write(piece: piece)
@@ -84,7 +84,7 @@ extension SessionTable {
     }
     for (id, session) in sessions {
       self.add(id, session)
-      for answer in session.answers { self.note(answer, of: id) }
+      for response in session.responses { self.note(response, of: id) }
     }
   }
 
@@ -99,8 +99,8 @@ extension SessionTable {
         lifetime: try reader.read(), lastUse: Timestamp(nanoseconds: try reader.read()),
         settled: try reader.read())
       for _ in 0..<(try reader.read(UInt8.self)) {
-        session.answers.append(
-          self.answer(try reader.read(), fingerprint: try reader.read(), try response(&reader)))
+        session.responses.append(
+          self.respond(try reader.read(), fingerprint: try reader.read(), try response(&reader)))
       }
       sessions.append((id, session))
     }
@@ -111,8 +111,8 @@ extension SessionTable {
 extension SessionTable.Session {
   /// Whether commands can have led to it, which distinguishes it from misread bytes.
   fileprivate var isPlausible: Bool {
-    self.answers.isEmpty
+    self.responses.isEmpty
       ? self.settled == 0
-      : self.answers.allSatisfy { $0.serial &- self.settled < SessionTable.window }
+      : self.responses.allSatisfy { $0.serial &- self.settled < SessionTable.window }
   }
 }

@@ -9,7 +9,7 @@ public import RaftCollections
 struct SessionTable<Response: Codable & Sendable>: Sendable {
   /// A response that was given.
   @usableFromInline
-  struct Answer: Sendable {
+  struct StoredResponse: Sendable {
     @usableFromInline let serial: UInt64
     @usableFromInline let fingerprint: UInt64
     /// `nil` if it was discarded.
@@ -26,22 +26,22 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     }
 
     @inlinable var judgement: Judgement {
-      self.response.map { .answer($0) } ?? .refuse(.responseDiscarded)
+      self.response.map { .response($0) } ?? .refuse(.responseDiscarded)
     }
   }
 
   /// The sums over all stored responses.
   @usableFromInline
   struct Usage: Sendable {
-    @usableFromInline var answers = 0
+    @usableFromInline var responses = 0
     @usableFromInline var large = 0
     @usableFromInline var bytes = 0
 
     @inlinable
-    mutating func count(_ answer: Answer, times: Int) {
-      self.answers += times
-      self.large += times * answer.bytes.signum()
-      self.bytes += times * answer.bytes
+    mutating func count(_ response: StoredResponse, times: Int) {
+      self.responses += times
+      self.large += times * response.bytes.signum()
+      self.bytes += times * response.bytes
     }
   }
 
@@ -51,7 +51,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     @usableFromInline var lastUse: Timestamp
     /// The client waits for no command before this one.
     @usableFromInline var settled: UInt64 = 0
-    @usableFromInline var answers: [Answer] = []
+    @usableFromInline var responses: [StoredResponse] = []
 
     init(lifetime: UInt64, lastUse: Timestamp, settled: UInt64 = 0) {
       self.lifetime = lifetime
@@ -69,10 +69,10 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   @usableFromInline
   enum Judgement {
     case apply
-    case answer(Response)
+    case response(Response)
     case refuse(SessionRefusal)
     /// Its number was applied with other bytes.
-    case compare(Answer)
+    case compare(StoredResponse)
   }
 
   /// The greatest number of open sessions.
@@ -80,7 +80,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   /// How many commands of a session may be under way.
   @inlinable static var window: UInt64 { 64 }
   /// With so many more responses than sessions, each session may have only one command under way.
-  @inlinable static var extraAnswersMax: Int { 1 << 17 }
+  @inlinable static var extraResponsesMax: Int { 1 << 17 }
   /// How many sessions are looked at when another one is opened.
   private static var looks: Int { 64 }
 
@@ -141,10 +141,10 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     else { return .refuse(.unknownSession) }
     guard !place.isLookup else {
       let session = self.parts[part].values[found]
-      return session.answers.first { $0.serial == place.serial }?.judgement
+      return session.responses.first { $0.serial == place.serial }?.judgement
         ?? .refuse(place.serial < session.settled ? .alreadySettled : .unknownSerial)
     }
-    let isCrowded = self.isLimited && self.usage.answers - self.count >= Self.extraAnswersMax
+    let isCrowded = self.isLimited && self.usage.responses - self.count >= Self.extraResponsesMax
     return Self.judge(
       place, in: &self.parts[part].values[found], window: isCrowded ? 1 : Self.window, &self.usage,
       now: now)
@@ -158,15 +158,15 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     session.lastUse = now
     if place.settled > session.settled {
       session.settled = place.settled
-      session.answers.removeAll {
+      session.responses.removeAll {
         let isSettled = $0.serial < place.settled
         if isSettled { usage.count($0, times: -1) }
         return isSettled
       }
-      session.answers.releaseSpareCapacity()
+      session.responses.releaseSpareCapacity()
     }
     guard place.serial >= session.settled else { return .refuse(.alreadySettled) }
-    guard let earlier = session.answers.first(where: { $0.serial == place.serial }) else {
+    guard let earlier = session.responses.first(where: { $0.serial == place.serial }) else {
       return place.serial - session.settled < window ? .apply : .refuse(.tooFarAhead)
     }
     return earlier.fingerprint == place.fingerprint ? earlier.judgement : .compare(earlier)
@@ -176,24 +176,24 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   @inlinable
   mutating func keep<Command>(_ response: Response?, at place: SessionCommand<Command>.Place) {
     let id = place.session.rawValue
-    let answer = self.answer(place.serial, fingerprint: place.fingerprint, response)
-    self.parts[Self.part(of: id)][id]?.answers.append(answer)
-    self.note(answer, of: id)
+    let reply = self.respond(place.serial, fingerprint: place.fingerprint, response)
+    self.parts[Self.part(of: id)][id]?.responses.append(reply)
+    self.note(reply, of: id)
   }
 
   @inlinable
-  func answer(_ serial: UInt64, fingerprint: UInt64, _ response: Response?) -> Answer {
+  func respond(_ serial: UInt64, fingerprint: UInt64, _ response: Response?) -> StoredResponse {
     let bytes = response.map(self.measure) ?? 0
-    return Answer(
+    return StoredResponse(
       serial: serial, fingerprint: fingerprint, response: response,
       bytes: bytes > Self.smallBytesMax ? bytes : 0)
   }
 
   /// Counts a response that was added to a session.
   @inlinable
-  mutating func note(_ answer: Answer, of id: UInt64) {
-    self.usage.count(answer, times: 1)
-    if answer.bytes > 0 { self.noteLarge(answer.serial, of: id) }
+  mutating func note(_ response: StoredResponse, of id: UInt64) {
+    self.usage.count(response, times: 1)
+    if response.bytes > 0 { self.noteLarge(response.serial, of: id) }
   }
 
   // MARK: Ends
@@ -201,7 +201,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   @usableFromInline
   mutating func replace(_ id: UInt64, by session: Session?) {
     let part = Self.part(of: id)
-    for answer in self.parts[part][id]?.answers ?? [] { self.usage.count(answer, times: -1) }
+    for response in self.parts[part][id]?.responses ?? [] { self.usage.count(response, times: -1) }
     self.parts[part][id] = session
   }
 

@@ -45,13 +45,13 @@ final class AsyncBridge: ConnectionHandler {
   func cancel(_ wish: ReadWish) {
     wish.isCancelled = true
     guard let reader = self.reader, reader.wish === wish else { return }
-    self.answerReader(.failure(.cancelled))
+    self.respondToReader(.failure(.cancelled))
   }
 
-  private func answerReader(_ answer: Read) {
+  private func respondToReader(_ response: Read) {
     guard let reader = self.reader else { return }
     self.reader = nil
-    reader.continuation.resume(returning: answer)
+    reader.continuation.resume(returning: response)
   }
 
   func write(_ bytes: [UInt8], _ continuation: CheckedContinuation<Written, Never>) {
@@ -80,14 +80,14 @@ final class AsyncBridge: ConnectionHandler {
   func connection(_ connection: Connection, didReceive bytes: RawSpan) {
     bytes.withUnsafeBytes { self.arrived.append(contentsOf: $0) }
     if self.reader != nil {
-      self.answerReader(.success(self.takeArrived()))
+      self.respondToReader(.success(self.takeArrived()))
     } else if self.arrived.count >= AsyncBridge.unreadBytesMax {
       connection.pauseReading()
     }
   }
 
   func connectionDidReachEnd(_ connection: Connection) {
-    self.answerReader(.success(nil))
+    self.respondToReader(.success(nil))
   }
 
   func connectionHasRoom(_ connection: Connection) {
@@ -99,7 +99,7 @@ final class AsyncBridge: ConnectionHandler {
   func connectionDidClose(_ connection: Connection, because reason: CloseReason) {
     let error = connection.error(for: reason)
     self.end = error
-    self.answerReader(.failure(error))
+    self.respondToReader(.failure(error))
     if let writer = self.writer {
       self.writer = nil
       writer.continuation.resume(returning: .failure(error))

@@ -48,15 +48,15 @@ package final class ConnectOperation: LoopShutdownObserver {
   private func resolve() {
     self.startTimer(at: self.deadline) { $0.finish(.failure(.timedOut(.connect))) }
     let confined = LoopConfined(self, to: self.loop)
-    self.lookup = Resolver.system.resolve(self.target) { answer in
-      confined.loop.post { confined.onLoop.resolved(answer) }
+    self.lookup = Resolver.system.resolve(self.target) { response in
+      confined.loop.post { confined.onLoop.resolved(response) }
     }
   }
 
-  private func resolved(_ answer: Resolver.Answer) {
+  private func resolved(_ response: Resolver.Outcome) {
     guard self.completion != nil else { return }
     self.lookup = nil
-    switch answer {
+    switch response {
     case .success(let addresses):
       self.candidates = addresses[...]
       self.tryNext()

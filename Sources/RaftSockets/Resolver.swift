@@ -3,11 +3,12 @@ import RaftPlatform
 
 /// Resolves host names on separate threads.
 ///
-/// The system's resolver blocks and cannot be interrupted, often for many seconds if the name's host is
-/// gone. So all who ask for a name share one lookup, and each name has a thread of its own. Names whose
-/// last lookup failed get only half of the threads, which leaves the rest to those that work.
+/// The system's resolver blocks and cannot be interrupted, often for many seconds if the name's
+/// host is gone. So all who ask for a name share one lookup, and each name has a thread of its own.
+/// Names whose last lookup failed get only half of the threads, which leaves the rest to those that
+/// work.
 final class Resolver: Sendable {
-  typealias Answer = Result<[SocketAddress], SocketError>
+  typealias Outcome = Result<[SocketAddress], SocketError>
 
   /// One request, by which it can be cancelled.
   struct Ticket: Hashable, Sendable {
@@ -17,7 +18,7 @@ final class Resolver: Sendable {
 
   private struct Question: Sendable {
     let port: UInt16
-    let answer: @Sendable (Answer) -> Void
+    let response: @Sendable (Outcome) -> Void
   }
 
   private struct State {
@@ -39,14 +40,15 @@ final class Resolver: Sendable {
 
   private let state = Guarded(State())
   private let threadsMax: Int
-  private let lookUp: @Sendable (String) -> Answer
+  private let lookUp: @Sendable (String) -> Outcome
 
-  init(threadsMax: Int, lookUp: @escaping @Sendable (String) -> Answer) {
+  init(threadsMax: Int, lookUp: @escaping @Sendable (String) -> Outcome) {
     (self.threadsMax, self.lookUp) = (threadsMax, lookUp)
   }
 
-  /// Asks for the addresses of a name, and calls `answer` once, on any thread.
-  func resolve(_ address: SocketAddress, answer: @escaping @Sendable (Answer) -> Void) -> Ticket {
+  /// Asks for the addresses of a name, and calls `response` once, on any thread.
+  func resolve(_ address: SocketAddress, response: @escaping @Sendable (Outcome) -> Void) -> Ticket
+  {
     enum Step { case wait, startThread, full }
     let host = address.host
     let (number, step) = self.state.withLock { state -> (Int, Step) in
@@ -54,7 +56,7 @@ final class Resolver: Sendable {
       let isNew = state.questions[host] == nil
       guard !isNew || state.questions.count < Self.namesMax else { return (state.tickets, .full) }
       state.questions[host, default: [:]][state.tickets] = Question(
-        port: address.port, answer: answer)
+        port: address.port, response: response)
       if isNew { state.waiting.append(host) }
       guard isNew, state.threads < self.threadsMax else { return (state.tickets, .wait) }
       state.threads += 1
@@ -64,7 +66,7 @@ final class Resolver: Sendable {
     case .wait:
       break
     case .full:
-      answer(.failure(.unresolved(host: host, reason: "too many names are waiting")))
+      response(.failure(.unresolved(host: host, reason: "too many names are waiting")))
     case .startThread:
       do {
         try SystemThread.serving(named: "raft-resolver") { self.serve() }.detach()
@@ -88,32 +90,32 @@ final class Resolver: Sendable {
       }
       return question
     }
-    question?.answer(.failure(.cancelled))
+    question?.response(.failure(.cancelled))
   }
 
   /// The addresses of a name, in the system's order of preference; cancellation ends the wait.
   func resolve(_ address: SocketAddress) async throws(SocketError) -> [SocketAddress] {
     if address.isResolved { return [address] }
-    let answer = Promise<Answer>()
-    let ticket = self.resolve(address) { answer.keep($0) }
+    let response = Promise<Outcome>()
+    let ticket = self.resolve(address) { response.keep($0) }
     defer { self.cancel(ticket) }
-    return try (await answer.value() ?? .failure(.cancelled)).get()
+    return try (await response.value() ?? .failure(.cancelled)).get()
   }
 
   private func serve() {
     while let host = self.next() {
-      let answer = self.lookUp(host)
+      let response = self.lookUp(host)
       let questions = self.state.withLock { state in
         state.retrying.remove(host)
         state.failed.remove(host)
-        if case .failure = answer {
+        if case .failure = response {
           if state.failed.count >= Self.namesMax { state.failed.removeFirst() }
           state.failed.insert(host)
         }
         return state.questions.removeValue(forKey: host) ?? [:]
       }
       for question in questions.values {
-        question.answer(answer.map { $0.map { $0.withPort(question.port) } })
+        question.response(response.map { $0.map { $0.withPort(question.port) } })
       }
     }
   }
@@ -141,10 +143,10 @@ final class Resolver: Sendable {
       defer { (state.questions, state.waiting) = ([:], []) }
       return state.questions.values.flatMap(\.values)
     }
-    for question in rejected { question.answer(.failure(error)) }
+    for question in rejected { question.response(.failure(error)) }
   }
 
-  private static func ask(_ host: String) -> Answer {
+  private static func ask(_ host: String) -> Outcome {
     var hints = addrinfo()
     hints.ai_family = AF_UNSPEC
     hints.ai_socktype = Int32(RAFT_STREAM)

@@ -18,11 +18,12 @@ struct ClusterLoadTests {
   ]
 
   @Test("A response is good once it is all there, and not before", arguments: Self.whole)
-  func cuts(_ answer: String) {
-    for count in 0..<answer.utf8.count {
-      #expect(Self.judge(String(decoding: answer.utf8.prefix(count), as: UTF8.self)) == .unfinished)
+  func cuts(_ response: String) {
+    for count in 0..<response.utf8.count {
+      #expect(
+        Self.judge(String(decoding: response.utf8.prefix(count), as: UTF8.self)) == .unfinished)
     }
-    #expect(Self.judge(answer) == .good)
+    #expect(Self.judge(response) == .good)
   }
 
   @Test(
@@ -33,8 +34,8 @@ struct ClusterLoadTests {
       "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n",
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n7\r\n{\"Err\":\r\n2\r\n1}\r\n0\r\n\r\n",
     ])
-  func errors(_ answer: String) {
-    #expect(Self.judge(answer) == .bad)
+  func errors(_ response: String) {
+    #expect(Self.judge(response) == .bad)
   }
 
   @Test("The refusal of a busy server is no error")
@@ -73,9 +74,9 @@ struct ClusterLoadTests {
   }
 
   @Test("A read that finds nothing is an error", arguments: Self.whole)
-  func missingValues(_ answer: String) {
-    #expect(Self.judge(answer, least: 10) == .good)
-    #expect(Self.judge(answer, least: 100) == .bad)
+  func missingValues(_ response: String) {
+    #expect(Self.judge(response, least: 10) == .good)
+    #expect(Self.judge(response, least: 100) == .bad)
   }
 
   @Test(

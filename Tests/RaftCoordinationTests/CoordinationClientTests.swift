@@ -34,7 +34,7 @@ struct CoordinationClientTests {
     try await Server.with { server in
       let isCutOff = Guarded(false)
       let wasHeld = Guarded(false)
-      let client = server.client(isCutOff: isCutOff, answeringAfter: .milliseconds(300))
+      let client = server.client(isCutOff: isCutOff, respondingAfter: .milliseconds(300))
       await #expect(throws: CoordinationError.leaseLost) {
         try await client.withLock("a", lease: .seconds(1)) { token in
           isCutOff.withLock { $0 = true }

@@ -112,9 +112,9 @@ struct LockTests {
     #expect(count == 20_001)
     // A lock that nobody has looked at for long is free at once for one who asks.
     #expect(try trial.acquire("17777", lease: .seconds(60), after: .seconds(5)).token != nil)
-    let answer = try trial.apply(.renew(name: "19999", claim: waiting, lease: .seconds(60)))
-    guard case .holds = answer else {
-      Issue.record("the lock is not handed on: \(answer)")
+    let response = try trial.apply(.renew(name: "19999", claim: waiting, lease: .seconds(60)))
+    guard case .holds = response else {
+      Issue.record("the lock is not handed on: \(response)")
       return
     }
     #expect(trial.coordination.holders(of: "18888").isEmpty)

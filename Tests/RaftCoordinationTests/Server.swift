@@ -31,7 +31,7 @@ final class Server: Sendable {
 
   /// A client whose writes get no response while it is cut off, and a late one before.
   func client(
-    isCutOff: Guarded<Bool> = Guarded(false), answeringAfter delay: Duration = .zero
+    isCutOff: Guarded<Bool> = Guarded(false), respondingAfter delay: Duration = .zero
   ) -> CoordinationClient {
     CoordinationClient(askingEvery: .milliseconds(5), clock: self.clock) {
       command, limit throws(SessionError) in

@@ -9,14 +9,14 @@ struct HTTPClientFaultTests {
   static let ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
   /// Responds to one request, then reads a second and closes without a response.
-  static let answerOnceThenDrop: ScriptedServer.Script = { connection in
+  static let respondOnceThenDrop: ScriptedServer.Script = { connection in
     _ = try await connection.readRequest()
     try await connection.write(ok)
     _ = try await connection.readRequest()
     await connection.close()
   }
 
-  static let answerAlways: ScriptedServer.Script = { connection in
+  static let respondAlways: ScriptedServer.Script = { connection in
     while true {
       _ = try await connection.readRequest()
       try await connection.write(ok)
@@ -42,7 +42,7 @@ struct HTTPClientFaultTests {
     ])
   func sentAgain(request: HTTPRequest) async throws {
     let server = try await ScriptedServer(
-      on: self.loop, Self.answerOnceThenDrop, Self.answerAlways)
+      on: self.loop, Self.respondOnceThenDrop, Self.respondAlways)
     let client = HTTPClient(on: self.loop)
     for _ in 0..<2 {
       let response = try await client.send(request, to: server.address)
@@ -54,7 +54,7 @@ struct HTTPClientFaultTests {
   @Test("A harmful request whose connection is dropped is not sent again")
   func notSentAgain() async throws {
     let server = try await ScriptedServer(
-      on: self.loop, Self.answerOnceThenDrop, Self.answerAlways)
+      on: self.loop, Self.respondOnceThenDrop, Self.respondAlways)
     let client = HTTPClient(on: self.loop)
     #expect(try await client.post("", to: server.address) == "ok")
     let expected = HTTPClientError.connectionLost(
@@ -70,7 +70,7 @@ struct HTTPClientFaultTests {
       _ = try await connection.readRequest()
       await connection.close()
     }
-    let server = try await ScriptedServer(on: self.loop, Self.answerOnceThenDrop, drop)
+    let server = try await ScriptedServer(on: self.loop, Self.respondOnceThenDrop, drop)
     let client = HTTPClient(on: self.loop)
     let request = HTTPRequest(.get, "/")
     _ = try await client.send(request, to: server.address)
@@ -103,7 +103,7 @@ struct HTTPClientFaultTests {
         try await connection.write(Self.ok)
         await connection.close()
         closed.finish()
-      }, Self.answerAlways)
+      }, Self.respondAlways)
     let client = HTTPClient(on: self.loop)
     #expect(try await client.post("", to: server.address) == "ok")
     for await _ in closings {}
@@ -165,7 +165,7 @@ struct HTTPClientFaultTests {
 
   @Test("A request of a task that is cancelled already is not sent")
   func cancelledBefore() async throws {
-    let server = try await ScriptedServer(on: self.loop, Self.answerAlways)
+    let server = try await ScriptedServer(on: self.loop, Self.respondAlways)
     let client = HTTPClient(on: self.loop)
     let request = Task {
       while !Task.isCancelled { await Task.yield() }

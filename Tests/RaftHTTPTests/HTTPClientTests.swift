@@ -48,8 +48,8 @@ struct HTTPClientTests {
         group.addTask {
           for number in 0..<5 {
             let text = "\(task).\(number)"
-            let answer = try await client.post(text, to: server.address)
-            #expect(answer == text)
+            let response = try await client.post(text, to: server.address)
+            #expect(response == text)
           }
         }
       }
@@ -101,8 +101,8 @@ struct HTTPClientTests {
     }
     let client = HTTPClient(on: self.loop)
     for _ in 0..<2 {
-      let answer = try await client.post("", to: server.address)
-      #expect(answer == "hello")
+      let response = try await client.post("", to: server.address)
+      #expect(response == "hello")
     }
     #expect(server.acceptCount == connections)
   }

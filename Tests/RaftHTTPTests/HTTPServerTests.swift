@@ -119,8 +119,8 @@ struct HTTPServerTests {
     #expect(String(decoding: word, as: UTF8.self) == "HTTP/1.1 100 Continue\r\n\r\n")
     try await connection.write("hi")
     await connection.finishWriting()
-    let answer = try await connection.readToEnd()
-    #expect(answer == "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nPOST /w hi")
+    let response = try await connection.readToEnd()
+    #expect(response == "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nPOST /w hi")
     let refusal = try await rawExchange(
       head + "Content-Length: 11\r\n\r\n", with: server.address, on: self.loop)
     #expect(refusal.hasPrefix("HTTP/1.1 413 Content Too Large\r\n"))

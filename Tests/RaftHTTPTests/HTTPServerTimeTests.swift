@@ -13,8 +13,8 @@ struct HTTPServerTimeTests {
   func requestTimeout(text: String) async throws {
     let configuration = HTTPServer.Configuration(requestTimeout: .milliseconds(30))
     let server = try await self.loop.serve(configuration) { _ in .init() }
-    let answer = try await rawExchange(text, with: server.address, on: self.loop)
-    #expect(answer.hasPrefix("HTTP/1.1 408 Request Timeout\r\n"))
+    let response = try await rawExchange(text, with: server.address, on: self.loop)
+    #expect(response.hasPrefix("HTTP/1.1 408 Request Timeout\r\n"))
   }
 
   @Test("A connection without a request is closed without a response")
@@ -33,10 +33,10 @@ struct HTTPServerTimeTests {
       mark.finish()
       return .text("too late")
     }
-    let answer = try await rawExchange(
+    let response = try await rawExchange(
       "GET / HTTP/1.1\r\nHost: a\r\n\r\n", with: server.address, on: self.loop)
-    #expect(answer.hasPrefix("HTTP/1.1 503 Service Unavailable\r\n"))
-    #expect(!answer.contains("too late"))
+    #expect(response.hasPrefix("HTTP/1.1 503 Service Unavailable\r\n"))
+    #expect(!response.contains("too late"))
     for await _ in cancelled {}
   }
 

@@ -92,13 +92,13 @@ struct APITests {
     try await ServerUnderTest.withLeader { server in
       let before = try JSONDocument(try await server.text("/metrics")).root["Ok"]
       let last = try before["last_log_index"].int()
-      func answer(_ index: Int, _ value: String) -> String {
+      func respond(_ index: Int, _ value: String) -> String {
         #"{"Ok":{"log_id":\#(Self.logID(index)),"data":{"value":\#(value)},"membership":null}}"#
       }
       let first = #"{"value":"bar","version":\#(last + 1)}"#
       #expect(
         try await server.text("/write", #"{"Set":{"key":"foo","value":"bar"}}"#)
-          == answer(last + 1, first))
+          == respond(last + 1, first))
       for path in ["/read", "/linearizable_read", "/lease_read", "/follower_read"] {
         #expect(try await server.text(path, #""foo""#) == #"{"Ok":{"value":\#(first)}}"#)
         #expect(try await server.text(path, #""none""#) == #"{"Ok":{"value":null}}"#)
@@ -108,8 +108,8 @@ struct APITests {
       }
       #expect(
         try await server.text("/write", swap(last + 1))
-          == answer(last + 2, #"{"value":"x","version":\#(last + 2)}"#))
-      #expect(try await server.text("/write", swap(last + 1)) == answer(last + 3, "null"))
+          == respond(last + 2, #"{"value":"x","version":\#(last + 2)}"#))
+      #expect(try await server.text("/write", swap(last + 1)) == respond(last + 3, "null"))
       #expect(
         try await server.text("/get_linearizer")
           == #"{"Ok":{"node_id":1,"read_log_id":\#(Self.logID(last + 3)),"applied":\#(Self.logID(last + 3))}}"#
@@ -141,21 +141,21 @@ struct APITests {
       options.writesMax = 1
     } _: { servers in
       let leader = servers[0]
-      let answers = try await withThrowingTaskGroup(of: HTTPResponse.self) { group in
+      let responses = try await withThrowingTaskGroup(of: HTTPResponse.self) { group in
         for _ in 0..<50 {
           group.addTask { try await leader.ask("/write", #"{"Set":{"key":"a","value":"b"}}"#) }
         }
         return try await group.reduce(into: []) { $0.append($1) }
       }
-      let refusals = answers.filter { $0.status != .ok }
+      let refusals = responses.filter { $0.status != .ok }
       #expect((1..<50).contains(refusals.count))
       for refusal in refusals {
         #expect(refusal.status == .serviceUnavailable)
         #expect(refusal.headers["Retry-After"] == "1")
         #expect(refusal.text.hasPrefix(#"{"Err":{"Overloaded":{"message":""#))
       }
-      for answer in answers where answer.status == .ok {
-        #expect(answer.text.hasPrefix(#"{"Ok":{"log_id":"#))
+      for response in responses where response.status == .ok {
+        #expect(response.text.hasPrefix(#"{"Ok":{"log_id":"#))
       }
       let metrics = try await leader.text("/metrics/text")
       #expect(metrics.contains("\nraft_api_refused_total \(refusals.count)\n"))

@@ -31,7 +31,7 @@ struct ClientTests {
   @Test("It goes where a follower sends it, and stays there")
   func followsLeader() async throws {
     try await ScriptedServer.with([[Self.nobody], [Self.written]]) { servers, addresses, client in
-      servers[0].answer([Self.forward(to: addresses[1])])
+      servers[0].respond([Self.forward(to: addresses[1])])
       let receipt = try await client.write(Self.set)
       #expect(receipt.logID == LogID(term: 3, node: 1, index: 9))
       #expect(receipt.value == VersionedValue(value: "x", version: 9))
@@ -66,8 +66,8 @@ struct ClientTests {
   @Test(
     "A compare-and-set whose outcome is unknown is never repeated",
     arguments: [Self.unknown, .text("late", .serviceUnavailable), .text("no JSON")])
-  func neverRepeatsSwap(answer: HTTPResponse) async throws {
-    try await ScriptedServer.with([[answer]]) { servers, _, client in
+  func neverRepeatsSwap(response: HTTPResponse) async throws {
+    try await ScriptedServer.with([[response]]) { servers, _, client in
       let error = await #expect(throws: ClientError.self) { try await client.write(Self.swap) }
       guard case .outcomeUnknown? = error else {
         Issue.record("not reported as unknown: \(String(describing: error))")
@@ -107,11 +107,11 @@ struct ClientTests {
   @Test("A write that no leader would accept fails at once")
   func refusals() async throws {
     let tooLarge = #"{"Err":{"TooLarge":{"bytes":9,"limit":8}}}"#
-    for (answer, message) in [
+    for (response, message) in [
       (HTTPResponse.text("bad\n", .badRequest), "400 Bad Request: bad\n"),
       (.json(tooLarge), "the command has 9 bytes, more than the limit of 8"),
     ] {
-      try await ScriptedServer.with([[answer]]) { servers, _, client in
+      try await ScriptedServer.with([[response]]) { servers, _, client in
         let error = await #expect(throws: ClientError.self) { try await client.write(Self.set) }
         #expect(error?.description == message)
         #expect(servers[0].requests.count == 1)
@@ -126,8 +126,8 @@ struct ClientTests {
     try await ScriptedServer.with(
       [[Self.nobody], [Self.nobody]], patience: patience
     ) { servers, addresses, client in
-      servers[0].answer([Self.forward(to: addresses[1])])
-      servers[1].answer([Self.forward(to: addresses[0])])
+      servers[0].respond([Self.forward(to: addresses[1])])
+      servers[1].respond([Self.forward(to: addresses[0])])
       let error = await #expect(throws: ClientError.self) { try await client.write(Self.set) }
       // The time may end between two requests, or within one.
       switch error {

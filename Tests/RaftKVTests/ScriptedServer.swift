@@ -9,28 +9,28 @@ import Testing
 /// A server that returns scripted responses in order, and repeats the last one.
 final class ScriptedServer: Sendable {
   private struct State {
-    var answers: [HTTPResponse]
+    var responses: [HTTPResponse]
     var requests: [String] = []
   }
 
   private let state: Guarded<State>
 
-  private init(_ answers: [HTTPResponse]) {
-    self.state = Guarded(State(answers: answers))
+  private init(_ responses: [HTTPResponse]) {
+    self.state = Guarded(State(responses: responses))
   }
 
   /// The paths and bodies that were asked so far.
   var requests: [String] { self.state.withLock { $0.requests } }
 
   /// Replaces the remaining responses.
-  func answer(_ answers: [HTTPResponse]) {
-    self.state.withLock { $0.answers = answers }
+  func respond(_ responses: [HTTPResponse]) {
+    self.state.withLock { $0.responses = responses }
   }
 
   private func respond(to request: HTTPRequest) -> HTTPResponse {
     self.state.withLock { state in
       state.requests.append("\(request.path) \(request.text)")
-      return state.answers.count > 1 ? state.answers.removeFirst() : state.answers[0]
+      return state.responses.count > 1 ? state.responses.removeFirst() : state.responses[0]
     }
   }
 

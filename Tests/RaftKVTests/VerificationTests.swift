@@ -10,9 +10,9 @@ struct VerificationTests {
     .json(#"{"Ok":{"value":{"value":"\#(text)","version":7}}}"#)
   }
 
-  private func verdict(on lines: [Line], _ answer: HTTPResponse) async throws -> String? {
+  private func verdict(on lines: [Line], _ response: HTTPResponse) async throws -> String? {
     var verdict: String?
-    try await ScriptedServer.with([[answer]]) { _, _, client in
+    try await ScriptedServer.with([[response]]) { _, _, client in
       let timeline = Timeline(progress: ProgressLine(isTerminal: false) { _ in }) { _ in }
       do throws(Failure) {
         try await Verification(lines, client: client).run(concurrency: 4, timeline: timeline)

@@ -33,11 +33,11 @@ struct WatchTests {
     try await ServerUnderTest.withLeader { server in
       let client = KVClient(
         [server.api], http: server.http, patience: .init(total: .milliseconds(20)))
-      let answer: KVClient.Answer<ChangeHistory.Page> = try await client.ask(
+      let response: KVClient.Reply<ChangeHistory.Page> = try await client.ask(
         "/watch", Array(#"{"since":0,"wait_ms":200}"#.utf8), isRepeatable: true,
         wait: .seconds(60).patient
       ) { (error: WatchError) in .refuse("\(error)") }
-      #expect(answer.value.changes.isEmpty)
+      #expect(response.value.changes.isEmpty)
     }
   }
 

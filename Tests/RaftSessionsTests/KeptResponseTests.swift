@@ -48,7 +48,7 @@ struct KeptResponseTests {
     }
     var table = SessionTable<Later>()
     try table.read(PayloadReader(piece.bytes))
-    #expect(table.parts[1][1]?.answers.map(\.response?.sold) == [nil, 2])
+    #expect(table.parts[1][1]?.responses.map(\.response?.sold) == [nil, 2])
   }
 
   @Test("A huge response is returned but not kept, and its command is not applied again")
@@ -77,7 +77,7 @@ struct KeptResponseTests {
     #expect(replica.machine.table.large.count < 1100)
     for session in 1...6 { _ = try replica.apply(.close(SessionID(UInt64(session)))) }
     let usage = replica.machine.table.usage
-    #expect(usage.answers == 0 && usage.large == 0 && usage.bytes == 0)
+    #expect(usage.responses == 0 && usage.large == 0 && usage.bytes == 0)
   }
 
   @Test("Beside older members a huge response is kept, and postpones snapshots")
@@ -94,7 +94,7 @@ struct KeptResponseTests {
   @Test("With very many responses a session has one command under way", arguments: [2, 3])
   func crowded(featureLevel: Int) throws {
     var replica = try Replica(Sum(), featureLevel: featureLevel)
-    replica.machine.table.usage.answers += SessionTable<Int>.extraAnswersMax
+    replica.machine.table.usage.responses += SessionTable<Int>.extraResponsesMax
     #expect(try replica.once(1, 0) == nil)
     #expect(try replica.once(1, 1) == (featureLevel == 3 ? .tooFarAhead : nil))
     #expect(try replica.once(1, 1, settled: 1) == nil)

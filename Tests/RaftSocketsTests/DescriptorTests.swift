@@ -69,8 +69,8 @@ struct DescriptorTests {
       for client in clients.prefix(20) { await client.close() }
       let last = clients[clients.count - 1]
       try await last.write([7])
-      let answer = try await last.read()
-      precondition(answer == [7], "the connection that waited was not served")
+      let response = try await last.read()
+      precondition(response == [7], "the connection that waited was not served")
     }
   }
 
@@ -98,8 +98,8 @@ struct DescriptorTests {
       let tries = 2 + Int((ContinuousClock.now - start) / .milliseconds(100))
       precondition(times <= tries, "accepting was tried \(times) times in a row")
       for descriptor in spare { close(descriptor) }
-      let answer = try await second.read()
-      precondition(answer == [2], "the waiting connection was not served: \(answer ?? [])")
+      let response = try await second.read()
+      precondition(response == [2], "the waiting connection was not served: \(response ?? [])")
       let all = try await serving.run { listener.timesOutOfDescriptors }
       let most = 2 + Int((ContinuousClock.now - start) / .milliseconds(100))
       precondition(all <= most, "accepting turned without end: \(all)")

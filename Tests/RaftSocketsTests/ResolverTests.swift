@@ -17,7 +17,7 @@ struct ResolverTests {
       self.state.wake()
     }
 
-    func lookUp(_ host: String) -> Resolver.Answer {
+    func lookUp(_ host: String) -> Resolver.Outcome {
       self.state.withLock { $0.asked.append(host) }
       guard host.hasPrefix("dead") else { return .success([.loopback(port: 0)]) }
       self.state.wait { $0.isOpen ? () : nil }
@@ -31,21 +31,21 @@ struct ResolverTests {
   init() { self.resolver = Resolver(threadsMax: 8) { [names] in names.lookUp($0) } }
 
   private func ask(_ host: String, port: UInt16 = 1) throws
-    -> (ticket: Resolver.Ticket, answer: Promise<Resolver.Answer>)
+    -> (ticket: Resolver.Ticket, response: Promise<Resolver.Outcome>)
   {
-    let answer = Promise<Resolver.Answer>()
+    let response = Promise<Resolver.Outcome>()
     let address = try SocketAddress(host: host, port: port)
-    return (self.resolver.resolve(address) { answer.keep($0) }, answer)
+    return (self.resolver.resolve(address) { response.keep($0) }, response)
   }
 
   @Test("Thousands of requests for several slow names are one lookup each")
   func merged() async throws {
-    let dead = try (0..<6000).map { try self.ask("dead\($0 % 6)", port: UInt16($0)).answer }
-    #expect(try await self.ask("alive", port: 7).answer.value() == .success([.loopback(port: 7)]))
+    let dead = try (0..<6000).map { try self.ask("dead\($0 % 6)", port: UInt16($0)).response }
+    #expect(try await self.ask("alive", port: 7).response.value() == .success([.loopback(port: 7)]))
     self.names.set(isOpen: true)
-    for (place, answer) in dead.enumerated() {
+    for (place, response) in dead.enumerated() {
       let error = SocketError.unresolved(host: "dead\(place % 6)", reason: "no such name")
-      #expect(await answer.value() == .failure(error))
+      #expect(await response.value() == .failure(error))
     }
     #expect(self.names.asked.count == 7)
   }
@@ -53,12 +53,12 @@ struct ResolverTests {
   @Test("Names that have failed leave threads to the others, however many they are")
   func reserved() async throws {
     self.names.set(isOpen: true)
-    for number in 0..<40 { _ = try await self.ask("dead\(number)").answer.value() }
+    for number in 0..<40 { _ = try await self.ask("dead\(number)").response.value() }
     self.names.set(isOpen: false)
-    let dead = try (0..<40).map { try self.ask("dead\($0)").answer }
-    #expect(try await self.ask("alive").answer.value() == .success([.loopback(port: 1)]))
+    let dead = try (0..<40).map { try self.ask("dead\($0)").response }
+    #expect(try await self.ask("alive").response.value() == .success([.loopback(port: 1)]))
     self.names.set(isOpen: true)
-    for answer in dead { #expect(await answer.value() != nil) }
+    for response in dead { #expect(await response.value() != nil) }
   }
 
   @Test("A cancelled request ends at once, and its name is not looked up if nobody else asks")
@@ -67,14 +67,14 @@ struct ResolverTests {
     let (sharing, dropped) = (try self.ask("dead0"), try self.ask("dropped"))
     for request in [sharing, dropped] {
       self.resolver.cancel(request.ticket)
-      #expect(request.answer.current == .failure(.cancelled))
+      #expect(request.response.current == .failure(.cancelled))
     }
     let task = Task { try await self.resolver.resolve(SocketAddress(host: "dead1", port: 1)) }
     task.cancel()
     await #expect(throws: SocketError.cancelled) { try await task.value }
     self.names.set(isOpen: true)
-    for request in running { #expect(await request.answer.value() != .failure(.cancelled)) }
-    _ = try await self.ask("alive").answer.value()
+    for request in running { #expect(await request.response.value() != .failure(.cancelled)) }
+    _ = try await self.ask("alive").response.value()
     #expect(!self.names.asked.contains("dropped"))
   }
 }

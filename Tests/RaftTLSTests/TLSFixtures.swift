@@ -84,9 +84,9 @@ func repeated(until text: String, _ ask: () async throws -> String) async throws
   let clock = ContinuousClock()
   let deadline = clock.now + .seconds(20).patient
   while true {
-    let answer = try await ask()
-    if answer.contains(text) { return nil }
-    guard clock.now < deadline else { return answer }
+    let response = try await ask()
+    if response.contains(text) { return nil }
+    guard clock.now < deadline else { return response }
     try await clock.sleep(for: .milliseconds(50))
   }
 }

@@ -149,8 +149,8 @@ struct TLSTests {
       #expect(try await repeated(until: "encrypted after -", askAnew) == nil)
       try SystemFileSystem().replaceFile(at: "\(folder)/tls.crt", with: Array("nonsense".utf8))
       let isRefused = try await repeated(until: "tls.crt") {
-        let answer = try await askAnew()
-        #expect(answer == "encrypted after -")
+        let response = try await askAnew()
+        #expect(response == "encrypted after -")
         return refusal.current ?? ""
       }
       #expect(isRefused == nil)

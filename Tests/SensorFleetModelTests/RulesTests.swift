@@ -243,7 +243,7 @@ struct RulesTests {
     #expect(tenure.acknowledged == 120)
   }
   @Test("What a replica got in an earlier tenure of the same primary does not count")
-  func lateAnswers() {
+  func lateResponses() {
     var assignment = Self.assignment(epoch: 8)
     assignment.tenure = Epoch(8)
     var tenure = PrimaryEpochState(of: ServerID(1), assignment, beginning: 15, opensAt: .zero)

@@ -73,7 +73,7 @@ extension World {
           from: id, run: self.processes[id]!.run, to: to, shard: shard, epoch: tenure.epoch,
           previous: point, acknowledged: tenure.acknowledged,
           records: replica.log.records(after: previous)))
-      if let answer = self.answers.popLast() { try self.hear(answer) }
+      if let response = self.responses.popLast() { try self.hear(response) }
     }
   }
 
@@ -190,8 +190,8 @@ extension World {
       confirmed = end
     }
     self.processes[message.to]!.replicas[message.shard] = replica
-    self.answers.append(
-      Answer(
+    self.responses.append(
+      Reply(
         to: message.from, from: message.to, run: message.run, shard: message.shard,
         epoch: message.epoch, confirmed: confirmed, agreesThrough: agreesThrough))
   }
@@ -207,23 +207,23 @@ extension World {
   }
 
   private mutating func hear() throws(Breach) {
-    guard !self.answers.isEmpty else { return }
-    try self.hear(self.answers.remove(at: self.dice.roll(self.answers.count)))
+    guard !self.responses.isEmpty else { return }
+    try self.hear(self.responses.remove(at: self.dice.roll(self.responses.count)))
   }
 
-  private mutating func hear(_ answer: Answer) throws(Breach) {
+  private mutating func hear(_ response: Reply) throws(Breach) {
     // The process may have begun another tenure since it sent the message.
-    guard let process = self.processes[answer.to], process.isRunning, process.run == answer.run,
-      let replica = process.replicas[answer.shard], replica.tenure != nil
+    guard let process = self.processes[response.to], process.isRunning, process.run == response.run,
+      let replica = process.replicas[response.shard], replica.tenure != nil
     else { return }
-    if let confirmed = answer.confirmed {
-      self.processes[answer.to]!.replicas[answer.shard]!.tenure?.confirm(
-        by: answer.from, through: confirmed, askedIn: answer.epoch)
-      self.processes[answer.to]!.replicas[answer.shard]!.next[answer.from] = confirmed
-      try self.acknowledge(answer.shard, at: answer.to)
+    if let confirmed = response.confirmed {
+      self.processes[response.to]!.replicas[response.shard]!.tenure?.confirm(
+        by: response.from, through: confirmed, askedIn: response.epoch)
+      self.processes[response.to]!.replicas[response.shard]!.next[response.from] = confirmed
+      try self.acknowledge(response.shard, at: response.to)
     } else {
-      self.processes[answer.to]!.replicas[answer.shard]!.next[answer.from] = min(
-        answer.agreesThrough, replica.log.end)
+      self.processes[response.to]!.replicas[response.shard]!.next[response.from] = min(
+        response.agreesThrough, replica.log.end)
     }
   }
 

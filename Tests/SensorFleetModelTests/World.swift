@@ -6,7 +6,7 @@ enum Flaw: String, CaseIterable {
   case acknowledgesWhatItAloneHas
   case followsAnyEpoch
   case takesOverAtOnce
-  case ownsFromTheAnswerOn
+  case ownsFromTheResponseOn
   case asksBeforeItAdmits
   case cutsOffWhatIsNotSent
   case leadsOnAfterARestart
@@ -51,7 +51,7 @@ struct World {
     let records: [Record]
   }
 
-  struct Answer {
+  struct Reply {
     let to: ServerID
     let from: ServerID
     let run: Int
@@ -101,7 +101,7 @@ struct World {
   var log: [FleetConfiguration]
   var processes: [ServerID: Process] = [:]
   var messages: [Message] = []
-  var answers: [Answer] = []
+  var responses: [Reply] = []
   var nextValue = 1
   var acknowledged: [ShardID: [Int]] = [:]
   var owners: [ShardID: [Epoch: ServerID]] = [:]
@@ -158,7 +158,7 @@ struct World {
     else { return }
     let renewal = self.processes[id]!.renewals.remove(at: place)
     self.processes[id]!.ownership.renew(
-      askedAt: self.flaw == .ownsFromTheAnswerOn ? self.now(id) : renewal.askedAt)
+      askedAt: self.flaw == .ownsFromTheResponseOn ? self.now(id) : renewal.askedAt)
   }
 
   private mutating func assign(_ shard: ShardID, on id: ServerID, _ fleet: FleetConfiguration) {

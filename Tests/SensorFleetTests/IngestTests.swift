@@ -58,10 +58,10 @@ struct IngestTests {
     #expect(report.code == .done)
     #expect(report.output.hasPrefix("1800 readings stored in "))
     for (place, device) in devices.enumerated() {
-      let answer = try await RigFixture.perform([
+      let response = try await RigFixture.perform([
         "query", device, "--from", "2023-11-14 22:13:20", "--to", "1700000100", "--cluster", server,
       ])
-      let numbers = answer.output.split(separator: "\n").dropFirst().map { line in
+      let numbers = response.output.split(separator: "\n").dropFirst().map { line in
         line.split(separator: " ").last.flatMap { Double($0) }
       }
       #expect(numbers == (0..<100).map { Double(5000 + $0 * 3 + place) + 0.5 })

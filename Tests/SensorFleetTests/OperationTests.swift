@@ -85,8 +85,8 @@ struct OperationTests {
       #expect(try await store("a t=2 1000\n") == .ok)
       #expect(try await send(1, in: tenure) == .misdirectedRequest)
       #expect(try await send(3, in: tenure.next) == .misdirectedRequest)
-      let answer = try await rig.send(.get, "/query?device=a&from=0&to=2000")
-      #expect(answer.text == #"{"device":"a","values":{"t":[[1000,2.0]]}}"#)
+      let response = try await rig.send(.get, "/query?device=a&from=0&to=2000")
+      #expect(response.text == #"{"device":"a","values":{"t":[[1000,2.0]]}}"#)
       try await rig.stopAll()
     }
   }

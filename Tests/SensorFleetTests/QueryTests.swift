@@ -38,7 +38,7 @@ struct QueryTests {
     ] as [(String, String?)])
   func windows(window: String, samples: String?) throws {
     let query = try Self.query("device=a&value=n&\(window)")
-    let root = try JSONDocument(#require(try query.answer(from: Self.content()))).root
+    let root = try JSONDocument(#require(try query.response(from: Self.content()))).root
     let found = try root["values"].optional("n")?.fragment.bytes
     #expect(found.map { String(decoding: $0, as: UTF8.self) } == samples)
     #expect(try root["values"].optional("m") == nil || query.name == nil)
@@ -47,9 +47,9 @@ struct QueryTests {
   @Test("Without a name all values are returned")
   func allValues() throws {
     let query = try Self.query("device=a&from=1000&to=1100")
-    let answer = try #require(try query.answer(from: Self.content()))
+    let response = try #require(try query.response(from: Self.content()))
     #expect(
-      String(decoding: answer, as: UTF8.self)
+      String(decoding: response, as: UTF8.self)
         == #"{"device":"a","values":{"m":[[1000,1.0]],"n":[[1000,0.0]]}}"#)
   }
 
@@ -65,7 +65,7 @@ struct QueryTests {
     }
     let content = ShardContent(batches: [readings])
     func samples(_ query: String) throws -> (samples: Set<String>, next: Int64?) {
-      let root = try JSONDocument(#require(try Self.query(query).answer(from: content))).root
+      let root = try JSONDocument(#require(try Self.query(query).response(from: content))).root
       var samples: Set<String> = []
       for (name, list) in try root["values"].members() {
         var length = 0
@@ -108,7 +108,7 @@ struct QueryTests {
       var found: [Int64] = []
       while !from.isEmpty {
         let query = try Self.query("device=d&time-unit=ms&from=\(from)&to=\(Int64.max)&limit=3")
-        let root = try JSONDocument(#require(try query.answer(from: content))).root
+        let root = try JSONDocument(#require(try query.response(from: content))).root
         for sample in try root["values"]["c"].elements() { found.append(try sample[0].int64()) }
         from = try root.optional("next").map { "\(try $0.int64())" } ?? ""
       }
@@ -165,7 +165,7 @@ struct QueryTests {
 }
 
 extension SeriesQuery {
-  fileprivate func answer(from content: ShardContent) throws -> [UInt8]? {
-    try SeriesAnswer(to: self, from: content)?.json
+  fileprivate func response(from content: ShardContent) throws -> [UInt8]? {
+    try SeriesResponse(to: self, from: content)?.json
   }
 }

@@ -43,11 +43,11 @@ struct ReplicationTests {
       changed[place] ^= 4
       #expect(throws: DecodingError.self) { try ReplicationMessage(changed) }
     }
-    let answer = ReplicationAnswer([
+    let response = ReplicationResponse([
       .stored(through: 7), .mismatch(agreesThrough: 0), .refused(known: Epoch(9)),
     ])
-    #expect(try ReplicationAnswer(answer.bytes) == answer)
-    #expect(throws: DecodingError.self) { try ReplicationAnswer([5, 0, 0, 0, 0, 0, 0, 0, 0]) }
+    #expect(try ReplicationResponse(response.bytes) == response)
+    #expect(throws: DecodingError.self) { try ReplicationResponse([5, 0, 0, 0, 0, 0, 0, 0, 0]) }
   }
 
   @Test("A server of the first version gets each record by itself, and a merged one at both ends")

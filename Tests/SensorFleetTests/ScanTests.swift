@@ -57,16 +57,16 @@ struct ScanTests {
   }
 
   @Test("Aggregates span pieces; a limit, or a response that is too long, ends the reading")
-  func answers() throws {
+  func responses() throws {
     let content = ShardContent(
       batches: (0..<30).map { batch in (0..<1000).map { Self.reading(1000 * batch + $0, batch) } })
     func query(_ text: String) throws -> SeriesQuery {
       try SeriesQuery(HTTPRequest(.get, "/query?device=d&from=0&to=30000" + text))
     }
     let means = try #require(
-      try SeriesAnswer(to: query("&aggregate=mean&every=20000"), from: content))
+      try SeriesResponse(to: query("&aggregate=mean&every=20000"), from: content))
     #expect(String(decoding: means.json, as: UTF8.self).hasSuffix("[[0,9.5],[20000,24.5]]}}"))
-    #expect(try #require(try SeriesAnswer(to: query("&limit=5"), from: content)).count < 10_000)
+    #expect(try #require(try SeriesResponse(to: query("&limit=5"), from: content)).count < 10_000)
     guard case .tooLong = try QueryOutcome(query(""), from: content, bytesMax: 100_000) else {
       Issue.record("the response is too long")
       return

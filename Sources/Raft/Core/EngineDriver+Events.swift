@@ -14,8 +14,8 @@ extension EngineDriver {
     switch consume event {
     case .input(.flushed(let io)):
       self.flushed(io)
-    case .input(.transferAnswered(nil, from: let peer, under: let vote)):
-      self.step(.transferAnswered(nil, from: peer, under: vote))
+    case .input(.transferResponded(nil, from: let peer, under: let vote)):
+      self.step(.transferResponded(nil, from: peer, under: vote))
       // The transfer target is unreachable, perhaps as the whole cluster stops, so do not wait.
       if self.isTransferringBeforeShutdown { self.failure = .shutdown }
     case .input(let input):
@@ -48,10 +48,10 @@ extension EngineDriver {
       if case .wrongIncarnation(_, let reached) = refusal {
         self.step(.contactRefused(by: peer, reached: reached))
       }
-    case .appendAnswered(let response, let sent):
+    case .appendResponded(let response, let sent):
       if !self.refusals.isEmpty { self.refusals[sent.peer] = nil }
       self.noteStatus(response.status, sent, by: response.incarnation)
-      self.step(.appendAnswered(response.outcome, sent, by: response.incarnation))
+      self.step(.appendResponded(response.outcome, sent, by: response.incarnation))
       if let digest = response.digest { self.compare(digest, sent, by: response.incarnation) }
     case .digested(let digest):
       self.note(digest)
@@ -133,24 +133,24 @@ extension EngineDriver {
   /// Passes the engine's response on to the sender of the request.
   mutating func respond(_ ticket: Ticket, _ response: Response) {
     switch self.takeQuestion(ticket) {
-    case .append(let reply): self.answer(reply, response)
-    case .request(let request): request.answer(response, in: &self)
+    case .append(let reply): self.respondLater(reply, response)
+    case .request(let request): request.respond(response, in: &self)
     case nil: break
     }
   }
 
-  private mutating func answer(_ reply: AppendReplyTo, _ response: Response) {
+  private mutating func respondLater(_ reply: AppendReplyTo, _ response: Response) {
     guard case .append(let outcome) = response else {
       reply(.failure(RequestError(response)))
       return
     }
-    var answer = AppendResponse(
+    var respond = AppendResponse(
       outcome: outcome, incarnation: self.incarnation, digest: self.states.newest)
     let core = self.core
-    answer.status = MemberStatus(
+    respond.status = MemberStatus(
       time: core.clock.timestamp(), machineVersion: core.machineVersion,
       isPaused: self.engine.isPaused)
-    reply(.success(answer))
+    reply(.success(respond))
   }
 
   /// The leader, for clients that asked the wrong node; `nil` if it is unknown or this node itself.

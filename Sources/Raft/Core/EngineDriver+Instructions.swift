@@ -232,7 +232,7 @@ extension EngineDriver {
   /// The machine receives all writers of a batch at once, so notices for entries beyond the commit
   /// index are queued until those are committed.
   private mutating func tellCommitted(_ item: LogTail.Item, through last: LogIndex) {
-    self.answeredCount += item.writers.count
+    self.responseCount += item.writers.count
     for place in item.writers.indices where item.writers[place].form == .submission {
       let writer = item.writers[place]
       let run = item.slice.chunk.run

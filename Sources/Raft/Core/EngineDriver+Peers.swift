@@ -130,7 +130,7 @@ extension EngineDriver {
         let response = try? await link.connection.vote(
           request, contact: contact, within: core.configuration.electionTimeoutMin)
       else { return }
-      core.post(.input(.voteAnswered(response, from: id, under: request.vote)))
+      core.post(.input(.voteResponded(response, from: id, under: request.vote)))
     }
   }
 
@@ -151,7 +151,7 @@ extension EngineDriver {
           vote: request.vote, isGranted: true, lastLogID: nil,
           incarnation: contact.receiverIncarnation)
       }
-      core.post(.input(.preVoteAnswered(response, from: id, under: request.vote)))
+      core.post(.input(.preVoteResponded(response, from: id, under: request.vote)))
     }
   }
 
@@ -162,7 +162,7 @@ extension EngineDriver {
     self.spawn {
       let response = try? await link.connection.transferLeadership(
         request, contact: contact, within: core.configuration.electionTimeoutMin)
-      core.post(.input(.transferAnswered(response, from: id, under: request.from)))
+      core.post(.input(.transferResponded(response, from: id, under: request.from)))
     }
   }
 
@@ -208,7 +208,7 @@ extension EngineDriver {
         let response = try await link.connection.installSnapshot(request, within: limit)
         core.post(
           .input(
-            .snapshotAnswered(
+            .snapshotResponded(
               response.vote, through: snapshot.meta.lastLogID, sent, by: response.incarnation)))
       } catch {
         // After a backoff, the engine sends the peer the newest snapshot again.

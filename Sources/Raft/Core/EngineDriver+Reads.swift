@@ -67,15 +67,15 @@ extension EngineDriver {
       } catch {
         result = .failure(error)
       }
-      core.send(BarrierAnswer(question: question.number, result: result))
+      core.send(ReadIndexResult(question: question.number, result: result))
     }
   }
 
   /// Handles the response to a read index request; it is ignored if the request was abandoned.
-  mutating func hear(_ answer: BarrierAnswer) {
-    guard let question = self.reads.takeQuestion(answer.question) else { return }
+  mutating func hear(_ response: ReadIndexResult) {
+    guard let question = self.reads.takeQuestion(response.question) else { return }
     var unconfirmed: NodeID?
-    switch answer.result {
+    switch response.result {
     case .success(.granted(let barrier)):
       self.reads.path.responded(to: question.sentAt, at: self.now)
       return self.reads.grant(ReadPermit(barrier: barrier, end: nil), to: question.reads)

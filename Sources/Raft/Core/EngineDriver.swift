@@ -54,7 +54,7 @@ struct EngineDriver {
   /// Why peers rejected the last message.
   var refusals: [NodeID: ContactRefusal] = [:]
   /// Responses that are deferred to the end of the turn, so that the metrics agree with them.
-  var answers: [@Sendable () -> Void] = []
+  var deferredResponses: [@Sendable () -> Void] = []
   /// Whether the node stops as soon as its leadership is transferred.
   var isTransferringBeforeShutdown = false
   /// How many of the worker's reports of installed snapshots the core has handled.
@@ -82,7 +82,7 @@ struct EngineDriver {
   /// Tasks that the core's task starts after the turn.
   private var tasks: [@Sendable () async -> Void] = []
   /// How many writers got a response from the machine in this turn, or will soon.
-  var answeredCount = 0
+  var responseCount = 0
   /// The deadline of the last timer that was started.
   var alarm: Instant
   let isHosted: Bool
@@ -155,7 +155,7 @@ struct EngineDriver {
     else { return false }
     self.now = core.clock.now()
     self.clockRead = self.now
-    self.answeredCount = 0
+    self.responseCount = 0
     return true
   }
 
@@ -169,7 +169,7 @@ struct EngineDriver {
   mutating func finishTurn() {
     self.followClocks()
     self.publish()
-    self.sendAnswers()
+    self.sendResponses()
     if !self.reads.isEmpty { self.serveReads() }
     if self.failure == nil { self.setDeadline() }
   }
@@ -248,10 +248,10 @@ struct EngineDriver {
     return self.shortage.map { .short($0) }
   }
 
-  private mutating func sendAnswers() {
-    guard !self.answers.isEmpty else { return }
-    for answer in self.answers { answer() }
-    self.answers.removeAll()
+  private mutating func sendResponses() {
+    guard !self.deferredResponses.isEmpty else { return }
+    for response in self.deferredResponses { response() }
+    self.deferredResponses.removeAll()
   }
 
   mutating func step(_ input: consuming Input) {

@@ -26,7 +26,7 @@ enum Event: Sendable {
   /// A peer rejected a message of this node.
   case refused(by: NodeID, ContactRefusal)
   /// A peer responded to an append or a heartbeat.
-  case appendAnswered(AppendResponse, SentRequest)
+  case appendResponded(AppendResponse, SentRequest)
   /// The digest of the machine's state after an entry at which replicas are compared.
   case digested(StateDigest)
   /// Forces a turn, for example to publish the current state to a new observer.
@@ -58,7 +58,7 @@ extension Event {
     case .append(_, let reply): reply(.failure(.stopped(failure)))
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .workerReport, .snapshotReceived, .receptionFailed, .stop, .watched,
-      .appendAnswered,
+      .appendResponded,
       .refused, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }

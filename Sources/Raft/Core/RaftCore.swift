@@ -158,7 +158,7 @@ final class RaftCore: Sendable {
   func hear(_ result: Result<AppendResponse, TransportError>, to sent: SentRequest) {
     switch result {
     case .success(let response):
-      self.post(.appendAnswered(response, sent))
+      self.post(.appendResponded(response, sent))
     case .failure(let error):
       self.note(error, of: sent.peer)
       self.post(.input(.peerFailed(error.peerFailure, sent)))

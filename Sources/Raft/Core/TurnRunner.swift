@@ -39,7 +39,7 @@ final class TurnRunner: @unchecked Sendable {
       } else {
         self.driver.pointee.turn(of: self.core)
       }
-      if self.driver.pointee.answeredCount >= Self.yieldThreshold { await Task.yield() }
+      if self.driver.pointee.responseCount >= Self.yieldThreshold { await Task.yield() }
     }
   }
 

@@ -87,7 +87,7 @@ extension FlightFacts: CustomStringConvertible {
     case .snapshotAnswered:
       "holds \(self.vote(at: 3)), through \(Self.index(self.words[5])), \(self.sent)"
     case .contactRefused: "runs as incarnation \(Incarnation(self.words[0]))"
-    case .transferAnswered: self.isAnswered ? self.takeover : nil
+    case .transferAnswered: self.hasResponse ? self.takeover : nil
     default: nil
     }
   }
@@ -105,13 +105,13 @@ extension FlightFacts: CustomStringConvertible {
     case .preVoteAnswered: "response to pre-vote request"
     case .snapshotAnswered: "response to snapshot"
     case .contactRefused: "rejection"
-    case .transferAnswered: self.isAnswered ? "response to transfer request" : nil
+    case .transferAnswered: self.hasResponse ? "response to transfer request" : nil
     default: nil
     }
   }
 
   /// Whether the target responded to the transfer request.
-  private var isAnswered: Bool { self.flag(1) || self.flag(2) || self.flag(3) }
+  private var hasResponse: Bool { self.flag(1) || self.flag(2) || self.flag(3) }
 
   /// The result of the transfer request.
   private var takeover: String {

@@ -57,14 +57,14 @@ extension FlightFacts {
       self.set(vote, at: 0)
       self.set(meta.lastLogID, at: 2)
       self.words[5] = meta.byteCount
-    case .appendAnswered(let outcome, let sent, let life):
+    case .appendResponded(let outcome, let sent, let life):
       self.init(outcome, to: sent)
       self.words[5] = life?.rawValue ?? 0
-    case .voteAnswered(let response, let peer, let vote):
+    case .voteResponded(let response, let peer, let vote):
       self.init(.voteAnswered, response, from: peer, under: vote)
-    case .preVoteAnswered(let response, let peer, let vote):
+    case .preVoteResponded(let response, let peer, let vote):
       self.init(.preVoteAnswered, response, from: peer, under: vote)
-    case .snapshotAnswered(let vote, let logID, let sent, _):
+    case .snapshotResponded(let vote, let logID, let sent, _):
       self.init(.snapshotAnswered, sent)
       self.set(vote, at: 3)
       self.words[5] = logID.index.rawValue &+ 1
@@ -82,7 +82,7 @@ extension FlightFacts {
       self.init(.contactRefused)
       self.set(peer: peer)
       self.words[0] = life.rawValue
-    case .transferAnswered(let response, let peer, let vote):
+    case .transferResponded(let response, let peer, let vote):
       self.init(response, from: peer, under: vote)
     case .flushed(let io):
       self.init(.flushed)

@@ -77,7 +77,7 @@ extension MachineBox {
       if needsResponse { self.envelopes?.finish(with: response) }
     }
     var next = 0
-    self.answerEnvelope(at: context.logID, offset: 0, [], &next)
+    self.respondToEnvelope(at: context.logID, offset: 0, [], &next)
   }
 
   /// Applies the envelopes of a slice, and the commands between them in runs.
@@ -104,14 +104,14 @@ extension MachineBox {
         let response = try self.machine.apply(command, in: context)
         if needsResponse { self.envelopes?.finish(with: response) }
       }
-      self.answerEnvelope(at: context.logID, offset: offset, writers, &next)
+      self.respondToEnvelope(at: context.logID, offset: offset, writers, &next)
     }
     try applyCommands(upTo: slice.offsets.upperBound)
   }
 
   /// Resumes the writer whose last envelope this is: the next one in `writers`, or an expected one.
   @usableFromInline
-  func answerEnvelope(at logID: LogID, offset: Int, _ writers: [Writer], _ next: inout Int) {
+  func respondToEnvelope(at logID: LogID, offset: Int, _ writers: [Writer], _ next: inout Int) {
     let token: ReplyToken
     if next < writers.count {
       guard writers[next].last == offset else { return }

@@ -65,7 +65,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
     let run = slice.chunk.run
     guard run.kind == .command else {
       self.envelopes?.reach(run.leader)
-      self.answerBarrier(slice)
+      self.respondToBarrier(slice)
       return
     }
     // The writers were noted by `expect`; followers have none.
@@ -87,7 +87,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       let command = try self.decode(payload, at: index)
       let response = try await self.machine.apply(command, in: context)
       if isAwaited, let writer = self.writers.writer(at: index) {
-        self.answer(writer, response, at: index)
+        self.respond(writer, response, at: index)
       }
     }
   }
@@ -103,7 +103,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   ) throws where Machine: SynchronousStateMachine {
     guard slice.chunk.run.kind == .command else {
       self.envelopes?.reach(slice.chunk.run.leader)
-      self.answerBarrier(slice, writers, &next)
+      self.respondToBarrier(slice, writers, &next)
       return
     }
     guard !self.hasEnvelopes else { return try self.applyEnvelopesInline(slice, writers, &next) }
@@ -137,7 +137,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       let response = try self.machine.apply(command, in: context)
       guard next < writers.count else {
         if isAwaited, let writer = self.writers.writer(at: index) {
-          self.answer(writer, response, at: index)
+          self.respond(writer, response, at: index)
         }
         continue
       }
@@ -154,14 +154,14 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
           responses = []
         }
       } else {
-        self.answer(IndexedWriter(writer, from: first), response, at: index)
+        self.respond(IndexedWriter(writer, from: first), response, at: index)
       }
       if offset == writer.last { next += 1 }
     }
   }
 
   @inlinable
-  func answer(_ writer: IndexedWriter, _ response: Machine.Response, at index: LogIndex) {
+  func respond(_ writer: IndexedWriter, _ response: Machine.Response, at index: LogIndex) {
     switch writer.form {
     case .single:
       writer.token.continuation(for: Machine.Response.self).resume(returning: .success(response))
@@ -184,9 +184,9 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   /// Notifies the writer of an entry without a command that it is applied: the next one in
   /// `writers`, or else one registered with ``expect(_:from:)``.
   @usableFromInline
-  func answerBarrier(_ slice: EntrySlice, _ writers: [Writer], _ next: inout Int) {
+  func respondToBarrier(_ slice: EntrySlice, _ writers: [Writer], _ next: inout Int) {
     guard next < writers.count else {
-      self.answerBarrier(slice)
+      self.respondToBarrier(slice)
       return
     }
     writers[next].token.continuation(for: LogID.self)
@@ -195,7 +195,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   }
 
   @usableFromInline
-  func answerBarrier(_ slice: EntrySlice) {
+  func respondToBarrier(_ slice: EntrySlice) {
     guard let writer = self.writers.writer(at: slice.first) else { return }
     writer.token.continuation(for: LogID.self).resume(returning: .success(slice.lastLogID))
   }

@@ -40,9 +40,9 @@ final class IncomingSnapshot: SnapshotReader {
   }
 
   /// Accepts a piece if it is the next one; returns the response for the sender.
-  func take(_ piece: PieceBody) async throws(RequestError) -> PieceAnswer {
+  func take(_ piece: PieceBody) async throws(RequestError) -> PieceResponse {
     while !Task.isCancelled {
-      let answer = self.change { state -> Result<PieceAnswer, RequestError>? in
+      let response = self.change { state -> Result<PieceResponse, RequestError>? in
         if let result = state.result { return result.map { .done($0) } }
         if state.offset != piece.offset {
           // The last piece may arrive again while the snapshot is being installed.
@@ -55,7 +55,7 @@ final class IncomingSnapshot: SnapshotReader {
         state.offset = piece.end
         return piece.isLast ? nil : .success(.awaiting(offset: piece.end))
       }
-      if let answer { return try answer.get() }
+      if let response { return try response.get() }
       await self.waitForChange { state in
         state.result == nil && (state.offset == self.byteCount || state.piece != nil)
       }

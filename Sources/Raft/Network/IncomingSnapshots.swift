@@ -28,7 +28,7 @@ package final class IncomingSnapshots: Sendable {
   /// Accepts a piece; returns the response for the sender.
   package func take(
     _ piece: PieceBody, _ contact: Contact
-  ) async throws(RequestError) -> PieceAnswer {
+  ) async throws(RequestError) -> PieceResponse {
     let key = Key(contact: contact, vote: piece.vote, snapshot: piece.snapshot)
     let (incoming, isNew) = try self.incoming(key, piece)
     guard let incoming else { return .awaiting(offset: 0) }

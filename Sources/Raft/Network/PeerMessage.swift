@@ -1,14 +1,14 @@
 /// A message of another server, with the function that responds to it.
 package enum PeerMessage: Sendable {
   /// Responds to a message; must be called once.
-  package typealias Answer<Response> = @Sendable (Result<Response, RequestError>) -> Void
+  package typealias ResponseHandler<Response> = @Sendable (Result<Response, RequestError>) -> Void
 
-  case append(AppendRequest, Answer<AppendResponse>)
-  case vote(VoteRequest, Contact, Answer<VoteResponse>)
-  case preVote(VoteRequest, Contact, Answer<VoteResponse>)
-  case snapshot(SnapshotRequest, Answer<SnapshotResponse>)
-  case transfer(TransferRequest, Contact, Answer<TransferResponse>)
-  case readBarrier(ReadBarrierRequest, Contact, Answer<ReadBarrierResponse>)
+  case append(AppendRequest, ResponseHandler<AppendResponse>)
+  case vote(VoteRequest, Contact, ResponseHandler<VoteResponse>)
+  case preVote(VoteRequest, Contact, ResponseHandler<VoteResponse>)
+  case snapshot(SnapshotRequest, ResponseHandler<SnapshotResponse>)
+  case transfer(TransferRequest, Contact, ResponseHandler<TransferResponse>)
+  case readBarrier(ReadBarrierRequest, Contact, ResponseHandler<ReadBarrierResponse>)
   /// A connection from this peer ended.
   case connectionEnded(NodeID)
 }
@@ -49,8 +49,8 @@ extension PeerMessage {
   /// The message in an event; `nil` if it is of another kind.
   fileprivate init?(_ event: Event) {
     switch event {
-    case .append(let request, let answer):
-      self = .append(request, answer)
+    case .append(let request, let response):
+      self = .append(request, response)
     case .request(let question as VoteQuestion, _) where question.isPreVote:
       self = .preVote(question.request, question.contact) { question.reply.resume(returning: $0) }
     case .request(let question as VoteQuestion, _):

@@ -28,7 +28,7 @@ package struct PieceBody: Hashable, Sendable {
 }
 
 /// The response to a piece of a snapshot.
-package enum PieceAnswer: Hashable, Sendable {
+package enum PieceResponse: Hashable, Sendable {
   /// The receiver expects the piece that begins here.
   case awaiting(offset: UInt64)
   /// The snapshot is installed, or the receiver does not need it.

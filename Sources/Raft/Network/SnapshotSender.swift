@@ -50,7 +50,7 @@ package struct PieceSize {
 package struct SnapshotSender: Sendable {
   /// Sends one piece and waits for its response.
   package typealias Exchange =
-    (PieceBody, _ limit: Duration) async throws(TransportError) -> PieceAnswer
+    (PieceBody, _ limit: Duration) async throws(TransportError) -> PieceResponse
 
   private let pace: SnapshotRateLimiter
   private let patience: PiecePatience
@@ -106,7 +106,7 @@ package struct SnapshotSender: Sendable {
   /// Sends one piece, repeatedly if there is no response.
   private func deliver(
     _ piece: PieceBody, _ deadline: ContinuousClock.Instant, _ exchange: Exchange
-  ) async throws(TransportError) -> PieceAnswer {
+  ) async throws(TransportError) -> PieceResponse {
     let clock = ContinuousClock()
     let end = min(deadline, clock.now + self.patience.resumption)
     while true {

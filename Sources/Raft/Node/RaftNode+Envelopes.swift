@@ -70,7 +70,7 @@ private struct EnvelopesRequest: Request {
     return driver.engine.effective?.terms.hasEnvelopes == true ? [] : nil
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")
   }
 

@@ -136,10 +136,10 @@ private struct LeaderContactRequest: Request {
 
   func begin(in driver: inout EngineDriver) {
     let hasContact = driver.engine.hasLeaderContact(at: driver.now)
-    driver.answers.append { self.reply.resume(returning: .success(hasContact)) }
+    driver.deferredResponses.append { self.reply.resume(returning: .success(hasContact)) }
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")
   }
 

@@ -31,7 +31,7 @@ extension RaftNode {
 private struct ReleaseRequest: Request {
   func begin(in driver: inout EngineDriver) { driver.engine.isHeld = false }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")
   }
 

@@ -44,7 +44,7 @@ private struct VersionRequest: Request {
     }
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")
   }
 

@@ -23,9 +23,9 @@ extension ClientRequest {
   }
 
   /// Responds to the caller at the end of the turn, when the metrics already show the result.
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     let result = self.result(response, in: &driver)
-    driver.answers.append { self.reply.resume(returning: result) }
+    driver.deferredResponses.append { self.reply.resume(returning: result) }
   }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {

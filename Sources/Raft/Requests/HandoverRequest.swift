@@ -44,7 +44,7 @@ struct Departure: Request {
     driver.step(.transferWanted(to: nil, within: self.limit.nanoseconds, ticket))
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) { driver.failure = .shutdown }
+  func respond(_ response: Response, in driver: inout EngineDriver) { driver.failure = .shutdown }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {}
 }

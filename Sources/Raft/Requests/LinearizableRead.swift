@@ -18,7 +18,7 @@ struct LinearizableRead: Request {
     driver.step(.readRequested(wish, driver.ticket(for: .request(self))))
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     switch response {
     case .readable(let barrier, let end):
       driver.reads.grant(ReadPermit(barrier: barrier, end: end), to: [self])
@@ -35,14 +35,14 @@ struct LinearizableRead: Request {
 }
 
 /// The leader's response to this node's read index request, or the transport's error.
-struct BarrierAnswer: Request {
+struct ReadIndexResult: Request {
   /// The number of the request.
   let question: UInt64
   let result: Result<ReadBarrierResponse, TransportError>
 
   func begin(in driver: inout EngineDriver) { driver.hear(self) }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")
   }
 
@@ -63,7 +63,7 @@ struct BarrierQuestion: PeerRequest {
     return .readRequested(policy.wish(within: self.limit), ticket)
   }
 
-  func answer(in response: Response, of driver: inout EngineDriver) -> ReadBarrierResponse? {
+  func response(in response: Response, of driver: inout EngineDriver) -> ReadBarrierResponse? {
     switch response {
     // The lease held after the request arrived, so it may safely expire before the response does.
     case .readable(let barrier, _): .granted(barrier)

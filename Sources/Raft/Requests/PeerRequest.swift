@@ -1,16 +1,16 @@
 /// A request of another node.
 protocol PeerRequest: Request {
-  associatedtype Answer: Sendable
+  associatedtype Output: Sendable
 
   /// The message header.
   var contact: Contact { get }
-  var reply: Reply<Answer, RequestError> { get }
+  var reply: Reply<Output, RequestError> { get }
 
   /// The input for the engine.
   func input(from sender: Sender, _ ticket: Ticket) -> Input
 
   /// Translates the engine's response; `nil` if the engine rejects the request.
-  func answer(in response: Response, of driver: inout EngineDriver) -> Answer?
+  func response(in response: Response, of driver: inout EngineDriver) -> Output?
 }
 
 extension PeerRequest {
@@ -23,12 +23,12 @@ extension PeerRequest {
     driver.step(self.input(from: sender, driver.ticket(for: .request(self))))
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
-    guard let answer = self.answer(in: response, of: &driver) else {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
+    guard let respond = self.response(in: response, of: &driver) else {
       self.reply.resume(returning: .failure(RequestError(response)))
       return
     }
-    self.reply.resume(returning: .success(answer))
+    self.reply.resume(returning: .success(respond))
   }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) {
@@ -60,10 +60,10 @@ struct VoteQuestion: PeerRequest {
       : .voteRequested(self.request, from: sender, ticket)
   }
 
-  func answer(in response: Response, of driver: inout EngineDriver) -> VoteResponse? {
-    guard case .vote(var answer) = response else { return nil }
-    answer.incarnation = driver.incarnation
-    return answer
+  func response(in response: Response, of driver: inout EngineDriver) -> VoteResponse? {
+    guard case .vote(var respond) = response else { return nil }
+    respond.incarnation = driver.incarnation
+    return respond
   }
 }
 
@@ -77,9 +77,9 @@ struct TransferQuestion: PeerRequest {
     .transferRequested(self.request, ticket)
   }
 
-  func answer(in response: Response, of driver: inout EngineDriver) -> TransferResponse? {
-    guard case .transfer(let answer) = response else { return nil }
-    return answer
+  func response(in response: Response, of driver: inout EngineDriver) -> TransferResponse? {
+    guard case .transfer(let respond) = response else { return nil }
+    return respond
   }
 }
 
@@ -94,7 +94,7 @@ struct SnapshotOffer: PeerRequest {
     .snapshotOffered(self.request.vote, self.request.snapshot, from: sender, ticket)
   }
 
-  func answer(in response: Response, of driver: inout EngineDriver) -> SnapshotResponse? {
+  func response(in response: Response, of driver: inout EngineDriver) -> SnapshotResponse? {
     guard case .snapshot(let vote) = response else { return nil }
     return SnapshotResponse(vote: vote, incarnation: driver.incarnation)
   }

@@ -8,7 +8,7 @@ struct ReadRequest: ClientRequest {
   }
 
   /// Responds at once: the caller waits for the state machine, not for the metrics.
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     self.reply.resume(returning: self.result(response, in: &driver))
   }
 
@@ -34,10 +34,10 @@ struct StateRequest: Request {
 
   func begin(in driver: inout EngineDriver) {
     let board = driver.core.board
-    driver.answers.append { self.reply.resume(returning: .success(board.latest)) }
+    driver.deferredResponses.append { self.reply.resume(returning: .success(board.latest)) }
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")
   }
 
@@ -58,7 +58,7 @@ struct BarrierRequest: Request {
     driver.step(.barrierProposed(timestamp: time))
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")
   }
 

@@ -8,7 +8,7 @@ protocol Request: Sendable {
   func begin(in driver: inout EngineDriver)
 
   /// Translates the engine's response, and passes it to the caller.
-  func answer(_ response: Response, in driver: inout EngineDriver)
+  func respond(_ response: Response, in driver: inout EngineDriver)
 
   /// Notifies the caller that the leadership to which the request was bound has ended.
   func refuse(leader: LeaderHint?)

@@ -55,7 +55,7 @@ struct RestoreRequest: Request {
     }
   }
 
-  func answer(_ response: Response, in driver: inout EngineDriver) {
+  func respond(_ response: Response, in driver: inout EngineDriver) {
     guard case .snapshot = response else {
       return self.reply.resume(
         returning: .failure(.notAllowed(last: driver.engine.log.last, vote: driver.engine.vote)))

@@ -1,7 +1,7 @@
 internal import RaftEngine
 
 /// The numbers of the responses to a transfer request.
-private enum TransferAnswer: UInt8 {
+private enum TransferResponseKind: UInt8 {
   case accepted = 0
   case voteChanged = 1
   case logNotFlushed = 2
@@ -31,13 +31,13 @@ extension ByteWriter {
   mutating func write(_ response: TransferResponse) {
     switch response {
     case .accepted:
-      self.write(TransferAnswer.accepted.rawValue)
+      self.write(TransferResponseKind.accepted.rawValue)
     case .voteChanged(let expected, let actual):
-      self.write(TransferAnswer.voteChanged.rawValue)
+      self.write(TransferResponseKind.voteChanged.rawValue)
       self.write(expected)
       self.write(actual)
     case .logNotFlushed(let expected, let actual):
-      self.write(TransferAnswer.logNotFlushed.rawValue)
+      self.write(TransferResponseKind.logNotFlushed.rawValue)
       self.write(expected)
       self.write(actual)
     }
@@ -65,7 +65,7 @@ extension ByteReader {
   }
 
   mutating func readTransferResponse() throws(CodecError) -> TransferResponse {
-    switch try self.readCase(of: TransferAnswer.self, "the response to a transfer") {
+    switch try self.readCase(of: TransferResponseKind.self, "the response to a transfer") {
     case .accepted: .accepted
     case .voteChanged:
       .voteChanged(expected: try self.readVote(), actual: try self.readVote())

@@ -31,7 +31,7 @@ public enum ReadIndexReply: Hashable, Sendable {
 }
 
 /// The numbers of the responses.
-private enum ReadIndexAnswer: UInt8 {
+private enum ReadIndexResponseKind: UInt8 {
   case granted = 0
   case notLeader = 1
   case unconfirmed = 2
@@ -45,13 +45,13 @@ extension ByteWriter {
   mutating func write(_ reply: ReadIndexReply) {
     switch reply {
     case .granted(let logID):
-      self.write(ReadIndexAnswer.granted.rawValue)
+      self.write(ReadIndexResponseKind.granted.rawValue)
       self.write(logID)
     case .notLeader(let vote):
-      self.write(ReadIndexAnswer.notLeader.rawValue)
+      self.write(ReadIndexResponseKind.notLeader.rawValue)
       self.write(vote)
     case .unconfirmed:
-      self.write(ReadIndexAnswer.unconfirmed.rawValue)
+      self.write(ReadIndexResponseKind.unconfirmed.rawValue)
     }
   }
 }
@@ -63,7 +63,7 @@ extension ByteReader {
   }
 
   mutating func readReadIndexReply() throws(CodecError) -> ReadIndexReply {
-    switch try self.readCase(of: ReadIndexAnswer.self, "the response to a read") {
+    switch try self.readCase(of: ReadIndexResponseKind.self, "the response to a read") {
     case .granted: .granted(try self.readOptionalLogID())
     case .notLeader: .notLeader(try self.readVote())
     case .unconfirmed: .unconfirmed

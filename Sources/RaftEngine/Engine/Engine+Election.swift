@@ -115,7 +115,7 @@ extension Engine {
     self.becomeLeaderIfElected()
   }
 
-  mutating func voteAnswered(_ response: VoteResponse, from peer: NodeID, under asked: Vote) {
+  mutating func voteResponded(_ response: VoteResponse, from peer: NodeID, under asked: Vote) {
     guard case .campaigning(var campaign) = self.role, asked == self.vote else { return }
     if response.isGranted, response.vote == self.vote {
       guard let membership = self.effective, membership.isVoter(peer),

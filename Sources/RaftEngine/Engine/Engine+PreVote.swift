@@ -46,7 +46,7 @@ extension Engine {
   /// Counts a granted pre-vote, or adopts the higher vote that a rejection carries.
   ///
   /// Otherwise a node with a stale term would request the same term forever (openraft#1796).
-  mutating func preVoteAnswered(
+  mutating func preVoteResponded(
     _ response: VoteResponse, from peer: NodeID, under asked: Vote
   ) {
     guard var preVote = self.preVote, preVote.vote == asked else { return }

@@ -205,7 +205,7 @@ extension Engine {
       .sendHeartbeat(to: lead.progress[place].id, message: message, header))
   }
 
-  mutating func appendAnswered(
+  mutating func appendResponded(
     _ outcome: AppendOutcome, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
     if case .higherVote(let vote) = outcome {
@@ -218,7 +218,7 @@ extension Engine {
     var isAdmitted = false
     self.withLeaderState { engine, lead in
       isAdmitted = engine.acceptIncarnation(incarnation, at: place, &lead)
-      if isAdmitted { engine.appendAnswered(outcome, sent, place, &lead) }
+      if isAdmitted { engine.appendResponded(outcome, sent, place, &lead) }
     }
     if isAdmitted {
       self.transferIfNotVoter()
@@ -228,7 +228,7 @@ extension Engine {
   }
 
   /// Handles an append response of the current session and the expected incarnation.
-  private mutating func appendAnswered(
+  private mutating func appendResponded(
     _ outcome: AppendOutcome, _ sent: SentRequest, _ place: Int, _ lead: inout Leadership
   ) {
     lead.progress[place].acknowledged(sent)

@@ -232,7 +232,7 @@ extension Engine {
 
   // MARK: Sending
 
-  mutating func snapshotAnswered(
+  mutating func snapshotResponded(
     _ vote: Vote, through logID: LogID, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
     guard let place = self.place(of: sent) else { return }

@@ -106,7 +106,7 @@ extension Engine {
   }
 
   /// Handles the target's response; `nil` if the request failed.
-  mutating func transferAnswered(
+  mutating func transferResponded(
     _ response: TransferResponse?, from peer: NodeID, under vote: Vote
   ) {
     guard vote == self.vote, let transfer = self.lead?.transfer, transfer.target == peer else {

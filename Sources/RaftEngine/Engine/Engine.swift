@@ -216,14 +216,14 @@ package struct Engine: Hashable, Sendable {
       self.transferRequested(request, ticket)
     case .snapshotOffered(let vote, let meta, let sender, let ticket):
       self.snapshotOffered(meta, under: vote, from: sender, ticket)
-    case .appendAnswered(let outcome, let sent, let incarnation):
-      self.appendAnswered(outcome, sent, by: incarnation)
-    case .voteAnswered(let response, let peer, let vote):
-      self.voteAnswered(response, from: peer, under: vote)
-    case .preVoteAnswered(let response, let peer, let vote):
-      self.preVoteAnswered(response, from: peer, under: vote)
-    case .snapshotAnswered(let vote, let logID, let sent, let incarnation):
-      self.snapshotAnswered(vote, through: logID, sent, by: incarnation)
+    case .appendResponded(let outcome, let sent, let incarnation):
+      self.appendResponded(outcome, sent, by: incarnation)
+    case .voteResponded(let response, let peer, let vote):
+      self.voteResponded(response, from: peer, under: vote)
+    case .preVoteResponded(let response, let peer, let vote):
+      self.preVoteResponded(response, from: peer, under: vote)
+    case .snapshotResponded(let vote, let logID, let sent, let incarnation):
+      self.snapshotResponded(vote, through: logID, sent, by: incarnation)
     case .contactRefused(let peer, let incarnation):
       self.contactRefused(by: peer, reached: incarnation)
     case .appendSent(let last, let byteCount, let sent):
@@ -232,8 +232,8 @@ package struct Engine: Hashable, Sendable {
       self.peerFailed(failure, sent)
     case .connectionEnded(let peer):
       self.connectionEnded(with: peer)
-    case .transferAnswered(let response, let peer, let vote):
-      self.transferAnswered(response, from: peer, under: vote)
+    case .transferResponded(let response, let peer, let vote):
+      self.transferResponded(response, from: peer, under: vote)
     case .flushed(let io):
       self.flushed(io)
     case .applied(let logID, let byteCount):

@@ -117,21 +117,21 @@ package enum Input: Hashable, Sendable {
   /// A leader offered a snapshot.
   case snapshotOffered(Vote, SnapshotMeta, from: Sender, Ticket)
   /// A peer responded to an append or heartbeat; `by` is the incarnation that it reports.
-  case appendAnswered(AppendOutcome, SentRequest, by: Incarnation? = nil)
+  case appendResponded(AppendOutcome, SentRequest, by: Incarnation? = nil)
   /// A peer responded to the request for this vote.
-  case voteAnswered(VoteResponse, from: NodeID, under: Vote)
+  case voteResponded(VoteResponse, from: NodeID, under: Vote)
   /// A peer responded to the pre-vote about this vote.
-  case preVoteAnswered(VoteResponse, from: NodeID, under: Vote)
+  case preVoteResponded(VoteResponse, from: NodeID, under: Vote)
   /// A peer responded to a snapshot ending at this position; `by` is the incarnation that it
   /// reports.
-  case snapshotAnswered(Vote, through: LogID, SentRequest, by: Incarnation? = nil)
+  case snapshotResponded(Vote, through: LogID, SentRequest, by: Incarnation? = nil)
   /// An append was sent with the entries through this index, of so many bytes. Reported if the
   /// engine did not know the size, or if fewer entries were sent than it asked for.
   case appendSent(through: LogIndex, byteCount: Int, SentRequest)
   /// A peer rejected a message that was meant for another incarnation.
   case contactRefused(by: NodeID, reached: Incarnation)
   /// A peer responded to the transfer request of this leadership; `nil` if the request failed.
-  case transferAnswered(TransferResponse?, from: NodeID, under: Vote)
+  case transferResponded(TransferResponse?, from: NodeID, under: Vote)
   /// A request to a peer failed.
   case peerFailed(PeerFailure, SentRequest)
   /// A connection over which this peer sent messages ended, and this node did not close it.

@@ -277,7 +277,7 @@ package struct Progress: Hashable, Sendable {
     // Only an append's own response removes it. Heartbeats are sent independently, so their
     // responses say nothing about the appends in flight.
     if let place = self.place(of: message) {
-      let answered = self.inflight[place]
+      let responded = self.inflight[place]
       // Appends are sent in order, so this response also covers all earlier ones.
       if self.inflight.count == 1 {
         self.inflight.removeLast()
@@ -288,7 +288,7 @@ package struct Progress: Hashable, Sendable {
       if case .probing = self.state {
         if self.isSearching { self.beginBisection() } else { self.state = .replicating }
       }
-      if index.nextIndex <= answered.through {
+      if index.nextIndex <= responded.through {
         // Only a part has arrived, so the peer will reject the appends after it.
         self.inflight.removeAll(keepingCapacity: true)
         self.next = self.matched.nextIndex

@@ -16,27 +16,27 @@ struct LogRead: Sendable {
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if the first entry is
   ///   damaged. Corruption of a later one ends the result before it.
   func readBack(_ spans: [DiskIndex.Span]) throws(StorageError) -> [EntrySlice] {
-    var answer = EntryAnswer(room: self.byteLimit)
-    for span in spans where !answer.isFull {
+    var response = EntryPage(room: self.byteLimit)
+    for span in spans where !response.isFull {
       do throws(StorageError) {
-        try self.read(span, into: &answer)
+        try self.read(span, into: &response)
       } catch {
-        guard answer.slices.isEmpty else { break }
+        guard response.slices.isEmpty else { break }
         throw error
       }
     }
-    return answer.slices
+    return response.slices
   }
 
   private func read(
-    _ span: DiskIndex.Span, into answer: inout EntryAnswer
+    _ span: DiskIndex.Span, into response: inout EntryPage
   ) throws(StorageError) {
     let marks = try span.marks()
     var reader = RecordReader(
       span.segment,
       lookahead: min(max(self.byteLimit, Self.leastLookahead), Self.greatestLookahead))
     var next = span.first
-    while next <= span.last, !answer.isFull {
+    while next <= span.last, !response.isFull {
       guard let place = marks.place(of: next) else {
         throw span.unreadable(
           next, .damaged(span.segment.path, "its index does not know entry \(next)"))
@@ -46,7 +46,7 @@ struct LogRead: Sendable {
       var offset = marks.list[place].offset
       // If only the body is damaged, the record may hold no wanted entry: read the next one.
       var damage: StorageError?
-      while next <= last, !answer.isFull {
+      while next <= last, !response.isFull {
         let scanned: ScannedRecord
         do throws(StorageError) {
           scanned = try reader.record(at: offset)
@@ -64,7 +64,7 @@ struct LogRead: Sendable {
           continue
         }
         damage = nil
-        _ = answer.take(slice)
+        _ = response.take(slice)
         next = slice.last.next
       }
     }

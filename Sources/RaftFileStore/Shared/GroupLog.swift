@@ -121,16 +121,16 @@ package final class GroupLog: LogStore, @unchecked Sendable {
 
   /// Corruption of a later entry than the first ends the result before it.
   private func read(_ runs: [Located], byteLimit: Int) throws(StorageError) -> [EntrySlice] {
-    var answer = EntryAnswer(room: byteLimit)
-    for (run, segment) in runs where !answer.isFull {
+    var response = EntryPage(room: byteLimit)
+    for (run, segment) in runs where !response.isFull {
       do throws(StorageError) {
-        _ = answer.take(try run.read(from: segment, of: self.group))
+        _ = response.take(try run.read(from: segment, of: self.group))
       } catch {
-        guard answer.slices.isEmpty else { break }
+        guard response.slices.isEmpty else { break }
         throw error
       }
     }
-    return answer.slices
+    return response.slices
   }
 
   /// Lets another node load the log, once the former one has closed it.

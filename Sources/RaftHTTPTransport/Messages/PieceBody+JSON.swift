@@ -47,7 +47,7 @@ extension PieceBody {
   }
 }
 
-extension PieceAnswer: JSONShape {
+extension PieceResponse: JSONShape {
   /// Writes `{"next_offset":…}`, or the response to the whole snapshot.
   package func write(to writer: inout JSONWriter) {
     switch self {

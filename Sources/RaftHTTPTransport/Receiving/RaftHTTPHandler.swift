@@ -57,13 +57,13 @@ public struct RaftHTTPHandler: Sendable {
       if let objection = contact.rejectionReason(to: request.identity) {
         return .text("\(objection)\n", .forbidden)
       }
-      return await self.answer(try RaftMessage(request.body, on: route, contact), contact)
+      return await self.respond(try RaftMessage(request.body, on: route, contact), contact)
     } catch {
       return .malformed(error)
     }
   }
 
-  private func answer(_ message: RaftMessage, _ contact: Contact) async -> HTTPResponse {
+  private func respond(_ message: RaftMessage, _ contact: Contact) async -> HTTPResponse {
     do throws(RequestError) {
       switch message {
       case .append(let request):
@@ -71,8 +71,8 @@ public struct RaftHTTPHandler: Sendable {
           (continuation: UnsafeContinuation<Result<AppendResponse, RequestError>, Never>) in
           self.door.append(request) { continuation.resume(returning: $0) }
         }
-        let answer = AppendAnswer(response: try result.get(), end: request.end)
-        return .done(answer, headers: answer.headers)
+        let respond = AppendResponseShape(response: try result.get(), end: request.end)
+        return .done(respond, headers: respond.headers)
       case .vote(let request):
         return .done(try await self.door.vote(request, contact))
       case .preVote(let request):
@@ -94,10 +94,10 @@ public struct RaftHTTPHandler: Sendable {
 
 extension HTTPResponse {
   fileprivate static func done(
-    _ answer: some JSONWritable, headers: HTTPHeaders = [:]
+    _ response: some JSONWritable, headers: HTTPHeaders = [:]
   ) -> HTTPResponse {
     var writer = JSONWriter()
-    writer.variant("Ok", answer)
+    writer.variant("Ok", response)
     return .json(writer.finish(), .ok, headers)
   }
 

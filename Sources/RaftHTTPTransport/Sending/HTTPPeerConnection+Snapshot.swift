@@ -17,7 +17,7 @@ extension HTTPPeerConnection {
         (piece, limit) async throws(TransportError) in
         let reply = try await self.send(
           piece.bytes(), on: .snapshotPiece, request.contact, within: limit)
-        return try reply.content(as: PieceAnswer.self)
+        return try reply.content(as: PieceResponse.self)
       }
     case .pieces, .whole:
       return try await self.sendWhole(request, deadline)

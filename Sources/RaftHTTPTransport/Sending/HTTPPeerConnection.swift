@@ -43,7 +43,7 @@ final class HTTPPeerConnection: PeerConnection {
     }
     let reply = try await self.send(body, on: .append, request.contact, within: limit)
     return try reply.content { json, headers throws(MessageFault) in
-      try AppendAnswer(
+      try AppendResponseShape(
         json: json, headers: headers, previous: request.header.previous, end: request.end
       ).response
     }

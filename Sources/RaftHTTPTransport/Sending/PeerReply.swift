@@ -31,9 +31,9 @@ struct PeerReply {
   }
 
   /// The response, converted by `read`.
-  func content<Answer>(
-    _ read: (JSONNode, HTTPHeaders) throws(MessageFault) -> Answer
-  ) throws(TransportError) -> Answer {
+  func content<Response>(
+    _ read: (JSONNode, HTTPHeaders) throws(MessageFault) -> Response
+  ) throws(TransportError) -> Response {
     do throws(MessageFault) {
       return try read(self.content, self.headers)
     } catch {
@@ -42,9 +42,9 @@ struct PeerReply {
   }
 
   /// The response as a type that needs no header fields.
-  func content<Answer: JSONShape>(as type: Answer.Type) throws(TransportError) -> Answer {
+  func content<Response: JSONShape>(as type: Response.Type) throws(TransportError) -> Response {
     do throws(JSONError) {
-      return try Answer(json: self.content)
+      return try Response(json: self.content)
     } catch {
       throw .malformed(String(describing: error))
     }

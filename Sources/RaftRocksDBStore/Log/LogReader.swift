@@ -11,24 +11,24 @@ enum LogReader {
     from first: LogIndex, through last: LogIndex, byteLimit: Int, in database: Database
   ) throws(StorageError) -> [EntrySlice] {
     try database.scan(.log) { (cursor) throws(StorageError) in
-      var answer = EntryAnswer(room: byteLimit)
+      var response = EntryPage(room: byteLimit)
       var next = first
       do throws(StorageError) {
         var isAtRow = try cursor.seek(to: LogRow.key(first))
-        while isAtRow, next <= last, !answer.isFull {
+        while isAtRow, next <= last, !response.isFull {
           let slice = EntrySlice(try LogRow.block(at: cursor, of: database))
           guard slice.first <= next, let wanted = slice.clamped(from: next, through: last) else {
             break
           }
-          _ = answer.take(wanted)
+          _ = response.take(wanted)
           next = slice.last.next
-          if next <= last, !answer.isFull { isAtRow = try cursor.advance() }
+          if next <= last, !response.isFull { isAtRow = try cursor.advance() }
         }
       } catch {
-        guard answer.slices.isEmpty else { return answer.slices }
+        guard response.slices.isEmpty else { return response.slices }
         throw StorageError(error.kind, "entry \(next) cannot be read: \(error.message)")
       }
-      guard answer.slices.isEmpty else { return answer.slices }
+      guard response.slices.isEmpty else { return response.slices }
       throw .damaged(
         database.directory, "entry \(first) is missing, though the log continues after it")
     }

@@ -56,7 +56,7 @@ struct Checkers {
       if vote != voteBefore, request.transferredFrom != voteBefore || !voteBefore.isCommitted {
         try self.voteSafety.supportedCandidate(node.id, behind: vote, at: instant)
       }
-    case .appendAnswered(.higherVote(let barring), let sent, _):
+    case .appendResponded(.higherVote(let barring), let sent, _):
       guard vote == voteBefore, let lead = node.engine.lead,
         node.engine.effective?.isVoter(node.id) ?? false,
         lead.progress(of: sent.peer)?.session == sent.session
@@ -96,7 +96,7 @@ struct Checkers {
   private mutating func campaigned(_ node: SimulatedNode, because input: Input) throws(Finding) {
     let isAsking =
       switch input {
-      case .elapsed, .electionRequested, .preVoteAnswered: true
+      case .elapsed, .electionRequested, .preVoteResponded: true
       default: false
       }
     try self.campaignValidity.campaigned(
@@ -119,10 +119,10 @@ struct Checkers {
   }
 
   /// A leader, if the node still is one, has taken note of a peer's response.
-  func answered(
+  func responded(
     _ node: SimulatedNode, by peer: SimulatedNode, among nodes: [SimulatedNode], at now: Int64
   ) throws(Finding) {
-    try self.leaseSafety.answered(node, among: nodes, at: now)
+    try self.leaseSafety.responded(node, among: nodes, at: now)
     guard let lead = node.engine.lead,
       let progress = lead.progress(of: peer.id)
     else { return }
@@ -150,7 +150,7 @@ struct Checkers {
     _ peer: SimulatedNode, _ known: LogID, for leader: LeaderID, in life: Incarnation?
   ) throws(Finding) {
     let disk = peer.disk(of: life)
-    try self.progressSafety.answered(
+    try self.progressSafety.responded(
       by: peer.id, to: leader, known: known, isHeld: disk?.holdsDurably(known) ?? false,
       vote: disk?.durable.vote)
   }

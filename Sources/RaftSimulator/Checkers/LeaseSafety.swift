@@ -47,7 +47,7 @@ struct LeaseSafety {
   }
 
   /// A leader has taken note of a response.
-  func answered(_ node: SimulatedNode, among nodes: [SimulatedNode], at now: Int64) throws(Finding)
+  func responded(_ node: SimulatedNode, among nodes: [SimulatedNode], at now: Int64) throws(Finding)
   {
     guard node.engine.holdsLease(at: node.clock.instant(at: now)),
       let membership = node.engine.effective

@@ -5,7 +5,7 @@ import RaftEngine
 struct ProgressSafety {
   /// What a leader knows of a peer when a response comes to a message from before the peer was
   /// removed and added again.
-  struct LateAnswer: Equatable {
+  struct LateResponse: Equatable {
     let peer: NodeID
     let session: UInt64
     let matched: LogIndex?
@@ -15,7 +15,8 @@ struct ProgressSafety {
   /// A node received a response that came late: it must not count (etcd-io/raft#349).
   ///
   /// - Parameter after: What the node knows of the peer now; `nil` if it does not lead any more.
-  func answeredLate(_ before: LateAnswer, to node: NodeID, after: LateAnswer?) throws(Finding) {
+  func respondedLate(_ before: LateResponse, to node: NodeID, after: LateResponse?) throws(Finding)
+  {
     guard let after, after.session == before.session, after != before else { return }
     throw Finding(
       .soundProgress,
@@ -27,7 +28,7 @@ struct ProgressSafety {
   /// - Parameters:
   ///   - known: The last position that the leader takes for held by the peer.
   ///   - later: The vote on the peer's disk, if it has one.
-  func answered(
+  func responded(
     by peer: NodeID, to leader: LeaderID, known: LogID, isHeld: Bool, vote later: Vote?
   ) throws(Finding) {
     guard !isHeld, later.map({ $0.leader <= leader }) ?? true else { return }
@@ -48,11 +49,11 @@ struct ProgressSafety {
   }
 }
 
-extension ProgressSafety.LateAnswer {
+extension ProgressSafety.LateResponse {
   /// Present if the input is such a response.
   init?(_ input: Input, to engine: Engine) {
     switch input {
-    case .appendAnswered(_, let sent, _), .snapshotAnswered(_, _, let sent, _):
+    case .appendResponded(_, let sent, _), .snapshotResponded(_, _, let sent, _):
       guard let now = Self(of: sent.peer, in: engine), now.session != sent.session else {
         return nil
       }

@@ -44,7 +44,7 @@ struct ClientCall {
   let asked: Int
   let askedAt: Int64
   /// When the response came, in the same order; `nil` if none came.
-  var answered: Int?
+  var responded: Int?
   var outcome = Outcome.pending
   /// How often the command was committed.
   var commitCount = 0

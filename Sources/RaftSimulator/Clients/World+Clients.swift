@@ -98,10 +98,10 @@ extension World {
   }
 
   /// Delivers the outcome of a call, if its client still waits.
-  func answer(_ call: Int, _ outcome: ClientCall.Outcome) {
+  func respond(_ call: Int, _ outcome: ClientCall.Outcome) {
     guard self.calls[call].outcome == .pending else { return }
     self.clientEvents += 1
-    self.calls[call].answered = self.clientEvents
+    self.calls[call].responded = self.clientEvents
     self.calls[call].outcome = outcome
     self.waitingCount -= 1
     self.trace(
@@ -123,7 +123,7 @@ extension World {
     for call in self.openCalls {
       if self.calls[call].outcome == .pending {
         guard self.calls[call].askedAt + Self.patience <= self.now else { break }
-        self.answer(call, .unknown)
+        self.respond(call, .unknown)
       }
       count += 1
     }
@@ -135,7 +135,7 @@ extension World {
   func refuseOpenBatch(of node: SimulatedNode) throws(Finding) {
     for call in node.openBatch {
       try self.checkers.clientOracle.refused(self.calls[call])
-      self.answer(call, .refused)
+      self.respond(call, .refused)
     }
     node.openBatch = []
   }
@@ -144,7 +144,7 @@ extension World {
     let kept = node.waitingWrites.prefix { $0.index < last.nextIndex }.count
     guard kept < node.waitingWrites.count else { return }
     if !node.cachedStatus.isLeader { self.coverage.deposedWithPendingWrites += 1 }
-    for write in node.waitingWrites[kept...] { self.answer(write.call, .unknown) }
+    for write in node.waitingWrites[kept...] { self.respond(write.call, .unknown) }
     node.waitingWrites.removeSubrange(kept...)
   }
 
@@ -188,21 +188,21 @@ extension World {
   func admitRead(_ call: Int, from logID: LogID, while end: Instant?, on node: SimulatedNode) {
     if end != nil { self.coverage.readsByLease += 1 }
     node.waitingReads.append(.init(from: logID, end: end, call: call))
-    self.answerReads(of: node)
+    self.respondToReads(of: node)
   }
 
   /// Serves the reads that wait for no more than is applied.
-  func answerReads(of node: SimulatedNode) {
+  func respondToReads(of node: SimulatedNode) {
     guard !node.waitingReads.isEmpty else { return }
     let applied = node.machine.state.applied
     node.waitingReads.removeAll { read in
       guard applied.nextIndex > read.from.index else { return false }
       // A lease is looked at again when the read is served.
       if let end = read.end, node.clock.instant(at: self.now) >= end {
-        self.answer(read.call, .refused)
+        self.respond(read.call, .refused)
         return true
       }
-      self.answer(read.call, .found(node.machine.state.registers[self.calls[read.call].register]))
+      self.respond(read.call, .found(node.machine.state.registers[self.calls[read.call].register]))
       return true
     }
   }

@@ -5,7 +5,7 @@ extension World {
     var seen = Array(repeating: 0, count: self.clientEvents + 1)
     for call in self.calls.dropFirst() {
       seen[call.asked] = call.number
-      if let answered = call.answered { seen[answered] = -call.number }
+      if let responded = call.responded { seen[responded] = -call.number }
     }
     var history = ClientHistory()
     var ids = Array(repeating: ClientOperation.ID(0), count: self.calls.count)

@@ -39,11 +39,11 @@ public struct ClientHistory: Sendable {
   /// The response must belong to the action; a mismatch of an expected version must tell the
   /// version that was found.
   public mutating func succeed(
-    _ id: ClientOperation.ID, with answer: ClientOperation.Answer, at time: UInt64 = 0
+    _ id: ClientOperation.ID, with response: ClientOperation.Answer, at time: UInt64 = 0
   ) {
     let action = self.operations[id.rawValue].action
-    precondition(Self.fits(answer, action), "\(id): \(answer) is not a response to \(action)")
-    self.end(id, .succeeded(answer), at: time)
+    precondition(Self.fits(response, action), "\(id): \(response) is not a response to \(action)")
+    self.end(id, .succeeded(response), at: time)
   }
 
   /// The client was promised that the operation did not take effect and never will.
@@ -69,9 +69,9 @@ public struct ClientHistory: Sendable {
   }
 
   private static func fits(
-    _ answer: ClientOperation.Answer, _ action: ClientOperation.Action
+    _ response: ClientOperation.Answer, _ action: ClientOperation.Action
   ) -> Bool {
-    switch (action, answer) {
+    switch (action, response) {
     case (.write, .written), (.compareAndSet, .written), (.read, .read): true
     case (.compareAndSet(.version, _), .mismatched(let found)): found.version != nil
     case (.compareAndSet(.value, _), .mismatched): true

@@ -37,7 +37,7 @@ extension ClientOperation.Outcome: CustomStringConvertible {
   public var description: String {
     switch self {
     case .pending: "pending"
-    case .succeeded(let answer): "\(answer)"
+    case .succeeded(let response): "\(response)"
     case .failed: "failed"
     case .unknown: "unknown"
     }

@@ -59,15 +59,15 @@ struct KeyHistory {
   static func step(of operation: ClientOperation, upTo eventCount: Int) -> Step? {
     guard operation.invocation < eventCount else { return nil }
     let hasEnded = operation.end.map { $0 < eventCount } ?? false
-    let answer: ClientOperation.Answer?
+    let response: ClientOperation.Answer?
     switch hasEnded ? operation.outcome : .pending {
     case .failed: return nil
-    case .succeeded(let told): answer = told
-    case .pending, .unknown: answer = nil
+    case .succeeded(let told): response = told
+    case .pending, .unknown: response = nil
     }
     let effect: Step.Effect
     var version: UInt64?
-    switch (operation.action, answer) {
+    switch (operation.action, response) {
     case (.compareAndSet(let expectation, _), .mismatched(let found)):
       effect = expectation.holds(in: found) ? .misjudge(found) : .observe(found)
     case (_, .read(let found)), (_, .mismatched(let found)): effect = .observe(found)
@@ -75,10 +75,11 @@ struct KeyHistory {
     case (.write(let value), _): effect = .write(value)
     case (.compareAndSet(let expectation, let value), _): effect = .swap(expectation, value)
     }
-    if case .written(let told) = answer { version = told }
+    if case .written(let told) = response { version = told }
     return Step(
       id: operation.id, effect: effect, invoked: operation.invocation,
-      deadline: answer == nil ? nil : operation.end.map { 2 * $0 + 1 }, isRequired: answer != nil,
+      deadline: response == nil ? nil : operation.end.map { 2 * $0 + 1 },
+      isRequired: response != nil,
       version: version)
   }
 

@@ -36,7 +36,7 @@ extension World {
     switch work {
     case .apply(let entries):
       for entry in entries { try self.apply(entry, on: node) }
-      self.answerReads(of: node)
+      self.respondToReads(of: node)
       if let last = entries.last {
         try self.step(
           node, .applied(through: last.logID, byteCount: entries.count * SimulatedEntry.byteCount))
@@ -50,7 +50,7 @@ extension World {
       node.machine.state = node.received[place].state
       node.received.removeFirst(place + 1)
       try self.checkState(of: node, after: meta.lastLogID.index)
-      self.answerReads(of: node)
+      self.respondToReads(of: node)
       try self.step(node, .snapshotInstalled(through: meta.lastLogID))
     case .build:
       try self.build(on: node)
@@ -74,7 +74,7 @@ extension World {
     }
     let call = node.waitingWrites.remove(at: place).call
     try self.checkers.clientOracle.acknowledged(self.calls[call], as: entry, node: node.id)
-    self.answer(call, outcome)
+    self.respond(call, outcome)
   }
 
   /// A witness has no state that could be compared.
@@ -122,7 +122,7 @@ extension World {
     _ snapshot: SimulatedSnapshot, _ ticket: Ticket, on node: SimulatedNode
   ) throws(Finding) {
     if self.snapshotFails() {
-      if case .snapshot(let peer, let life, _, _, let sent) = node.answered(ticket) {
+      if case .snapshot(let peer, let life, _, _, let sent) = node.responded(ticket) {
         self.reportFailure(to: peer, life: life, sent, .always)
       }
       return try self.step(node, .snapshotReceptionFailed(ticket))

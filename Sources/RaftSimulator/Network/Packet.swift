@@ -4,15 +4,15 @@ import RaftEngine
 struct Packet {
   enum Content {
     case append(AppendHeader, ArraySlice<SimulatedEntry>, SentRequest)
-    case appendAnswer(AppendOutcome, SentRequest)
+    case appendResponse(AppendOutcome, SentRequest)
     case vote(VoteRequest)
-    case voteAnswer(VoteResponse, under: Vote)
+    case voteResponse(VoteResponse, under: Vote)
     case preVote(VoteRequest)
-    case preVoteAnswer(VoteResponse, under: Vote)
+    case preVoteResponse(VoteResponse, under: Vote)
     case snapshot(Vote, SimulatedSnapshot, SentRequest)
-    case snapshotAnswer(Vote, through: LogID, SentRequest)
+    case snapshotResponse(Vote, through: LogID, SentRequest)
     case transfer(TransferRequest)
-    case transferAnswer(TransferResponse, under: Vote)
+    case transferResponse(TransferResponse, under: Vote)
   }
 
   let from: NodeID

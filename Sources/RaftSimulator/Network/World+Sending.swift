@@ -52,18 +52,18 @@ extension World {
     switch packet.content {
     case .append(_, _, let sent):
       self.reportFailure(to: packet.from, life: packet.fromLife, sent, .sometimes)
-    case .appendAnswer(_, let sent):
+    case .appendResponse(_, let sent):
       self.reportFailure(to: packet.to, life: packet.life, sent, .sometimes)
     case .snapshot(_, _, let sent):
       self.reportFailure(to: packet.from, life: packet.fromLife, sent, .always)
-    case .snapshotAnswer(_, _, let sent):
+    case .snapshotResponse(_, _, let sent):
       self.reportFailure(to: packet.to, life: packet.life, sent, .always)
     case .transfer(let request):
       self.reportLoss(of: request, to: packet.from, life: packet.fromLife, by: packet.to)
-    case .transferAnswer(_, let vote):
+    case .transferResponse(_, let vote):
       let request = TransferRequest(from: vote, to: packet.from, lastLogID: nil)
       self.reportLoss(of: request, to: packet.to, life: packet.life, by: packet.from)
-    case .vote, .voteAnswer, .preVote, .preVoteAnswer:
+    case .vote, .voteResponse, .preVote, .preVoteResponse:
       break
     }
   }
@@ -123,34 +123,34 @@ extension World {
       node.incoming = entries
       try self.step(node, .appendReceived(header, self.runs(of: entries), from: sender, ticket))
       node.incoming = []
-    case .appendAnswer(let outcome, let sent):
-      try self.step(node, .appendAnswered(outcome, sent, by: packet.incarnation))
+    case .appendResponse(let outcome, let sent):
+      try self.step(node, .appendResponded(outcome, sent, by: packet.incarnation))
     case .vote(let request):
       let ticket = self.ticket(
         .vote(from: packet.from, life: packet.fromLife, request), on: node)
       try self.step(node, .voteRequested(request, from: sender, ticket))
-    case .voteAnswer(let response, let asked):
-      try self.step(node, .voteAnswered(response, from: packet.from, under: asked))
+    case .voteResponse(let response, let asked):
+      try self.step(node, .voteResponded(response, from: packet.from, under: asked))
     case .preVote(let request):
       let ticket = self.ticket(
         .preVote(from: packet.from, life: packet.fromLife, request), on: node)
       try self.step(node, .preVoteRequested(request, from: sender, ticket))
-    case .preVoteAnswer(let response, let asked):
-      try self.step(node, .preVoteAnswered(response, from: packet.from, under: asked))
+    case .preVoteResponse(let response, let asked):
+      try self.step(node, .preVoteResponded(response, from: packet.from, under: asked))
     case .snapshot(let vote, let snapshot, let sent):
       let ticket = self.ticket(
         .snapshot(from: packet.from, life: packet.fromLife, asked: vote, snapshot, sent),
         on: node)
       try self.step(node, .snapshotOffered(vote, snapshot.meta, from: sender, ticket))
-    case .snapshotAnswer(let vote, let logID, let sent):
+    case .snapshotResponse(let vote, let logID, let sent):
       try self.step(
-        node, .snapshotAnswered(vote, through: logID, sent, by: packet.incarnation))
+        node, .snapshotResponded(vote, through: logID, sent, by: packet.incarnation))
     case .transfer(let request):
       let ticket = self.ticket(
         .transfer(from: packet.from, life: packet.fromLife, request), on: node)
       try self.step(node, .transferRequested(request, ticket))
-    case .transferAnswer(let answer, let vote):
-      try self.step(node, .transferAnswered(answer, from: packet.from, under: vote))
+    case .transferResponse(let reply, let vote):
+      try self.step(node, .transferResponded(reply, from: packet.from, under: vote))
     }
   }
 

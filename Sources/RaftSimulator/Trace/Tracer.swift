@@ -58,15 +58,15 @@ extension Packet.Content {
   var name: String {
     switch self {
     case .append(_, let entries, _): entries.isEmpty ? "heartbeat" : "append"
-    case .appendAnswer: "response to append"
+    case .appendResponse: "response to append"
     case .vote: "vote request"
-    case .voteAnswer: "response to vote request"
+    case .voteResponse: "response to vote request"
     case .preVote: "pre-vote request"
-    case .preVoteAnswer: "response to pre-vote request"
+    case .preVoteResponse: "response to pre-vote request"
     case .snapshot: "snapshot"
-    case .snapshotAnswer: "response to snapshot"
+    case .snapshotResponse: "response to snapshot"
     case .transfer: "transfer request"
-    case .transferAnswer: "response to transfer request"
+    case .transferResponse: "response to transfer request"
     }
   }
 
@@ -78,15 +78,15 @@ extension Packet.Content {
       \(header.vote) after \(Self.text(header.previous)) \(Self.text(entries)), committed \
       \(Self.text(header.committed)), session \(sent.session) message \(sent.message)
       """
-    case .appendAnswer(let outcome, let sent):
+    case .appendResponse(let outcome, let sent):
       "\(ValueFormatter.of(outcome)), session \(sent.session) message \(sent.message)"
     case .vote(let request), .preVote(let request): ValueFormatter.of(request)
-    case .voteAnswer(let response, let vote): "\(ValueFormatter.of(response)) under \(vote)"
-    case .preVoteAnswer(let response, let vote): "\(ValueFormatter.of(response)) about \(vote)"
+    case .voteResponse(let response, let vote): "\(ValueFormatter.of(response)) under \(vote)"
+    case .preVoteResponse(let response, let vote): "\(ValueFormatter.of(response)) about \(vote)"
     case .snapshot(let vote, let snapshot, _): "\(vote) through \(snapshot.meta.lastLogID)"
-    case .snapshotAnswer(let vote, let logID, _): "\(vote) through \(logID)"
+    case .snapshotResponse(let vote, let logID, _): "\(vote) through \(logID)"
     case .transfer(let request): ValueFormatter.of(request)
-    case .transferAnswer(let response, let vote): "\(ValueFormatter.of(response)) under \(vote)"
+    case .transferResponse(let response, let vote): "\(ValueFormatter.of(response)) under \(vote)"
     }
   }
 

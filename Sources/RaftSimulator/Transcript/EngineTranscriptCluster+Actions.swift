@@ -13,22 +13,22 @@ extension EngineTranscriptCluster {
   }
 
   /// An engine responded to a request.
-  func answered(_ ticket: Ticket, _ response: Response) {
+  func responded(_ ticket: Ticket, _ response: Response) {
     guard let call = self.asked.removeValue(forKey: ticket) else { return }
     switch response {
-    case .append(let outcome): self.onAnswer(call, CallText.append(outcome))
-    case .vote(let answer): self.onAnswer(call, CallText.vote(answer))
-    case .refused(let refusal): self.onAnswer(call, "refused: \(refusal)")
-    case .bootstrapped: self.onAnswer(call, "done")
-    case .bootstrapRefused(.notAllowed): self.onAnswer(call, "refused: it has a history")
-    case .bootstrapRefused(.notVoter): self.onAnswer(call, "refused: it would be no voter")
-    case .bootstrapRefused(.witness): self.onAnswer(call, "refused: it is a witness")
-    case .membershipChanged(_, let membership): self.onAnswer(call, "done: \(membership)")
-    case .membershipRefused(let refusal): self.onAnswer(call, Self.text(refusal))
+    case .append(let outcome): self.onResponse(call, CallText.append(outcome))
+    case .vote(let reply): self.onResponse(call, CallText.vote(reply))
+    case .refused(let refusal): self.onResponse(call, "refused: \(refusal)")
+    case .bootstrapped: self.onResponse(call, "done")
+    case .bootstrapRefused(.notAllowed): self.onResponse(call, "refused: it has a history")
+    case .bootstrapRefused(.notVoter): self.onResponse(call, "refused: it would be no voter")
+    case .bootstrapRefused(.witness): self.onResponse(call, "refused: it is a witness")
+    case .membershipChanged(_, let membership): self.onResponse(call, "done: \(membership)")
+    case .membershipRefused(let refusal): self.onResponse(call, Self.text(refusal))
     case .readRefused(let refusal):
       if let number = self.calls[call] { self.refusals[number] = refusal }
-    case .leadershipTransferred(let id): self.onAnswer(call, CallText.Handover.done(to: id))
-    case .transferRefused(let refusal): self.onAnswer(call, Self.text(refusal))
+    case .leadershipTransferred(let id): self.onResponse(call, CallText.Handover.done(to: id))
+    case .transferRefused(let refusal): self.onResponse(call, Self.text(refusal))
     case .readable, .transfer, .snapshot, .reversionAllowed, .reversionRefused:
       break
     }
@@ -109,7 +109,7 @@ extension EngineTranscriptCluster {
         .bootstrapRequested(
           membership, timestamp: .epoch, self.ticket(for: call, .bootstrap, on: id)))
     } catch {
-      self.onAnswer(call, "refused: \(error)")
+      self.onResponse(call, "refused: \(error)")
     }
   }
 
@@ -132,7 +132,7 @@ extension EngineTranscriptCluster {
     var entries: [SimulatedEntry] = []
     for logID in append.entries {
       guard let entry = self.entry(logID) else {
-        return self.onAnswer(call, "nobody holds \(logID); only entries that exist can be sent")
+        return self.onResponse(call, "nobody holds \(logID); only entries that exist can be sent")
       }
       entries.append(entry.form(for: self.world.plan.role(of: append.to)))
     }
@@ -192,7 +192,7 @@ extension EngineTranscriptCluster {
     for (ticket, call) in self.asked.sorted(by: { $0.value < $1.value })
     where self.calls[call] == nil && self.node(id).question(ticket) != nil {
       self.asked[ticket] = nil
-      self.onAnswer(call, CallText.unknown)
+      self.onResponse(call, CallText.unknown)
     }
   }
 

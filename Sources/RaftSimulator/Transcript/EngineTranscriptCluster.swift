@@ -5,7 +5,7 @@ import RaftEngine
 final class EngineTranscriptCluster: TranscriptCluster {
   let world: World
   private(set) var violation: String?
-  var onAnswer: (Int, String) -> Void = { _, _ in }
+  var onResponse: (Int, String) -> Void = { _, _ in }
   var onStop: (NodeID, String) -> Void = { _, _ in }
   /// Which call sent the request with this ticket.
   var asked: [Ticket: Int] = [:]
@@ -19,7 +19,7 @@ final class EngineTranscriptCluster: TranscriptCluster {
     self.world = World(scenario, plan: Plan(opening.play))
     self.world.network.conditions = .init(stragglersPerMille: 0, delay: 1)
     self.world.onResponse = { [unowned self] ticket, response in
-      self.answered(ticket, response)
+      self.responded(ticket, response)
     }
     self.world.onStop = { [unowned self] id, reason in
       switch reason {
@@ -113,7 +113,7 @@ final class EngineTranscriptCluster: TranscriptCluster {
         calls[entry.logID]
         ?? self.world.begin(.write, of: TranscriptSetup.register, value: value, at: 1)
       calls[entry.logID] = call
-      self.world.answer(call, .unknown)
+      self.world.respond(call, .unknown)
       return SimulatedEntry(
         logID: entry.logID, kind: .command, timestamp: .epoch, payload: UInt64(call), after: chain)
     }
@@ -127,7 +127,7 @@ final class EngineTranscriptCluster: TranscriptCluster {
       let known = self.world.calls[number]
       guard known.outcome != .pending else { continue }
       self.calls[call] = nil
-      self.onAnswer(call, self.text(of: known))
+      self.onResponse(call, self.text(of: known))
     }
   }
 

@@ -4,29 +4,29 @@ import RaftEngine
 enum MessageKind: String, CaseIterable {
   case append = "appends"
   case heartbeat = "heartbeats"
-  case appendAnswer = "append-answers"
+  case appendResponse = "append-answers"
   case preVote = "pre-votes"
-  case preVoteAnswer = "pre-vote-answers"
+  case preVoteResponse = "pre-vote-answers"
   case vote = "votes"
-  case voteAnswer = "vote-answers"
+  case voteResponse = "vote-answers"
   case snapshot = "snapshots"
-  case snapshotAnswer = "snapshot-answers"
+  case snapshotResponse = "snapshot-answers"
   case transfer = "transfers"
-  case transferAnswer = "transfer-answers"
+  case transferResponse = "transfer-answers"
   case read = "reads"
-  case readAnswer = "read-answers"
+  case readResponse = "read-answers"
 }
 
 extension MessageKind {
   /// The kind of the responses to messages of this kind.
-  var answer: MessageKind {
+  var response: MessageKind {
     switch self {
-    case .append, .heartbeat, .appendAnswer: .appendAnswer
-    case .preVote, .preVoteAnswer: .preVoteAnswer
-    case .vote, .voteAnswer: .voteAnswer
-    case .snapshot, .snapshotAnswer: .snapshotAnswer
-    case .transfer, .transferAnswer: .transferAnswer
-    case .read, .readAnswer: .readAnswer
+    case .append, .heartbeat, .appendResponse: .appendResponse
+    case .preVote, .preVoteResponse: .preVoteResponse
+    case .vote, .voteResponse: .voteResponse
+    case .snapshot, .snapshotResponse: .snapshotResponse
+    case .transfer, .transferResponse: .transferResponse
+    case .read, .readResponse: .readResponse
     }
   }
 }
@@ -102,15 +102,15 @@ extension Packet {
   var kind: MessageKind {
     switch self.content {
     case .append(_, let entries, _): entries.isEmpty ? .heartbeat : .append
-    case .appendAnswer: .appendAnswer
+    case .appendResponse: .appendResponse
     case .preVote: .preVote
-    case .preVoteAnswer: .preVoteAnswer
+    case .preVoteResponse: .preVoteResponse
     case .vote: .vote
-    case .voteAnswer: .voteAnswer
+    case .voteResponse: .voteResponse
     case .snapshot: .snapshot
-    case .snapshotAnswer: .snapshotAnswer
+    case .snapshotResponse: .snapshotResponse
     case .transfer: .transfer
-    case .transferAnswer: .transferAnswer
+    case .transferResponse: .transferResponse
     }
   }
 }

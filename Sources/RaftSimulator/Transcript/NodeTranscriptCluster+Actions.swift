@@ -13,24 +13,24 @@ extension NodeTranscriptCluster {
     _ call: Int, at id: NodeID,
     _ body: @escaping @Sendable (RaftNode<SimulatedMachine>) async -> String
   ) {
-    guard let life = self.station(id).life else { return self.onAnswer(call, CallText.down) }
+    guard let life = self.station(id).life else { return self.onResponse(call, CallText.down) }
     self.perform {
       Task {
         let text = await body(life.node)
-        self.onAnswer(call, life.isDead ? CallText.unknown : text)
+        self.onResponse(call, life.isDead ? CallText.unknown : text)
       }
     }
   }
 
   func write(_ value: UInt64, to register: Int, at id: NodeID, call: Int) {
-    guard let life = self.station(id).life else { return self.onAnswer(call, CallText.down) }
+    guard let life = self.station(id).life else { return self.onResponse(call, CallText.down) }
     let command = SimulatedCommand(value: value, key: register, expected: nil)
     let number = self.history.begin(.write([command]), by: call, at: id)
     self.perform {
       Task {
         let (outcome, text) = await Self.write(command, life)
         self.history.end(number, outcome)
-        self.onAnswer(call, text)
+        self.onResponse(call, text)
       }
     }
   }
@@ -56,14 +56,14 @@ extension NodeTranscriptCluster {
 
   func read(_ register: Int, at id: NodeID, barrierFrom other: NodeID, call: Int) {
     guard let life = self.station(id).life, let leader = self.node(other) else {
-      return self.onAnswer(call, CallText.down)
+      return self.onResponse(call, CallText.down)
     }
     let number = self.history.begin(.read(key: register), by: call, at: id)
     self.perform {
       Task {
         let (outcome, text) = await Self.read(register, life, barrierFrom: leader)
         self.history.end(number, outcome)
-        self.onAnswer(call, text)
+        self.onResponse(call, text)
       }
     }
   }
@@ -202,7 +202,7 @@ extension NodeTranscriptCluster {
 
   func tell(_ append: TranscriptCommand.InjectedAppend, call: Int) {
     guard let life = self.station(append.to).life else {
-      return self.onAnswer(call, CallText.down)
+      return self.onResponse(call, CallText.down)
     }
     let header = AppendHeader(
       vote: append.vote, previous: append.previous, committed: append.committed,
@@ -215,7 +215,7 @@ extension NodeTranscriptCluster {
         var entries: [EntrySlice] = []
         for logID in append.entries {
           guard let entry = await Self.entry(logID, on: disks) else {
-            return self.onAnswer(
+            return self.onResponse(
               call, "nobody holds \(logID); only entries that exist can be sent")
           }
           entries.append(entry.form(for: role))
@@ -223,9 +223,9 @@ extension NodeTranscriptCluster {
         let request = AppendRequest(contact: contact, header: header, entries: entries)
         life.node.receive(request) { result in
           switch result {
-          case _ where life.isDead: self.onAnswer(call, CallText.unknown)
-          case .success(let response): self.onAnswer(call, CallText.append(response.outcome))
-          case .failure(let error): self.onAnswer(call, Self.text(error))
+          case _ where life.isDead: self.onResponse(call, CallText.unknown)
+          case .success(let response): self.onResponse(call, CallText.append(response.outcome))
+          case .failure(let error): self.onResponse(call, Self.text(error))
           }
         }
       }

@@ -9,7 +9,7 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
   let world: NodeWorld
   let cluster: NodeCluster
   let history: CallHistory
-  var onAnswer: (Int, String) -> Void = { _, _ in }
+  var onResponse: (Int, String) -> Void = { _, _ in }
   var onStop: (NodeID, String) -> Void = { _, _ in }
 
   init(_ opening: TranscriptSetup) {

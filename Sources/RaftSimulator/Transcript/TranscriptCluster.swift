@@ -5,7 +5,7 @@ protocol TranscriptCluster: AnyObject {
   /// The first rule that was broken.
   var violation: String? { get }
   /// Called with the responses to calls.
-  var onAnswer: (_ call: Int, _ text: String) -> Void { get set }
+  var onResponse: (_ call: Int, _ text: String) -> Void { get set }
   /// Called with nodes that stop by themselves, and why.
   var onStop: (NodeID, String) -> Void { get set }
 

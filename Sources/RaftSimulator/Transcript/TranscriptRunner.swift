@@ -7,12 +7,12 @@ final class TranscriptRunner {
     let label: String
     /// How many calls the command made.
     let siblings: Int
-    var answer: String?
+    var response: String?
     var isTold = false
 
     /// The text for a reply; a batch of writes omits their indexes.
     var text: String? {
-      self.siblings > 1 && self.answer?.hasPrefix("done") == true ? "done" : self.answer
+      self.siblings > 1 && self.response?.hasPrefix("done") == true ? "done" : self.response
     }
   }
 
@@ -31,7 +31,7 @@ final class TranscriptRunner {
       case .nodes: NodeTranscriptCluster(opening)
       }
     self.ids = (1...opening.play.nodeCount).map { NodeID(UInt64($0)) }
-    self.cluster.onAnswer = { [unowned self] call, text in self.calls[call].answer = text }
+    self.cluster.onResponse = { [unowned self] call, text in self.calls[call].response = text }
     self.cluster.onStop = { [unowned self] id, reason in
       self.stops.append("\(id) stops: \(reason)")
     }
@@ -54,7 +54,7 @@ final class TranscriptRunner {
       self.cluster.advance(by: ScriptedPlay.pause)
     }
     if let violation = self.cluster.violation { throw CommandError(violation) }
-    reply += self.answers(first..<self.calls.count)
+    reply += self.responses(first..<self.calls.count)
     if case .elect(let id) = command, self.cluster.status(of: id)?.state != .leader {
       reply.append("\(id) does not lead")
     }
@@ -70,10 +70,10 @@ final class TranscriptRunner {
   // MARK: Replies
 
   /// The outcomes of this command's calls; those without a response yet wait.
-  private func answers(_ own: Range<Int>) -> [String] {
+  private func responses(_ own: Range<Int>) -> [String] {
     Self.counted(
       own.map { place in
-        self.calls[place].isTold = self.calls[place].answer != nil
+        self.calls[place].isTold = self.calls[place].response != nil
         return self.calls[place].text ?? "waits"
       })
   }

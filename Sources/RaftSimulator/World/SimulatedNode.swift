@@ -142,7 +142,7 @@ final class SimulatedNode {
   }
 
   /// Takes the request out; `nil` if it has a response already.
-  func answered(_ ticket: Ticket) -> Question? {
+  func responded(_ ticket: Ticket) -> Question? {
     guard let place = self.questions.firstIndex(where: { $0.ticket == ticket }) else { return nil }
     return self.questions.remove(at: place).question
   }
@@ -205,9 +205,9 @@ final class SimulatedNode {
   }
 
   /// The response as it leaves this server.
-  func stating(_ answer: VoteResponse) -> VoteResponse {
-    var answer = answer
-    answer.incarnation = self.incarnation
-    return answer
+  func stating(_ response: VoteResponse) -> VoteResponse {
+    var response = response
+    response.incarnation = self.incarnation
+    return response
   }
 }

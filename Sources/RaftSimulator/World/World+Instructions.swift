@@ -274,7 +274,7 @@ extension World {
   private func respond(
     _ ticket: Ticket, _ response: Response, of node: SimulatedNode
   ) throws(Finding) {
-    guard let question = node.answered(ticket) else {
+    guard let question = node.responded(ticket) else {
       throw Finding(
         .soundCommands,
         "two responses to \(ticket): \(ValueFormatter.of(response)) of \(node.summary)")
@@ -283,25 +283,25 @@ extension World {
     switch (question, response) {
     case (.append(let peer, let life, let sent), .append(let outcome)):
       if case .matched(let through) = outcome { try self.confirms(through, of: node) }
-      self.answer(.appendAnswer(outcome, sent), from: node, to: peer, life)
-    case (.vote(let peer, let life, let request), .vote(let answer)):
-      if answer.isGranted {
+      self.respond(.appendResponse(outcome, sent), from: node, to: peer, life)
+    case (.vote(let peer, let life, let request), .vote(let reply)):
+      if reply.isGranted {
         try self.checkers.voteSafety.sentMessage(
           node.id, under: request.vote, durable: node.disk.durable.vote)
       } else {
         self.checkers.campaignValidity.refused(request.vote.term, by: node.id)
       }
-      self.answer(
-        .voteAnswer(node.stating(answer), under: request.vote), from: node, to: peer, life)
-    case (.preVote(let peer, let life, let request), .vote(let answer)):
+      self.respond(
+        .voteResponse(node.stating(reply), under: request.vote), from: node, to: peer, life)
+    case (.preVote(let peer, let life, let request), .vote(let reply)):
       try self.checkers.preVoted(
-        node, request, answer.isGranted, at: node.clock.instant(at: self.now))
-      self.answer(
-        .preVoteAnswer(node.stating(answer), under: request.vote), from: node, to: peer, life)
+        node, request, reply.isGranted, at: node.clock.instant(at: self.now))
+      self.respond(
+        .preVoteResponse(node.stating(reply), under: request.vote), from: node, to: peer, life)
     case (.snapshot(let peer, let life, let asked, let snapshot, let sent), .snapshot(let vote)):
       let logID = snapshot.meta.lastLogID
       if vote == asked, vote == node.engine.vote { try self.confirms(logID, of: node) }
-      self.answer(.snapshotAnswer(vote, through: logID, sent), from: node, to: peer, life)
+      self.respond(.snapshotResponse(vote, through: logID, sent), from: node, to: peer, life)
     case (.append(let peer, let life, let sent), .refused),
       (.snapshot(let peer, let life, _, _, let sent), .refused):
       self.reportFailure(to: peer, life: life, sent, .always)
@@ -309,14 +309,14 @@ extension World {
       try self.checkers.clientOracle.admitted(from: logID, floor: floor, node: node.id)
       self.admitRead(call, from: logID, while: end, on: self.node(self.calls[call].node))
     case (.read(let call, _), .readRefused):
-      self.answer(call, .refused)
+      self.respond(call, .refused)
     case (.membership(let expected), .membershipChanged(let logID, let membership)):
       try self.changed(membership, at: logID, insteadOf: expected, by: node)
     case (.membership, .membershipRefused(let refusal)):
       try self.checkers.clientOracle.refused(
         refusal, isJoint: node.engine.effective?.isJoint ?? false, node: node.id)
-    case (.transfer(let peer, let life, let request), .transfer(let answer)):
-      self.answer(.transferAnswer(answer, under: request.from), from: node, to: peer, life)
+    case (.transfer(let peer, let life, let request), .transfer(let reply)):
+      self.respond(.transferResponse(reply, under: request.from), from: node, to: peer, life)
     case (.handover, .leadershipTransferred): self.coverage.transfersFinished += 1
     case (.handover, .transferRefused(.givenUp)): self.coverage.transfersGivenUp += 1
     case (.handover, .transferRefused(.replaced)): self.coverage.transfersReplaced += 1
@@ -351,7 +351,7 @@ extension World {
       isHeld: logID.map { node.disk.holdsDurably($0) } ?? true)
   }
 
-  private func answer(
+  private func respond(
     _ content: Packet.Content, from node: SimulatedNode, to peer: NodeID, _ life: Int
   ) {
     self.send(

@@ -63,12 +63,12 @@ extension World {
       case .snapshot(let peer, let life, _, _, let sent):
         self.reportFailure(to: peer, life: life, sent, .always)
       case .read(let call, _):
-        self.answer(call, .unknown)
+        self.respond(call, .unknown)
       default: break
       }
     }
-    for write in node.waitingWrites { self.answer(write.call, .unknown) }
-    for read in node.waitingReads { self.answer(read.call, .unknown) }
+    for write in node.waitingWrites { self.respond(write.call, .unknown) }
+    for read in node.waitingReads { self.respond(read.call, .unknown) }
     let pending = node.disk.pendingCount
     let loss =
       switch survivors {

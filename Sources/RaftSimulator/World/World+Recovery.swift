@@ -83,10 +83,10 @@ extension World {
   /// One node leads with a quorum, no change is left half done, and new calls succeed.
   private func checkServing(since fresh: Int) throws(Finding) {
     let leader = try self.settledLeader()
-    let answered = self.calls[fresh...]
+    let responded = self.calls[fresh...]
     guard
-      answered.contains(where: { if case .written = $0.outcome { true } else { false } }),
-      answered.contains(where: { if case .found = $0.outcome { true } else { false } })
+      responded.contains(where: { if case .written = $0.outcome { true } else { false } }),
+      responded.contains(where: { if case .found = $0.outcome { true } else { false } })
     else {
       throw Finding(.liveness, "no new write and read succeeds: \(leader.summary)")
     }

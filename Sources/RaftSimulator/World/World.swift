@@ -186,7 +186,7 @@ final class World {
       try self.step(node, .contactRefused(by: peer, reached: reached))
     case .transferFailed(let id, let life, let peer, let vote):
       guard let node = self.runnableNode(id, life, event) else { return }
-      try self.step(node, .transferAnswered(nil, from: peer, under: vote))
+      try self.step(node, .transferResponded(nil, from: peer, under: vote))
     case .connectionEnded(let id, let life, let peer):
       guard let node = self.runnableNode(id, life, event) else { return }
       self.coverage.connectionsEnded += 1
@@ -244,14 +244,14 @@ final class World {
     let instant = node.clock.instant(at: self.now)
     let conduct = self.observeLeader(of: node, given: input, at: instant)
     let due = node.cachedStatus.deadline
-    let late = wasLeader ? ProgressSafety.LateAnswer(input, to: node.engine) : nil
+    let late = wasLeader ? ProgressSafety.LateResponse(input, to: node.engine) : nil
     node.step(input, at: instant)
     try self.checkers.stepped(node, input, voteBefore: before, at: instant)
     if wasLeader, !node.cachedStatus.isLeader, node.engine.stalledSince != nil {
       self.coverage.leadersStalled += 1
     }
     if let late {
-      try self.checkers.progressSafety.answeredLate(
+      try self.checkers.progressSafety.respondedLate(
         late, to: node.id, after: .init(of: late.peer, in: node.engine))
     }
     if let conduct {
@@ -271,8 +271,8 @@ final class World {
     }
     if node.cachedStatus.isLeader {
       switch input {
-      case .appendAnswered(_, let sent, _), .snapshotAnswered(_, _, let sent, _):
-        try self.checkers.answered(
+      case .appendResponded(_, let sent, _), .snapshotResponded(_, _, let sent, _):
+        try self.checkers.responded(
           node, by: self.node(sent.peer), among: self.nodes, at: self.now)
       default: break
       }

@@ -16,7 +16,7 @@ final class FrameService: UpgradedConnection {
   /// Whether the client reads the member's status in responses to appends.
   var sendsStatus = false
   private var reader: FrameReader
-  private var answers = ByteWriter()
+  private var responses = ByteWriter()
   private var isFlushDue = false
   /// How many messages the node is handling, and the bytes of their bodies.
   private var inFlight = (count: 0, bytes: 0)
@@ -169,7 +169,7 @@ final class FrameService: UpgradedConnection {
         message = .appendReply(AppendReplyMessage(session: session, response: response))
       case .failure(let error): message = .refusal(error.refusal)
       }
-      service.run { $0.answer(exchange, message, of: group, releasing: byteCount) }
+      service.run { $0.respond(exchange, message, of: group, releasing: byteCount) }
     }
   }
 
@@ -186,7 +186,7 @@ final class FrameService: UpgradedConnection {
       } catch {
         message = .refusal(error.refusal)
       }
-      service.run { $0.answer(exchange, message, of: group, releasing: byteCount) }
+      service.run { $0.respond(exchange, message, of: group, releasing: byteCount) }
     }
   }
 
@@ -203,7 +203,7 @@ final class FrameService: UpgradedConnection {
 
   // MARK: Responses
 
-  private func answer(
+  private func respond(
     _ exchange: UInt64, _ message: WireMessage, of group: UInt64, releasing byteCount: Int
   ) {
     if self.network != nil, let count = self.byGroup[group] {
@@ -225,7 +225,7 @@ final class FrameService: UpgradedConnection {
     let contact = Contact(
       group: self.port.group, cluster: nil, sender: self.port.door.id,
       receiver: self.greeting.sender)
-    Frame(contact: contact, exchange: exchange, message: message).encode(into: &self.answers)
+    Frame(contact: contact, exchange: exchange, message: message).encode(into: &self.responses)
     guard !self.isFlushDue else { return }
     self.isFlushDue = true
     self.connection.loop.deferToEndOfTurn { self.flush() }
@@ -234,7 +234,7 @@ final class FrameService: UpgradedConnection {
   private func flush() {
     self.isFlushDue = false
     guard !self.isOver else { return }
-    guard self.connection.write(self.answers.takeBytes()) != .refused else {
+    guard self.connection.write(self.responses.takeBytes()) != .refused else {
       return self.end(because: "it does not read the responses")
     }
     self.closeIfDrained()

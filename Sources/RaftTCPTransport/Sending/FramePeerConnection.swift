@@ -47,11 +47,11 @@ final class FramePeerConnection: AppendStreaming {
     _ request: AppendRequest, within limit: Duration
   ) async throws(TransportError) -> AppendResponse {
     guard
-      let answer = try await self.lanes.ask(
+      let response = try await self.lanes.ask(
         .append(request), request.contact, { request.entries.isEmpty ? $0.control : $0.entries },
         within: limit)
     else { return try await self.json.append(request, within: limit) }
-    guard case .appendReply(let reply) = answer else { throw answer.failure }
+    guard case .appendReply(let reply) = response else { throw response.failure }
     return reply.response
   }
 
@@ -61,10 +61,10 @@ final class FramePeerConnection: AppendStreaming {
     _ request: VoteRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> VoteResponse {
     guard
-      let answer = try await self.lanes.ask(
+      let reply = try await self.lanes.ask(
         .message(.vote(request)), contact, \.control, within: limit)
     else { return try await self.json.vote(request, contact: contact, within: limit) }
-    guard case .voteReply(let response) = answer else { throw answer.failure }
+    guard case .voteReply(let response) = reply else { throw reply.failure }
     return response
   }
 
@@ -72,10 +72,10 @@ final class FramePeerConnection: AppendStreaming {
     _ request: VoteRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> VoteResponse {
     guard
-      let answer = try await self.lanes.ask(
+      let reply = try await self.lanes.ask(
         .message(.preVote(request)), contact, \.control, within: limit)
     else { return try await self.json.preVote(request, contact: contact, within: limit) }
-    guard case .preVoteReply(let response) = answer else { throw answer.failure }
+    guard case .preVoteReply(let response) = reply else { throw reply.failure }
     return response
   }
 
@@ -83,12 +83,12 @@ final class FramePeerConnection: AppendStreaming {
     _ request: TransferRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> TransferResponse {
     guard
-      let answer = try await self.lanes.ask(
+      let reply = try await self.lanes.ask(
         .message(.transfer(request)), contact, \.control, within: limit)
     else {
       return try await self.json.transferLeadership(request, contact: contact, within: limit)
     }
-    guard case .transferReply(let response) = answer else { throw answer.failure }
+    guard case .transferReply(let response) = reply else { throw reply.failure }
     return response
   }
 
@@ -96,10 +96,10 @@ final class FramePeerConnection: AppendStreaming {
     _ request: ReadBarrierRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> ReadBarrierResponse {
     guard
-      let answer = try await self.lanes.ask(
+      let response = try await self.lanes.ask(
         .message(.readIndex(ReadIndexRequest(request))), contact, \.control, within: limit)
     else { return try await self.json.readBarrier(request, contact: contact, within: limit) }
-    guard case .readIndexReply(let reply) = answer else { throw answer.failure }
+    guard case .readIndexReply(let reply) = response else { throw response.failure }
     return try ReadBarrierResponse(reply)
   }
 
@@ -109,10 +109,10 @@ final class FramePeerConnection: AppendStreaming {
   {
     let isUrgent = contact.group == GroupNetwork.hostGroup
     guard
-      let answer = try await self.lanes.ask(
+      let response = try await self.lanes.ask(
         .message(.call(name, body)), contact, { isUrgent ? $0.control : $0.calls }, within: limit)
     else { throw .unsupported("frames, which hosts need") }
-    guard case .callReply(let bytes) = answer else { throw answer.failure }
+    guard case .callReply(let bytes) = response else { throw response.failure }
     return bytes
   }
 

@@ -54,11 +54,11 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   init(to peer: PeerFacts, silenceMax: Duration? = Lane.silenceMax) {
     self.peer = peer
     self.silenceMax = silenceMax
-    self.reader = FrameReader(bodyBytesMax: Self.answerBytesMax)
+    self.reader = FrameReader(bodyBytesMax: Self.responseBytesMax)
   }
 
   /// The longest body of a response.
-  private static let answerBytesMax = 1 << 20
+  private static let responseBytesMax = 1 << 20
 
   private var loop: EventLoop { self.peer.loop }
 
@@ -71,14 +71,14 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     let exchange = self.exchanges
     self.greeting = question.contact
     if self.isEnded {
-      question.answer(.failure(.failed(.unreachable(Self.letGo))))
+      question.response(.failure(.failed(.unreachable(Self.letGo))))
     } else if case .open(let connection) = self.stage {
       self.send(question, exchange, over: connection)
     } else if self.peer.speaksJSON {
-      question.answer(.failure(.speaksJSON))
+      question.response(.failure(.speaksJSON))
       if case .closed = self.stage, self.peer.shouldRetryUpgrade() { self.dial() }
     } else if self.waiting.count >= self.questionsMax {
-      question.answer(.failure(.failed(.unreachable("too many messages wait for a connection"))))
+      question.response(.failure(.failed(.unreachable("too many messages wait for a connection"))))
     } else {
       self.waiting[exchange] = question
       if case .closed = self.stage { self.dial() }
@@ -94,7 +94,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     case .append(let request) where !request.entries.isEmpty:
       let blocks = self.peer.encode(request.entries)
       guard blocks.count + 1024 <= self.peer.frameBytesMax else {
-        return question.answer(
+        return question.response(
           .failure(.failed(.tooLarge("\(blocks.count) bytes of entries in one message"))))
       }
       let head = Frame.head(
@@ -107,10 +107,10 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     case .message(let message):
       outcome = self.write(message, question, exchange, connection)
     case .nothing:
-      return question.answer(.success(.snapshotProgress(0)))
+      return question.response(.success(.snapshotProgress(0)))
     }
     guard outcome != .refused else {
-      return question.answer(.failure(.failed(.unreachable("it has too many unsent bytes"))))
+      return question.response(.failure(.failed(.unreachable("it has too many unsent bytes"))))
     }
     if self.inFlight.isEmpty { self.silence?.move(to: self.silenceMax) }
     self.inFlight[exchange] = question
@@ -153,7 +153,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     connection.writeLimit = self.peer.isShared ? 1 << 40 : 64 << 20
     connection.timeouts = ConnectionTimeouts(write: Self.silenceMax)
     connection.watchForDeadPeer()
-    self.reader = FrameReader(bodyBytesMax: Self.answerBytesMax)
+    self.reader = FrameReader(bodyBytesMax: Self.responseBytesMax)
     self.stage = .asking(connection, FrameUpgrade.Reply())
     let silence = ResettableDeadline(on: self.loop) { [weak self] in self?.silent() }
     self.silence = silence
@@ -163,7 +163,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   }
 
   /// Handles the response to the request for frames.
-  private func answered(_ reply: FrameUpgrade.Outcome, _ connection: Connection) {
+  private func responded(_ reply: FrameUpgrade.Outcome, _ connection: Connection) {
     switch reply {
     case .accepted(let frameBytesMax):
       self.peer.noteFrames(bytesMax: frameBytesMax)
@@ -178,7 +178,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
       self.silence?.end()
       self.stage = .closed
       connection.close()
-      self.answerWaiting(.speaksJSON)
+      self.respondToWaiting(.speaksJSON)
     case .refused(let reason):
       connection.close()
       self.failed(reason)
@@ -192,7 +192,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     self.silence?.end()
     self.report(reason)
     self.pause()
-    self.answerWaiting(.failed(.unreachable(reason)))
+    self.respondToWaiting(.failed(.unreachable(reason)))
   }
 
   /// Schedules the next attempt, after a growing pause.
@@ -212,8 +212,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     self.lastTrouble = reason
   }
 
-  private func answerWaiting(_ failure: LaneFailure) {
-    for (_, question) in self.takeWaiting() { question.answer(.failure(failure)) }
+  private func respondToWaiting(_ failure: LaneFailure) {
+    for (_, question) in self.takeWaiting() { question.response(.failure(failure)) }
   }
 
   /// Removes the waiting messages, and returns them in the order of the calls.
@@ -232,7 +232,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
           self.stage = .asking(connection, reply)
           return
         }
-        self.answered(outcome, connection)
+        self.responded(outcome, connection)
       }
       guard case .open = self.stage, connection.isOpen else { return }
       do throws(CodecError) {
@@ -240,7 +240,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
           let frame = try Frame(header, body: body)
           self.attempts = 0
           self.lastTrouble = nil
-          self.inFlight.removeValue(forKey: frame.exchange)?.answer(.success(frame.message))
+          self.inFlight.removeValue(forKey: frame.exchange)?.response(.success(frame.message))
         }
         // The response may have closed the connection.
         guard connection.isOpen else { return }
@@ -298,14 +298,14 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     if isTrouble { self.report(reason) }
     // Pause if the peer accepts connections but never responds.
     if self.attempts == 0 { self.stage = .closed } else { self.pause() }
-    self.answerAsked(.connectionLost(reason))
+    self.respondToAsked(.connectionLost(reason))
   }
 
-  private func answerAsked(_ error: TransportError) {
+  private func respondToAsked(_ error: TransportError) {
     let asked = self.inFlight
     self.inFlight = [:]
     for (_, question) in asked.sorted(by: { $0.key < $1.key }) {
-      question.answer(.failure(.failed(error)))
+      question.response(.failure(.failed(error)))
     }
   }
 
@@ -339,8 +339,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     case .dialing(let operation): operation.cancel()
     case .asking(let connection, _), .open(let connection): connection.close()
     }
-    self.answerWaiting(.failed(.unreachable(Self.letGo)))
-    self.answerAsked(.connectionLost(Self.letGo))
+    self.respondToWaiting(.failed(.unreachable(Self.letGo)))
+    self.respondToAsked(.connectionLost(Self.letGo))
   }
 
   func loopIsStopping() { self.close() }

@@ -48,7 +48,7 @@ final class PeerLanes {
       Question(contact: request.contact, content: .append(request)) { result in
         self.hold(-size, of: request.contact.group)
         switch result {
-        case .success(.appendReply(let answer)): reply(.success(answer.response))
+        case .success(.appendReply(let response)): reply(.success(response.response))
         case .success(.refusal(let refusal)): reply(.failure(TransportError(refusal)))
         case .success(let other):
           reply(.failure(.malformed("an unexpected response of the kind \(other.kind)")))
@@ -79,10 +79,10 @@ extension LoopConfined<PeerLanes> {
       (continuation: UnsafeContinuation<Result<WireMessage, LaneFailure>, Never>) in
       let posting = self.loop.post {
         let lane = lane(self.onLoop)
-        let answer = TimedAnswer(continuation, within: limit, on: self.loop)
-        answer.exchange = lane.ask(
-          Question(contact: contact, content: content) { answer.resume($0) })
-        answer.giveUp = { [weak lane] in lane?.cancel($0) }
+        let response = TimedResponse(continuation, within: limit, on: self.loop)
+        response.exchange = lane.ask(
+          Question(contact: contact, content: content) { response.resume($0) })
+        response.giveUp = { [weak lane] in lane?.cancel($0) }
       }
       if case .stopped = posting {
         continuation.resume(
@@ -90,7 +90,7 @@ extension LoopConfined<PeerLanes> {
       }
     }
     switch result {
-    case .success(let answer): return answer
+    case .success(let response): return response
     case .failure(.speaksJSON): return nil
     case .failure(.failed(let error)): throw error
     }

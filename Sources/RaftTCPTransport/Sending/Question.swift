@@ -14,7 +14,7 @@ struct Question {
   let contact: Contact
   let content: Content
   /// Called once, on the loop or on the calling thread.
-  let answer: (Result<WireMessage, LaneFailure>) -> Void
+  let response: (Result<WireMessage, LaneFailure>) -> Void
 }
 
 /// Why a message got no response.

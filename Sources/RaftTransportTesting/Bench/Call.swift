@@ -46,7 +46,7 @@ final class Call<Response: Sendable>: Sendable {
   }
 
   /// Waits for the response; throws a deviation if there is none.
-  func answer() async throws -> Response {
+  func response() async throws -> Response {
     switch try await self.result() {
     case .success(let response): return response
     case .failure(let error):

@@ -88,13 +88,13 @@ extension ReceivedMessage {
   func succeed() {
     let vote = VoteResponse(vote: Samples.vote, isGranted: true, lastLogID: nil)
     switch self {
-    case .append(let request, let answer):
+    case .append(let request, let response):
       let end = request.entries.last?.lastLogID ?? request.header.previous
-      answer(.success(AppendResponse(outcome: .matched(through: end))))
-    case .vote(_, _, let answer), .preVote(_, _, let answer): answer(.success(vote))
-    case .snapshot(_, let answer): answer(.success(SnapshotResponse(vote: Samples.vote)))
-    case .transfer(_, _, let answer): answer(.success(.accepted))
-    case .readBarrier(_, _, let answer): answer(.success(.unconfirmed))
+      response(.success(AppendResponse(outcome: .matched(through: end))))
+    case .vote(_, _, let response), .preVote(_, _, let response): response(.success(vote))
+    case .snapshot(_, let response): response(.success(SnapshotResponse(vote: Samples.vote)))
+    case .transfer(_, _, let response): response(.success(.accepted))
+    case .readBarrier(_, _, let response): response(.success(.unconfirmed))
     }
   }
 }

@@ -4,26 +4,26 @@ internal import RaftStoreTesting
 
 /// A message that reached a server, with the function that sends its response.
 enum ReceivedMessage: Sendable {
-  case append(AppendRequest, PendingAnswer<AppendResponse>)
-  case vote(VoteRequest, Contact, PendingAnswer<VoteResponse>)
-  case preVote(VoteRequest, Contact, PendingAnswer<VoteResponse>)
-  case snapshot(SnapshotRequest, PendingAnswer<SnapshotResponse>)
-  case transfer(TransferRequest, Contact, PendingAnswer<TransferResponse>)
-  case readBarrier(ReadBarrierRequest, Contact, PendingAnswer<ReadBarrierResponse>)
+  case append(AppendRequest, PendingResponse<AppendResponse>)
+  case vote(VoteRequest, Contact, PendingResponse<VoteResponse>)
+  case preVote(VoteRequest, Contact, PendingResponse<VoteResponse>)
+  case snapshot(SnapshotRequest, PendingResponse<SnapshotResponse>)
+  case transfer(TransferRequest, Contact, PendingResponse<TransferResponse>)
+  case readBarrier(ReadBarrierRequest, Contact, PendingResponse<ReadBarrierResponse>)
 
   /// The message; `nil` for the end of a connection.
   init?(_ message: PeerMessage) {
     switch message {
-    case .append(let request, let answer): self = .append(request, PendingAnswer(answer))
-    case .vote(let request, let contact, let answer):
-      self = .vote(request, contact, PendingAnswer(answer))
-    case .preVote(let request, let contact, let answer):
-      self = .preVote(request, contact, PendingAnswer(answer))
-    case .snapshot(let request, let answer): self = .snapshot(request, PendingAnswer(answer))
-    case .transfer(let request, let contact, let answer):
-      self = .transfer(request, contact, PendingAnswer(answer))
-    case .readBarrier(let request, let contact, let answer):
-      self = .readBarrier(request, contact, PendingAnswer(answer))
+    case .append(let request, let response): self = .append(request, PendingResponse(response))
+    case .vote(let request, let contact, let response):
+      self = .vote(request, contact, PendingResponse(response))
+    case .preVote(let request, let contact, let response):
+      self = .preVote(request, contact, PendingResponse(response))
+    case .snapshot(let request, let response): self = .snapshot(request, PendingResponse(response))
+    case .transfer(let request, let contact, let response):
+      self = .transfer(request, contact, PendingResponse(response))
+    case .readBarrier(let request, let contact, let response):
+      self = .readBarrier(request, contact, PendingResponse(response))
     case .connectionEnded: return nil
     }
   }
@@ -48,20 +48,20 @@ enum ReceivedMessage: Sendable {
   /// Responds with an error, unless a response was sent.
   func fail(_ error: RequestError) {
     switch self {
-    case .append(_, let answer): answer(.failure(error))
-    case .vote(_, _, let answer), .preVote(_, _, let answer): answer(.failure(error))
-    case .snapshot(_, let answer): answer(.failure(error))
-    case .transfer(_, _, let answer): answer(.failure(error))
-    case .readBarrier(_, _, let answer): answer(.failure(error))
+    case .append(_, let response): response(.failure(error))
+    case .vote(_, _, let response), .preVote(_, _, let response): response(.failure(error))
+    case .snapshot(_, let response): response(.failure(error))
+    case .transfer(_, _, let response): response(.failure(error))
+    case .readBarrier(_, _, let response): response(.failure(error))
     }
   }
 }
 
 /// The function that responds to a message; only the first call counts.
-final class PendingAnswer<Response: Sendable>: Sendable {
-  private let send: Guarded<PeerMessage.Answer<Response>?>
+final class PendingResponse<Response: Sendable>: Sendable {
+  private let send: Guarded<PeerMessage.ResponseHandler<Response>?>
 
-  init(_ send: @escaping PeerMessage.Answer<Response>) {
+  init(_ send: @escaping PeerMessage.ResponseHandler<Response>) {
     self.send = Guarded(send)
   }
 

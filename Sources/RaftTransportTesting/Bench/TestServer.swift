@@ -88,11 +88,12 @@ final class TestServer: Sendable {
   }
 
   /// Responds to each message that arrives, until the returned task is cancelled.
-  func answerAll(_ answer: @escaping @Sendable (ReceivedMessage) -> Void) -> Task<Void, Never> {
+  func respondToAll(_ response: @escaping @Sendable (ReceivedMessage) -> Void) -> Task<Void, Never>
+  {
     Task {
       while !Task.isCancelled {
         guard let arrival = await self.arrivals.next(within: .milliseconds(100)) else { continue }
-        answer(arrival)
+        response(arrival)
       }
     }
   }

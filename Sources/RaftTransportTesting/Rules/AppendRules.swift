@@ -3,7 +3,7 @@ internal import RaftStoreTesting
 
 /// Appends and heartbeats, one at a time.
 enum AppendRules {
-  static let cases = [Self.entries, Self.answers, Self.heartbeats, Self.large, Self.limit]
+  static let cases = [Self.entries, Self.responses, Self.heartbeats, Self.large, Self.limit]
 
   /// Entries of all kinds that clusters write.
   private static let mixed: [EntrySlice] = {
@@ -36,7 +36,7 @@ enum AppendRules {
     }
   }
 
-  private static let answers = TransportCase(
+  private static let responses = TransportCase(
     "Each answer to an append arrives unchanged", contract: MessageRules.unchanged
   ) { bench in
     let (connection, peer) = try await bench.pair()
@@ -92,8 +92,8 @@ enum AppendRules {
   ) { bench in
     guard let bytesMax = bench.commandBytesMax else { return }
     let (connection, peer) = try await bench.pair()
-    let answering = peer.answerAll { $0.succeed() }
-    defer { answering.cancel() }
+    let responding = peer.respondToAll { $0.succeed() }
+    defer { responding.cancel() }
     let tooLarge = Samples.append([
       Samples.entries(from: 1, [[UInt8](repeating: 7, count: 2 * bytesMax)])
     ])
@@ -109,7 +109,7 @@ enum AppendRules {
         try await Self.expectStreamRefuses(tooLarge, over: connection, on: bench)
       }
       for kind in [MessageKind.append, .heartbeat, .vote] {
-        _ = try await bench.call(kind, over: connection).answer()
+        _ = try await bench.call(kind, over: connection).response()
       }
     }
   }
@@ -137,13 +137,13 @@ enum AppendRules {
       try await connection.append(request, within: bench.patience)
     }
     let arrival = try await peer.next(of: call)
-    guard case .append(let arrived, let answer) = arrival else {
+    guard case .append(let arrived, let reply) = arrival else {
       throw arrival.unexpected(insteadOf: name)
     }
     try expect(arrived.contact, is: request.contact, "message header of \(name)")
     try expect(arrived.header, is: request.header, "header of \(name)")
     try expect(arrived.plainEntries, is: request.plainEntries, "entries of \(name)")
-    answer(.success(response))
-    try expect(try await call.answer(), is: response, "response to \(name)")
+    reply(.success(response))
+    try expect(try await call.response(), is: response, "response to \(name)")
   }
 }

@@ -35,8 +35,8 @@ enum ConnectionRules {
   ) { bench in
     let (connection, peer) = try await bench.pair()
     let kinds = try await bench.kinds(over: connection, to: peer)
-    let answering = peer.answerAll { $0.succeed() }
-    defer { answering.cancel() }
+    let responding = peer.respondToAll { $0.succeed() }
+    defer { responding.cancel() }
     connection.close()
     connection.close()
     for kind in kinds {
@@ -54,15 +54,15 @@ enum ConnectionRules {
     let old = own.connection(to: peer)
     let call = bench.call(.vote, over: old)
     try await peer.next(of: call).succeed()
-    _ = try await call.answer()
+    _ = try await call.response()
     let address = peer.door.address
     await bench.stop(peer)
     _ = try await bench.call(.vote, over: old, within: .seconds(1))
       .failure(because: "the peer is down")
     let next = try await bench.server(2, at: address)
     try expect(next.door.address, is: address, "address of the new server")
-    let answering = next.answerAll { $0.succeed() }
-    defer { answering.cancel() }
+    let responding = next.respondToAll { $0.succeed() }
+    defer { responding.cancel() }
     for connection in [old, own.connection(to: next)] {
       for kind in MessageKind.required { try await bench.succeed(kind, over: connection) }
     }
@@ -74,8 +74,8 @@ enum ConnectionRules {
   ) { bench in
     let own = try await bench.server(1)
     let peer = try await bench.server(2)
-    let answering = peer.answerAll { $0.succeed() }
-    defer { answering.cancel() }
+    let responding = peer.respondToAll { $0.succeed() }
+    defer { responding.cancel() }
     let calls = (0..<60).map { number in
       let connection = own.connection(to: peer)
       let call = bench.call(.vote, over: connection)
@@ -102,7 +102,7 @@ enum ConnectionRules {
     for kind in [MessageKind.append, .vote] {
       let call = bench.call(kind, over: connection)
       try await peer.next(of: call).succeed()
-      _ = try await call.answer()
+      _ = try await call.response()
     }
     try expect(peer.ended.count, is: 0, "ended connections while the peer runs")
     await bench.stop(own)

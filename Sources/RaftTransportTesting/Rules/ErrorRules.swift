@@ -38,13 +38,13 @@ enum ErrorRules {
     let (connection, peer) = try await bench.pair()
     let errors: [RequestError] = [.busy, .malformed, .stopped(.shutdown)]
     for kind in try await bench.kinds(over: connection, to: peer) {
-      for answer in errors {
+      for response in errors {
         let call = bench.call(kind, over: connection)
-        try await peer.next(of: call).fail(answer)
-        let error = try await call.failure(because: "the node responded with \(answer)")
+        try await peer.next(of: call).fail(response)
+        let error = try await call.failure(because: "the node responded with \(response)")
         guard case .remote = error else {
           throw ExpectationFailure(
-            expected: "\(kind.name) rejected with \(answer): the error remote",
+            expected: "\(kind.name) rejected with \(response): the error remote",
             error: error)
         }
       }

@@ -3,12 +3,12 @@ internal import RaftStoreTesting
 
 /// Messages that are under way at the same time.
 enum IndependenceRules {
-  static let cases = [Self.ownAnswers, Self.besideAppend, Self.besideSnapshot, Self.members]
+  static let cases = [Self.ownResponses, Self.besideAppend, Self.besideSnapshot, Self.members]
 
   private static let beside =
     "Several calls may run at once, also to one peer: heartbeats must not wait for appends"
 
-  private static let ownAnswers = TransportCase(
+  private static let ownResponses = TransportCase(
     "Concurrent calls get their own answers", contract: Self.beside
   ) { bench in
     let (connection, peer) = try await bench.pair()
@@ -23,19 +23,19 @@ enum IndependenceRules {
           within: bench.patience)
       }
     }
-    var answers: [(Vote, PendingAnswer<VoteResponse>)] = []
+    var responses: [(Vote, PendingResponse<VoteResponse>)] = []
     for _ in terms {
       let arrival = try await peer.next("each of \(terms.count) vote requests")
-      guard case .vote(let request, _, let answer) = arrival else {
+      guard case .vote(let request, _, let response) = arrival else {
         throw arrival.unexpected(insteadOf: "a vote request")
       }
-      answers.append((request.vote, answer))
+      responses.append((request.vote, response))
     }
-    for (vote, answer) in answers.reversed() {
-      answer(.success(VoteResponse(vote: vote, isGranted: true, lastLogID: nil)))
+    for (vote, response) in responses.reversed() {
+      response(.success(VoteResponse(vote: vote, isGranted: true, lastLogID: nil)))
     }
     for (term, call) in zip(terms, calls) {
-      try expect(try await call.answer().vote, is: vote(term), "vote in the response")
+      try expect(try await call.response().vote, is: vote(term), "vote in the response")
     }
   }
 
@@ -52,7 +52,7 @@ enum IndependenceRules {
     let stored = try await peer.next(of: append)
     try await Self.expectSignals(over: connection, to: peer, on: bench)
     stored.succeed()
-    _ = try await append.answer()
+    _ = try await append.response()
   }
 
   private static let besideSnapshot = TransportCase(
@@ -71,7 +71,7 @@ enum IndependenceRules {
     }
     // The peer has not begun to read the content.
     try await Self.expectSignals(over: connection, to: peer, on: bench)
-    try await Self.expectAnswer(to: .append, over: connection, at: peer, on: bench)
+    try await Self.expectResponse(to: .append, over: connection, at: peer, on: bench)
     let received = try await arrived.content.content(waitingAtMost: bench.patience)
     guard received == content else {
       throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
@@ -79,18 +79,18 @@ enum IndependenceRules {
     // Nor has it installed the snapshot.
     try await Self.expectSignals(over: connection, to: peer, on: bench)
     arrival.succeed()
-    _ = try await snapshot.answer()
+    _ = try await snapshot.response()
   }
 
   private static func expectSignals(
     over connection: any PeerConnection, to peer: TestServer, on bench: TransportBench
   ) async throws {
     for kind in [MessageKind.heartbeat, .vote] {
-      try await Self.expectAnswer(to: kind, over: connection, at: peer, on: bench)
+      try await Self.expectResponse(to: kind, over: connection, at: peer, on: bench)
     }
   }
 
-  private static func expectAnswer(
+  private static func expectResponse(
     to kind: MessageKind, over connection: any PeerConnection, at peer: TestServer,
     on bench: TransportBench
   ) async throws {
@@ -98,7 +98,7 @@ enum IndependenceRules {
     let arrival = try await peer.next(of: call)
     guard arrival.kind == kind.name else { throw arrival.unexpected(insteadOf: kind.name) }
     arrival.succeed()
-    _ = try await call.answer()
+    _ = try await call.response()
   }
 
   private static let members = TransportCase(
@@ -110,7 +110,7 @@ enum IndependenceRules {
     let connections = peers.map { own.connection(to: $0) }
     for _ in 0..<2 {
       for (connection, peer) in zip(connections, peers) {
-        try await Self.expectAnswer(to: .vote, over: connection, at: peer, on: bench)
+        try await Self.expectResponse(to: .vote, over: connection, at: peer, on: bench)
         for other in peers { try expect(other.arrivalCount, is: 0, "further messages") }
       }
     }
@@ -127,6 +127,6 @@ enum IndependenceRules {
       throw arrival.unexpected(insteadOf: MessageKind.vote.name)
     }
     arrival.succeed()
-    _ = try await call.answer()
+    _ = try await call.response()
   }
 }

@@ -34,13 +34,13 @@ enum MessageRules {
           try await connection.vote(request, contact: contact, within: bench.patience)
         }
         let arrival = try await peer.next(of: call)
-        guard case .vote(let arrived, let header, let answer) = arrival else {
+        guard case .vote(let arrived, let header, let reply) = arrival else {
           throw arrival.unexpected(insteadOf: call.name)
         }
         try expect(header, is: contact, "header of the vote request")
         try expect(arrived, is: request, "vote request")
-        answer(.success(response))
-        try expect(try await call.answer(), is: response, "response to the vote request")
+        reply(.success(response))
+        try expect(try await call.response(), is: response, "response to the vote request")
       }
       connection.close()
     }
@@ -57,13 +57,13 @@ enum MessageRules {
         try await connection.preVote(request, contact: Samples.contact, within: bench.patience)
       }
       let arrival = try await peer.next(of: call)
-      guard case .preVote(let arrived, let header, let answer) = arrival else {
+      guard case .preVote(let arrived, let header, let reply) = arrival else {
         throw arrival.unexpected(insteadOf: call.name)
       }
       try expect(header, is: Samples.contact, "header of the pre-vote request")
       try expect(arrived, is: request, "pre-vote request")
-      answer(.success(response))
-      try expect(try await call.answer(), is: response, "response to the pre-vote request")
+      reply(.success(response))
+      try expect(try await call.response(), is: response, "response to the pre-vote request")
     }
   }
 
@@ -89,13 +89,13 @@ enum MessageRules {
           request, contact: Samples.contact, within: bench.patience)
       }
       let arrival = try await peer.next(of: call)
-      guard case .transfer(let arrived, let header, let answer) = arrival else {
+      guard case .transfer(let arrived, let header, let reply) = arrival else {
         throw arrival.unexpected(insteadOf: call.name)
       }
       try expect(header, is: Samples.contact, "header of the transfer request")
       try expect(arrived, is: request, "transfer request")
-      answer(.success(response))
-      try expect(try await call.answer(), is: response, "response to the transfer request")
+      reply(.success(response))
+      try expect(try await call.response(), is: response, "response to the transfer request")
     }
   }
 
@@ -115,13 +115,13 @@ enum MessageRules {
         try await connection.readBarrier(request, contact: Samples.contact, within: bench.patience)
       }
       let arrival = try await peer.next(of: call)
-      guard case .readBarrier(let arrived, let header, let answer) = arrival else {
+      guard case .readBarrier(let arrived, let header, let reply) = arrival else {
         throw arrival.unexpected(insteadOf: call.name)
       }
       try expect(header, is: Samples.contact, "header of the question for a read")
       try expect(arrived, is: request, "question for a read")
-      answer(.success(response))
-      try expect(try await call.answer(), is: response, "response to the read barrier request")
+      reply(.success(response))
+      try expect(try await call.response(), is: response, "response to the read barrier request")
     }
   }
 }

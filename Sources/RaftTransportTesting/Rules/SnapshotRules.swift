@@ -19,7 +19,7 @@ enum SnapshotRules {
         try await connection.installSnapshot(request, within: bench.patience)
       }
       let arrival = try await peer.next(of: call)
-      guard case .snapshot(let arrived, let answer) = arrival else {
+      guard case .snapshot(let arrived, let reply) = arrival else {
         throw arrival.unexpected(insteadOf: call.name)
       }
       try expect(arrived.contact, is: request.contact, "header of the snapshot")
@@ -30,8 +30,8 @@ enum SnapshotRules {
       guard received == content else {
         throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
       }
-      answer(.success(response))
-      try expect(try await call.answer(), is: response, "response to the snapshot")
+      reply(.success(response))
+      try expect(try await call.response(), is: response, "response to the snapshot")
     }
   }
 
@@ -43,12 +43,12 @@ enum SnapshotRules {
     var request = Samples.snapshot(Samples.content(300_000))
     request.content = BreakingReader([1, 2, 3, 4, 5, 6])
     let broken = request
-    let installing = peer.answerAll { arrival in
-      guard case .snapshot(let request, let answer) = arrival else { return }
+    let installing = peer.respondToAll { arrival in
+      guard case .snapshot(let request, let response) = arrival else { return }
       // As a node does: what breaks off is not installed.
       Task {
         let content = try? await request.content.content(waitingAtMost: bench.patience)
-        answer(
+        response(
           content?.count == 300_000
             ? .success(SnapshotResponse(vote: Samples.vote))
             : .failure(.interrupted(StorageError(.corrupted, "the content is incomplete"))))

@@ -4,7 +4,7 @@ internal import RaftStoreTesting
 /// Appends that are sent without waiting for earlier responses, for connections that can.
 enum StreamRules {
   static let cases = [
-    Self.order, Self.ownAnswers, Self.failures, Self.refusals, Self.heartbeats, Self.closing,
+    Self.order, Self.ownResponses, Self.failures, Self.refusals, Self.heartbeats, Self.closing,
   ]
 
   private static let orderly = "Appends arrive in the order of the calls"
@@ -50,34 +50,34 @@ enum StreamRules {
     try await Self.stream(0..<count, over: connection, replies, on: bench)
     for number in 0..<count {
       let arrival = try await peer.next("append \(number)")
-      guard case .append(let request, let answer) = arrival else {
+      guard case .append(let request, let response) = arrival else {
         throw arrival.unexpected(insteadOf: "an append")
       }
       try expect(request.header.session, is: UInt64(number), "number of the next append")
-      answer(.success(Self.response(to: number)))
+      response(.success(Self.response(to: number)))
     }
     try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: bench)
   }
 
-  private static let ownAnswers = Self.rule(
+  private static let ownResponses = Self.rule(
     "Each streamed append gets its own answer, exactly once", contract: Self.once
   ) { bench, connection, peer, replies in
     let count = 5
     try await Self.stream(0..<count, over: connection, replies, on: bench)
     // The transport may send the next append only when one has its response.
-    var held: [(Int, PendingAnswer<AppendResponse>)] = []
-    var answered = 0
-    while answered < count {
+    var held: [(Int, PendingResponse<AppendResponse>)] = []
+    var responded = 0
+    while responded < count {
       let next =
         held.isEmpty ? try await peer.next("an append") : await peer.next(after: Self.pause)
       if let arrival = next {
-        guard case .append(let request, let answer) = arrival else {
+        guard case .append(let request, let response) = arrival else {
           throw arrival.unexpected(insteadOf: "an append")
         }
-        held.append((Int(request.header.session), answer))
-      } else if let (number, answer) = held.popLast() {
-        answer(.success(Self.response(to: number)))
-        answered += 1
+        held.append((Int(request.header.session), response))
+      } else if let (number, response) = held.popLast() {
+        response(.success(Self.response(to: number)))
+        responded += 1
       }
     }
     try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: bench)
@@ -171,7 +171,7 @@ enum StreamRules {
         connection.stream(Self.append(number), reply: AppendReply { replies.add((number, $0)) })
       }
     }
-    try await call.answer()
+    try await call.response()
   }
 
   /// Expects one reply for each append, and no more until a later message has its response.
@@ -200,7 +200,7 @@ enum StreamRules {
     }
     let call = bench.call(.append, over: connection)
     try await peer.next(of: call).succeed()
-    _ = try await call.answer()
+    _ = try await call.response()
     try expect(replies.count, is: 0, "further replies")
   }
 }

@@ -3,7 +3,7 @@ internal import RaftStoreTesting
 
 /// Calls whose response does not come.
 enum TimeRules {
-  static let cases = [Self.silence, Self.lateAnswers, Self.cut]
+  static let cases = [Self.silence, Self.lateResponses, Self.cut]
 
   private static let inTime =
     "Each call ends within its timeout, with a response from the peer or an error that says "
@@ -54,7 +54,7 @@ enum TimeRules {
     }
   }
 
-  private static let lateAnswers = TransportCase(
+  private static let lateResponses = TransportCase(
     "An answer that comes too late is not taken for that to a later message",
     contract: Self.inTime
   ) { bench in
@@ -84,15 +84,15 @@ enum TimeRules {
     let third = ask(3, within: bench.patience)
     while true {
       let arrival = try await peer.next(of: third)
-      guard case .vote(let request, _, let answer) = arrival else {
+      guard case .vote(let request, _, let response) = arrival else {
         throw arrival.unexpected(insteadOf: third.name)
       }
       // Earlier requests may be on their way still.
       guard request.vote.term == 3 else { continue }
-      answer(.success(VoteResponse(vote: request.vote, isGranted: true, lastLogID: nil)))
+      response(.success(VoteResponse(vote: request.vote, isGranted: true, lastLogID: nil)))
       break
     }
-    try expect(try await third.answer().vote.term, is: 3, "term in the third response")
+    try expect(try await third.response().vote.term, is: 3, "term in the third response")
   }
 
   private static let cut = TransportCase(
@@ -105,15 +105,15 @@ enum TimeRules {
     for kind in kinds {
       let call = bench.call(kind, over: connection)
       try await peer.next(of: call).succeed()
-      _ = try await call.answer()
+      _ = try await call.response()
     }
     try await setCut(true)
     let errors = try await Self.errors(of: kinds, over: connection, on: bench)
     try await setCut(false)
     // What was sent may arrive late.
     try await Self.expectTruth(in: errors, at: peer)
-    let answering = peer.answerAll { $0.succeed() }
-    defer { answering.cancel() }
+    let responding = peer.respondToAll { $0.succeed() }
+    defer { responding.cancel() }
     for kind in kinds { try await bench.succeed(kind, over: connection) }
   }
 }

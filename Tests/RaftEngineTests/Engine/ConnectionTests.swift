@@ -107,7 +107,7 @@ struct ConnectionTests {
     follower.advance(by: 400)
     let asked = LeaderID.led(2, by: 1).standing
     let granted = VoteResponse(vote: Self.leader.chosen, isGranted: true, lastLogID: nil)
-    _ = follower.step(.preVoteAnswered(granted, from: 3, under: asked))
+    _ = follower.step(.preVoteResponded(granted, from: 3, under: asked))
     #expect(follower.engine.serverState == .candidate)
     #expect((200..<400).contains(follower.wait))
     _ = follower.askVote(.led(3, by: 3), last: follower.engine.log.last)

@@ -17,7 +17,7 @@ struct DistanceTests {
     leader.time += roundTrip
     var sent = try #require(leader.sent[2])
     sent.overlaps = overlaps
-    _ = leader.step(.appendAnswered(.matched(through: leader.engine.log.last), sent))
+    _ = leader.step(.appendResponded(.matched(through: leader.engine.log.last), sent))
     return leader
   }
 
@@ -45,7 +45,7 @@ struct DistanceTests {
     let first = try #require(leader.sent[2])
     _ = (leader.propose(), leader.flush())
     leader.time += 20
-    let told = leader.step(.appendAnswered(.matched(through: Self.own.at(2)), first))
+    let told = leader.step(.appendResponded(.matched(through: Self.own.at(2)), first))
     #expect(Self.heartbeats(told).map(\.committed) == [Self.own.at(2)])
   }
 
@@ -63,8 +63,8 @@ struct DistanceTests {
     #expect(Self.heartbeats(leader.step(.elapsed)).count == 1)
     #expect(leader.engine.deadline > leader.now.advanced(byNanoseconds: 10 * milliseconds))
     leader.time += 30
-    let answer = Input.appendAnswered(.matched(through: Self.own.at(1)), first)
-    #expect(leader.step(answer).responses.count == 1)
+    let response = Input.appendResponded(.matched(through: Self.own.at(1)), first)
+    #expect(leader.step(response).responses.count == 1)
     #expect(leader.acknowledge(2).responses.count == 1)
   }
 
@@ -76,17 +76,17 @@ struct DistanceTests {
     let passage = Int64(size) * milliseconds / bytesPerMillisecond
     var path = PeerFlowControl()
     path.responded(to: Instant(nanoseconds: 0), at: Instant(nanoseconds: roundTrip * milliseconds))
-    var flights: [(sent: Instant, answered: Instant, bytes: Int)] = []
+    var flights: [(sent: Instant, responded: Instant, bytes: Int)] = []
     var (now, free) = (Instant(nanoseconds: 0), Instant(nanoseconds: 0))
     var (delivered, longest): (Int64, Int64) = (0, 0)
     while now.nanoseconds < 4000 * milliseconds {
       while flights.count * size < path.byteLimit {
         free = max(free, now).advanced(byNanoseconds: passage)
-        let answered = free.advanced(byNanoseconds: roundTrip * milliseconds)
-        flights.append((now, answered, (flights.count + 1) * size))
+        let responded = free.advanced(byNanoseconds: roundTrip * milliseconds)
+        flights.append((now, responded, (flights.count + 1) * size))
       }
       let flight = flights.removeFirst()
-      now = flight.answered
+      now = flight.responded
       path.delivered(flight.bytes, since: flight.sent, at: now, slack: 20 * milliseconds)
       guard now.nanoseconds > 3000 * milliseconds else { continue }
       delivered += Int64(size)

@@ -88,7 +88,7 @@ struct ElectionTests {
     candidate.advance(by: 300)
     _ = candidate.flush()
     let grant = VoteResponse(vote: old, isGranted: true, lastLogID: nil)
-    #expect(candidate.step(.voteAnswered(grant, from: 2, under: old)) == [])
+    #expect(candidate.step(.voteResponded(grant, from: 2, under: old)) == [])
     #expect(candidate.engine.serverState == .candidate)
   }
 
@@ -238,9 +238,9 @@ struct ElectionTests {
     let asked = candidate.engine.vote
     let later = LeaderID.led(8, by: 3)
     let io = candidate.io(1, later.standing, LeaderID.led(0, by: 1).at(0))
-    let answer = VoteResponse(vote: later.chosen, isGranted: false, lastLogID: nil)
+    let response = VoteResponse(vote: later.chosen, isGranted: false, lastLogID: nil)
     #expect(
-      candidate.step(.voteAnswered(answer, from: 2, under: asked)) == [
+      candidate.step(.voteResponded(response, from: 2, under: asked)) == [
         .saveVote(later.standing, io)
       ])
     #expect(candidate.engine.serverState == .follower)

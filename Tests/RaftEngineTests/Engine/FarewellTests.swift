@@ -15,7 +15,7 @@ struct FarewellTests {
     return progress
   }
 
-  private static func answer(_ message: UInt64) -> SentRequest {
+  private static func respond(_ message: UInt64) -> SentRequest {
     SentRequest(peer: 3, session: 1, message: message, at: Self.start)
   }
 
@@ -24,8 +24,8 @@ struct FarewellTests {
     var progress = Self.removedPeer()
     progress.told(committed: 3, proving: 2, message: 2)
     progress.sent(through: 3, byteCount: nil, committed: nil, message: 3, at: Self.start)
-    progress.acknowledged(Self.answer(2))
-    progress.acknowledged(Self.answer(3))
+    progress.acknowledged(Self.respond(2))
+    progress.acknowledged(Self.respond(3))
     progress.matched(through: 3, message: 3, messages: 3)
     #expect(!progress.canBeDropped(at: Self.start))
   }
@@ -45,7 +45,7 @@ struct FarewellTests {
     progress.sent(through: 3, byteCount: nil, committed: 3, message: 2, at: Self.start)
     progress.recordAppendSize(through: 3, byteCount: 8, message: 2)
     #expect(!progress.canBeDropped(at: Self.start))
-    progress.acknowledged(Self.answer(2))
+    progress.acknowledged(Self.respond(2))
     progress.matched(through: 3, message: 2, messages: 2)
     #expect(progress.canBeDropped(at: Self.start))
   }

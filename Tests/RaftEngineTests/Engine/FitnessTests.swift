@@ -59,8 +59,9 @@ struct FitnessTests {
     leader.advance(by: 1)
     // The first one says no, or nothing; the second one accepts, and then sends nothing.
     #expect(
-      leader.step(.transferAnswered(nil, from: 2, under: Self.own.chosen)) == [Self.request(to: 3)])
-    #expect(leader.step(.transferAnswered(.accepted, from: 3, under: Self.own.chosen)) == [])
+      leader.step(.transferResponded(nil, from: 2, under: Self.own.chosen)) == [Self.request(to: 3)]
+    )
+    #expect(leader.step(.transferResponded(.accepted, from: 3, under: Self.own.chosen)) == [])
     leader.advance(by: 299)
     #expect(leader.engine.isLeader)
     leader.advance(by: 1)
@@ -94,9 +95,9 @@ struct FitnessTests {
     }
     // Messages that need no disk get their responses meanwhile.
     let question = VoteRequest(vote: LeaderID.led(2, by: 3).standing, lastLogID: Self.own.at(2))
-    let answers = leader.step(
+    let responses = leader.step(
       .preVoteRequested(question, from: Sender(node: 3, cluster: .test), Ticket(80)))
-    #expect(answers.responses.count == 1)
+    #expect(responses.responses.count == 1)
     _ = leader.flush()
     #expect(leader.engine.stalledSince == nil && leader.engine.deadline > leader.now)
     leader.advance(by: 300)
@@ -157,9 +158,9 @@ struct FitnessTests {
     }
     #expect(asked() == [2])
     #expect(
-      leader.step(.transferAnswered(nil, from: 2, under: Self.own.chosen))
+      leader.step(.transferResponded(nil, from: 2, under: Self.own.chosen))
         == [Self.request(to: 3, last: 1)])
-    #expect(leader.step(.transferAnswered(nil, from: 3, under: Self.own.chosen)) == [])
+    #expect(leader.step(.transferResponded(nil, from: 3, under: Self.own.chosen)) == [])
     #expect(leader.engine.isLeader && leader.engine.transferTarget == nil)
     leader.time += 2999
     for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }

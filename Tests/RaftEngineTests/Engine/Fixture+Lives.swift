@@ -39,7 +39,7 @@ extension Fixture {
 
   mutating func grant(_ voter: NodeID, as life: Incarnation?) -> [Instruction] {
     self.step(
-      .voteAnswered(
+      .voteResponded(
         VoteResponse(
           vote: self.engine.vote, isGranted: true, lastLogID: nil, incarnation: life),
         from: voter, under: self.engine.vote))
@@ -48,7 +48,7 @@ extension Fixture {
   mutating func acknowledge(_ peer: NodeID, as life: Incarnation?) -> [Instruction] {
     guard let sent = self.sent[peer] else { preconditionFailure("nothing sent to \(peer)") }
     return self.step(
-      .appendAnswered(.matched(through: self.engine.log.last), sent, by: life))
+      .appendResponded(.matched(through: self.engine.log.last), sent, by: life))
   }
 
   /// The next round of heartbeats.

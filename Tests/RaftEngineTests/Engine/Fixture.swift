@@ -165,7 +165,7 @@ struct Fixture {
 
   mutating func acknowledge(_ peer: NodeID, through logID: LogID?) -> [Instruction] {
     guard let sent = self.sent[peer] else { preconditionFailure("nothing sent to \(peer)") }
-    return self.step(.appendAnswered(.matched(through: logID), sent))
+    return self.step(.appendResponded(.matched(through: logID), sent))
   }
 
   /// Makes the leader's log durable on itself, and then on each of these peers.
@@ -176,7 +176,7 @@ struct Fixture {
 
   mutating func grant(_ voter: NodeID) -> [Instruction] {
     self.step(
-      .voteAnswered(
+      .voteResponded(
         VoteResponse(vote: self.engine.vote, isGranted: true, lastLogID: nil), from: voter,
         under: self.engine.vote))
   }

@@ -58,10 +58,11 @@ struct HandoverTests {
       log: [.led(0, by: 1), .led(0, by: 1), .led(0, by: 1)], committed: 2, purged: 1)
     leader.replicate(to: 2)
     let nothing = AppendOutcome.conflict(rejected: LeaderID.led(0, by: 1).at(2), hint: nil)
-    _ = leader.step(.appendAnswered(nothing, leader.sentAppends[3]!))
+    _ = leader.step(.appendResponded(nothing, leader.sentAppends[3]!))
     #expect(self.wish(&leader, to: 3) == [])
     let snapshot = leader.step(
-      .snapshotAnswered(leader.engine.vote, through: LeaderID.led(0, by: 1).at(1), leader.sent[3]!))
+      .snapshotResponded(leader.engine.vote, through: LeaderID.led(0, by: 1).at(1), leader.sent[3]!)
+    )
     #expect(snapshot.appends == ["3: after T0-N1.1 through 3"])
     #expect(leader.acknowledge(3).contains(Self.request(to: 3, last: 3)))
   }
@@ -105,7 +106,7 @@ struct HandoverTests {
   func repeats() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
-    #expect(leader.step(.transferAnswered(nil, from: 2, under: Self.own.chosen)) == [])
+    #expect(leader.step(.transferResponded(nil, from: 2, under: Self.own.chosen)) == [])
     leader.time += 49
     #expect(!leader.acknowledge(2).contains(Self.request(to: 2, last: 1)))
     #expect(leader.advance(by: 1).contains(Self.request(to: 2, last: 1)))
@@ -115,8 +116,8 @@ struct HandoverTests {
   func notFlushed() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
-    let answer = TransferResponse.logNotFlushed(expected: Self.own.at(1), actual: nil)
-    #expect(leader.step(.transferAnswered(answer, from: 2, under: Self.own.chosen)) == [])
+    let response = TransferResponse.logNotFlushed(expected: Self.own.at(1), actual: nil)
+    #expect(leader.step(.transferResponded(response, from: 2, under: Self.own.chosen)) == [])
     #expect(leader.acknowledge(2).contains(Self.request(to: 2, last: 1)))
   }
 
@@ -129,8 +130,8 @@ struct HandoverTests {
       var leader = Fixture.leader()
       _ = self.wish(&leader, to: 2)
       let later = LeaderID.led(2, by: node).standing
-      let answer = TransferResponse.voteChanged(expected: Self.own.chosen, actual: later)
-      let commands = leader.step(.transferAnswered(answer, from: 2, under: Self.own.chosen))
+      let reply = TransferResponse.voteChanged(expected: Self.own.chosen, actual: later)
+      let commands = leader.step(.transferResponded(reply, from: 2, under: Self.own.chosen))
       #expect(commands.responses == [response])
       #expect(leader.engine.vote == later && !leader.engine.isLeader)
     }
@@ -141,12 +142,12 @@ struct HandoverTests {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
     let earlier = LeaderID.led(0, by: 3).chosen
-    let answer = TransferResponse.voteChanged(expected: Self.own.chosen, actual: earlier)
+    let response = TransferResponse.voteChanged(expected: Self.own.chosen, actual: earlier)
     #expect(
-      leader.step(.transferAnswered(answer, from: 2, under: earlier)) == [],
+      leader.step(.transferResponded(response, from: 2, under: earlier)) == [],
       "a response to an earlier leadership means nothing")
     #expect(
-      leader.step(.transferAnswered(answer, from: 2, under: Self.own.chosen)).responses == [
+      leader.step(.transferResponded(response, from: 2, under: Self.own.chosen)).responses == [
         .transferRefused(.givenUp(2))
       ])
     #expect(leader.engine.isLeader && leader.propose().appends.count == 2)

@@ -73,7 +73,7 @@ struct HostilePeer {
         VoteRequest(vote: vote, lastLogID: self.position(), transferredFrom: self.vote()),
         from: self.node(leader: vote.leader), ticket)
     case 5:
-      return .voteAnswered(
+      return .voteResponded(
         VoteResponse(vote: self.vote(), isGranted: self.number(2) == 0, lastLogID: nil),
         from: sender.node, under: self.node.engine.vote)
     case 6:
@@ -85,8 +85,8 @@ struct HostilePeer {
       let meta = SnapshotMeta(
         lastLogID: self.position() ?? LeaderID.led(1, by: 1).at(3), membership: self.logged())
       return .snapshotOffered(vote, meta, from: self.node(leader: vote.leader), ticket)
-    case 9, 10: return .appendAnswered(self.outcome(), self.sent())
-    case 11: return .snapshotAnswered(self.vote(), through: self.snapshot(), self.sent())
+    case 9, 10: return .appendResponded(self.outcome(), self.sent())
+    case 11: return .snapshotResponded(self.vote(), through: self.snapshot(), self.sent())
     case 12 where self.number(2) == 0:
       return .peerFailed(PeerFailure.allCases[Int(self.number(6))], self.sent())
     case 12 where self.number(2) == 0:
@@ -97,8 +97,8 @@ struct HostilePeer {
       let target = self.number(3)
       return .transferWanted(to: target == 0 ? nil : NodeID(target), within: nil, ticket)
     case 14:
-      return .transferAnswered(
-        self.transferAnswer(), from: NodeID(self.number(4)), under: self.node.engine.vote)
+      return .transferResponded(
+        self.transferResponse(), from: NodeID(self.number(4)), under: self.node.engine.vote)
     default: return self.append(ticket)
     }
   }
@@ -125,7 +125,7 @@ struct HostilePeer {
     return .appendReceived(header, runs, from: self.node(leader: vote.leader), ticket)
   }
 
-  private mutating func transferAnswer() -> TransferResponse? {
+  private mutating func transferResponse() -> TransferResponse? {
     switch self.number(4) {
     case 0: .accepted
     case 1: .logNotFlushed(expected: self.position(), actual: self.position())

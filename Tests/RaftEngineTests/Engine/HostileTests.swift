@@ -29,11 +29,11 @@ struct HostileTests {
     let last = LeaderID.led(UInt64.max, by: 2).standing
     var candidate = Fixture.candidate()
     let asked = candidate.engine.vote
-    let answer = VoteResponse(vote: last, isGranted: false, lastLogID: nil)
-    #expect(candidate.step(.voteAnswered(answer, from: 2, under: asked)) == [])
+    let response = VoteResponse(vote: last, isGranted: false, lastLogID: nil)
+    #expect(candidate.step(.voteResponded(response, from: 2, under: asked)) == [])
     var leader = Fixture.leader()
     _ = leader.propose()
-    #expect(leader.step(.appendAnswered(.higherVote(last), leader.sent[2]!)) == [])
+    #expect(leader.step(.appendResponded(.higherVote(last), leader.sent[2]!)) == [])
     #expect(leader.engine.isLeader)
   }
 

@@ -92,7 +92,7 @@ struct IdentityTests {
     _ = leader.flush()
     _ = leader.grant(2, as: .usual(of: 2))
     _ = leader.step(
-      .appendAnswered(
+      .appendResponded(
         .conflict(rejected: LeaderID.led(0, by: 1).at(0), hint: nil), leader.sent[2]!,
         by: .usual(of: 2)))
     _ = leader.beat()

@@ -48,7 +48,7 @@ struct LeaseTests {
     #expect(self.ask(&leader).count == 2)
     let end = leader.now.advanced(byNanoseconds: 150 * milliseconds / 1_001_000 * 999_000)
     #expect(
-      leader.step(.appendAnswered(.matched(through: Self.own.at(1)), heartbeat)) == [
+      leader.step(.appendResponded(.matched(through: Self.own.at(1)), heartbeat)) == [
         .respond(Ticket(1), .readable(from: Self.own.at(1), while: end))
       ])
   }
@@ -67,12 +67,12 @@ struct LeaseTests {
     let conflict = AppendOutcome.conflict(rejected: nil, hint: nil)
     var fresh = Fixture.elected(of: Self.voters(1, 2, 3))
     _ = fresh.flush()
-    _ = fresh.step(.appendAnswered(conflict, fresh.sent[2]!))
+    _ = fresh.step(.appendResponded(conflict, fresh.sent[2]!))
     #expect(!fresh.engine.holdsLease(at: fresh.now))
     let longer = SentRequest(
       peer: 2, session: sent.session, message: sent.message, at: sent.at,
       promise: 900 * milliseconds)
-    _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), longer))
+    _ = leader.step(.appendResponded(.matched(through: Self.own.at(1)), longer))
     let end = leader.now.advanced(byNanoseconds: 150 * milliseconds / 1_001_000 * 999_000)
     #expect(leader.engine.holdsLease(at: end.advanced(byNanoseconds: -1)))
     #expect(!leader.engine.holdsLease(at: end))
@@ -96,7 +96,7 @@ struct LeaseTests {
       _ = leader.beat()
       #expect(leader.engine.holdsLease(at: leader.now))
       let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-      _ = leader.step(.appendAnswered(refusal, leader.sent[2]!))
+      _ = leader.step(.appendResponded(refusal, leader.sent[2]!))
       #expect(!leader.engine.holdsLease(at: leader.now))
       // Nor does anything count that it promises before its log is what it was.
       _ = leader.beat()
@@ -113,7 +113,7 @@ struct LeaseTests {
     _ = leader.acknowledge(2)
     _ = leader.beat()
     let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-    _ = leader.step(.appendAnswered(refusal, leader.sent[2]!))
+    _ = leader.step(.appendResponded(refusal, leader.sent[2]!))
     let ticket = leader.ticket()
     #expect(leader.step(.reversionAllowed(2, ticket)).responses == [.reversionAllowed])
     #expect(!leader.engine.holdsLease(at: leader.now))
@@ -134,7 +134,7 @@ struct LeaseTests {
     leader.advance(by: 300)
     let sent = leader.sent[2]!
     let probe = SentRequest(peer: 2, session: sent.session, message: sent.message, at: sent.at)
-    _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), probe))
+    _ = leader.step(.appendResponded(.matched(through: Self.own.at(1)), probe))
     #expect(leader.engine.hasQuorumContact && !leader.engine.holdsLease(at: leader.now))
   }
 
@@ -232,7 +232,7 @@ struct LeaseTests {
       ])
     #expect(!leader.engine.holdsLease(at: leader.now))
     #expect(self.ask(&leader).responses == [])
-    _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), heartbeat))
+    _ = leader.step(.appendResponded(.matched(through: Self.own.at(1)), heartbeat))
     #expect(!leader.engine.holdsLease(at: leader.now))
     // The quorum responds to a message that was sent after the read request.
     #expect(leader.acknowledge(3).responses == [.readable(from: Self.own.at(1), while: nil)])

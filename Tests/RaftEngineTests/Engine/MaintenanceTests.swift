@@ -206,7 +206,7 @@ struct MaintenanceTests {
     let entry = Self.zero.at(7)
     let refusal = VoteResponse(
       vote: node.engine.vote, isGranted: false, lastLogID: nil, excludedBy: entry)
-    _ = node.step(.voteAnswered(refusal, from: 2, under: node.engine.vote))
+    _ = node.step(.voteResponded(refusal, from: 2, under: node.engine.vote))
     #expect(node.engine.removedAt == entry && node.engine.serverState == .follower)
     #expect(node.advance(by: 100_000) == [])
     #expect(node.engine.deadline == .distantFuture)
@@ -223,7 +223,7 @@ struct MaintenanceTests {
     var node = Fixture.candidate()
     let refusal = VoteResponse(
       vote: node.engine.vote, isGranted: false, lastLogID: nil, excludedBy: Self.zero.at(0))
-    _ = node.step(.voteAnswered(refusal, from: 2, under: node.engine.vote))
+    _ = node.step(.voteResponded(refusal, from: 2, under: node.engine.vote))
     #expect(node.engine.removedAt == nil && node.engine.serverState == .candidate)
   }
 

@@ -33,15 +33,15 @@ struct PaperTests {
         }
         let runs = leader.runs(after: header.previous, through: through)
         let ticket = follower.ticket()
-        var answers = follower.step(
+        var responses = follower.step(
           .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), ticket))
-        answers += follower.flush()
-        guard case .append(let outcome)? = answers.responses.first else {
-          Issue.record("no response: \(answers)")
+        responses += follower.flush()
+        guard case .append(let outcome)? = responses.responses.first else {
+          Issue.record("no response: \(responses)")
           return
         }
         let sent = SentRequest(peer: 2, session: header.session, message: message, at: leader.now)
-        commands = leader.step(.appendAnswered(outcome, sent))
+        commands = leader.step(.appendResponded(outcome, sent))
       }
       if follower.engine.log.leaders == leader.engine.log.leaders { break }
     }

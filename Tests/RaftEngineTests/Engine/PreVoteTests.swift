@@ -15,7 +15,7 @@ struct PreVoteTests {
     VoteRequest(vote: LeaderID.led(term, by: node).standing, lastLogID: Self.last)
   }
 
-  private static func answer(
+  private static func respond(
     _ vote: Vote, _ isGranted: Bool, last: LogID? = Self.last
   ) -> VoteResponse {
     VoteResponse(vote: vote, isGranted: isGranted, lastLogID: last)
@@ -39,11 +39,11 @@ struct PreVoteTests {
     _ = voter.step(.elapsed)
     let vote = LeaderID.led(1, by: 1).standing
     let io = voter.io(1, vote, Self.last)
-    let granted = Self.answer(.initial, true)
+    let granted = Self.respond(.initial, true)
     #expect(
-      voter.step(.preVoteAnswered(granted, from: 2, under: vote)) == [.saveVote(vote, io)])
+      voter.step(.preVoteResponded(granted, from: 2, under: vote)) == [.saveVote(vote, io)])
     #expect(voter.engine.serverState == .candidate)
-    #expect(voter.step(.preVoteAnswered(granted, from: 3, under: vote)) == [])
+    #expect(voter.step(.preVoteResponded(granted, from: 3, under: vote)) == [])
   }
 
   @Test("Consent to an earlier pre-vote, of a learner, or given twice does not count")
@@ -51,14 +51,14 @@ struct PreVoteTests {
     var voter = Self.follower(of: .voters(1, 2, 3, 4, 5, learners: [6]))
     _ = voter.step(.elapsed)
     let vote = LeaderID.led(1, by: 1).standing
-    let granted = Self.answer(.initial, true)
+    let granted = Self.respond(.initial, true)
     #expect(
-      voter.step(.preVoteAnswered(granted, from: 2, under: LeaderID.led(7, by: 1).standing)) == [])
+      voter.step(.preVoteResponded(granted, from: 2, under: LeaderID.led(7, by: 1).standing)) == [])
     for peer in [2, 2, 6] as [NodeID] {
-      #expect(voter.step(.preVoteAnswered(granted, from: peer, under: vote)) == [])
+      #expect(voter.step(.preVoteResponded(granted, from: peer, under: vote)) == [])
     }
     #expect(voter.engine.serverState == .follower)
-    _ = voter.step(.preVoteAnswered(granted, from: 3, under: vote))
+    _ = voter.step(.preVoteResponded(granted, from: 3, under: vote))
     #expect(voter.engine.serverState == .candidate)
   }
 
@@ -82,7 +82,7 @@ struct PreVoteTests {
       let ticket = voter.ticket()
       #expect(
         voter.step(.preVoteRequested(request, from: sender, ticket)) == [
-          .respond(ticket, .vote(Self.answer(before.vote, isGranted)))
+          .respond(ticket, .vote(Self.respond(before.vote, isGranted)))
         ])
     }
     #expect(voter.engine.vote == before.vote && voter.engine.log == before.log)
@@ -99,7 +99,7 @@ struct PreVoteTests {
       voter.time += wait
       let responses = voter.step(.preVoteRequested(Self.asked(9, by: 3), from: sender, Ticket(9)))
         .responses
-      #expect(responses == [.vote(Self.answer(LeaderID.led(1, by: 2).chosen, isGranted))])
+      #expect(responses == [.vote(Self.respond(LeaderID.led(1, by: 2).chosen, isGranted))])
     }
   }
 
@@ -112,8 +112,8 @@ struct PreVoteTests {
     for (wait, isGranted) in [(0, false), (300, true)] as [(Int64, Bool)] {
       leader.time += wait
       let responses = leader.step(.preVoteRequested(request, from: sender, Ticket(9))).responses
-      let answer = try #require(responses.firstVote)
-      #expect(answer.isGranted == isGranted)
+      let response = try #require(responses.firstVote)
+      #expect(response.isGranted == isGranted)
       #expect(leader.engine.isLeader)
     }
   }
@@ -126,7 +126,7 @@ struct PreVoteTests {
     let later = LeaderID.led(7, by: 3).chosen
     let io = voter.io(1, later.uncommitted, Self.last)
     #expect(
-      voter.step(.preVoteAnswered(Self.answer(later, false), from: 3, under: asked)) == [
+      voter.step(.preVoteResponded(Self.respond(later, false), from: 3, under: asked)) == [
         .saveVote(later.uncommitted, io)
       ])
     #expect(
@@ -140,11 +140,11 @@ struct PreVoteTests {
     var voter = Self.follower()
     _ = voter.step(.elapsed)
     let due = voter.engine.deadline
-    let refusal = Self.answer(.initial, false, last: LeaderID.led(0, by: 1).at(1))
+    let refusal = Self.respond(.initial, false, last: LeaderID.led(0, by: 1).at(1))
     let asked = LeaderID.led(1, by: 1).standing
-    _ = voter.step(.preVoteAnswered(refusal, from: 3, under: asked))
+    _ = voter.step(.preVoteResponded(refusal, from: 3, under: asked))
     #expect(voter.engine.deadline == due.advanced(byNanoseconds: 300 * milliseconds))
-    _ = voter.step(.preVoteAnswered(refusal, from: 2, under: asked))
+    _ = voter.step(.preVoteResponded(refusal, from: 2, under: asked))
     #expect(voter.engine.deadline == due.advanced(byNanoseconds: 300 * milliseconds))
   }
 
@@ -156,7 +156,7 @@ struct PreVoteTests {
       _ = voter.step(.elapsed)
       _ = voter.append([], after: nil, under: .led(0, by: 2), promise: promise)
       voter.time += 1
-      _ = voter.step(.preVoteAnswered(Self.answer(.initial, true), from: 3, under: vote))
+      _ = voter.step(.preVoteResponded(Self.respond(.initial, true), from: 3, under: vote))
       #expect((voter.engine.serverState == .candidate) == isCandidate)
     }
   }

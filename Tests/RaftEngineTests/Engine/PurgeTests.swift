@@ -163,7 +163,7 @@ struct PurgeTests {
     var commands: [Instruction] = []
     for peer in [2, 3, 4, 5] as [NodeID] {
       let refusal = AppendOutcome.conflict(rejected: Self.own.at(7), hint: nil)
-      commands += leader.step(.appendAnswered(refusal, leader.sentAppends[peer]!))
+      commands += leader.step(.appendResponded(refusal, leader.sentAppends[peer]!))
     }
     return (leader, commands)
   }
@@ -180,14 +180,14 @@ struct PurgeTests {
     var (leader, commands) = Self.five(snapshots: 2)
     #expect(self.receivers(commands) == [2, 3])
     let vote = leader.engine.vote
-    commands = leader.step(.snapshotAnswered(vote, through: Self.own.at(4), leader.sent[3]!))
+    commands = leader.step(.snapshotResponded(vote, through: Self.own.at(4), leader.sent[3]!))
     #expect(self.receivers(commands) == [4])
     // One that breaks off makes room too, and stands at the end of the line.
     commands = leader.step(.peerFailed(.lost, leader.sent[2]!))
     #expect(self.receivers(commands) == [5])
     leader.time += 60
     #expect(self.receivers(leader.step(.elapsed)) == [])
-    commands = leader.step(.snapshotAnswered(vote, through: Self.own.at(4), leader.sent[4]!))
+    commands = leader.step(.snapshotResponded(vote, through: Self.own.at(4), leader.sent[4]!))
     #expect(self.receivers(commands) == [2])
   }
 }

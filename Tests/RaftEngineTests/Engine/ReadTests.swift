@@ -14,7 +14,7 @@ struct ReadTests {
     var leader = Fixture.leader()
     let earlier = leader.sent[2]!
     #expect(self.ask(&leader).count == 2)
-    #expect(leader.step(.appendAnswered(.matched(through: Self.own.at(1)), earlier)) == [])
+    #expect(leader.step(.appendResponded(.matched(through: Self.own.at(1)), earlier)) == [])
     #expect(
       leader.acknowledge(3) == [.respond(Ticket(1), .readable(from: Self.own.at(1), while: nil))])
   }

@@ -17,7 +17,7 @@ struct ReconfigurationTests {
       ])
     let nothing = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
     #expect(
-      leader.step(.appendAnswered(nothing, leader.sent[4]!)).appends == [
+      leader.step(.appendResponded(nothing, leader.sent[4]!)).appends == [
         "4: after start through 2"
       ])
     _ = leader.flush()
@@ -165,7 +165,7 @@ struct ReconfigurationTests {
     #expect(leader.acknowledge(3).contains(.sendTransfer(to: 2, request)))
     #expect(leader.engine.isLeader)
     _ = leader.step(
-      .appendAnswered(.higherVote(LeaderID.led(2, by: 2).standing), leader.sent[3]!))
+      .appendResponded(.higherVote(LeaderID.led(2, by: 2).standing), leader.sent[3]!))
     #expect(!leader.engine.isLeader)
   }
 
@@ -177,7 +177,7 @@ struct ReconfigurationTests {
     let late = [leader.sent[2]!, leader.sent[3]!]
     leader.time += 300
     for sent in late {
-      _ = leader.step(.appendAnswered(.matched(through: leader.engine.log.last), sent))
+      _ = leader.step(.appendResponded(.matched(through: leader.engine.log.last), sent))
     }
     #expect(leader.engine.membership.isEffectiveCommitted && !leader.engine.isLeader)
   }
@@ -247,10 +247,10 @@ struct ReconfigurationTests {
     leader.replicate(to: 2)
     _ = leader.change(.addLearners([Self.member(3)]))
     let change = leader.engine.log.last!
-    #expect(leader.step(.appendAnswered(.matched(through: change), before)) == [])
+    #expect(leader.step(.appendResponded(.matched(through: change), before)) == [])
     let nothing = AppendOutcome.conflict(rejected: Self.own.at(2), hint: nil)
     #expect(
-      leader.step(.appendAnswered(nothing, leader.sent[3]!)).appends == [
+      leader.step(.appendResponded(nothing, leader.sent[3]!)).appends == [
         "3: after start through 3"
       ])
   }

@@ -112,7 +112,7 @@ struct ReplicationTests {
     leader.replicate(to: 2)
     #expect(leader.engine.commitNoticeDue != nil)
     _ = leader.step(
-      .appendAnswered(.higherVote(LeaderID.led(9, by: 2).chosen), leader.sent[3]!))
+      .appendResponded(.higherVote(LeaderID.led(9, by: 2).chosen), leader.sent[3]!))
     #expect(!leader.engine.isLeader && leader.engine.commitNoticeDue == nil)
   }
 
@@ -127,14 +127,14 @@ struct ReplicationTests {
   }
 
   @Test("Late responses do not take back what a peer has confirmed (S39)")
-  func lateAnswers() {
+  func lateResponses() {
     var leader = Fixture.leader()
     _ = leader.propose()
     _ = leader.acknowledge(2)
     let late = SentRequest(peer: 2, session: 1, message: 1, at: leader.now)
-    #expect(leader.step(.appendAnswered(.matched(through: Self.zero.at(0)), late)) == [])
+    #expect(leader.step(.appendResponded(.matched(through: Self.zero.at(0)), late)) == [])
     #expect(
-      leader.step(.appendAnswered(.conflict(rejected: Self.zero.at(0), hint: nil), late)) == [])
+      leader.step(.appendResponded(.conflict(rejected: Self.zero.at(0), hint: nil), late)) == [])
     #expect(leader.propose().appends.first == "2: after T1-N1.2 through 3")
   }
 
@@ -147,7 +147,7 @@ struct ReplicationTests {
     let rejected = log[9].at(9)
     let hint = AppendOutcome.conflict(rejected: rejected, hint: log[3].at(3))
     #expect(
-      leader.step(.appendAnswered(hint, leader.sent[2]!)).appends == [
+      leader.step(.appendResponded(hint, leader.sent[2]!)).appends == [
         "2: after T1-N1.3 through 11"
       ])
     #expect(leader.engine.log.last == second.at(11))
@@ -213,11 +213,11 @@ struct ReplicationTests {
     let first = leader.sent[2]!
     _ = leader.propose()
     let second = leader.sent[2]!
-    #expect(leader.step(.appendAnswered(.matched(through: Self.own.at(2)), first)).appends == [])
+    #expect(leader.step(.appendResponded(.matched(through: Self.own.at(2)), first)).appends == [])
     // The second one was refused on arrival: the first was not there yet.
     let refusal = AppendOutcome.conflict(rejected: Self.own.at(2), hint: Self.own.at(1))
     #expect(
-      leader.step(.appendAnswered(refusal, second)).appends == ["2: after T1-N1.2 through 3"])
+      leader.step(.appendResponded(refusal, second)).appends == ["2: after T1-N1.2 through 3"])
   }
 
   @Test("A later vote from a peer ends the leadership, and its writers are notified (S24, S47)")
@@ -227,7 +227,7 @@ struct ReplicationTests {
     let later = LeaderID.led(7, by: 3)
     let io = leader.io(1, later.standing, Self.own.at(2))
     #expect(
-      leader.step(.appendAnswered(.higherVote(later.chosen), leader.sent[2]!)) == [
+      leader.step(.appendResponded(.higherVote(later.chosen), leader.sent[2]!)) == [
         .abandonWrites(after: Self.own.at(1)), .saveVote(later.standing, io),
       ])
     #expect(leader.engine.serverState == .follower && leader.engine.leader == nil)
@@ -239,9 +239,9 @@ struct ReplicationTests {
     var leader = Fixture.elected()
     _ = leader.flush()
     let stranger = SentRequest(peer: 2, session: 9, message: 1, at: leader.now)
-    #expect(leader.step(.appendAnswered(.matched(through: Self.own.at(1)), stranger)) == [])
+    #expect(leader.step(.appendResponded(.matched(through: Self.own.at(1)), stranger)) == [])
     let higher = AppendOutcome.higherVote(LeaderID.led(9, by: 2).chosen)
-    #expect(leader.step(.appendAnswered(higher, stranger)) == [])
+    #expect(leader.step(.appendResponded(higher, stranger)) == [])
     #expect(leader.engine.isLeader)
   }
 
@@ -252,7 +252,7 @@ struct ReplicationTests {
     var leader = Fixture.leader(of: Membership.voters(1, 2, 3).with(terms))
     _ = leader.propose()
     let stuck = AppendOutcome.higherVote(LeaderID.led(1, by: 3).standing)
-    _ = leader.step(.appendAnswered(stuck, leader.sent[3]!))
+    _ = leader.step(.appendResponded(stuck, leader.sent[3]!))
     #expect(leader.engine.vote == LeaderID.led(2, by: 1).standing)
     #expect(leader.engine.serverState == .candidate)
   }

@@ -22,7 +22,7 @@ struct RollbackTests {
   private static func rollBack(_ leader: inout Fixture) throws {
     _ = leader.step(.heartbeatRequested)
     let conflict = AppendOutcome.conflict(rejected: leader.engine.log.last, hint: Self.first.at(0))
-    _ = leader.step(.appendAnswered(conflict, try #require(leader.sent[2])))
+    _ = leader.step(.appendResponded(conflict, try #require(leader.sent[2])))
   }
 
   private static func nextRound(_ leader: inout Fixture) -> [Instruction] {

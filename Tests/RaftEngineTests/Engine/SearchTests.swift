@@ -37,13 +37,13 @@ struct SearchTests {
         let runs = self.leader.runs(after: header.previous, through: through)
         self.entries += runs.count
         let ticket = self.follower.ticket()
-        var answers = self.follower.step(
+        var responses = self.follower.step(
           .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), ticket))
-        answers += self.follower.flush()
-        guard case .append(let outcome)? = answers.responses.first else { return false }
+        responses += self.follower.flush()
+        guard case .append(let outcome)? = responses.responses.first else { return false }
         let sent = SentRequest(
           peer: 2, session: header.session, message: message, at: self.leader.now)
-        commands = self.leader.step(.appendAnswered(outcome, sent))
+        commands = self.leader.step(.appendResponded(outcome, sent))
         if self.follower.engine.log == self.leader.engine.log { return true }
       }
       return false

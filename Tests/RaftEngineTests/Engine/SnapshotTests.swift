@@ -180,7 +180,7 @@ struct SnapshotTests {
     var leader = Fixture.elected(log: log, committed: 6, purged: 4)
     leader.replicate(to: 3)
     let nothing = AppendOutcome.conflict(rejected: log[7].at(7), hint: nil)
-    let commands = leader.step(.appendAnswered(nothing, leader.sentAppends[2]!))
+    let commands = leader.step(.appendResponded(nothing, leader.sentAppends[2]!))
     let sent = leader.sent[2]!
     #expect(
       commands == [
@@ -202,7 +202,7 @@ struct SnapshotTests {
     let vote = leader.engine.vote
     let last = LeaderID.led(1, by: 1).at(4)
     #expect(
-      leader.step(.snapshotAnswered(vote, through: last, leader.sent[2]!)).appends == [
+      leader.step(.snapshotResponded(vote, through: last, leader.sent[2]!)).appends == [
         "2: after T1-N1.4 through 8"
       ])
   }
@@ -212,7 +212,7 @@ struct SnapshotTests {
     var leader = self.sending()
     let vote = leader.engine.vote
     let last = leader.engine.log.last!
-    let commands = leader.step(.snapshotAnswered(vote, through: last, leader.sent[2]!))
+    let commands = leader.step(.snapshotResponded(vote, through: last, leader.sent[2]!))
     #expect(commands.appends == [])
     #expect(leader.propose().appends.first == "2: after T2-N1.8 through 9")
   }
@@ -238,7 +238,7 @@ struct SnapshotTests {
     let vote = leader.engine.vote
     let last = LeaderID.led(1, by: 1).at(4)
     #expect(
-      leader.step(.snapshotAnswered(vote, through: last, first)).appends == [
+      leader.step(.snapshotResponded(vote, through: last, first)).appends == [
         "2: after T1-N1.4 through 8"
       ])
   }
@@ -248,7 +248,7 @@ struct SnapshotTests {
     var leader = self.sending()
     let later = LeaderID.led(9, by: 2)
     let last = LeaderID.led(1, by: 1).at(4)
-    _ = leader.step(.snapshotAnswered(later.chosen, through: last, leader.sent[2]!))
+    _ = leader.step(.snapshotResponded(later.chosen, through: last, leader.sent[2]!))
     #expect(leader.engine.vote == later.standing)
   }
 
@@ -271,11 +271,11 @@ struct SnapshotTests {
     _ = leader.step(.snapshotRequested)
     _ = leader.step(.snapshotBuilt(Self.meta(last)))
     var snapshots = 0
-    let unanswered = leader.sentAppends[2]!
+    let pending = leader.sentAppends[2]!
     let first = SentRequest(
-      peer: 2, session: unanswered.session, message: unanswered.message - 1, at: unanswered.at)
+      peer: 2, session: pending.session, message: pending.message - 1, at: pending.at)
     var commands = leader.step(
-      .appendAnswered(.matched(through: LeaderID.led(1, by: 1).at(2)), first))
+      .appendResponded(.matched(through: LeaderID.led(1, by: 1).at(2)), first))
     for _ in 0..<40 {
       snapshots += commands.count {
         if case .sendSnapshot(to: 2, _, _, _) = $0 { return true }

@@ -58,7 +58,7 @@ struct TroubleTests {
   }
 
   @Test("Any response ends the pause, however long the peer was away (openraft#1723)")
-  func answersEndPauses() {
+  func responsesEndPauses() {
     var leader = Fixture.leader()
     _ = leader.propose()
     for _ in 0..<8 {
@@ -115,7 +115,7 @@ struct TroubleTests {
     #expect(leader.advance(by: 50).appends.first == "2: after T1-N1.1 through 2")
     // Somebody raised the limit.
     let sent = leader.sentAppends[2]!
-    let commands = leader.step(.appendAnswered(.matched(through: Self.own.at(2)), sent))
+    let commands = leader.step(.appendResponded(.matched(through: Self.own.at(2)), sent))
     #expect(commands.appends == ["2: after T1-N1.2 through 4"])
     #expect(self.trouble(leader) == nil)
   }
@@ -126,7 +126,7 @@ struct TroubleTests {
   private func forget(_ leader: inout Fixture) -> [Instruction] {
     leader.advance(by: 50)
     let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-    return leader.step(.appendAnswered(refusal, leader.sent[2]!))
+    return leader.step(.appendResponded(refusal, leader.sent[2]!))
   }
 
   @Test("A peer that lost what it had confirmed gets nothing and counts for nothing")
@@ -154,10 +154,10 @@ struct TroubleTests {
     let forgotten = self.forget(&leader)
     #expect(forgotten.appends == ["2: after T0-N1.0 through 1"])
     #expect(leader.engine.committed == Self.own.at(1))
-    #expect(leader.step(.appendAnswered(.matched(through: Self.own.at(1)), before)) == [])
+    #expect(leader.step(.appendResponded(.matched(through: Self.own.at(1)), before)) == [])
     let refusal = AppendOutcome.conflict(rejected: LeaderID.led(0, by: 1).at(0), hint: nil)
     #expect(
-      leader.step(.appendAnswered(refusal, leader.sent[2]!)).appends == [
+      leader.step(.appendResponded(refusal, leader.sent[2]!)).appends == [
         "2: after start through 1"
       ])
     #expect(leader.acknowledge(2).appends == [])
@@ -194,9 +194,9 @@ struct TroubleTests {
     leader.advance(by: 50)
     // A heartbeat that was sent before peer 2 confirmed anything is refused late.
     let heartbeat = leader.sent[2]!
-    _ = leader.step(.appendAnswered(.matched(through: Self.own.at(1)), append))
+    _ = leader.step(.appendResponded(.matched(through: Self.own.at(1)), append))
     let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-    _ = leader.step(.appendAnswered(refusal, heartbeat))
+    _ = leader.step(.appendResponded(refusal, heartbeat))
     #expect(self.trouble(leader) == nil)
     #expect(leader.propose().appends.contains("2: after T1-N1.1 through 2"))
   }

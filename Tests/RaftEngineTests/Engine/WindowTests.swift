@@ -44,7 +44,7 @@ struct WindowTests {
     // Heartbeats go on, and one response makes room.
     #expect(leader.advance(by: 50).contains { if case .sendHeartbeat = $0 { true } else { false } })
     #expect(
-      leader.step(.appendAnswered(.matched(through: Self.own.at(2)), first)).appends == [
+      leader.step(.appendResponded(.matched(through: Self.own.at(2)), first)).appends == [
         "2: after T1-N1.3 through 4"
       ])
   }
@@ -89,7 +89,7 @@ struct WindowTests {
     let large = leader.sent[2]!
     #expect(leader.step(.appendSent(through: 2, byteCount: 1 << 30, large)).appends == [])
     #expect(
-      leader.step(.appendAnswered(.matched(through: Self.own.at(2)), large)).appends == [
+      leader.step(.appendResponded(.matched(through: Self.own.at(2)), large)).appends == [
         "2: after T1-N1.2 through 3"
       ])
   }

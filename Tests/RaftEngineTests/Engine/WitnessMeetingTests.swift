@@ -17,7 +17,7 @@ struct WitnessMeetingTests {
   private func forget(_ leader: inout Fixture, as life: Incarnation? = nil) -> [Instruction] {
     leader.advance(by: 50)
     let refusal = AppendOutcome.conflict(rejected: leader.engine.committed, hint: nil)
-    return leader.step(.appendAnswered(refusal, leader.sent[3]!, by: life))
+    return leader.step(.appendResponded(refusal, leader.sent[3]!, by: life))
   }
 
   @Test("A witness that lost data and may start over is a witness still")
@@ -54,9 +54,9 @@ struct WitnessMeetingTests {
     _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[3]!))
     #expect(leader.advance(by: 50).appends.contains("3: after T1-N1.1 through 2"))
     #expect(leader.flush().appends == [])
-    let answer = AppendOutcome.matched(through: Self.own.at(2))
+    let response = AppendOutcome.matched(through: Self.own.at(2))
     #expect(
-      leader.step(.appendAnswered(answer, leader.sentAppends[3]!)).appends == [
+      leader.step(.appendResponded(response, leader.sentAppends[3]!)).appends == [
         "3: after T1-N1.2 through 3"
       ])
   }
@@ -239,7 +239,7 @@ struct WitnessMeetingTests {
       })
     #expect(
       leader.step(
-        .snapshotAnswered(leader.engine.vote, through: Self.own.at(6), leader.sent[3]!)
+        .snapshotResponded(leader.engine.vote, through: Self.own.at(6), leader.sent[3]!)
       ).appends == [])
     #expect(leader.flush().appends == ["3: after T1-N1.6 through 7"])
   }

@@ -31,9 +31,9 @@ struct ConnectionTests {
   }
 
   /// The error of a vote request that gets this response.
-  private static func error(_ answer: HTTPResponse) async throws -> TransportError? {
+  private static func error(_ response: HTTPResponse) async throws -> TransportError? {
     var result: TransportError?
-    try await CannedServer.with(answer) { canned in
+    try await CannedServer.with(response) { canned in
       if case .failure(let error) = await Self.outcome(canned.connection) { result = error }
     }
     return result
@@ -102,11 +102,11 @@ struct ConnectionTests {
   }
 
   @Test("The response to an append is read with its headers")
-  func appendAnswer() async throws {
-    let answer = HTTPResponse(
+  func appendResponse() async throws {
+    let reply = HTTPResponse(
       .ok, headers: ["Raft-Incarnation": "000000000000000b"], body: Array(#"{"Ok":"Success"}"#.utf8)
     )
-    try await CannedServer.with(answer) { canned in
+    try await CannedServer.with(reply) { canned in
       let response = try await canned.connection.append(
         Sample.append([Sample.slice(from: 1, ["1", "2"])]), within: Self.limit)
       #expect(
@@ -215,10 +215,10 @@ struct ConnectionTests {
   @Test("A connection that breaks before the response is lost")
   func lost() async throws {
     try await CannedServer.with(nil) { canned in
-      async let answer = Self.outcome(canned.connection)
+      async let response = Self.outcome(canned.connection)
       _ = await canned.nextArrival()
       await canned.server.shutdown(within: .zero)
-      guard case .failure(.connectionLost) = await answer else {
+      guard case .failure(.connectionLost) = await response else {
         Issue.record("not the end of a lost connection")
         return
       }
@@ -228,11 +228,11 @@ struct ConnectionTests {
   @Test("Closing ends what is under way, and what comes later")
   func closed() async throws {
     try await CannedServer.with(nil) { canned in
-      async let answer = Self.outcome(canned.connection)
+      async let response = Self.outcome(canned.connection)
       _ = await canned.nextArrival()
       canned.connection.close()
       let error = TransportError.connectionLost("this node closed the connection")
-      #expect(await answer == .failure(error))
+      #expect(await response == .failure(error))
       #expect(await Self.outcome(canned.connection) == .failure(error))
     }
   }

@@ -37,13 +37,13 @@ struct HandlerTests {
     #"{"vote":{"leader_id":{"term":0,"node_id":2},"committed":false},"last_log_id":null}"#
 
   @Test("The response to a message has status 200 and Ok", arguments: [RaftRoute.vote, .preVote])
-  func answered(_ route: RaftRoute) async throws {
+  func responded(_ route: RaftRoute) async throws {
     try await Self.withNode { node, handler in
       let response = await handler.respond(to: Self.request(route, Self.voteBody, Self.contact))
       #expect(response.status == .ok)
       #expect(response.headers == ["Content-Type": "application/json"])
-      let answer = try read(Envelope<VoteResponse, RequestError>.self, response.text)
-      guard case .success(let vote) = answer else {
+      let reply = try read(Envelope<VoteResponse, RequestError>.self, response.text)
+      guard case .success(let vote) = reply else {
         Issue.record("\(response.text)")
         return
       }

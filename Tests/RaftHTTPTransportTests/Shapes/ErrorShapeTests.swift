@@ -18,12 +18,12 @@ struct ErrorShapeTests {
 
   @Test("A response says whether the request succeeded")
   func envelope() throws {
-    typealias Answer = Envelope<JSON, WriteError>
-    try expect(Answer.success(["value": nil]), is: #"{"Ok":{"value":null}}"#)
-    try expect(Answer.success(.null), is: #"{"Ok":null}"#)
-    try expect(Answer.failure(.notLeader(Self.hint)), is: #"{"Err":\#(Self.forward)}"#)
+    typealias Outcome = Envelope<JSON, WriteError>
+    try expect(Outcome.success(["value": nil]), is: #"{"Ok":{"value":null}}"#)
+    try expect(Outcome.success(.null), is: #"{"Ok":null}"#)
+    try expect(Outcome.failure(.notLeader(Self.hint)), is: #"{"Err":\#(Self.forward)}"#)
     for text in [#""Ok""#, #"{"ok":1}"#, #"{"Ok":1,"Err":2}"#, "{}", "7"] {
-      #expect(throws: JSONError.self) { try read(Answer.self, text) }
+      #expect(throws: JSONError.self) { try read(Outcome.self, text) }
     }
   }
 

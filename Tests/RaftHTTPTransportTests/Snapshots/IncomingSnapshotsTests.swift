@@ -44,7 +44,7 @@ struct IncomingSnapshotsTests {
     IncomingSnapshots { request throws(RequestError) in try await receiver.install(request) }
   }
 
-  private func send(_ content: [UInt8], at offset: UInt64) async throws -> PieceAnswer {
+  private func send(_ content: [UInt8], at offset: UInt64) async throws -> PieceResponse {
     try await self.snapshots.take(Self.piece(at: offset, content), Sample.contact)
   }
 
@@ -77,30 +77,30 @@ struct IncomingSnapshotsTests {
       return try await self.receiver.install(request)
     }
     let whole = Self.piece(at: 0, [1, 2, 3, 4, 5, 6])
-    try await withThrowingTaskGroup(of: PieceAnswer.self) { group in
+    try await withThrowingTaskGroup(of: PieceResponse.self) { group in
       for _ in 0..<3 { group.addTask { try await incoming.take(whole, Sample.contact) } }
       release.continuation.yield()
-      for try await answer in group { #expect(answer == .done(Self.response)) }
+      for try await response in group { #expect(response == .done(Self.response)) }
     }
     #expect(self.receiver.contents.withLock { $0 } == [[1, 2, 3, 4, 5, 6]])
   }
 
   @Test("A node that does not need the snapshot says so at the next piece")
   func unwanted() async throws {
-    let answered = AsyncStream.makeStream(of: Void.self)
+    let responded = AsyncStream.makeStream(of: Void.self)
     let incoming = IncomingSnapshots { _ throws(RequestError) in
-      defer { answered.continuation.yield() }
+      defer { responded.continuation.yield() }
       return Self.response
     }
     _ = try await incoming.take(Self.piece(at: 0, [1]), Sample.contact)
-    for await _ in answered.stream { break }
+    for await _ in responded.stream { break }
     // The node's response arrives asynchronously; pieces are accepted until then.
-    var answer = PieceAnswer.awaiting(offset: 1)
-    while answer == .awaiting(offset: 1) {
-      answer = try await incoming.take(Self.piece(at: 2, [3]), Sample.contact)
+    var response = PieceResponse.awaiting(offset: 1)
+    while response == .awaiting(offset: 1) {
+      response = try await incoming.take(Self.piece(at: 2, [3]), Sample.contact)
       await Task.yield()
     }
-    #expect(answer == .done(Self.response))
+    #expect(response == .done(Self.response))
   }
 
   @Test("After a failure the first piece begins anew")

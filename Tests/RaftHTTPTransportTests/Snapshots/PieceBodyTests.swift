@@ -62,17 +62,17 @@ struct PieceBodyTests {
   }
 
   @Test("A response says where to go on, or what came of it")
-  func answers() throws {
-    let answers: [(PieceAnswer, String)] = [
+  func responses() throws {
+    let responses: [(PieceResponse, String)] = [
       (.awaiting(offset: 7), #"{"next_offset":7}"#),
       (
         .done(SnapshotResponse(vote: Sample.vote, incarnation: Incarnation(1))),
         #"{"vote":\#(Sample.voteText),"incarnation":"0000000000000001"}"#
       ),
     ]
-    for (answer, text) in answers {
-      #expect(Sample.text(answer.jsonBytes()) == text)
-      #expect(try read(PieceAnswer.self, text) == answer)
+    for (response, text) in responses {
+      #expect(Sample.text(response.jsonBytes()) == text)
+      #expect(try read(PieceResponse.self, text) == response)
     }
   }
 }

@@ -15,7 +15,7 @@ struct SnapshotSendingTests {
 
   /// What becomes of a message.
   private enum Fate {
-    case served, requestLost, answerLost
+    case served, requestLost, responseLost
   }
 
   /// A port that takes pieces, and a connection to it.
@@ -38,7 +38,7 @@ struct SnapshotSendingTests {
         let fate = fate(number)
         if fate == .requestLost { await Self.never() }
         let response = await Self.respond(to: request, incoming)
-        if fate == .answerLost { await Self.never() }
+        if fate == .responseLost { await Self.never() }
         return response
       }
       let client = HTTPClient(on: loop)
@@ -62,8 +62,8 @@ struct SnapshotSendingTests {
   ) async -> HTTPResponse {
     do {
       let piece = try PieceBody(body: request.body)
-      let answer = try await incoming.take(piece, Contact(request.headers))
-      return HTTPResponse(.ok, body: Array(#"{"Ok":\#(Sample.text(answer.jsonBytes()))}"#.utf8))
+      let response = try await incoming.take(piece, Contact(request.headers))
+      return HTTPResponse(.ok, body: Array(#"{"Ok":\#(Sample.text(response.jsonBytes()))}"#.utf8))
     } catch {
       return .text("\(error)", .internalServerError)
     }
@@ -102,7 +102,7 @@ struct SnapshotSendingTests {
   @Test("After a lost message or response, only that piece is sent again")
   func lossy() async throws {
     let fates: @Sendable (Int) -> Fate = { number in
-      [2: .requestLost, 4: .answerLost, 5: .requestLost, 12: .answerLost][number] ?? .served
+      [2: .requestLost, 4: .responseLost, 5: .requestLost, 12: .responseLost][number] ?? .served
     }
     try await Self.withReceiver(pieceTime: .milliseconds(500), fates) { connection, contents in
       _ = try await connection.installSnapshot(Self.request(), within: Self.limit)

@@ -19,9 +19,9 @@ struct CannedServer {
     return nil
   }
 
-  /// Runs the body with a server; it responds with `answer`, or never if that is nil.
+  /// Runs the body with a server; it responds with `response`, or never if that is nil.
   static func with(
-    _ answer: HTTPResponse?, bodyBytesMax: Int = HTTPLimits.replication.bodyBytes,
+    _ response: HTTPResponse?, bodyBytesMax: Int = HTTPLimits.replication.bodyBytes,
     serverBodyBytesMax: Int = HTTPLimits.replication.bodyBytes,
     _ body: (CannedServer) async throws -> Void
   ) async throws {
@@ -31,7 +31,7 @@ struct CannedServer {
         to: .loopback(port: 0), on: loop, .raftPort(bodyBytesMax: serverBodyBytesMax)
       ) { request in
         arrived.yield(request)
-        if let answer { return answer }
+        if let response { return response }
         // Ends when the handler is cancelled.
         let (never, _) = AsyncStream.makeStream(of: Void.self)
         for await _ in never {}

@@ -10,11 +10,11 @@ struct CheckerTests {
     let checker = ProgressSafety()
     let leader = vote(3, 1).leader
     expectFinding(.soundProgress) {
-      try checker.answered(by: 2, to: leader, known: id(3, 1, 7), isHeld: false, vote: vote(3, 1))
+      try checker.responded(by: 2, to: leader, known: id(3, 1, 7), isHeld: false, vote: vote(3, 1))
     }
     expectFinding(nil) {
-      try checker.answered(by: 2, to: leader, known: id(3, 1, 7), isHeld: true, vote: nil)
-      try checker.answered(
+      try checker.responded(by: 2, to: leader, known: id(3, 1, 7), isHeld: true, vote: nil)
+      try checker.responded(
         by: 2, to: leader, known: id(3, 1, 7), isHeld: false, vote: vote(4, 3))
     }
   }
@@ -47,19 +47,19 @@ struct CheckerTests {
   }
 
   @Test("Sound progress: what was asked before a member was added again counts for nothing")
-  func lateAnswer() {
+  func lateResponse() {
     let checker = ProgressSafety()
-    let before = ProgressSafety.LateAnswer(peer: 2, session: 5, matched: nil, message: 0)
+    let before = ProgressSafety.LateResponse(peer: 2, session: 5, matched: nil, message: 0)
     for (matched, message) in [(LogIndex(7), UInt64(0)), (nil, 3)] {
       expectFinding(.soundProgress) {
-        try checker.answeredLate(
+        try checker.respondedLate(
           before, to: 1, after: .init(peer: 2, session: 5, matched: matched, message: message))
       }
     }
     expectFinding(nil) {
-      try checker.answeredLate(before, to: 1, after: before)
-      try checker.answeredLate(before, to: 1, after: nil)
-      try checker.answeredLate(
+      try checker.respondedLate(before, to: 1, after: before)
+      try checker.respondedLate(before, to: 1, after: nil)
+      try checker.respondedLate(
         before, to: 1, after: .init(peer: 2, session: 6, matched: 7, message: 9))
     }
   }

@@ -67,7 +67,7 @@ struct CoordinationCheckTests {
   }
 
   @Test("Responses without an effect, and effects that nobody asked for, are found at the end")
-  func answers() throws {
+  func responses() throws {
     let command = Coordination.Command.commit(.init([.put("k", [1])]))
     var log = Log()
     let response = try #require(try log.write(command))
@@ -82,10 +82,10 @@ struct CoordinationCheckTests {
         return error.evidence
       }
     }
-    #expect(verdict(.answered(response)) == nil)
+    #expect(verdict(.responded(response)) == nil)
     #expect(verdict(.unknown, .notWritten) == nil)
     #expect(verdict(.notWritten)?.hasSuffix("more often than it was asked for") == true)
     #expect(
-      verdict(.answered(response), .answered(response))?.hasSuffix("no such effect") == true)
+      verdict(.responded(response), .responded(response))?.hasSuffix("no such effect") == true)
   }
 }

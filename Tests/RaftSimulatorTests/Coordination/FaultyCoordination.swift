@@ -102,14 +102,14 @@ struct FaultyCoordination: CoordinationMachine {
     return .done(.holds(claim: claim, token: token % 50))
   }
 
-  func answer(_ query: Coordination.Query) -> Coordination.Answer {
-    let answer = self.base.answer(query)
-    if case .concealsGaps = self.bug, case .changes(.tooFarBehind(let revision)) = answer {
+  func respond(_ query: Coordination.Query) -> Coordination.Answer {
+    let respond = self.base.respond(query)
+    if case .concealsGaps = self.bug, case .changes(.tooFarBehind(let revision)) = respond {
       return .changes(.commits([], through: revision))
     }
-    guard case .changes(.commits(var commits, let revision)) = answer,
+    guard case .changes(.commits(var commits, let revision)) = respond,
       case .changes(let prefix, let start) = query
-    else { return answer }
+    else { return respond }
     switch self.bug {
     case .skips where commits.count > 2: commits.removeFirst()
     case .stutters where commits.isEmpty && start > 20:

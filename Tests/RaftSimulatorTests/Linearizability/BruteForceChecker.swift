@@ -19,15 +19,15 @@ struct BruteForceChecker {
 
   private func extend(_ order: [Int]) -> Bool {
     let left = self.operations.indices.filter { !order.contains($0) }
-    let required = left.filter { self.answer(of: $0) != nil }
+    let required = left.filter { self.response(of: $0) != nil }
     if required.isEmpty, self.isExplained(order) { return true }
     let earliest = required.map { self.spans[$0].to }.min() ?? Int.max
     return left.contains { self.spans[$0].from < earliest && self.extend(order + [$0]) }
   }
 
-  private func answer(of index: Int) -> ClientOperation.Answer? {
-    guard case .succeeded(let answer) = self.operations[index].outcome else { return nil }
-    return answer
+  private func response(of index: Int) -> ClientOperation.Answer? {
+    guard case .succeeded(let respond) = self.operations[index].outcome else { return nil }
+    return respond
   }
 
   /// Whether one register gives these responses in this order, with some growing versions.
@@ -36,8 +36,8 @@ struct BruteForceChecker {
     // What the version of each state must be; every list starts without a demand.
     var demands: [Set<UInt64>] = [[0]]
     for index in order {
-      let answer = self.answer(of: index)
-      switch (self.operations[index].action, answer) {
+      let response = self.response(of: index)
+      switch (self.operations[index].action, response) {
       case (.read, nil): continue
       case (_, .read(let found)), (_, .mismatched(let found)):
         guard found.value == values[values.count - 1] else { return false }
@@ -58,7 +58,7 @@ struct BruteForceChecker {
       case .read: break
       }
       demands.append([])
-      if case .written(.some(let version)) = answer { demands[demands.count - 1].insert(version) }
+      if case .written(.some(let version)) = response { demands[demands.count - 1].insert(version) }
     }
     var least: UInt64 = 0
     for demand in demands {

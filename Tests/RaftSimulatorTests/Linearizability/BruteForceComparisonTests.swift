@@ -12,7 +12,7 @@ struct BruteForceComparisonTests {
     var history = ClientHistory()
     var spans: [(from: Int, to: Int)] = []
     private var clock = 0
-    private var open: [(id: ClientOperation.ID, answer: ClientOperation.Answer?)] = []
+    private var open: [(id: ClientOperation.ID, response: ClientOperation.Answer?)] = []
     private var states: [RegisterState] = [.absent, .absent]
     private var nextVersion: UInt64 = 1
     let tellsVersions: Bool
@@ -61,17 +61,17 @@ struct BruteForceComparisonTests {
     private mutating func takeEffect() {
       guard !self.open.isEmpty else { return }
       let slot = self.below(self.open.count)
-      guard self.open[slot].answer == nil else { return }
+      guard self.open[slot].response == nil else { return }
       let operation = self.history[self.open[slot].id]
       let state = self.states[operation.key]
       switch operation.action {
-      case .read: self.open[slot].answer = .read(self.told(state))
-      case .write(let value): self.open[slot].answer = self.change(operation.key, to: value)
+      case .read: self.open[slot].response = .read(self.told(state))
+      case .write(let value): self.open[slot].response = self.change(operation.key, to: value)
       case .compareAndSet(let expectation, let value):
         if expectation == .value(state.value) || expectation == .version(state.version ?? 0) {
-          self.open[slot].answer = self.change(operation.key, to: value)
+          self.open[slot].response = self.change(operation.key, to: value)
         } else {
-          self.open[slot].answer = .mismatched(found: state)
+          self.open[slot].response = .mismatched(found: state)
         }
       }
     }
@@ -88,25 +88,25 @@ struct BruteForceComparisonTests {
 
     private mutating func end() {
       guard !self.open.isEmpty else { return }
-      let (id, answer) = self.open.remove(at: self.below(self.open.count))
+      let (id, response) = self.open.remove(at: self.below(self.open.count))
       let span = self.spans[id.rawValue].from
       self.clock += 1
-      if let answer, self.below(4) > 0 {
+      if let response, self.below(4) > 0 {
         self.history.succeed(
-          id, with: self.below(100) < self.liePercent ? self.lie(answer) : answer)
+          id, with: self.below(100) < self.liePercent ? self.lie(response) : response)
         self.spans[id.rawValue] = (span, self.clock)
-      } else if (answer == nil && self.below(2) == 0) || self.below(100) < self.liePercent {
+      } else if (response == nil && self.below(2) == 0) || self.below(100) < self.liePercent {
         self.history.fail(id)
       } else {
         self.history.giveUp(on: id)
       }
     }
 
-    private mutating func lie(_ answer: ClientOperation.Answer) -> ClientOperation.Answer {
+    private mutating func lie(_ response: ClientOperation.Answer) -> ClientOperation.Answer {
       let value: UInt64? = [nil, 1, 2, 3][self.below(4)]
       let version: UInt64? = value == nil ? 0 : 1 + self.random.next() % 4
-      switch answer {
-      case .written(nil): return answer
+      switch response {
+      case .written(nil): return response
       case .written: return .written(version: version)
       case .mismatched: return .mismatched(found: RegisterState(value: value, version: version))
       case .read(let state):

@@ -8,10 +8,10 @@ struct HistoryScript {
   @discardableResult
   mutating func call(
     _ action: ClientOperation.Action, key: Int = 0, client: Int = 0,
-    _ answer: ClientOperation.Answer
+    _ response: ClientOperation.Answer
   ) -> ClientOperation.ID {
     let id = self.history.invoke(action, onKey: key, byClient: client)
-    self.history.succeed(id, with: answer)
+    self.history.succeed(id, with: response)
     return id
   }
 
@@ -21,8 +21,8 @@ struct HistoryScript {
     self.history.invoke(action, onKey: key, byClient: client)
   }
 
-  mutating func end(_ id: ClientOperation.ID, _ answer: ClientOperation.Answer) {
-    self.history.succeed(id, with: answer)
+  mutating func end(_ id: ClientOperation.ID, _ response: ClientOperation.Answer) {
+    self.history.succeed(id, with: response)
   }
 
   mutating func fail(_ id: ClientOperation.ID) { self.history.fail(id) }

@@ -12,7 +12,7 @@ struct ForgetfulTransports: NodeInterposer {
 
 private final class ForgetfulConnection: ForwardingConnection {
   let base: any PeerConnection
-  private let answers = Guarded<[ReadBarrierResponse]>([])
+  private let responses = Guarded<[ReadBarrierResponse]>([])
 
   init(base: any PeerConnection) {
     self.base = base
@@ -21,11 +21,11 @@ private final class ForgetfulConnection: ForwardingConnection {
   func readBarrier(
     _ request: ReadBarrierRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> ReadBarrierResponse {
-    if let answer = self.answers.withLock({ $0.popLast() }) { return answer }
-    let answer = try await self.base.readBarrier(request, contact: contact, within: limit)
-    if case .granted = answer {
-      self.answers.withLock { $0 = Array(repeating: answer, count: 10) }
+    if let response = self.responses.withLock({ $0.popLast() }) { return response }
+    let response = try await self.base.readBarrier(request, contact: contact, within: limit)
+    if case .granted = response {
+      self.responses.withLock { $0 = Array(repeating: response, count: 10) }
     }
-    return answer
+    return response
   }
 }

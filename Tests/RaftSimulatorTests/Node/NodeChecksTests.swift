@@ -75,7 +75,7 @@ struct NodeChecksTests {
   }
 
   @Test("A call without a response is found")
-  func unanswered() {
+  func pending() {
     let checks = NodeChecks(
       lines: [], calls: [Self.call(.read(key: 0), .pending, from: 0, to: nil)])
     #expect(checks.violation()?.evidence.hasPrefix("no response") == true)

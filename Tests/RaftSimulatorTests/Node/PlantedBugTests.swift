@@ -13,7 +13,7 @@ struct PlantedBugTests {
   }
 
   @Test("A transport that responds for peers that it did not reach is found", .exitsProcess)
-  func inventedAnswers() async {
+  func inventedResponses() async {
     await #expect(processExitsWith: .success) {
       #expect(PlantedBugTests.firstFinding(InventiveTransports()) != nil)
     }

@@ -21,7 +21,7 @@ struct ReportPageTests {
     script.done(2)
     script.fault(Self.hostile, 1)
     script.ask(1, Self.hostile, 1)
-    script.answer(1, Self.hostile, 1, .refused)
+    script.respond(1, Self.hostile, 1, .refused)
     return ReportPage(script.timeline(title: Self.hostile, script.violation(Self.hostile))).html
   }
 

@@ -50,7 +50,7 @@ struct TraceScript {
     self.note(.client, text, node, .asked(call: call))
   }
 
-  mutating func answer(_ call: Int, _ text: String, _ node: NodeID, _ end: TraceMark.CallEnd) {
+  mutating func respond(_ call: Int, _ text: String, _ node: NodeID, _ end: TraceMark.CallEnd) {
     self.note(.client, text, node, .ended(call: call, end))
   }
 
@@ -116,11 +116,11 @@ extension TraceScript {
     script.step(
       2, "voteRequested(RaftEngine.VoteRequest(vote: T1-N1, lastLogID: Optional(T1-N1.0)))",
       message: first, from: 1, .of(.follower, own))
-    let answer = script.send("response to vote request", "granted", from: 2, to: 1)
+    let response = script.send("response to vote request", "granted", from: 2, to: 1)
     script.done(2)
     script.wait(milliseconds: 1)
     script.step(
-      1, "voteResponded", message: answer, from: 2, .of(.leader, own.committed, last: entry))
+      1, "voteResponded", message: response, from: 2, .of(.leader, own.committed, last: entry))
     script.done(1)
     script.ask(7, "call 7: write", 1)
     script.step(1, "elapsed")
@@ -128,7 +128,7 @@ extension TraceScript {
     script.fault("loses power", 2, .wentDown)
     script.fault("its disk stalls", 1, .diskStalls(until: 900_000_000))
     script.wait(milliseconds: 400)
-    script.answer(7, "call 7: outcome unknown", 1, .unknown)
+    script.respond(7, "call 7: outcome unknown", 1, .unknown)
     script.step(1, "elapsed", .of(.leader, own.committed, last: entry, committed: entry))
     return script
   }

@@ -160,10 +160,10 @@ struct ClusterTests {
       let connection = servers[0].connection(to: servers[1].member)
       let past = Vote(leader: LeaderID(term: 0, node: 1), isCommitted: true)
       let contact = Contact(cluster: leader.metrics.cluster, sender: 1, receiver: 2)
-      let answer = try await connection.transferLeadership(
+      let response = try await connection.transferLeadership(
         TransferRequest(from: past, to: 2, lastLogID: nil), contact: contact,
         within: RaftServer.limit)
-      #expect(answer == .voteChanged(expected: past, actual: leader.metrics.vote))
+      #expect(response == .voteChanged(expected: past, actual: leader.metrics.vote))
     }
   }
 

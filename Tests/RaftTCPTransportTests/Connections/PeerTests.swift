@@ -13,24 +13,24 @@ struct PeerTests {
   /// An invalid response to the request for frames, and the reason that is logged.
   struct Nonsense: CustomTestStringConvertible, Sendable {
     let testDescription: String
-    let answer: String
+    let response: String
     let reason: String
 
     static let all = [
       Nonsense(
-        testDescription: "no HTTP", answer: "220 mail.example ESMTP\r\n\r\n",
+        testDescription: "no HTTP", response: "220 mail.example ESMTP\r\n\r\n",
         reason: "its response to the request for frames is not HTTP"),
       Nonsense(
-        testDescription: "a head without end", answer: String(repeating: "x", count: 20 << 10),
+        testDescription: "a head without end", response: String(repeating: "x", count: 20 << 10),
         reason: "its response to the request for frames is not HTTP"),
       Nonsense(
-        testDescription: "a failure", answer: "HTTP/1.1 502 Bad Gateway\r\n\r\n",
+        testDescription: "a failure", response: "HTTP/1.1 502 Bad Gateway\r\n\r\n",
         reason: "it responded to the request for frames with HTTP 502"),
       Nonsense(
-        testDescription: "no limit", answer: "HTTP/1.1 101 Switching Protocols\r\n\r\n",
+        testDescription: "no limit", response: "HTTP/1.1 101 Switching Protocols\r\n\r\n",
         reason: "its response does not state the longest frame"),
       Nonsense(
-        testDescription: "nothing", answer: "", reason: "no response to the request for frames"),
+        testDescription: "nothing", response: "", reason: "no response to the request for frames"),
     ]
   }
 
@@ -38,8 +38,8 @@ struct PeerTests {
   func nonsense(_ peer: Nonsense) async throws {
     try await ScriptedPeer.with { connection in
       _ = try await connection.read()
-      try await connection.write(Array(peer.answer.utf8))
-      if !peer.answer.isEmpty { while try await connection.read() != nil {} }
+      try await connection.write(Array(peer.response.utf8))
+      if !peer.response.isEmpty { while try await connection.read() != nil {} }
     } _: { staged in
       await #expect {
         try await staged.vote()
@@ -64,9 +64,9 @@ struct PeerTests {
     }
   }
 
-  /// Reads frames, and responds to those for which `answer` returns a message.
+  /// Reads frames, and responds to those for which `response` returns a message.
   private static func serve(
-    _ connection: AsyncConnection, _ answer: (Frame) async throws -> WireMessage?
+    _ connection: AsyncConnection, _ response: (Frame) async throws -> WireMessage?
   ) async throws {
     var reader = FrameReader(bodyBytesMax: 1 << 20)
     while let bytes = try await connection.read() {
@@ -79,7 +79,7 @@ struct PeerTests {
         return frames
       }
       for frame in frames {
-        guard let message = try await answer(frame) else { continue }
+        guard let message = try await response(frame) else { continue }
         var writer = ByteWriter()
         Frame(contact: frame.contact, exchange: frame.exchange, message: message)
           .encode(into: &writer)
@@ -104,7 +104,7 @@ struct PeerTests {
   }
 
   @Test("A response of another kind, or an invalid one, is distinguished from a lost one")
-  func wrongAnswers() async throws {
+  func wrongResponses() async throws {
     try await ScriptedPeer.with { connection in
       _ = try await connection.read()
       try await connection.write(ScriptedPeer.consent)
@@ -154,9 +154,9 @@ struct PeerTests {
   }
 
   @Test("Each response to a read barrier request is decoded correctly")
-  func readAnswers() async throws {
+  func readResponses() async throws {
     let barrier = LogID(leader: Sample.vote.leader, index: 3)
-    let answers: [ReadIndexReply] = [
+    let responses: [ReadIndexReply] = [
       .granted(barrier), .notLeader(Sample.vote), .unconfirmed, .granted(nil),
     ]
     let asked = Guarded<[ReadIndexRequest]>([])
@@ -166,7 +166,7 @@ struct PeerTests {
       try await Self.serve(connection) { frame in
         guard case .readIndex(let request) = frame.message else { return nil }
         asked.withLock { $0.append(request) }
-        return .readIndexReply(answers[Int(frame.exchange) - 1])
+        return .readIndexReply(responses[Int(frame.exchange) - 1])
       }
     } _: { staged in
       func ask(_ acceptsLease: Bool) async throws -> ReadBarrierResponse {
@@ -201,12 +201,12 @@ struct PeerTests {
       }
     } _: { staged in
       guard let loop = staged.transport.executor as? EventLoop else { return }
-      let (answers, answered) = AsyncStream.makeStream(of: Bool.self)
+      let (responses, responded) = AsyncStream.makeStream(of: Bool.self)
       @Sendable func send(_ number: Int) {
         var request = Sample.append([Sample.slice(from: 1, ["x"])])
         request.header.session = UInt64(number)
         staged.connection.stream(
-          request, reply: AppendReply { answered.yield((try? $0.get()) != nil) })
+          request, reply: AppendReply { responded.yield((try? $0.get()) != nil) })
       }
       for number in stride(from: 0, to: count, by: 2) {
         // As the core's turns do: one on this thread, and the next one at once on the loop's.
@@ -222,7 +222,7 @@ struct PeerTests {
         }
       }
       var successes = 0
-      for await isAnswered in answers.prefix(count) where isAnswered { successes += 1 }
+      for await hasResponse in responses.prefix(count) where hasResponse { successes += 1 }
       #expect(successes == count)
       #expect(arrived.withLock { $0 } == Array(0..<UInt64(count)))
     }
@@ -234,7 +234,7 @@ struct PeerTests {
     /// A number below `bound`.
     @Sendable func draw(_ bound: UInt64) -> UInt64 { random.withLock { $0.next() % bound } }
     let count = 400
-    let answers = Guarded([Int](repeating: 0, count: count))
+    let responses = Guarded([Int](repeating: 0, count: count))
     try await ScriptedPeer.with { connection in
       _ = try await connection.read()
       guard draw(4) > 0 else { return }
@@ -253,12 +253,12 @@ struct PeerTests {
             if number.isMultiple(of: 2) {
               // Many time limits end just when a response comes.
               _ = try? await staged.vote(within: .microseconds(Int64(draw(4000))))
-              answers.withLock { $0[number] += 1 }
+              responses.withLock { $0[number] += 1 }
             } else {
               let entries = number.isMultiple(of: 3) ? [Sample.slice(from: 1, ["x"])] : []
               staged.connection.stream(
                 Sample.append(entries),
-                reply: AppendReply { _ in answers.withLock { $0[number] += 1 } })
+                reply: AppendReply { _ in responses.withLock { $0[number] += 1 } })
             }
           }
         }
@@ -266,7 +266,7 @@ struct PeerTests {
       if draw(2) == 0 { staged.connection.close() }
       // Whatever is still asked ends with the transport.
       await staged.transport.close()
-      #expect(answers.withLock { $0 } == [Int](repeating: 1, count: count))
+      #expect(responses.withLock { $0 } == [Int](repeating: 1, count: count))
       await #expect(throws: TransportError.self) { try await staged.vote() }
     }
   }

@@ -170,8 +170,8 @@ struct PortTests {
       let anonymous = try await RawPeer(to: server.port, on: loop)
       try await anonymous.connection.write(
         Array("GET /frames HTTP/1.1\r\nHost: x\r\nUpgrade: raft-frames\r\n\r\n".utf8))
-      let answer = try await anonymous.connection.read() ?? []
-      #expect(String(decoding: answer, as: UTF8.self).hasPrefix("HTTP/1.1 400 "))
+      let response = try await anonymous.connection.read() ?? []
+      #expect(String(decoding: response, as: UTF8.self).hasPrefix("HTTP/1.1 400 "))
       await server.lines.next(with: "a client at 127.0.0.1:")
       await anonymous.connection.close()
     }

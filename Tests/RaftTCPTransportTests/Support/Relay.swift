@@ -21,7 +21,7 @@ final class Relay: Sendable {
         guard
           let far = try? await AsyncConnection.connect(to: target, on: loop, within: .seconds(5))
         else { return await near.close() }
-        let answers = Task {
+        let responses = Task {
           while let bytes = try await far.read() {
             if bytes.starts(with: "HTTP/1.1 101".utf8) { upgraded.yield() }
             try await near.write(bytes)
@@ -37,7 +37,7 @@ final class Relay: Sendable {
           guard (try? await far.write(bytes)) != nil else { break }
         }
         await far.close()
-        _ = await answers.result
+        _ = await responses.result
         await near.close()
       }
     }

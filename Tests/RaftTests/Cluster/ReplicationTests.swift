@@ -31,7 +31,7 @@ struct ReplicationTests {
   @Test("Many writers at once each get the response to their own command")
   func manyWriters() async throws {
     try await withLeader(of: [1, 2, 3]) { _, leader in
-      let answers = try await withThrowingTaskGroup(of: (UInt8, LogIndex).self) { group in
+      let responses = try await withThrowingTaskGroup(of: (UInt8, LogIndex).self) { group in
         for writer in 0..<64 {
           group.addTask { (UInt8(writer), try await leader.write([UInt8(writer)])) }
         }
@@ -39,7 +39,7 @@ struct ReplicationTests {
       }
       let lines = try await leader.lines()
       #expect(lines.count == 64)
-      for (command, index) in answers {
+      for (command, index) in responses {
         #expect(lines.contains(.init(index: index, command: [command])))
       }
     }
@@ -49,10 +49,10 @@ struct ReplicationTests {
   func batches() async throws {
     try await withLeader(of: [1, 2, 3]) { _, leader in
       async let other = leader.write([99])
-      let answers = try await leader.write(contentsOf: (0..<10).map { [UInt8($0)] })
+      let responses = try await leader.write(contentsOf: (0..<10).map { [UInt8($0)] })
       _ = try await other
-      let first = try #require(answers.first)
-      #expect(answers == (0..<10).map { first + $0 })
+      let first = try #require(responses.first)
+      #expect(responses == (0..<10).map { first + $0 })
       #expect(try await leader.write(contentsOf: []) == [])
     }
   }

@@ -59,25 +59,25 @@ struct RecordingTests {
         "voteRequested(from n2, T3-N2, log through T3-N2.41, asked to take over in term 3)"
       ),
       (
-        .appendAnswered(.matched(through: logID), sent),
+        .appendResponded(.matched(through: logID), sent),
         "appendAnswered(from n2, matched through 41 of term 3, session 7 message 9)"
       ),
       (
-        .appendAnswered(.conflict(rejected: logID, hint: nil), sent),
+        .appendResponded(.conflict(rejected: logID, hint: nil), sent),
         "appendAnswered(from n2, conflict at 41, hint nothing, session 7 message 9)"
       ),
       (
-        .appendAnswered(.higherVote(vote), sent),
+        .appendResponded(.higherVote(vote), sent),
         "appendAnswered(from n2, holds T3-N2*, session 7 message 9)"
       ),
       (
-        .voteAnswered(
+        .voteResponded(
           VoteResponse(vote: vote, isGranted: false, lastLogID: nil), from: 2,
           under: Vote(leader: LeaderID(term: 2, node: 1), isCommitted: false)),
         "voteAnswered(from n2, rejected under T2-N1, holds T3-N2*, log through nothing)"
       ),
       (
-        .snapshotAnswered(vote, through: logID, sent),
+        .snapshotResponded(vote, through: logID, sent),
         "snapshotAnswered(from n2, holds T3-N2*, through 41, session 7 message 9)"
       ),
       (
@@ -93,25 +93,25 @@ struct RecordingTests {
         "transferWanted(to the best voter, request 8)"
       ),
       (
-        .transferAnswered(.accepted, from: 2, under: vote),
+        .transferResponded(.accepted, from: 2, under: vote),
         "transferAnswered(from n2, accepted under T3-N2)"
       ),
       (
-        .transferAnswered(
+        .transferResponded(
           .voteChanged(
             expected: vote, actual: Vote(leader: LeaderID(term: 4, node: 3), isCommitted: true)),
           from: 2, under: vote),
         "transferAnswered(from n2, rejected under T3-N2, holds T4-N3*)"
       ),
       (
-        .transferAnswered(.logNotFlushed(expected: logID, actual: nil), from: 2, under: vote),
+        .transferResponded(.logNotFlushed(expected: logID, actual: nil), from: 2, under: vote),
         """
         transferAnswered(from n2, rejected under T3-N2, log durable through nothing, not 41 of \
         term 3)
         """
       ),
       (
-        .transferAnswered(nil, from: 2, under: vote),
+        .transferResponded(nil, from: 2, under: vote),
         "transferAnswered(from n2, no response under T3-N2)"
       ),
       (

@@ -48,9 +48,9 @@ struct FollowerReadTests {
       WatchedReads(base: base) { (ask) async throws(TransportError) in
         questions.withLock { $0 += 1 }
         // The response is ready, but delayed.
-        let answer = try await ask()
+        let response = try await ask()
         await gate.pass()
-        return answer
+        return response
       }
     }
     try await withCluster(Self.patient(TestCluster.steady), through: slowly) { cluster in
@@ -192,7 +192,7 @@ struct FollowerReadTests {
   }
 
   @Test("A leader gives a read index only to its own cluster; a follower names the leader")
-  func answers() async throws {
+  func responses() async throws {
     try await withLeader(of: [1, 2, 3], TestCluster.steady) { cluster, leader in
       let last = try await leader.write([1])
       let follower = cluster.node(others(than: leader.id)[0])
@@ -202,8 +202,8 @@ struct FollowerReadTests {
       }
       let ours = leader.metrics.cluster
       for request in [ReadBarrierRequest(), ReadBarrierRequest(acceptsLease: true)] {
-        let answer = try await leader.respond(to: request, contact: contact(leader.id, ours))
-        #expect(answer == .granted(LogID(leader: leader.metrics.vote.leader, index: last)))
+        let response = try await leader.respond(to: request, contact: contact(leader.id, ours))
+        #expect(response == .granted(LogID(leader: leader.metrics.vote.leader, index: last)))
         #expect(
           try await follower.respond(to: request, contact: contact(follower.id, ours))
             == .notLeader(leader.metrics.vote))

@@ -218,10 +218,10 @@ struct InlineApplyTests {
       for (writer, count) in counts.enumerated() {
         let commands = (0..<count).map { [UInt8(writer), UInt8($0 % 251)] }
         group.addTask {
-          let answers = try await node.write(contentsOf: commands)
-          let first = answers[0][0]
+          let responses = try await node.write(contentsOf: commands)
+          let first = responses[0][0]
           let expected = commands.enumerated().map { [first + $0] + $1.map(Int.init) }
-          #expect(answers == expected)
+          #expect(responses == expected)
         }
       }
       try await group.waitForAll()

@@ -14,8 +14,8 @@ struct ReceptionTests {
   @Test("A whole snapshot is installed, and the log goes on behind it")
   func whole() async throws {
     try await withSoloFollower(SoloNode()) { solo, _ in
-      let answer = await Self.offer(ScriptedLeader.snapshot(at: 6), to: solo).value
-      #expect(try answer.get().vote == ScriptedLeader.vote)
+      let response = await Self.offer(ScriptedLeader.snapshot(at: 6), to: solo).value
+      #expect(try response.get().vote == ScriptedLeader.vote)
       #expect(solo.node.metrics.applied?.index == 6)
       _ = try await solo.node.respond(to: ScriptedLeader.append(from: 7, count: 2, committed: 8))
       try await solo.node.until(.applied(atLeast: 8))
@@ -89,10 +89,10 @@ struct ReceptionTests {
     configuration.snapshotPauseMax = .seconds(30)
     try await withSoloFollower(SoloNode(configuration)) { solo, _ in
       let gate = Gate()
-      let answer = Self.offer(ScriptedLeader.snapshot(at: 6, stalledAt: gate), to: solo)
+      let response = Self.offer(ScriptedLeader.snapshot(at: 6, stalledAt: gate), to: solo)
       await gate.reached()
       gate.open()
-      #expect(await answer.value.failure == nil)
+      #expect(await response.value.failure == nil)
     }
   }
 
@@ -102,10 +102,10 @@ struct ReceptionTests {
     configuration.snapshotPauseMax = .seconds(60)
     try await withSoloFollower(SoloNode(configuration)) { solo, run in
       let gate = Gate()
-      let answer = Self.offer(ScriptedLeader.snapshot(at: 6, stalledAt: gate), to: solo)
+      let response = Self.offer(ScriptedLeader.snapshot(at: 6, stalledAt: gate), to: solo)
       await gate.reached()
       await solo.node.shutdown()
-      #expect(await answer.value.failure == .stopped(.shutdown))
+      #expect(await response.value.failure == .stopped(.shutdown))
       #expect(await run.value.failure == nil)
       gate.open()
     }
@@ -132,10 +132,10 @@ struct ReceptionTests {
     solo.gate.close()
     try await withSoloNode(solo) { solo, _ in
       await solo.gate.reached()
-      let answer = Self.offer(ScriptedLeader.snapshot(at: 10), to: solo)
+      let response = Self.offer(ScriptedLeader.snapshot(at: 10), to: solo)
       try await solo.node.until(.purged(atLeast: 10))
       solo.gate.open()
-      #expect(await answer.value.failure == nil)
+      #expect(await response.value.failure == nil)
       #expect(solo.node.metrics.applied?.index == 10)
       #expect(try await solo.lines().map(\.index) == [10])
     }

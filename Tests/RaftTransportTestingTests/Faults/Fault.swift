@@ -10,12 +10,12 @@ enum Fault: String, CaseIterable, Sendable {
   case changesAByteOfLargeAppends
   case sendsWhatIsTooLarge
   case losesTheLastPieceOfSnapshots
-  case inventsTheAnswerToASnapshot
+  case inventsTheResponseToASnapshot
   case swapsTwoAppends
-  case answersAppendsTwice
-  case dropsTheAnswerToAnAppend
+  case respondsToAppendsTwice
+  case dropsTheResponseToAnAppend
   case failsTwiceWhenThePeerIsDown
-  case returnsAnotherCallsAnswer
+  case returnsAnotherCallsResponse
   case letsHeartbeatsWaitBehindAppends
   case letsHeartbeatsWaitBehindSnapshots
   case sendsAllToOneMember
@@ -23,8 +23,8 @@ enum Fault: String, CaseIterable, Sendable {
   case takesABusyNodeForUnreachable
   case takesADownPeerForAnOldOne
   case ignoresTheTimeLimit
-  case saysThatAnUnansweredMessageWasNotSent
-  case returnsALateAnswer
+  case saysThatAnPendingMessageWasNotSent
+  case returnsALateResponse
   case neverComesBackAfterACut
   case saysThatAReceivedMessageWasNotSent
   case endsNoCallsWhenItCloses
@@ -53,7 +53,7 @@ enum Fault: String, CaseIterable, Sendable {
     case .sendsWhatIsTooLarge:
       "An append above the limit is refused as too large, and harms no other message"
     case .losesTheLastPieceOfSnapshots: "A snapshot arrives whole, with its description"
-    case .inventsTheAnswerToASnapshot:
+    case .inventsTheResponseToASnapshot:
       "A snapshot whose content cannot be read to its end is not answered as installed"
     case .keepsTheEndOfConnectionsToItself:
       "A node learns that the connection of a peer ended, after the peer's last message"
@@ -64,11 +64,11 @@ enum Fault: String, CaseIterable, Sendable {
     case .forgetsAppendsWhenItCloses:
       "Streamed appends get one reply also when the connection closes, and later ones fail"
     case .swapsTwoAppends, .waitsWhileItStreams: "Streamed appends arrive in the order of the calls"
-    case .answersAppendsTwice, .dropsTheAnswerToAnAppend:
+    case .respondsToAppendsTwice, .dropsTheResponseToAnAppend:
       "Each streamed append gets its own answer, exactly once"
     case .failsTwiceWhenThePeerIsDown:
       "A streamed append to a peer that is down fails, exactly once"
-    case .returnsAnotherCallsAnswer: "Concurrent calls get their own answers"
+    case .returnsAnotherCallsResponse: "Concurrent calls get their own answers"
     case .letsHeartbeatsWaitBehindAppends:
       "Heartbeats and votes do not wait for an append that the peer is still storing"
     case .letsHeartbeatsWaitBehindSnapshots:
@@ -80,9 +80,9 @@ enum Fault: String, CaseIterable, Sendable {
       "Another error of the node reaches the sender as one of the peer"
     case .takesADownPeerForAnOldOne:
       "A peer that is down is neither unknown to this kind of message nor answering it"
-    case .ignoresTheTimeLimit, .saysThatAnUnansweredMessageWasNotSent:
+    case .ignoresTheTimeLimit, .saysThatAnPendingMessageWasNotSent:
       "A call ends within its time limit if the peer does not answer"
-    case .returnsALateAnswer:
+    case .returnsALateResponse:
       "An answer that comes too late is not taken for that to a later message"
     case .neverComesBackAfterACut:
       "A call ends within its time limit while the link is cut, and messages arrive again after it"

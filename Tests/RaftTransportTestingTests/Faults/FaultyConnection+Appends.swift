@@ -19,14 +19,14 @@ extension FaultyConnection {
       guard let held else { return }
       self.base.stream(request, reply: reply)
       self.base.stream(held.0, reply: held.1)
-    case .answersAppendsTwice:
+    case .respondsToAppendsTwice:
       self.base.stream(
         request,
         reply: AppendReply { result in
           reply(result)
           reply(result)
         })
-    case .dropsTheAnswerToAnAppend where number == 3:
+    case .dropsTheResponseToAnAppend where number == 3:
       self.base.stream(request, reply: AppendReply { _ in })
     case .failsTwiceWhenThePeerIsDown:
       self.base.stream(
@@ -56,15 +56,15 @@ extension FaultyConnection {
       }
       self.memory.withLock { $0.lastAppend = sending }
     case .waitsWhileItStreams:
-      let answered = Monitor(false)
+      let responded = Monitor(false)
       self.base.stream(
         request,
         reply: AppendReply { result in
           reply(result)
-          answered.withLock { $0 = true }
-          answered.wake()
+          responded.withLock { $0 = true }
+          responded.wake()
         })
-      _ = answered.wait(atMost: 3_000_000_000) { $0 ? true : nil }
+      _ = responded.wait(atMost: 3_000_000_000) { $0 ? true : nil }
     default:
       self.base.stream(request, reply: reply)
     }

@@ -61,7 +61,7 @@ final class FaultyConnection: AppendStreaming {
     case (.hidesWhyAMessageWasRefused, .refused(let refusal)): .remote("\(refusal)")
     case (.takesABusyNodeForUnreachable, .remote(let reason)): .unreachable(reason)
     case (.takesADownPeerForAnOldOne, .unreachable(let reason)): .unsupported(reason)
-    case (.saysThatAnUnansweredMessageWasNotSent, .timedOut): .unreachable("no response came")
+    case (.saysThatAnPendingMessageWasNotSent, .timedOut): .unreachable("no response came")
     case (.saysThatAReceivedMessageWasNotSent, .connectionLost(let reason)): .unreachable(reason)
     default: error
     }
@@ -106,12 +106,14 @@ final class FaultyConnection: AppendStreaming {
   func vote(
     _ request: VoteRequest, contact: Contact, within limit: Duration
   ) async throws(TransportError) -> VoteResponse {
-    if self.fault == .returnsALateAnswer { return try await self.lateVote(request, contact, limit) }
+    if self.fault == .returnsALateResponse {
+      return try await self.lateVote(request, contact, limit)
+    }
     let response = try await self.pass(contact, within: limit) {
       (contact, limit) async throws(TransportError) in
       try await self.base.vote(request, contact: contact, within: limit)
     }
-    guard self.fault == .returnsAnotherCallsAnswer else { return response }
+    guard self.fault == .returnsAnotherCallsResponse else { return response }
     return self.memory.withLock { memory in
       memory.vote = memory.vote ?? response
       return memory.vote ?? response
@@ -122,7 +124,7 @@ final class FaultyConnection: AppendStreaming {
   private func lateVote(
     _ request: VoteRequest, _ contact: Contact, _ limit: Duration
   ) async throws(TransportError) -> VoteResponse {
-    let answer = Task { () async -> VoteResponse? in
+    let reply = Task { () async -> VoteResponse? in
       let response = try? await self.base.vote(request, contact: contact, within: .seconds(30))
       return self.memory.withLock { memory in
         memory.vote = memory.vote ?? response
@@ -132,7 +134,7 @@ final class FaultyConnection: AppendStreaming {
     let end = ContinuousClock.now + limit
     while ContinuousClock.now < end {
       if let vote = self.memory.withLock({ $0.vote }) {
-        answer.cancel()
+        reply.cancel()
         return vote
       }
       try? await ContinuousClock().sleep(for: .milliseconds(5))
@@ -165,7 +167,7 @@ final class FaultyConnection: AppendStreaming {
       do throws(TransportError) {
         return try await self.base.installSnapshot(request, within: limit)
       } catch {
-        guard self.fault == .inventsTheAnswerToASnapshot else { throw error }
+        guard self.fault == .inventsTheResponseToASnapshot else { throw error }
         return SnapshotResponse(vote: request.vote)
       }
     }

@@ -49,9 +49,9 @@ where Base.Network == Void {
       let far = try? await AsyncConnection.connect(
         to: target, on: network.loop, within: .seconds(5))
     else { return await near.close() }
-    let answers = Task { await Self.pump(from: far, to: near, through: network.gate) }
+    let responses = Task { await Self.pump(from: far, to: near, through: network.gate) }
     await Self.pump(from: near, to: far, through: network.gate)
-    await answers.value
+    await responses.value
   }
 
   private static func pump(

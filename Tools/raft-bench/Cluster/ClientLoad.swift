@@ -181,7 +181,7 @@ final class ClientLoad {
   }
 
   /// The client has received its response.
-  func answered(_ client: LoadClient, _ verdict: ResponseView.Verdict) {
+  func responded(_ client: LoadClient, _ verdict: ResponseView.Verdict) {
     guard self.completion != nil else { return }
     let now = ProcessFigures.monotonic()
     switch verdict {

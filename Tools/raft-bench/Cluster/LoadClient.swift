@@ -33,7 +33,7 @@ final class LoadClient: ConnectionHandler {
     }
     guard verdict != .unfinished else { return }
     self.begun.removeAll(keepingCapacity: true)
-    self.load.answered(self, verdict)
+    self.load.responded(self, verdict)
   }
 
   func connectionDidReachEnd(_ connection: Connection) {

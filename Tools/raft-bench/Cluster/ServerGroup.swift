@@ -108,8 +108,8 @@ struct ServerGroup: Sendable {
     return try await self.find("sessions") {
       for place in self.places {
         while sessions.count < count,
-          let answer = await self.ask(place.api, "/write", #"{"OpenSession":{}}"#),
-          let document = try? JSONDocument(answer),
+          let response = await self.ask(place.api, "/write", #"{"OpenSession":{}}"#),
+          let document = try? JSONDocument(response),
           let session = try? document.root["Ok"]["data"]["session"].uint64()
         {
           sessions.append(session)

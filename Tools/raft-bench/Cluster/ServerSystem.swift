@@ -93,11 +93,11 @@ enum ServerSystem: String, CaseIterable, Sendable {
   }
 
   /// Whether the server that sent this response is the leader.
-  func isLeader(_ answer: [UInt8]) -> Bool {
-    guard answer.starts(with: self.success) else { return false }
+  func isLeader(_ response: [UInt8]) -> Bool {
+    guard response.starts(with: self.success) else { return false }
     guard self == .etcd else { return true }
     do {
-      let status = try JSONDocument(answer).root
+      let status = try JSONDocument(response).root
       let own = try status.member("header")?.member("member_id")?.string()
       return try own != nil && status.member("leader")?.string() == own
     } catch {

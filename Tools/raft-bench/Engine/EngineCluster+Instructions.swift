@@ -45,7 +45,7 @@ extension EngineCluster {
       self.snapshots[place] = meta
       self.post(place, .snapshotInstalled(through: meta.lastLogID))
     case .respond(let ticket, let response):
-      try self.answer(ticket, response, of: place)
+      try self.respond(ticket, response, of: place)
     case .noteCommitted, .truncate, .abandonWrites:
       // Nothing is stored here, and nobody waits.
       break
@@ -156,7 +156,7 @@ extension EngineCluster {
 
   // MARK: Responses
 
-  private mutating func answer(
+  private mutating func respond(
     _ ticket: Ticket, _ response: Response, of place: Int
   ) throws(BenchFailure) {
     guard let question = self.questions.removeValue(forKey: ticket.number) else {
@@ -165,20 +165,20 @@ extension EngineCluster {
     let (id, life) = (self.nodes[place][0].id, self.nodes[place][0].incarnation)
     switch (question, response) {
     case (.scenario, _):
-      self.answers.append(response)
+      self.responses.append(response)
     case (.append(let leader, let sent), .append(let outcome)):
       guard !self.isCut(place, leader) else { return }
-      self.post(leader, .appendAnswered(outcome, sent, by: life))
-    case (.vote(let candidate, let vote), .vote(var answer)):
-      answer.incarnation = life
-      self.post(candidate, .voteAnswered(answer, from: id, under: vote))
-    case (.preVote(let candidate, let vote), .vote(var answer)):
-      answer.incarnation = life
-      self.post(candidate, .preVoteAnswered(answer, from: id, under: vote))
-    case (.transfer(let leader, let vote), .transfer(let answer)):
-      self.post(leader, .transferAnswered(answer, from: id, under: vote))
+      self.post(leader, .appendResponded(outcome, sent, by: life))
+    case (.vote(let candidate, let vote), .vote(var respond)):
+      respond.incarnation = life
+      self.post(candidate, .voteResponded(respond, from: id, under: vote))
+    case (.preVote(let candidate, let vote), .vote(var respond)):
+      respond.incarnation = life
+      self.post(candidate, .preVoteResponded(respond, from: id, under: vote))
+    case (.transfer(let leader, let vote), .transfer(let respond)):
+      self.post(leader, .transferResponded(respond, from: id, under: vote))
     case (.snapshot(let leader, let meta, let sent), .snapshot(let vote)):
-      self.post(leader, .snapshotAnswered(vote, through: meta.lastLogID, sent, by: life))
+      self.post(leader, .snapshotResponded(vote, through: meta.lastLogID, sent, by: life))
     default:
       throw BenchFailure("node \(place + 1) responds to \(question) with \(response)")
     }

@@ -45,7 +45,7 @@ struct EngineCluster {
   /// Nodes that nothing reaches and nothing leaves.
   var unreachable: Set<Int> = []
   /// The responses to the scenario's own requests.
-  var answers: [Response] = []
+  var responses: [Response] = []
   /// Whether steps are entered into the ledger.
   var isMeasuring = false
   private(set) var ledger = EngineCosts()
@@ -92,10 +92,10 @@ struct EngineCluster {
     try self.tell(0, .electionRequested)
     // Members are named and the longest promise is agreed on along with heartbeats.
     for _ in 0..<5 { try self.beat() }
-    guard self.leader == 0, self.answers == [.bootstrapped] else {
-      throw BenchFailure("no cluster was bootstrapped: \(self.answers), \(self.nodes[0][0])")
+    guard self.leader == 0, self.responses == [.bootstrapped] else {
+      throw BenchFailure("no cluster was bootstrapped: \(self.responses), \(self.nodes[0][0])")
     }
-    self.answers = []
+    self.responses = []
   }
 
   // MARK: Looking

@@ -21,15 +21,15 @@ enum EngineEvent {
     case .preVoteRequested: "pre-vote request"
     case .transferRequested: "request to take over"
     case .snapshotOffered: "snapshot offer"
-    case .appendAnswered: Self.answer(commands)
-    case .voteAnswered: commands.hasVote ? "vote answer, that elects" : "vote answer"
-    case .preVoteAnswered: commands.hasVote ? "pre-vote answer, that suffices" : "pre-vote answer"
-    case .snapshotAnswered: "snapshot answer"
+    case .appendResponded: Self.respond(commands)
+    case .voteResponded: commands.hasVote ? "vote answer, that elects" : "vote answer"
+    case .preVoteResponded: commands.hasVote ? "pre-vote answer, that suffices" : "pre-vote answer"
+    case .snapshotResponded: "snapshot answer"
     case .contactRefused: "refused contact"
     case .appendSent: "append left"
     case .peerFailed: "failed request"
     case .connectionEnded: "ended connection"
-    case .transferAnswered: "answer to a request to take over"
+    case .transferResponded: "answer to a request to take over"
     case .flushed(let io): Self.flush(io, commands)
     case .applied: commands.isEmpty ? "applied" : "applied, snapshot due"
     case .snapshotBuilt: "snapshot built"
@@ -58,7 +58,7 @@ enum EngineEvent {
     return (isMembership ? "append of a membership" : "append") + news
   }
 
-  private static func answer(_ commands: [Instruction]) -> String {
+  private static func respond(_ commands: [Instruction]) -> String {
     if commands.hasCommit { return "append answer, that commits" }
     let confirmsRead = commands.contains {
       if case .respond(_, .readable) = $0 { true } else { false }

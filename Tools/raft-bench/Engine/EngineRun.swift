@@ -22,7 +22,7 @@ struct EngineRun {
     // What was committed last is known to all.
     for _ in 0..<2 { try cluster.beat() }
     try cluster.check()
-    try self.checkAnswers(of: cluster, rounds: warmUp + self.rounds)
+    try self.checkResponses(of: cluster, rounds: warmUp + self.rounds)
     return cluster.ledger.rows
   }
 
@@ -127,9 +127,9 @@ struct EngineRun {
     else { throw BenchFailure("node \(last + 1) got no snapshot: \(cluster.engine(last))") }
   }
 
-  private func checkAnswers(of cluster: EngineCluster, rounds: Int) throws(BenchFailure) {
-    let right = cluster.answers.count { answer in
-      switch (self.scenario, answer) {
+  private func checkResponses(of cluster: EngineCluster, rounds: Int) throws(BenchFailure) {
+    let right = cluster.responses.count { response in
+      switch (self.scenario, response) {
       case (.read, .readable), (.membership, .membershipChanged),
         (.transfer, .leadershipTransferred):
         true
@@ -142,9 +142,9 @@ struct EngineRun {
       case .membership, .transfer: rounds
       default: 0
       }
-    guard right == expected, cluster.answers.count == expected else {
+    guard right == expected, cluster.responses.count == expected else {
       throw BenchFailure(
-        "\(right) of \(expected) requests succeeded, \(cluster.answers.count) responses")
+        "\(right) of \(expected) requests succeeded, \(cluster.responses.count) responses")
     }
   }
 }

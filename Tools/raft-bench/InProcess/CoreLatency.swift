@@ -15,7 +15,7 @@ enum CoreLatency {
     let isOver = Atomic<Bool>(false)
 
     /// Sends back whatever comes.
-    func answer() {
+    func respond() {
       while !self.isOver.load(ordering: .relaxed) {
         let count = self.trips.load(ordering: .acquiring)
         if count & 1 == 1 { self.trips.store(count + 1, ordering: .releasing) }
@@ -34,7 +34,7 @@ enum CoreLatency {
   static func measure() throws(ThreadRefusal) -> Double {
     let thread = try WorkerThread(named: "raft-bench")
     let ball = SharedCounter()
-    _ = thread.submit { ball.answer() }
+    _ = thread.submit { ball.respond() }
     defer { ball.isOver.store(true, ordering: .relaxed) }
     var shortest = Double.infinity
     for _ in 0..<self.stretches {

@@ -63,9 +63,9 @@ final class Repeaters: Sendable {
       let line = Ledger.Line(
         key: "once\(number)-\(session.count)", value: "\(session.chance.next())")
       self.ledger.begin(line)
-      if let answer = await session.write(line.transaction) {
-        if answer.isMet != true { self.find("\(line.key) was written twice") }
-        self.ledger.note(line, .done(answer.version))
+      if let response = await session.write(line.transaction) {
+        if response.isMet != true { self.find("\(line.key) was written twice") }
+        self.ledger.note(line, .done(response.version))
       }
       await session.rest()
     }
@@ -79,8 +79,8 @@ final class Repeaters: Sendable {
         {"Transaction":{"if":[{"key":"\(Self.lock)"}],"then":[{"Set":{"key":"\(Self.lock)",\
         "value":"\(number)-\(session.count)","ttl_ms":\(Self.lockMilliseconds)}}]}}
         """
-      if let answer = await session.write(command), answer.isMet == true {
-        let token = answer.version
+      if let response = await session.write(command), response.isMet == true {
+        let token = response.version
         if token <= seen { self.find("a lock has token \(token) after \(seen)") }
         self.state.withLock { state in
           state.token = max(state.token, token)
@@ -120,7 +120,7 @@ final class Repeaters: Sendable {
     }
 
     /// Writes a command once; returns `nil` if that cannot be known.
-    mutating func write(_ command: String) async -> ServerClient.Answer? {
+    mutating func write(_ command: String) async -> ServerClient.MapResponse? {
       self.count += 1
       if self.session == nil {
         self.session = await self.repeat(#"{"OpenSession":{}}"#)?.session
@@ -131,8 +131,8 @@ final class Repeaters: Sendable {
         "command":\(command)}}
         """
       let text = self.owner.forgetsSession ? command : placed
-      guard let answer = await self.repeat(text) else { return nil }
-      if let refusal = answer.refusal {
+      guard let response = await self.repeat(text) else { return nil }
+      if let refusal = response.refusal {
         // Where the clocks of servers jump, its time may be over.
         self.session = nil
         if refusal != "unknownSession" { self.owner.find("a session is rejected: \(refusal)") }
@@ -141,19 +141,19 @@ final class Repeaters: Sendable {
       self.owner.state.withLock { $0.commands += 1 }
       if self.chance.next() % 4 == 0, let again = await self.repeat(text), again.refusal == nil {
         self.owner.state.withLock { $0.repetitions += 1 }
-        if again != answer {
-          self.owner.find("a command got the response \(answer), and then \(again)")
+        if again != response {
+          self.owner.find("a command got the response \(response), and then \(again)")
         }
       }
-      return answer
+      return response
     }
 
     /// Sends a command until it gets a response, or the client is cancelled.
-    private mutating func `repeat`(_ command: String) async -> ServerClient.Answer? {
+    private mutating func `repeat`(_ command: String) async -> ServerClient.MapResponse? {
       while !Task.isCancelled {
         let client = self.owner.client
         let address = self.chance.next() % 8 == 0 ? client.anybody : client.writer
-        if case .done(let answer) = await client.perform(command, at: address) { return answer }
+        if case .done(let response) = await client.perform(command, at: address) { return response }
         self.owner.state.withLock { $0.repetitions += 1 }
         await self.rest()
       }

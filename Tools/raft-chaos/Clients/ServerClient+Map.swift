@@ -6,7 +6,7 @@ import RaftJSON
 /// Requests that only servers with sessions know.
 extension ServerClient {
   /// The response to a command with a session, or about one.
-  struct Answer: Equatable, Sendable {
+  struct MapResponse: Equatable, Sendable {
     /// The log position of the command; of a repeated one, that of the first time.
     let version: UInt64
     /// Whether the conditions of the transaction held.
@@ -16,9 +16,9 @@ extension ServerClient {
   }
 
   /// Writes a command that has this JSON text.
-  func perform(_ command: String, at address: SocketAddress) async -> Outcome<Answer> {
-    let outcome: Outcome<AnswerShape> = await self.change(command, at: address)
-    return outcome.map(\.answer)
+  func perform(_ command: String, at address: SocketAddress) async -> Outcome<MapResponse> {
+    let outcome: Outcome<WriteResponseBody> = await self.change(command, at: address)
+    return outcome.map(\.response)
   }
 
   /// The keys after the given one, from the leader or from the server's own state.
@@ -63,12 +63,12 @@ extension ServerClient {
 }
 
 /// `{"log_id":…,"data":{"value":…,"succeeded":true,"session":…,"refused":…}}`.
-struct AnswerShape: JSONShape, Sendable {
-  let answer: ServerClient.Answer
+struct WriteResponseBody: JSONShape, Sendable {
+  let response: ServerClient.MapResponse
 
   init(json: JSONNode) throws(JSONError) {
     let data = try json["data"]
-    self.answer = ServerClient.Answer(
+    self.response = ServerClient.MapResponse(
       version: try json["log_id"]["index"].uint64(),
       isMet: try data.optional("succeeded")?.bool(),
       session: try data.optional("session")?.uint64(),

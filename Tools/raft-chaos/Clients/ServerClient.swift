@@ -100,9 +100,9 @@ final class ServerClient: Sendable {
     }
   }
 
-  func change<Answer: JSONShape & Sendable>(
+  func change<Response: JSONShape & Sendable>(
     _ body: String, at address: SocketAddress
-  ) async -> Outcome<Answer> {
+  ) async -> Outcome<Response> {
     await self.ask("/write", body, at: address, within: self.limit) {
       (error: WriteError) -> (text: String, hasEffect: Bool, hint: LeaderHint?) in
       switch error {

@@ -75,13 +75,13 @@ final class HistoryLog: Sendable {
 
   private func end<Value>(
     _ id: ClientOperation.ID, _ outcome: ServerClient.Outcome<Value>,
-    _ answer: (Value) -> ClientOperation.Answer?
+    _ response: (Value) -> ClientOperation.Answer?
   ) {
     self.state.withLock { state in
       switch outcome {
       case .done(let value):
-        if let answer = answer(value) {
-          state.history.succeed(id, with: answer, at: self.now)
+        if let response = response(value) {
+          state.history.succeed(id, with: response, at: self.now)
         } else {
           state.history.fail(id, at: self.now)
         }

@@ -90,11 +90,11 @@ final class Ledger: Sendable {
   /// What of the acknowledged writes a server does not hold as it was written, in words.
   func losses(at server: String, holding found: [String: String?]) -> [String] {
     self.acknowledged.compactMap { line in
-      guard let answer = found[line.key] else {
+      guard let response = found[line.key] else {
         return "\(line.key): it was acknowledged, and \(server) was not asked for it"
       }
-      guard answer != line.value else { return nil }
-      let there = answer.map { "'\($0)'" } ?? "nothing"
+      guard response != line.value else { return nil }
+      let there = response.map { "'\($0)'" } ?? "nothing"
       return "\(line.key): '\(line.value)' was acknowledged, \(server) has \(there)"
     }
   }

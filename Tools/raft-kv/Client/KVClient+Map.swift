@@ -16,12 +16,12 @@ extension KVClient {
     var revision: UInt64?
     var last: Key?
     while true {
-      let answer: Answer<KVMachine.Listing> = try await self.ask(
+      let response: Reply<KVMachine.Listing> = try await self.ask(
         "/list", ListRequest(under: prefix, after: last).jsonBytes(), isRepeatable: true
       ) { (error: ReadError) in
         if case .notLeader(let hint) = error { .askLeader(hint) } else { .retry("\(error)") }
       }
-      let listing = answer.value
+      let listing = response.value
       for entry in listing.entries { body(entry) }
       let first = revision ?? listing.revision
       guard !listing.isComplete, let end = listing.entries.last?.key else { return first }
@@ -54,7 +54,7 @@ extension KVClient {
     // Each server has its own history, which is short after a restart: all are asked once.
     var forgetful: Set<SocketAddress> = []
     do throws(ClientError) {
-      let answer: Answer<ChangeHistory.Page> = try await self.ask(
+      let response: Reply<ChangeHistory.Page> = try await self.ask(
         "/watch", request.jsonBytes(), isRepeatable: true, wait: request.wait
       ) { (error: WatchError) in
         switch error {
@@ -63,7 +63,7 @@ extension KVClient {
         case .unavailable(let reason): .retry(reason)
         }
       }
-      return answer.value
+      return response.value
     } catch {
       if Task.isCancelled { throw .cancelled }
       switch error {

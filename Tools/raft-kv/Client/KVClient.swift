@@ -28,7 +28,7 @@ final class KVClient: Sendable {
   }
 
   /// A response, and whether an earlier attempt may have taken effect too.
-  struct Answer<Value> {
+  struct Reply<Value> {
     let value: Value
     let isRepeated: Bool
   }
@@ -55,7 +55,7 @@ final class KVClient: Sendable {
       case .compareAndSet: false
       case .transaction(let transaction): transaction.conditions.isEmpty
       }
-    let answer: Answer<ClientWriteResponse<KVResponse>> = try await self.ask(
+    let response: Reply<ClientWriteResponse<KVResponse>> = try await self.ask(
       "/write", command.bytes, isRepeatable: isRepeatable
     ) { (failure: WriteFailure) in
       let error = failure.error
@@ -69,17 +69,18 @@ final class KVClient: Sendable {
       }
     }
     return Receipt(
-      logID: answer.value.logID, value: answer.value.data.value, isRepeated: answer.isRepeated)
+      logID: response.value.logID, value: response.value.data.value, isRepeated: response.isRepeated
+    )
   }
 
   /// The current value of the key: reflects every write that was acknowledged before the call.
   func read(_ key: Key) async throws(ClientError) -> VersionedValue? {
-    let answer: Answer<KVResponse> = try await self.ask(
+    let response: Reply<KVResponse> = try await self.ask(
       "/linearizable_read", key.text.jsonBytes(), isRepeatable: true
     ) { (error: ReadError) in
       if case .notLeader(let hint) = error { .askLeader(hint) } else { .retry(error.description) }
     }
-    return answer.value.value
+    return response.value.value
   }
 
   /// Adds a server without a vote, and waits until it has caught up.
@@ -122,7 +123,7 @@ final class KVClient: Sendable {
   /// Without a target, a transfer of unknown outcome is not repeated: the next leader would
   /// transfer leadership again.
   func transferLeadership(to target: NodeID?) async throws(ClientError) -> NodeID {
-    let answer: Answer<NodeID> = try await self.ask(
+    let response: Reply<NodeID> = try await self.ask(
       "/transfer-leader", TransferLeaderRequest(to: target).jsonBytes(),
       isRepeatable: target != nil, attempt: self.patience.total
     ) { (error: TransferError) in
@@ -133,14 +134,14 @@ final class KVClient: Sendable {
       default: .refuse(error.description)
       }
     }
-    return answer.value
+    return response.value
   }
 
   /// Lets the leader send this server its log again, once, although it lost confirmed entries.
   ///
   /// A request of unknown outcome is not repeated: the second one would find that nothing is lost.
   func allowLogReversion(of id: NodeID) async throws(ClientError) {
-    let _: Answer<JSON> = try await self.ask(
+    let _: Reply<JSON> = try await self.ask(
       "/allow-log-reversion", ServerRequest(id).jsonBytes(), isRepeatable: false
     ) { (error: LogReversionError) in
       switch error {
@@ -160,8 +161,8 @@ final class KVClient: Sendable {
     let request =
       body.map { HTTPRequest(.post, path, headers: Self.headers, body: $0) }
       ?? HTTPRequest(.get, path)
-    let answer = await self.send(request, to: address, within: self.patience.total)
-    guard case .success(let response) = answer else { throw .refused(Self.text(of: answer)) }
+    let reply = await self.send(request, to: address, within: self.patience.total)
+    guard case .success(let response) = reply else { throw .refused(Self.text(of: reply)) }
     guard response.status == .ok else {
       throw .refused("\(address): \(response.status): \(response.text)")
     }
@@ -192,9 +193,9 @@ final class KVClient: Sendable {
 
   /// The metrics of one server; asks no other server and does not retry.
   func metrics(of address: SocketAddress) async throws(ClientError) -> MetricsReport {
-    let answer = await self.send(
+    let reply = await self.send(
       HTTPRequest(.get, "/metrics"), to: address, within: self.patience.attempt)
-    guard case .success(let response) = answer else { throw .refused(Self.text(of: answer)) }
+    guard case .success(let response) = reply else { throw .refused(Self.text(of: reply)) }
     guard response.status == .ok,
       let document = try? JSONDocument(response.body),
       let report = try? MetricsReport(json: document.root["Ok"])
@@ -204,7 +205,7 @@ final class KVClient: Sendable {
 
   private func administer(_ path: String, _ body: [UInt8]) async throws(ClientError) {
     // These requests name the desired membership, so a repetition does no harm.
-    let _: Answer<ClientWriteResponse<JSON>> = try await self.ask(
+    let _: Reply<ClientWriteResponse<JSON>> = try await self.ask(
       path, body, isRepeatable: true, attempt: self.patience.total
     ) { (error: AdmissionError) in
       switch error.error {
@@ -243,7 +244,7 @@ final class KVClient: Sendable {
     _ path: String, _ body: [UInt8], isRepeatable: Bool, attempt: Duration? = nil,
     wait: Duration = .zero,
     advice: (Refusal) -> RetryAction
-  ) async throws(ClientError) -> Answer<Value> {
+  ) async throws(ClientError) -> Reply<Value> {
     // The HTTP client must not repeat the request: the caller must learn of each repetition.
     var request = HTTPRequest(
       .post, path, headers: Self.headers, body: body, repetition: .harmful)
@@ -263,15 +264,15 @@ final class KVClient: Sendable {
         throw isUnknown ? .outcomeUnknown(last: why) : .outOfTime(last: why)
       }
       let address = self.route.current
-      let answer = await self.send(
+      let response = await self.send(
         request, to: address, within: wait + min(rest, attempt ?? self.patience.attempt))
       deadline = deadline ?? clock.now + self.patience.total
-      if hints > 0, case .failure(let error) = answer {
+      if hints > 0, case .failure(let error) = response {
         lostLeader = "the leader at \(address) was not reached: \(error)"
       }
       var isBusy = false
-      switch Self.outcome(of: answer, advice: advice) as Outcome<Value> {
-      case .done(let value): return Answer(value: value, isRepeated: isUnknown)
+      switch Self.outcome(of: response, advice: advice) as Outcome<Value> {
+      case .done(let value): return Reply(value: value, isRepeated: isUnknown)
       case .advised(.refuse(let reason)):
         throw isUnknown ? .outcomeUnknown(last: reason) : .refused(reason)
       case .advised(.askLeader(let hint)):
@@ -308,9 +309,9 @@ final class KVClient: Sendable {
   }
 
   private static func outcome<Value: JSONShape, Refusal: JSONShape>(
-    of answer: Result<HTTPResponse, HTTPClientError>, advice: (Refusal) -> RetryAction
+    of reply: Result<HTTPResponse, HTTPClientError>, advice: (Refusal) -> RetryAction
   ) -> Outcome<Value> {
-    switch answer {
+    switch reply {
     case .failure(let error):
       return .advised(
         error.delivery == .unknown ? .unknown(error.description) : .retry(error.description))
@@ -350,8 +351,8 @@ final class KVClient: Sendable {
     }
   }
 
-  private static func text(of answer: Result<HTTPResponse, HTTPClientError>) -> String {
-    switch answer {
+  private static func text(of reply: Result<HTTPResponse, HTTPClientError>) -> String {
+    switch reply {
     case .success(let response): response.text
     case .failure(let error): error.description
     }

@@ -125,18 +125,18 @@ extension KVReceipt: SizedResponse {
 extension KVReceipt: Codable {
   init(from decoder: any Decoder) throws {
     let root = try JSONDocument(decoder.singleValueContainer().decode(String.self)).root
-    let answer = try ClientWriteResponse<KVResponse>(json: root)
+    let response = try ClientWriteResponse<KVResponse>(json: root)
     let isDiscarded = try root["data"].optional("discarded") != nil
     self.init(
-      logID: answer.logID,
+      logID: response.logID,
       response: isDiscarded
-        ? KVResponse(value: nil, addition: .refusal(.responseDiscarded)) : answer.data)
+        ? KVResponse(value: nil, addition: .refusal(.responseDiscarded)) : response.data)
   }
 
   func encode(to encoder: any Encoder) throws {
     func text(_ data: some JSONShape & Sendable) -> String {
-      let answer = ClientWriteResponse(logID: self.logID, data: data, membership: nil)
-      return String(decoding: answer.jsonBytes(), as: UTF8.self)
+      let response = ClientWriteResponse(logID: self.logID, data: data, membership: nil)
+      return String(decoding: response.jsonBytes(), as: UTF8.self)
     }
     var container = encoder.singleValueContainer()
     try container.encode(

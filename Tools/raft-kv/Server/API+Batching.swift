@@ -18,7 +18,7 @@ extension API {
   }
 
   /// Writes the commands; those that are invalid or rejected are left to ``answer(_:)``.
-  func answer(batch requests: [HTTPRequest]) async -> [HTTPResponse?] {
+  func respond(batch requests: [HTTPRequest]) async -> [HTTPResponse?] {
     var responses = [HTTPResponse?](repeating: nil, count: requests.count)
     var (commands, places): ([KVReplica.Command], [Int]) = ([], [])
     commands.reserveCapacity(requests.count)

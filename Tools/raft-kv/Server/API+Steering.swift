@@ -7,7 +7,7 @@ import RaftService
 /// Requests of operators that concern one server alone: triggers and switches.
 extension API {
   /// Responds to a request about this server alone; `nil` for any other request.
-  func answerSteering(_ request: HTTPRequest) async -> HTTPResponse? {
+  func respondToSteering(_ request: HTTPRequest) async -> HTTPResponse? {
     switch (request.method, String(request.path)) {
     case (.post, "/trigger/elect"):
       return await Self.reply(to: request) { (wish: ElectionRequest) in

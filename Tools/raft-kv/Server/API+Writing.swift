@@ -9,7 +9,7 @@ import RaftSessions
 extension API {
   private static let keyField = "Idempotency-Key"
 
-  func answerWrite(_ request: HTTPRequest) async -> HTTPResponse {
+  func respondToWrite(_ request: HTTPRequest) async -> HTTPResponse {
     let key = self.forwardTimeout == nil ? nil : request.headers[Self.keyField]
     guard (1...256).contains(key?.utf8.count ?? 1) else {
       return .text("\(Self.keyField) must have 1 to 256 bytes\n", .badRequest)
@@ -25,7 +25,7 @@ extension API {
   }
 
   /// Only the leader can keep commands together, so these are never forwarded.
-  func answerWriteMany(_ request: HTTPRequest) async -> HTTPResponse {
+  func respondToWriteMany(_ request: HTTPRequest) async -> HTTPResponse {
     guard self.forwardTimeout == nil || request.headers[Self.keyField] == nil else {
       return .text("only /write takes an \(Self.keyField)\n", .badRequest)
     }

@@ -41,7 +41,7 @@ struct API: Sendable {
   var versions: MemberVersions { MemberVersions(node: self.node, http: self.http) }
 
   /// Responds to one request.
-  func answer(_ request: HTTPRequest) async -> HTTPResponse {
+  func respond(_ request: HTTPRequest) async -> HTTPResponse {
     guard request.body.count > WriteQueue.freeBytes, Self.right(for: request) == .write else {
       return await self.route(request)
     }
@@ -55,7 +55,7 @@ struct API: Sendable {
       if self.forwardTimeout == nil, self.quota == nil {
         await Self.reply(to: request, self.write) { $0.data.textBytes }
       } else {
-        await self.answerWrite(request)
+        await self.respondToWrite(request)
       }
     case (.post, "/read"):
       await Self.reply(to: request, self.localRead)
@@ -80,7 +80,7 @@ struct API: Sendable {
     case (.post, "/allow-log-reversion"):
       await Self.reply(to: request, self.allowLogReversion)
     case (.post, "/write_many"):
-      await self.answerWriteMany(request)
+      await self.respondToWriteMany(request)
     case (.post, "/list"):
       await Self.reply(to: request, self.list)
     case (.post, "/watch"):
@@ -100,7 +100,7 @@ struct API: Sendable {
     case (.get, "/flight-recording"):
       self.flightRecording()
     default:
-      await self.answerSteering(request) ?? .text("not found", .notFound)
+      await self.respondToSteering(request) ?? .text("not found", .notFound)
     }
   }
 

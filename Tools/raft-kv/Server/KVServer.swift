@@ -58,8 +58,8 @@ struct KVServer: Sendable {
         formsCluster: !self.options.peers.isEmpty || self.options.restore != nil,
         bootstrap: PendingBootstrap(in: self.options.data),
         portStatistics: { [weak port] in await port?.statistics })
-      var service = HostedService { await api.answer($0) }
-      service.respondToBatch = { await api.answer(batch: $0) }
+      var service = HostedService { await api.respond($0) }
+      service.respondToBatch = { await api.respond(batch: $0) }
       service.tasks.append {
         if !api.formsCluster { await api.bootstrap.resume(on: server) }
         async let _: Void = self.rejoin(server, as: member, over: http)

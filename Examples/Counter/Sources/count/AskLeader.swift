@@ -3,10 +3,10 @@ import Raft
 /// Sends the request to the leader, starting at any server, until one responds or time runs out.
 ///
 /// After an unknown outcome it does not ask again: the command may have taken effect.
-func askLeader<Answer>(
+func askLeader<Reply>(
   of servers: [NodeID], within limit: Duration,
-  _ ask: (NodeID) async throws(WriteError) -> Answer
-) async throws(WriteError) -> Answer {
+  _ ask: (NodeID) async throws(WriteError) -> Reply
+) async throws(WriteError) -> Reply {
   let deadline = ContinuousClock.now + limit
   var place = 0
   var target = servers[place]

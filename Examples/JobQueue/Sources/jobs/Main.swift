@@ -40,9 +40,9 @@ import Foundation
         try await capitalize(job, in: results)
       }
     case ("add", 3):
-      let answer = try await QueueClient(of: cluster).send(
+      let response = try await QueueClient(of: cluster).send(
         .add(name: arguments[1], work: arguments[2]))
-      guard answer == .done else { throw QueueClient.Failure.refused("the queue is full") }
+      guard response == .done else { throw QueueClient.Failure.refused("the queue is full") }
     case ("list", 1):
       for job in try await QueueClient(of: cluster).jobs() {
         print(job.name, job.lease.map { "is with worker \($0.worker)" } ?? "waits")

@@ -12,12 +12,12 @@ actor QueueClient {
     /// The servers accept no such request.
     case refused(String)
     /// The last failure, after many. The request may have taken effect.
-    case noAnswer(String)
+    case noResponse(String)
 
     var description: String {
       switch self {
       case .refused(let reason): reason
-      case .noAnswer(let reason): "no server responded in time: \(reason)"
+      case .noResponse(let reason): "no server responded in time: \(reason)"
       }
     }
   }
@@ -36,7 +36,7 @@ actor QueueClient {
     try await self.send(HTTPRequest(.get, "/jobs"))
   }
 
-  private func send<Answer: Decodable>(_ request: HTTPRequest) async throws -> Answer {
+  private func send<Reply: Decodable>(_ request: HTTPRequest) async throws -> Reply {
     let deadline = ContinuousClock.now + .seconds(30)
     while true {
       let place = self.place
@@ -45,14 +45,14 @@ actor QueueClient {
         let response = try await self.http.send(
           request, to: self.servers[place], within: .seconds(3))
         switch response.status {
-        case .ok: return try JSONDecoder().decode(Answer.self, from: Data(response.body))
+        case .ok: return try JSONDecoder().decode(Reply.self, from: Data(response.body))
         case .badRequest: throw Failure.refused(response.text)
         default: failure = response.text
         }
       } catch let error as HTTPClientError {
         failure = "\(error)"
       }
-      guard ContinuousClock.now < deadline else { throw Failure.noAnswer(failure) }
+      guard ContinuousClock.now < deadline else { throw Failure.noResponse(failure) }
       // Another request may have moved on already.
       if self.place == place { self.place = (place + 1) % self.servers.count }
       try await ContinuousClock().sleep(for: .milliseconds(50))

@@ -7,13 +7,15 @@ func serve(_ number: Int, of cluster: Cluster, in directory: String) async throw
   let server = try await RaftServer(
     JobQueue(), at: cluster.peers[number - 1], in: directory, peers: cluster.peers)
   try await server.runUntilTerminated {
-    try await HTTPServer.bind(to: "\(cluster.servers[number - 1])") { await answer($0, by: server) }
-      .serveUntilCancelled()
+    try await HTTPServer.bind(to: "\(cluster.servers[number - 1])") {
+      await response($0, by: server)
+    }
+    .serveUntilCancelled()
   }
 }
 
 /// `POST /commands` applies a command, `GET /jobs` lists the jobs; both in JSON.
-func answer(_ request: HTTPRequest, by server: RaftServer<JobQueue>) async -> HTTPResponse {
+func respond(_ request: HTTPRequest, by server: RaftServer<JobQueue>) async -> HTTPResponse {
   do {
     switch (request.method, request.path) {
     case (.post, "/commands"):

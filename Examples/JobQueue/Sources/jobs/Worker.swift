@@ -35,9 +35,9 @@ struct Worker: Sendable {
 
   /// Does a job; returns `false` if none waits.
   private func doNext(_ work: @escaping Work, on thread: EventLoop) async throws -> Bool {
-    let answer = try await self.queue.send(
+    let response = try await self.queue.send(
       .take(worker: self.name, milliseconds: self.milliseconds))
-    guard case .leased(let job) = answer else { return false }
+    guard case .leased(let job) = response else { return false }
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask(executorPreference: thread) { try await work(job) }
@@ -57,9 +57,9 @@ struct Worker: Sendable {
   private func renew(_ job: JobQueue.Assignment) async throws {
     while true {
       try await ContinuousClock().sleep(for: self.lease / 3)
-      let answer = try await self.queue.send(
+      let response = try await self.queue.send(
         .renew(name: job.name, token: job.token, milliseconds: self.milliseconds))
-      guard answer == .done else { throw LeaseLost() }
+      guard response == .done else { throw LeaseLost() }
     }
   }
 }

@@ -94,7 +94,7 @@ final class MeasuredInfluxDB: MeasuredStore {
     return HTTPRequest(.get, "/query?db=\(Self.database)&epoch=ms&q=\(words.percentEncoded)")
   }
 
-  func rows(of answer: JSONNode) throws(JSONError) -> JSONElements {
-    try answer["results"][0]["series"][0]["values"].elements()
+  func rows(of response: JSONNode) throws(JSONError) -> JSONElements {
+    try response["results"][0]["series"][0]["values"].elements()
   }
 }

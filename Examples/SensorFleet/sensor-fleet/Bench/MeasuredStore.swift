@@ -76,7 +76,7 @@ protocol MeasuredStore: Sendable {
   /// The HTTP request for the query.
   func request(for question: SeriesQuestion) -> HTTPRequest
   /// The rows of a response, each with its time and a value.
-  func rows(of answer: JSONNode) throws(JSONError) -> JSONElements
+  func rows(of response: JSONNode) throws(JSONError) -> JSONElements
 }
 
 /// The fleet of a rig.
@@ -111,10 +111,10 @@ struct MeasuredFleet: MeasuredStore {
 
   func unacknowledged(_ response: HTTPResponse) throws(Failure) -> [Int]? {
     // A server that cannot take any reading responds with text.
-    guard let answer = try? JSONDocument(response.body).root else { return nil }
-    guard let rejected = try? answer["rejected"].elements().count(where: { _ in true }),
+    guard let reply = try? JSONDocument(response.body).root else { return nil }
+    guard let rejected = try? reply["rejected"].elements().count(where: { _ in true }),
       rejected == 0,
-      let missing = try? answer["unacknowledged"].elements().map({ try $0.int() - 1 })
+      let missing = try? reply["unacknowledged"].elements().map({ try $0.int() - 1 })
     else { throw Failure(.failed, "sensor-fleet rejected readings: \(response.text)") }
     return missing
   }
@@ -131,7 +131,7 @@ struct MeasuredFleet: MeasuredStore {
     return HTTPRequest(.get, target)
   }
 
-  func rows(of answer: JSONNode) throws(JSONError) -> JSONElements {
-    try answer["values"]["temperature"].elements()
+  func rows(of response: JSONNode) throws(JSONError) -> JSONElements {
+    try response["values"]["temperature"].elements()
   }
 }

@@ -71,7 +71,7 @@ struct StoreMeasurement: Sendable {
     let start = ContinuousClock.now
     try await self.store.restart()
     let question = self.hourQuestion(0)
-    while (try? self.rows(of: await self.answer(to: question, 0), question))?.isEmpty != false {
+    while (try? self.rows(of: await self.response(to: question, 0), question))?.isEmpty != false {
       if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
       guard start.duration(to: .now) < Self.startTimeout else {
         throw Failure(.failed, "\(self.store.name) serves no query after its restart")
@@ -107,9 +107,9 @@ struct StoreMeasurement: Sendable {
     for turn in 0..<count {
       let question = question(turn)
       let start = ContinuousClock.now
-      let answer = await self.answer(to: question, turn)
+      let response = await self.response(to: question, turn)
       times.append(start.duration(to: .now))
-      let rows = try self.rows(of: answer, question)
+      let rows = try self.rows(of: response, question)
       let wanted = self.load.readings.rows(for: question)
       guard rows.count == wanted else {
         throw Failure(
@@ -125,13 +125,13 @@ struct StoreMeasurement: Sendable {
     for device in 0..<NumberedReadings.devices {
       let question = SeriesQuestion(
         kind: .count, device: device, times: NumberedReadings.start..<self.load.readings.end)
-      sum += Int(try self.rows(of: await self.answer(to: question, device), question).first ?? 0)
+      sum += Int(try self.rows(of: await self.response(to: question, device), question).first ?? 0)
     }
     return sum
   }
 
   /// A server's response; `nil` if there is none.
-  private func answer(to question: SeriesQuestion, _ turn: Int) async -> [UInt8]? {
+  private func response(to question: SeriesQuestion, _ turn: Int) async -> [UInt8]? {
     let addresses = self.store.addresses
     let response = try? await self.load.http.send(
       self.store.request(for: question), to: addresses[turn % addresses.count],
@@ -141,14 +141,14 @@ struct StoreMeasurement: Sendable {
 
   /// The numbers in the rows of a response.
   private func rows(
-    of answer: [UInt8]?, _ question: SeriesQuestion
+    of response: [UInt8]?, _ question: SeriesQuestion
   ) throws(Failure) -> [Double] {
-    guard let answer else {
+    guard let response else {
       throw Failure(.failed, "\(self.store.name) did not respond: \(question)")
     }
     do throws(JSONError) {
       var numbers: [Double] = []
-      for row in try self.store.rows(of: JSONDocument(answer).root) {
+      for row in try self.store.rows(of: JSONDocument(response).root) {
         numbers.append(try row[1].double())
       }
       return numbers

@@ -72,8 +72,8 @@ extension FleetAPI {
       return response
     }
     let bytesMax = HTTPLimits.replication.bodyBytes
-    switch await self.fleet.host.answer(query, in: shard, bytesMax: bytesMax) {
-    case .answer(let bytes):
+    switch await self.fleet.host.respond(query, in: shard, bytesMax: bytesMax) {
+    case .response(let bytes):
       return HTTPResponse(headers: ["Content-Type": "application/json"], body: bytes)
     case .unknownDevice:
       return .text("device: there is no reading of '\(query.device)'\n", .notFound)

@@ -35,7 +35,7 @@ struct FleetAPI: Sendable {
   ]
 
   /// Responds to one request.
-  func answer(_ request: HTTPRequest) async -> HTTPResponse {
+  func respond(_ request: HTTPRequest) async -> HTTPResponse {
     // Until the log has the start of this process, it may have shards that are not applied yet.
     let isStarting = self.fleet.host.state.withLock {
       $0.configuration.shards.isEmpty && !$0.hasBegun(self.fleet.id)
@@ -128,10 +128,10 @@ struct FleetAPI: Sendable {
     if self.fleet.node.isLeader { return await here(request) }
     do {
       let query = request.query.map { "?\($0)" } ?? ""
-      let answer = try await self.fleet.askLeader(
+      let response = try await self.fleet.askLeader(
         target + query, request.body, within: Self.joinTimeout)
       return HTTPResponse(
-        headers: ["Content-Type": "application/json"], body: Array(answer.fragment.bytes))
+        headers: ["Content-Type": "application/json"], body: Array(response.fragment.bytes))
     } catch {
       return .text("\(error)\n", .serviceUnavailable)
     }
@@ -191,11 +191,11 @@ struct FleetAPI: Sendable {
         "this server belongs to the fleet '\(name)', not '\(String(message.fleet.unicodeScalars.prefix(64)))'\n",
         .conflict)
     }
-    guard let answer = await self.fleet.host.receive(message) else {
+    guard let response = await self.fleet.host.receive(message) else {
       return .text("the disk of this server has no room for records\n", .serviceUnavailable)
     }
     return HTTPResponse(
-      headers: ["Content-Type": "application/octet-stream"], body: answer.bytes)
+      headers: ["Content-Type": "application/octet-stream"], body: response.bytes)
   }
 
   // MARK: Form

@@ -4,7 +4,7 @@ import SensorFleetModel
 
 /// The result of a query on one server.
 enum QueryOutcome: Sendable {
-  case answer([UInt8])
+  case response([UInt8])
   case unknownDevice
   case notOwner
   /// The readings are there, and cannot be read.
@@ -14,12 +14,12 @@ enum QueryOutcome: Sendable {
 
   /// Responds to a query from what the device's shard holds.
   init(_ query: SeriesQuery, from content: ShardContent, bytesMax: Int) throws(StoreError) {
-    guard let answer = try SeriesAnswer(to: query, from: content, bytesMax: bytesMax) else {
+    guard let response = try SeriesResponse(to: query, from: content, bytesMax: bytesMax) else {
       self = .unknownDevice
       return
     }
-    if answer.textBytes <= bytesMax, case let json = answer.json, json.count <= bytesMax {
-      self = .answer(json)
+    if response.textBytes <= bytesMax, case let json = response.json, json.count <= bytesMax {
+      self = .response(json)
     } else {
       self = .tooLong
     }
@@ -28,7 +28,7 @@ enum QueryOutcome: Sendable {
 
 extension FleetHost {
   /// Responds to a query if this server owns the device's shard, both before and after reading it.
-  func answer(_ query: SeriesQuery, in shard: ShardID, bytesMax: Int) async -> QueryOutcome {
+  func respond(_ query: SeriesQuery, in shard: ShardID, bytesMax: Int) async -> QueryOutcome {
     guard let content = await self.content(of: shard) else { return .notOwner }
     let outcome = await self.store.read { () throws(StoreError) -> QueryOutcome in
       try QueryOutcome(query, from: content, bytesMax: bytesMax)

@@ -67,14 +67,14 @@ extension FleetHost {
 
   /// Handles a server's response to a message; returns whether it made progress.
   func take(
-    _ answer: ReplicationAnswer, to message: ReplicationMessage, from peer: ServerID
+    _ response: ReplicationResponse, to message: ReplicationMessage, from peer: ServerID
   ) -> Bool {
-    guard answer.parts.count == message.parts.count else { return false }
+    guard response.parts.count == message.parts.count else { return false }
     var isProgress = false
     let now = SteadyClock.now
     let done = self.state.withLock { state in
       var done: [(ShardState.Waiter, Epoch)] = []
-      for (part, result) in zip(message.parts, answer.parts) {
+      for (part, result) in zip(message.parts, response.parts) {
         guard state.shards[part.shard]?.tenure != nil else { continue }
         switch result {
         case .stored(let through):
@@ -106,15 +106,15 @@ extension FleetHost {
 
   /// Stores the records of a message, and responds when all are durable; `nil` if the disk has no
   /// room for them.
-  func receive(_ message: ReplicationMessage) async -> ReplicationAnswer? {
+  func receive(_ message: ReplicationMessage) async -> ReplicationResponse? {
     await withCheckedContinuation { continuation in
       self.store.submit { store throws(StoreError) in
-        var parts: [ReplicationAnswer.Part] = []
+        var parts: [ReplicationResponse.Part] = []
         for part in message.parts {
-          if let answer = try self.receive(part, store) { parts.append(answer) }
+          if let response = try self.receive(part, store) { parts.append(response) }
         }
-        let answer = parts.count == message.parts.count ? ReplicationAnswer(parts) : nil
-        return { continuation.resume(returning: answer) }
+        let response = parts.count == message.parts.count ? ReplicationResponse(parts) : nil
+        return { continuation.resume(returning: response) }
       } orElse: {
         continuation.resume(returning: nil)
       }
@@ -123,7 +123,7 @@ extension FleetHost {
 
   private func receive(
     _ part: ReplicationMessage.Part, _ store: ShardStore
-  ) throws(StoreError) -> ReplicationAnswer.Part? {
+  ) throws(StoreError) -> ReplicationResponse.Part? {
     let log = try store.log(of: part.shard)
     let known = self.state.withLock { $0.knownEpoch(of: part.shard, on: self.id) }
     let judgement = AppendDecision(

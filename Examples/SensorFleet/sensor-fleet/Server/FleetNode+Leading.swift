@@ -23,16 +23,16 @@ extension FleetNode {
     let start = SteadyClock.now
     self.heard.withLock { $0 = [:] }
     var balancedAt = start
-    var answers = Answers()
+    var responses = LastResponses()
     while !Task.isCancelled {
       try? await ContinuousClock().sleep(for: Self.lookInterval)
       let configuration = self.host.configuration
       let now = SteadyClock.now
       let heard = self.heard.withLock { $0 }
-      answers.note(self.node.metrics.replication, at: now)
+      responses.note(self.node.metrics.replication, at: now)
       for server in configuration.servers where server.isServing && !self.isSelf(server) {
         // A server that does not get the log is of no use, even if it reaches this one.
-        let last = min(heard[server.id] ?? start, answers.times[server.id] ?? start)
+        let last = min(heard[server.id] ?? start, responses.times[server.id] ?? start)
         guard now - max(last, start) > Self.lostAfter else { continue }
         _ = try? await leadership.write(.lost(server.id, starts: server.starts))
       }
@@ -49,15 +49,15 @@ extension FleetNode {
   }
 
   /// When each member last responded to a message of the log, by this server's monotonic clock.
-  private struct Answers {
+  private struct LastResponses {
     private(set) var times: [ServerID: Duration] = [:]
     private var newest: [ServerID: Timestamp] = [:]
 
     mutating func note(_ members: [Metrics.Replication], at now: Duration) {
       for member in members {
         let id = ServerID(member.id.rawValue)
-        guard let answered = member.acknowledgedAt, answered != self.newest[id] else { continue }
-        self.newest[id] = answered
+        guard let responded = member.acknowledgedAt, responded != self.newest[id] else { continue }
+        self.newest[id] = responded
         self.times[id] = now
       }
     }

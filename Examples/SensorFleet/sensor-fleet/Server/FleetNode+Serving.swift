@@ -169,8 +169,8 @@ extension FleetNode {
     let request = HTTPRequest(.post, "/replicate" + version, body: body)
     guard
       let response = try? await self.http.send(request, to: address, within: Self.linkTimeout),
-      response.status == .ok, let answer = try? ReplicationAnswer(response.body)
+      response.status == .ok, let reply = try? ReplicationResponse(response.body)
     else { return false }
-    return self.host.take(answer, to: message, from: peer)
+    return self.host.take(reply, to: message, from: peer)
   }
 }

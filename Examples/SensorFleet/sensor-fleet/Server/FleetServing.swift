@@ -73,7 +73,7 @@ struct FleetServing: Sendable {
   ) -> HostedService {
     let api = FleetAPI(
       fleet: fleet, server: server, allowsCuts: self.options.allowsCuts, workload: workload)
-    var service = HostedService { await api.answer($0) }
+    var service = HostedService { await api.respond($0) }
     service.willStop = { fleet.host.close() }
     service.tasks.append {
       if try await fleet.end.value()?.get() != nil { self.logger.log(.notice, "left the fleet") }

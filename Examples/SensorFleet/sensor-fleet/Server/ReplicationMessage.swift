@@ -94,7 +94,7 @@ struct ReplicationMessage: Sendable {
 }
 
 /// A replica's response for each shard, in the order of the message.
-struct ReplicationAnswer: Equatable, Sendable {
+struct ReplicationResponse: Equatable, Sendable {
   enum Part: Equatable, Sendable {
     /// The replica's disk has the primary's records through this one.
     case stored(through: UInt64)

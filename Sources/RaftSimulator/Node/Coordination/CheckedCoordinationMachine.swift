@@ -13,11 +13,11 @@ where
 
   var sessionCount: Int { get }
 
-  func answer(_ query: Coordination.Query) -> Coordination.Answer
+  func respond(_ query: Coordination.Query) -> Coordination.Answer
 }
 
 extension SessionMachine: CoordinationMachine where Machine == Coordination {
-  func answer(_ query: Coordination.Query) -> Coordination.Answer { self.machine.answer(query) }
+  func respond(_ query: Coordination.Query) -> Coordination.Answer { self.machine.answer(query) }
 }
 
 /// A run's machines and clients, with the record of what they did.
@@ -51,7 +51,7 @@ struct CoordinationWorkload<Machine: CoordinationMachine>: UserWorkload {
 
 /// What a client can ask of a node's user machine without a write.
 protocol CoordinationReplica: UserMachine {
-  func answer(_ query: Coordination.Query) -> Coordination.Answer
+  func respond(_ query: Coordination.Query) -> Coordination.Answer
 }
 
 /// One node's machine, whose every step is compared with the record.
@@ -71,7 +71,7 @@ struct CheckedCoordinationMachine<Machine: CoordinationMachine>: CoordinationRep
 
   var digest: UInt64? { self.machine.digest }
 
-  func answer(_ query: Coordination.Query) -> Coordination.Answer { self.machine.answer(query) }
+  func respond(_ query: Coordination.Query) -> Coordination.Answer { self.machine.respond(query) }
 
   mutating func apply(_ command: [UInt8], in context: ApplyContext) async throws -> Finding? {
     let command = try Machine.decode(PayloadReader(command))

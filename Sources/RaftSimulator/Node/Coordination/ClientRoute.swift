@@ -57,7 +57,7 @@ final class ClientRoute: @unchecked Sendable {
       // Whoever is refused may still have a copy under way that is not.
       throw isDoubled ? .outcomeUnknown : error
     }
-    guard !self.loses(), let response = self.record.answer(at: index) else {
+    guard !self.loses(), let response = self.record.response(at: index) else {
       throw await self.silence()
     }
     await self.clock.untilAwake()
@@ -103,12 +103,12 @@ final class ClientRoute: @unchecked Sendable {
       _ = await self.silence()
       throw ReadError.notLeader(nil)
     }
-    let answer = try await life.node.read(query.consistency) {
-      ($0.guest as? any CoordinationReplica)?.answer(query)
+    let response = try await life.node.read(query.consistency) {
+      ($0.guest as? any CoordinationReplica)?.respond(query)
     }
     await life.station.untilAwake()
     await self.clock.untilAwake()
-    guard let answer, !life.isDead else { throw ReadError.notLeader(nil) }
-    return answer
+    guard let response, !life.isDead else { throw ReadError.notLeader(nil) }
+    return response
   }
 }

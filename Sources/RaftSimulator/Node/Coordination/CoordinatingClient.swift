@@ -47,7 +47,7 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
       command, limit throws(SessionError) in
       do throws(SessionError) {
         let response = try await session.write(command, within: limit)
-        record.once.told(.answered(response), of: command)
+        record.once.told(.responded(response), of: command)
         return response
       } catch {
         if case .outcomeUnknown = error {

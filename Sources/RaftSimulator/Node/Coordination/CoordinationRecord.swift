@@ -13,7 +13,7 @@ struct CoordinationEffect {
 final class CoordinationRecord: @unchecked Sendable {
   typealias Response = SessionResponse<Coordination.Response>
 
-  private var answers: [LogIndex: Response] = [:]
+  private var responses: [LogIndex: Response] = [:]
   private var last: LogIndex?
   var once: ExactlyOnce
   var permits = HeldPermits()
@@ -28,7 +28,7 @@ final class CoordinationRecord: @unchecked Sendable {
   }
 
   /// The machines' response to an entry.
-  func answer(at index: LogIndex) -> Response? { self.answers[index] }
+  func response(at index: LogIndex) -> Response? { self.responses[index] }
 
   /// A machine applied an entry; the first one that does is checked, the others must be like it.
   func applied(
@@ -37,14 +37,14 @@ final class CoordinationRecord: @unchecked Sendable {
   ) throws(Finding) {
     let index = context.logID.index
     if let last = self.last, index <= last {
-      guard let known = self.answers[index], !known.isSame(as: response) else { return }
+      guard let known = self.responses[index], !known.isSame(as: response) else { return }
       throw Finding(
         .stateMachineSafety,
         "the response is \(ValueFormatter.of(response)), another node's was \(ValueFormatter.of(known))"
       )
     }
     self.last = index
-    self.answers[index] = response
+    self.responses[index] = response
     self.state = state
     let effect = try self.once.applied(command, response, in: context, leaving: state)
     guard let effect else { return }

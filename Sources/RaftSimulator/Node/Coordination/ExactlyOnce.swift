@@ -16,7 +16,7 @@ struct ExactlyOnce {
 
   /// The outcome that a client saw for a command.
   enum Outcome {
-    case answered(Response)
+    case responded(Response)
     case unknown
     case notWritten
   }
@@ -27,7 +27,7 @@ struct ExactlyOnce {
   }
 
   private var expected: any CoordinationMachine
-  private var answers: [Place: Response] = [:]
+  private var responses: [Place: Response] = [:]
   /// The responses of the commands of sessions that took effect.
   private var effects: [Command: [Response]] = [:]
   private var calls: [(command: Command, outcome: Outcome)] = []
@@ -48,7 +48,7 @@ struct ExactlyOnce {
       effect = CoordinationEffect(command: command, response: response, context: context)
     case (.once(let command, let place), .done(let response)):
       let place = Place(session: place.session, serial: place.serial)
-      if let first = self.answers[place] {
+      if let first = self.responses[place] {
         guard response == first else {
           throw Self.broken(
             command,
@@ -56,7 +56,7 @@ struct ExactlyOnce {
               + ValueFormatter.of(first))
         }
       } else {
-        self.answers[place] = response
+        self.responses[place] = response
         self.effects[command, default: []].append(response)
         effect = CoordinationEffect(command: command, response: response, context: context)
       }
@@ -90,7 +90,7 @@ struct ExactlyOnce {
       throw Finding(.exactlyOnce, "the state is not that of all commands, each applied once")
     }
     var left = self.effects
-    for case (let command, .answered(let response)) in self.calls {
+    for case (let command, .responded(let response)) in self.calls {
       guard let place = left[command]?.firstIndex(of: response) else {
         throw Self.broken(
           command, "got the response \(ValueFormatter.of(response)), and had no such effect")

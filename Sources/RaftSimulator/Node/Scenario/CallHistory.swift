@@ -89,7 +89,7 @@ final class CallHistory: @unchecked Sendable {
     for (place, operation) in call.operations.enumerated() {
       switch outcome {
       case .written(let responses) where place < responses.count:
-        self.history.succeed(operation, with: responses[place].answer, at: time)
+        self.history.succeed(operation, with: responses[place].response, at: time)
       case .read(let value, _):
         self.history.succeed(operation, with: .read(RegisterState(simulated: value)), at: time)
       case .refused, .notRead: self.history.fail(operation, at: time)
@@ -99,7 +99,7 @@ final class CallHistory: @unchecked Sendable {
   }
 
   /// The calls without a response.
-  var unanswered: [Call] { self.calls.filter { $0.outcome == .pending } }
+  var pending: [Call] { self.calls.filter { $0.outcome == .pending } }
 }
 
 extension CallHistory.Wish {
@@ -121,7 +121,7 @@ extension CallHistory.Wish {
 }
 
 extension SimulatedMachine.Response {
-  fileprivate var answer: ClientOperation.Answer {
+  fileprivate var response: ClientOperation.Answer {
     self.isEffective
       ? .written(version: self.index.rawValue)
       : .mismatched(found: RegisterState(simulated: self.found))

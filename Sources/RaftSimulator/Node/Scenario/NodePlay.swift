@@ -127,7 +127,7 @@ final class NodePlay: @unchecked Sendable {
 
   func endClients() async -> Bool {
     self.clientsShallEnd = true
-    return await self.wait(for: "the end of \(self.history.unanswered.prefix(3))") {
+    return await self.wait(for: "the end of \(self.history.pending.prefix(3))") {
       self.clientsRunning == 0 && self.history.outstanding == 0
     }
   }

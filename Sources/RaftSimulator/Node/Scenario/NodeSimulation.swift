@@ -127,7 +127,7 @@ public struct NodeSimulation {
       play.world.fail(
         .liveness,
         "nothing is ready and nobody sleeps; pending: "
-          + "\(play.history.unanswered.prefix(5).map(\.description)); \(play.state)")
+          + "\(play.history.pending.prefix(5).map(\.description)); \(play.state)")
     case .outOfSteps(let steps):
       play.world.fail(.liveness, "not finished after \(steps) steps; \(play.state)")
     }

@@ -13,8 +13,8 @@ extension Input {
       .commitAwaited, .elapsed:
       true
     case .appendReceived, .voteRequested, .preVoteRequested, .transferRequested, .snapshotOffered,
-      .appendAnswered, .voteAnswered, .preVoteAnswered, .snapshotAnswered, .appendSent,
-      .contactRefused, .supportLearned, .transferAnswered, .flushed, .applied, .snapshotBuilt,
+      .appendResponded, .voteResponded, .preVoteResponded, .snapshotResponded, .appendSent,
+      .contactRefused, .supportLearned, .transferResponded, .flushed, .applied, .snapshotBuilt,
       .snapshotReceived:
       false
     }

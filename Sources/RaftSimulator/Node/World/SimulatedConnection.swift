@@ -37,8 +37,8 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   /// Call it when the request is sent.
   func delivery(of request: AppendRequest) -> Delivery<AppendResponse> {
     if let life = self.life.life { self.network.rollbacks?.check(request, sentBy: life) }
-    return { node, answer in
-      node.receive(request, reply: self.network.rollbacks?.watching(request, answer) ?? answer)
+    return { node, response in
+      node.receive(request, reply: self.network.rollbacks?.watching(request, response) ?? response)
     }
   }
 
@@ -47,9 +47,9 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) async throws(TransportError) -> VoteResponse {
     try await self.exchange(
       Message(.vote, "vote request", ValueFormatter.of(request)), within: limit
-    ) { node, answer in
-      let answer = self.network.rollbacks?.watchingVote(of: node.id, answer) ?? answer
-      Self.answer(answer) { () async throws(RequestError) in
+    ) { node, response in
+      let response = self.network.rollbacks?.watchingVote(of: node.id, response) ?? response
+      Self.respond(response) { () async throws(RequestError) in
         try await node.respond(to: request, contact: contact)
       }
     }
@@ -60,9 +60,9 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) async throws(TransportError) -> VoteResponse {
     try await self.exchange(
       Message(.preVote, "pre-vote request", ValueFormatter.of(request)), within: limit
-    ) { node, answer in
-      let answer = self.network.rollbacks?.watchingVote(of: node.id, answer) ?? answer
-      Self.answer(answer) { () async throws(RequestError) in
+    ) { node, response in
+      let response = self.network.rollbacks?.watchingVote(of: node.id, response) ?? response
+      Self.respond(response) { () async throws(RequestError) in
         try await node.respond(toPreVote: request, contact: contact)
       }
     }
@@ -77,8 +77,9 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     let end = request.snapshot.lastLogID
     return try await self.exchange(
       Message(.snapshot, "snapshot", "through \(end)"), within: limit
-    ) { [request] node, answer in
-      Self.answer(answer) { () async throws(RequestError) in try await node.respond(to: request) }
+    ) { [request] node, response in
+      Self.respond(response) { () async throws(RequestError) in try await node.respond(to: request)
+      }
     }
   }
 
@@ -88,8 +89,8 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     self.world.coverage.transfersRequested += 1
     return try await self.exchange(
       Message(.transfer, "transfer request", ValueFormatter.of(request)), within: limit
-    ) { node, answer in
-      Self.answer(answer) { () async throws(RequestError) in
+    ) { node, response in
+      Self.respond(response) { () async throws(RequestError) in
         try await node.respond(to: request, contact: contact)
       }
     }
@@ -100,8 +101,8 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) async throws(TransportError) -> ReadBarrierResponse {
     try await self.exchange(
       Message(.read, "read request", ValueFormatter.of(request)), within: limit
-    ) { node, answer in
-      Self.answer(answer) { () async throws(RequestError) in
+    ) { node, response in
+      Self.respond(response) { () async throws(RequestError) in
         try await node.respond(to: request, contact: contact)
       }
     }
@@ -116,15 +117,15 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
 
   // MARK: One exchange
 
-  private static func answer<Response: Sendable>(
-    _ answer: @escaping @Sendable (Result<Response, RequestError>) -> Void,
+  private static func respond<Response: Sendable>(
+    _ respond: @escaping @Sendable (Result<Response, RequestError>) -> Void,
     _ body: @escaping @Sendable () async throws(RequestError) -> Response
   ) {
     Task {
       do throws(RequestError) {
-        answer(.success(try await body()))
+        respond(.success(try await body()))
       } catch {
-        answer(.failure(error))
+        respond(.failure(error))
       }
     }
   }
@@ -231,14 +232,15 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) {
     let note = Note(
       Message(
-        message.kind.answer, "response to \(message.name)", Self.line(result)), from: self.to,
+        message.kind.response, "response to \(message.name)", Self.line(result)), from: self.to,
       to: self.from, self.world)
     note.sent()
     guard !self.network.loses(from: self.to, to: self.from) else {
       return self.lose(call, note)
     }
     let carry = { self.carryBack(result, to: call, note) }
-    switch self.network.rules.verdict(on: carry, message.kind.answer, from: self.to, to: self.from)
+    switch self.network.rules.verdict(
+      on: carry, message.kind.response, from: self.to, to: self.from)
     {
     case .carry, .twice: carry()
     case .lose: self.lose(call, note)

@@ -7,17 +7,18 @@ import Testing
 @testable import RaftHTTPTransport
 
 @Suite("Responses to appends")
-struct AppendAnswerTests {
+struct AppendResponseShapeTests {
   private static func expect(
     _ response: AppendResponse, end: LogID? = Sample.logID(5), is text: String,
     _ headers: HTTPHeaders, sourceLocation: SourceLocation = #_sourceLocation
   ) throws {
-    let answer = AppendAnswer(response: response, end: end)
-    #expect(Sample.text(answer.jsonBytes()) == text, sourceLocation: sourceLocation)
-    #expect(answer.headers == headers, sourceLocation: sourceLocation)
+    let reply = AppendResponseShape(response: response, end: end)
+    #expect(Sample.text(reply.jsonBytes()) == text, sourceLocation: sourceLocation)
+    #expect(reply.headers == headers, sourceLocation: sourceLocation)
     let root = try JSONDocument(text).root
     #expect(
-      try AppendAnswer(json: root, headers: headers, previous: nil, end: end).response == response,
+      try AppendResponseShape(json: root, headers: headers, previous: nil, end: end).response
+        == response,
       sourceLocation: sourceLocation)
   }
 
@@ -48,7 +49,8 @@ struct AppendAnswerTests {
   func plainConflict() throws {
     let root = try JSONDocument(#""Conflict""#).root
     func outcome(_ previous: LogID?) throws -> AppendOutcome {
-      try AppendAnswer(json: root, headers: [:], previous: previous, end: nil).response.outcome
+      try AppendResponseShape(json: root, headers: [:], previous: previous, end: nil).response
+        .outcome
     }
     let previous = LogID(term: 3, node: 1, index: 9)
     #expect(
@@ -99,10 +101,10 @@ struct AppendAnswerTests {
       (#""Success""#, ["Raft-Flush-Age": "4294967296"]),
       (#""Success""#, ["Raft-Incarnation": "3"]),
     ] as [(String, HTTPHeaders)])
-  func badAnswers(text: String, headers: HTTPHeaders) throws {
+  func badResponses(text: String, headers: HTTPHeaders) throws {
     let root = try JSONDocument(text).root
     #expect(throws: MessageFault.self) {
-      try AppendAnswer(json: root, headers: headers, previous: nil, end: nil)
+      try AppendResponseShape(json: root, headers: headers, previous: nil, end: nil)
     }
   }
 
@@ -121,10 +123,10 @@ struct AppendAnswerTests {
       outcome: outcome, incarnation: values.maybe { $0.incarnation() },
       digest: values.maybe { $0.digest() },
       flushAge: UInt32(truncatingIfNeeded: values.number()))
-    let answer = AppendAnswer(response: response, end: end)
-    let root = try JSONDocument(answer.jsonBytes()).root
+    let reply = AppendResponseShape(response: response, end: end)
+    let root = try JSONDocument(reply.jsonBytes()).root
     #expect(
-      try AppendAnswer(json: root, headers: answer.headers, previous: nil, end: end).response
+      try AppendResponseShape(json: root, headers: reply.headers, previous: nil, end: end).response
         == response)
   }
 }

@@ -20,7 +20,7 @@ extension ServerConnection {
     self.requestNumber += 1
     if let upgrade = self.core.configuration.upgrade, upgrade.isWanted(by: head) {
       self.core.statistics.requests += 1
-      return self.answer(upgrade, request)
+      return self.respond(upgrade, request)
     }
     self.isRequestTimed = false
     self.admit(request)
@@ -46,30 +46,30 @@ extension ServerConnection {
   func callHandler(_ request: HTTPRequest, _ use: Admission.RequestUsage) {
     let number = self.requestNumber
     let handler = request.method == .head ? self.headHandler : self.core.handler
-    let answer = Answer(LoopConfined(self, to: self.core.loop), number, use, handler)
+    let response = HandlerCall(LoopConfined(self, to: self.core.loop), number, use, handler)
     let task: Task<Void, Never>
     if let executor = self.core.configuration.handlerExecutor {
       if #available(macOS 26, *) {
         // Starts synchronously if this is the executor's thread.
         task = Task.immediate(executorPreference: executor) { [request] in
-          await answer.make(to: request)
+          await response.make(to: request)
         }
       } else {
-        task = Task(executorPreference: executor) { [request] in await answer.make(to: request) }
+        task = Task(executorPreference: executor) { [request] in await response.make(to: request) }
       }
     } else if #available(macOS 26, *), case .onLoop = self.core.configuration.handlerStart {
-      task = Task.immediate { [request] in await answer.make(to: request) }
+      task = Task.immediate { [request] in await response.make(to: request) }
     } else {
-      task = Task { [request] in await answer.make(to: request) }
+      task = Task { [request] in await response.make(to: request) }
     }
     if self.awaitsResponse(to: number) { self.task = task }
   }
 
   /// Changes the protocol of the connection, or sends the refusal.
-  private func answer(_ upgrade: Upgrade, _ request: HTTPRequest) {
+  private func respond(_ upgrade: Upgrade, _ request: HTTPRequest) {
     switch upgrade.take(request, self.connection) {
     case .refused(let response):
-      self.answer(response, to: self.requestNumber)
+      self.respond(response, to: self.requestNumber)
     case .accepted(let upgraded, let fields):
       self.head = nil
       self.deadline?.end()
@@ -83,7 +83,7 @@ extension ServerConnection {
   }
 
   /// Calls the handler and passes its response to the loop.
-  private struct Answer: Sendable {
+  private struct HandlerCall: Sendable {
     private let connection: LoopConfined<ServerConnection>
     private let number: Int
     private let use: Admission.RequestUsage
@@ -111,11 +111,11 @@ extension ServerConnection {
     private func deliver(_ response: HTTPResponse) {
       let connection = self.connection.onLoop
       connection.core.admission.end(self.use, of: connection.share)
-      connection.answer(response, to: self.number)
+      connection.respond(response, to: self.number)
     }
   }
 
-  func answer(_ response: HTTPResponse, to number: Int) {
+  func respond(_ response: HTTPResponse, to number: Int) {
     guard self.awaitsResponse(to: number) else { return }
     self.task = nil
     self.send(response)

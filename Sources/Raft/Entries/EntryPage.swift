@@ -1,6 +1,6 @@
 /// Collects the entries that a log store has read for one request, as many as fit into a number of
 /// bytes, but at least one.
-package struct EntryAnswer {
+package struct EntryPage {
   /// The entries, in order.
   package private(set) var slices: [EntrySlice] = []
   private var room: Int

@@ -1,7 +1,7 @@
 import RaftJSON
 
 /// The response to a query; it holds only its own rows, however many values they stand for.
-struct SeriesAnswer {
+struct SeriesResponse {
   /// One value, or the aggregate of a part of the window.
   private struct Row {
     let time: Int64

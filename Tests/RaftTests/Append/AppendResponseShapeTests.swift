@@ -3,7 +3,7 @@ import RaftConcurrency
 import Testing
 
 @Suite("A node's responses to appends", .timeLimit(.minutes(5)))
-struct AppendAnswerTests {
+struct AppendResponseShapeTests {
   /// The same append in the name of another leadership.
   private static func append(
     under vote: Vote, _ entries: [EntrySlice] = [], after previous: LogID? = nil
@@ -20,7 +20,7 @@ struct AppendAnswerTests {
   }
 
   @Test("Each response says how far the logs agree, with entries and without")
-  func answers() async throws {
+  func responses() async throws {
     try await withSoloFollower(SoloNode()) { solo, _ in
       let first = ScriptedLeader.append(from: 0, count: 3)
       let distant = ScriptedLeader.append(from: 10, count: 1)
@@ -37,8 +37,8 @@ struct AppendAnswerTests {
         (Self.append(under: Self.vote(4, 3)), .higherVote(ScriptedLeader.vote)),
       ]
       for (request, expected) in steps {
-        let answer = try await solo.node.respond(to: request)
-        #expect(answer.outcome == expected)
+        let response = try await solo.node.respond(to: request)
+        #expect(response.outcome == expected)
       }
       #expect(solo.node.metrics.lastLogID == end)
     }
@@ -52,10 +52,10 @@ struct AppendAnswerTests {
       let run = EntryRun(
         leader: later.leader, first: 2, count: 1, byteCount: 1, kind: .command, timestamp: .epoch)
       let entries = EntrySlice(EntryChunk(run: run, bytes: [1], ends: [1]))
-      let answer = try await solo.node.respond(
+      let response = try await solo.node.respond(
         to: Self.append(under: later, [entries], after: ScriptedLeader.logID(1)))
       // What it had of the earlier leader from there on is gone.
-      #expect(answer.outcome == .matched(through: LogID(leader: later.leader, index: 2)))
+      #expect(response.outcome == .matched(through: LogID(leader: later.leader, index: 2)))
       let metrics = solo.node.metrics
       #expect(metrics.flushed.vote == later)
       #expect(metrics.flushed.logID == LogID(leader: later.leader, index: 2))

@@ -9,13 +9,13 @@ internal import RaftJSON
 /// `{"HigherVote":Vote}`. The position of a conflict, the receiver's incarnation, the digest of its
 /// state and the age of its oldest unsynced write are header fields. openraft's servers send none
 /// of these fields.
-struct AppendAnswer {
+struct AppendResponseShape {
   var response: AppendResponse
   /// The position of the request's last entry, or the one before its first.
   let end: LogID?
 }
 
-extension AppendAnswer: JSONWritable {
+extension AppendResponseShape: JSONWritable {
   func write(to writer: inout JSONWriter) {
     switch self.response.outcome {
     case .matched(self.end): writer.string("Success")

@@ -3,7 +3,7 @@ internal import RaftCodec
 internal import RaftSockets
 
 /// Resumes a continuation with the response, or with `timedOut` after a time limit.
-final class TimedAnswer {
+final class TimedResponse {
   private var continuation: UnsafeContinuation<Result<WireMessage, LaneFailure>, Never>?
   private let loop: EventLoop
   private var timer: TimerID?
