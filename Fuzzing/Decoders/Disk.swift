@@ -104,7 +104,7 @@ extension Decoder {
   /// Makes the checksums of the header and the records right.
   static func sealedSegment(_ bytes: [UInt8]) throws -> ([UInt8], SegmentHeader) {
     var bytes = bytes
-    guard bytes.count >= SegmentHeader.size else { throw Refused() }
+    guard bytes.count >= SegmentHeader.size else { throw Rejected() }
     bytes.store(CRC32C.checksum(of: bytes, in: 0..<124), at: 124)
     let header = try SegmentHeader(decoding: bytes)
     var start = SegmentHeader.size
@@ -166,7 +166,7 @@ extension Decoder {
       case .description: continue
       case .content(let piece): content += piece
       case .end:
-        guard let description = decoder.description else { throw Refused() }
+        guard let description = decoder.description else { throw Rejected() }
         return Snapshot(description: description, content: content)
       }
     }

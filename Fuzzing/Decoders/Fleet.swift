@@ -94,7 +94,7 @@ extension Decoder {
     var bytes = bytes
     var start = 0
     while start < bytes.count {
-      guard start + 28 <= bytes.count else { throw Refused() }
+      guard start + 28 <= bytes.count else { throw Rejected() }
       let end = min(bytes.count, start + 28 + Int(bytes.number(UInt32.self, at: start)))
       let hash = bytes.withUnsafeBytes {
         ContentHash.of(UnsafeRawBufferPointer(rebasing: $0[start + 12..<end]))
@@ -103,7 +103,7 @@ extension Decoder {
       start = end
     }
     var records: [ShardRecord] = []
-    guard LegacyShards.read(bytes, into: &records) else { throw Refused() }
+    guard LegacyShards.read(bytes, into: &records) else { throw Rejected() }
     return records
   }
 
@@ -115,7 +115,7 @@ extension Decoder {
       read: { bytes in
         // The checksum at the end is made right.
         var bytes = bytes
-        guard bytes.count >= 4 else { throw Refused() }
+        guard bytes.count >= 4 else { throw Rejected() }
         let end = bytes.count - 4
         bytes.store(CRC32C.checksum(of: bytes, in: 0..<end), at: end)
         return try ReplicationMessage(bytes)
@@ -136,7 +136,7 @@ extension Decoder {
       "response",
       [
         ReplicationResponse([
-          .stored(through: 1), .mismatch(agreesThrough: 2), .refused(known: Epoch(3)),
+          .stored(through: 1), .mismatch(agreesThrough: 2), .rejected(known: Epoch(3)),
         ])
       ], write: { $0.bytes }, read: ReplicationResponse.init)
   }
@@ -240,7 +240,7 @@ extension Decoder {
         let time = try MomentReader().milliseconds(
           String(decoding: bytes, as: UTF8.self), of: "time")
         // Years have four digits.
-        guard (0..<253_402_300_800_000).contains(time) else { throw Refused() }
+        guard (0..<253_402_300_800_000).contains(time) else { throw Rejected() }
         return time
       })
   }

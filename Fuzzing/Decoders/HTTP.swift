@@ -37,7 +37,7 @@ extension Decoder {
           var reply = FrameUpgrade.Reply()
           var offset = 0
           let outcome = bytes.withUnsafeBytes { reply.read($0, &offset) }
-          guard case .accepted(let frameBytesMax) = outcome else { throw Refused() }
+          guard case .accepted(let frameBytesMax) = outcome else { throw Rejected() }
           return frameBytesMax
         }),
     ]
@@ -60,7 +60,7 @@ extension Decoder {
     guard read(pieces(of: bytes, cutAt: [bytes.count / 3, bytes.count / 2])) == reading else {
       fatalError("pieces of the message are read as something else")
     }
-    guard reading.error == nil, reading.messages.allSatisfy(\.isComplete) else { throw Refused() }
+    guard reading.error == nil, reading.messages.allSatisfy(\.isComplete) else { throw Rejected() }
     return reading.messages
   }
 
@@ -78,7 +78,7 @@ extension Decoder {
 
   static func response(_ bytes: [UInt8]) throws -> HTTPResponse {
     let messages = try Self.messages(bytes) { readResponse($0, limits: Self.limits) }
-    guard let message = messages.first else { throw Refused() }
+    guard let message = messages.first else { throw Rejected() }
     return HTTPResponse(
       message.head.status, headers: Self.others(message.head.headers), body: message.body)
   }
@@ -122,7 +122,7 @@ extension Decoder {
   }
 
   private static func contact(_ bytes: [UInt8]) throws -> Contact {
-    guard let request = try Self.requests(bytes).first else { throw Refused() }
+    guard let request = try Self.requests(bytes).first else { throw Rejected() }
     return try Contact(request.headers)
   }
 }

@@ -52,7 +52,7 @@ extension Decoder {
             write: { Array(Base64.text($0[...]).utf8) },
             read: { bytes in
               guard let bytes = Base64.bytes(String(decoding: bytes, as: UTF8.self)) else {
-                throw Refused()
+                throw Rejected()
               }
               return bytes
             }),

@@ -56,7 +56,7 @@ extension Decoder {
       Decoder(
         "transcripts", [transcript], write: { Array($0.text(with: []).utf8) },
         read: { bytes in
-          guard bytes.allSatisfy({ $0 < 0x80 }) else { throw Refused() }
+          guard bytes.allSatisfy({ $0 < 0x80 }) else { throw Rejected() }
           return try Transcript(named: "it", text: String(decoding: bytes, as: UTF8.self))
         }),
       Decoder(
@@ -69,7 +69,7 @@ extension Decoder {
             "recovery", ["1 2 3 4,5 why not", "0 0 -  "], write: { Array($0.utf8) },
             read: { bytes in
               let text = String(decoding: bytes, as: UTF8.self)
-              guard let record = UnsafeRecovery.Record(text, of: 1) else { throw Refused() }
+              guard let record = UnsafeRecovery.Record(text, of: 1) else { throw Rejected() }
               return record.text
             }),
           Decoder(

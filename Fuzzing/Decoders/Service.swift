@@ -82,7 +82,7 @@ extension Decoder {
     var scan = try BackupScan("it", size: file.count) { Array(file[$1..<$1 + $0]) }
     var content: [UInt8] = []
     while let piece = try scan.next() { content += piece }
-    guard let (info, meta) = scan.result else { throw Refused() }
+    guard let (info, meta) = scan.result else { throw Rejected() }
     // A name that is not UTF-8 is not written back as it was.
     let header = BackupHeader(
       isLocal: info.isLocal, node: info.node, createdAt: info.createdAt, machine: "")
@@ -131,7 +131,7 @@ extension Decoder {
   private static func responses(in bytes: [UInt8]) throws -> Responses {
     var reader = PayloadReader(bytes)
     guard let responses = try ResponseCoder<Responses>.make().decode(&reader) else {
-      throw Refused()
+      throw Rejected()
     }
     return responses
   }
@@ -162,7 +162,7 @@ extension Decoder {
       isRead.withLock { $0 = state != nil }
       isRead.wake()
     }
-    guard isRead.wait(for: { $0 }) == true else { throw Refused() }
+    guard isRead.wait(for: { $0 }) == true else { throw Rejected() }
     return bytes
   }
 

@@ -51,7 +51,7 @@ extension Decoder {
         }
       }
     }
-    guard reader.isBetweenFrames else { throw Refused() }
+    guard reader.isBetweenFrames else { throw Rejected() }
     return frames
   }
 }

@@ -9,8 +9,8 @@ package final class BackgroundThread: TaskExecutor {
 
   /// Starts a thread with this name.
   ///
-  /// - Throws: ``ThreadRefusal`` if the system provides no thread.
-  package init(named name: String, isUrgent: Bool = false) throws(ThreadRefusal) {
+  /// - Throws: ``ThreadCreationError`` if the system provides no thread.
+  package init(named name: String, isUrgent: Bool = false) throws(ThreadCreationError) {
     self.worker = try WorkerThread(named: name)
     if !isUrgent { _ = self.worker.submit { raft_lower_priority() } }
   }

@@ -6,10 +6,10 @@ package struct SystemThread: Sendable {
 
   /// Starts a thread that runs `body` once; `join` or `detach` it once.
   ///
-  /// - Throws: ``ThreadRefusal`` if the system provides no thread.
+  /// - Throws: ``ThreadCreationError`` if the system provides no thread.
   package static func start(
     named name: String, _ body: @escaping @Sendable () -> Void
-  ) throws(ThreadRefusal) -> SystemThread {
+  ) throws(ThreadCreationError) -> SystemThread {
     let work = Unmanaged.passRetained(Work(name: name, body: body))
     var handle = raft_thread()
     let failure = raft_start_thread(
@@ -23,7 +23,7 @@ package struct SystemThread: Sendable {
       }, work.toOpaque())
     guard failure == 0 else {
       work.release()
-      throw ThreadRefusal(errno: failure)
+      throw ThreadCreationError(errno: failure)
     }
     return SystemThread(handle: handle)
   }
@@ -51,7 +51,7 @@ package struct SystemThread: Sendable {
 }
 
 /// The error if the system provides no thread.
-package struct ThreadRefusal: Error, CustomStringConvertible {
+package struct ThreadCreationError: Error, CustomStringConvertible {
   /// The system's error number.
   package let errno: Int32
 

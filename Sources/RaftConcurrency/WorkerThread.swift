@@ -23,10 +23,10 @@ package final class WorkerThread: Sendable {
   ///
   /// `whenIdle` runs each time the thread has had nothing to do for that long after a job.
   ///
-  /// - Throws: ``ThreadRefusal`` if the system provides no thread.
+  /// - Throws: ``ThreadCreationError`` if the system provides no thread.
   package init(
     named name: String, whenIdle: (after: Duration, job: Job)? = nil
-  ) throws(ThreadRefusal) {
+  ) throws(ThreadCreationError) {
     let work = Monitor(Work())
     self.work = work
     let thread = try SystemThread.start(named: name) {
@@ -49,14 +49,14 @@ package final class WorkerThread: Sendable {
     return isAccepted
   }
 
-  /// Runs the body on the thread and suspends until it returns; throws `refusal` if the thread is
+  /// Runs the body on the thread and suspends until it returns; throws `rejection` if the thread is
   /// stopped.
   package func run<Value: Sendable, Failure: Error>(
-    orThrow refusal: Failure, _ body: @escaping @Sendable () throws(Failure) -> Value
+    orThrow rejection: Failure, _ body: @escaping @Sendable () throws(Failure) -> Value
   ) async throws(Failure) -> Value {
     let result = await withCheckedContinuation { continuation in
       let isAccepted = self.submit { continuation.resume(returning: Result(catching: body)) }
-      if !isAccepted { continuation.resume(returning: .failure(refusal)) }
+      if !isAccepted { continuation.resume(returning: .failure(rejection)) }
     }
     return try result.get()
   }

@@ -24,7 +24,7 @@ struct ConfigurationTree: Sendable, Codable {
   mutating func commit(
     _ transaction: Coordination.Transaction, at index: UInt64
   ) -> Coordination.Response {
-    if let refusal = transaction.refusal { return .refused(refusal) }
+    if let rejection = transaction.rejection { return .refused(rejection) }
     for condition in transaction.conditions {
       let version = self.entry(at: condition.key)?.version
       guard version == condition.version else {

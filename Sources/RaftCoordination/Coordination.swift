@@ -87,7 +87,7 @@ public struct Coordination: SynchronousStateMachine, Codable {
 extension Coordination {
   /// What the state accepts.
   ///
-  /// More is refused, so that neither memory nor a command's time grows without bound.
+  /// More is rejected, so that neither memory nor a command's time grows without bound.
   enum Limits {
     /// Bytes of a name or key.
     static var nameBytes: Int { 1024 }

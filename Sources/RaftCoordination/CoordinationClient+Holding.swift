@@ -51,8 +51,8 @@ extension CoordinationClient {
       let hold: Hold?
       do {
         hold = try await self.acquire(request, within: .seconds(3600))
-      } catch CoordinationError.refused(let refusal) {
-        throw CoordinationError.refused(refusal)
+      } catch CoordinationError.refused(let rejection) {
+        throw CoordinationError.refused(rejection)
       } catch {
         hold = nil
       }
@@ -118,7 +118,7 @@ extension CoordinationClient {
             for: number, toHold: request.name, until: min(end, sent + request.lease / 3))
         case .lost: claim = nil
         case .refused(.held): throw CoordinationError.notHeld
-        case .refused(let refusal): throw CoordinationError.refused(refusal)
+        case .refused(let rejection): throw CoordinationError.refused(rejection)
         case .released, .committed, .conflict: throw CoordinationError.wrongAnswer
         }
       }

@@ -72,8 +72,8 @@ public struct CoordinationClient: Sendable {
   public func commit(
     _ transaction: Coordination.Transaction, within limit: Duration = .seconds(10)
   ) async throws(CoordinationError) -> UInt64 {
-    // No server needs to see what all refuse.
-    if let refusal = transaction.refusal { throw .refused(refusal) }
+    // No server needs to see what all reject.
+    if let rejection = transaction.rejection { throw .refused(rejection) }
     let response: Coordination.Response
     do throws(SessionError) {
       response = try await self.write(.commit(transaction), limit)
@@ -83,7 +83,7 @@ public struct CoordinationClient: Sendable {
     switch response {
     case .committed(let revision): return revision
     case .conflict(let key, let version): throw .conflict(key: key, version: version)
-    case .refused(let refusal): throw .refused(refusal)
+    case .refused(let rejection): throw .refused(rejection)
     case .holds, .waits, .lost, .released: throw .wrongAnswer
     }
   }
@@ -151,7 +151,7 @@ public enum CoordinationError: Error, Hashable, Sendable, CustomStringConvertibl
   /// The reason, and whether the request took effect.
   public var description: String {
     switch self {
-    case .refused(let refusal): "the request had no effect: \(refusal)"
+    case .refused(let rejection): "the request had no effect: \(rejection)"
     case .conflict(let key, let version):
       "nothing was changed: \(key) \(version.map { "has version \($0)" } ?? "is absent")"
     case .notHeld: "the work was not begun: the name was not free in time"

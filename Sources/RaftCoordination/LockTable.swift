@@ -79,7 +79,7 @@ struct LockTable: Sendable, Codable {
   mutating func acquire(
     _ request: Coordination.Acquisition, bytesMax: Int
   ) -> Coordination.Response {
-    if let refusal = self.refusal(of: request) { return .refused(refusal) }
+    if let rejection = self.rejection(of: request) { return .refused(rejection) }
     guard self.bytes < bytesMax else { return .refused(.full) }
     return self.change(request.name, permits: request.permits) { table, lock in
       guard lock.permits == request.permits else { return .refused(.otherPermits) }
@@ -130,7 +130,7 @@ struct LockTable: Sendable, Codable {
 
   // MARK: Rules
 
-  private func refusal(of request: Coordination.Acquisition) -> Coordination.Refusal? {
+  private func rejection(of request: Coordination.Acquisition) -> Coordination.Refusal? {
     guard Coordination.Limits.isName(request.name),
       request.owner.utf8.count <= Coordination.Limits.nameBytes
     else { return .nameOutOfRange }

@@ -101,7 +101,7 @@ extension Coordination {
     var bytes: Int { self.changes.bytes + self.conditions.reduce(0) { $0 + $1.key.utf8.count } }
 
     /// Why no server accepts it.
-    var refusal: Refusal? {
+    var rejection: Refusal? {
       guard self.conditions.count + self.changes.count <= Limits.steps else { return .tooManyKeys }
       let areNamed =
         self.conditions.allSatisfy { Limits.isName($0.key) }

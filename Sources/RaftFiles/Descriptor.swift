@@ -29,7 +29,7 @@ final class Descriptor: Sendable {
     return try body(self.number)
   }
 
-  /// Refuses later calls; the descriptor is closed when the last running call ends.
+  /// Rejects later calls; the descriptor is closed when the last running call ends.
   func close() {
     let (before, _) = self.state.bitwiseOr(1, ordering: .acquiringAndReleasing)
     if before == 0 { _ = RaftPlatform.close(self.number) }

@@ -3,7 +3,7 @@ import RaftPlatform
 /// A lock file of the operating system, held through `flock(2)`.
 ///
 /// The lock belongs to the open file, not to the process. A second lock in the same process opens
-/// the file again, so it is refused, too.
+/// the file again, so it is rejected, too.
 final class SystemFileLock: FileLock {
   let path: String
   private let descriptor: Descriptor

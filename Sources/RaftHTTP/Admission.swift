@@ -48,11 +48,11 @@ final class Admission {
     }
   }
 
-  /// How long a refused client should stay away.
+  /// How long a rejected client should stay away.
   static let retryAfter = Duration.seconds(1)
 
   let isCounted: (@Sendable (HTTPRequest) -> Bool)?
-  let refusal: HTTPResponse
+  let rejection: HTTPResponse
   var requests: SharedQuota
   var bodyBytes: SharedQuota
   private var shares: [String: ClientUsage] = [:]
@@ -63,9 +63,9 @@ final class Admission {
     self.isCounted = isLimited && limits.requests != nil ? limits.isCounted : nil
     self.requests = SharedQuota(limits.requests ?? 0)
     self.bodyBytes = SharedQuota(max(limits.bodyBytes, configuration.limits.bodyBytes))
-    var refusal = limits.refusal
-    refusal.headers["Retry-After"] = "\(Self.retryAfter.components.seconds)"
-    self.refusal = refusal
+    var rejection = limits.refusal
+    rejection.headers["Retry-After"] = "\(Self.retryAfter.components.seconds)"
+    self.rejection = rejection
   }
 
   /// The share of a new connection's address.

@@ -62,7 +62,7 @@ struct MessageFacts {
     }
   }
 
-  /// Refuses a message with two lengths: a proxy might divide it differently.
+  /// Rejects a message with two lengths: a proxy might divide it differently.
   func checkFraming(_ version: HTTPVersion) throws(MalformedMessage) {
     guard self.isChunked else { return }
     guard self.contentLength == nil else {

@@ -1,4 +1,4 @@
-/// Writes the heads of messages; refuses fields that contain control characters.
+/// Writes the heads of messages; rejects fields that contain control characters.
 enum MessageWriter {
   /// The error for a field that cannot be written.
   struct UnwritableField: Error {

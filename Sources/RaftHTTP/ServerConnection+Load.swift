@@ -9,10 +9,10 @@ extension ServerConnection {
     var screening = HTTPServer.Screening.accept
     var headHandling = HeadHandling.asHead
     /// Whether the body of the present request is discarded: it was rejected, or found no room.
-    var isBodyRefused = false
+    var isBodyRejected = false
     /// Until when the client should stay away; `nil` if its last request was taken on.
-    var refusedUntil: ContinuousClock.Instant?
-    /// A request that came too early after a refusal.
+    var rejectedUntil: ContinuousClock.Instant?
+    /// A request that came too early after a rejection.
     var postponed: HTTPRequest?
     /// When the connection began to wait for its client, as a number that grows.
     var waitsSince = 0
@@ -51,8 +51,8 @@ extension ServerConnection {
     }
     if head.method == .head { self.screenAsGet(head) }
     let length = head.contentLength ?? 0
-    self.load.isBodyRefused = !self.holdBody(length)
-    if length > 0, !self.load.isBodyRefused {
+    self.load.isBodyRejected = !self.holdBody(length)
+    if length > 0, !self.load.isBodyRejected {
       self.body.reserveCapacity(min(length, Self.firstBytes))
     }
   }
@@ -69,15 +69,15 @@ extension ServerConnection {
     }
   }
 
-  /// Adds to the body, unless it is refused.
+  /// Adds to the body, unless it is rejected.
   func take(_ part: UnsafeRawBufferPointer) {
-    guard !self.load.isBodyRefused else { return }
+    guard !self.load.isBodyRejected else { return }
     let count = self.body.count + part.count
     if let length = self.head?.contentLength {
       // Doubling would take up to twice the memory that is counted.
       if count > Self.firstBytes { self.body.reserveCapacity(length) }
     } else if !self.holdBody(count) {
-      self.load.isBodyRefused = true
+      self.load.isBodyRejected = true
       self.body = []
       self.release()
       return
@@ -124,13 +124,13 @@ extension ServerConnection {
   /// Passes the request to the handler if the server can take it on.
   func admit(_ request: HTTPRequest) {
     let admission = self.core.admission
-    guard !self.load.isBodyRefused else { return self.refuseForNow() }
+    guard !self.load.isBodyRejected else { return self.rejectForNow() }
     var use = Admission.RequestUsage()
     if let isCounted = admission.isCounted, isCounted(request) {
       guard self.hasRoom(admission) else { return self.shed(request) }
       self.share.requests = admission.requests.change(self.share.requests, by: 1)
       use.requests = 1
-      if self.load.refusedUntil != nil { self.load.refusedUntil = nil }
+      if self.load.rejectedUntil != nil { self.load.rejectedUntil = nil }
     }
     if self.load.heldBytes != 0 {
       // The handler keeps the body, even if the connection ends.
@@ -141,17 +141,17 @@ extension ServerConnection {
 
   private func hasRoom(_ admission: Admission) -> Bool {
     if admission.requests.hasRoom(for: 1, beside: self.share.requests) { return true }
-    guard let end = self.load.refusedUntil, end <= .now else { return false }
+    guard let end = self.load.rejectedUntil, end <= .now else { return false }
     return admission.requests.hasRoom(for: 1, beside: self.share.requests, isOwed: true)
   }
 
-  /// Refuses a request, at once if the client comes for the first time.
+  /// Rejects a request, at once if the client comes for the first time.
   ///
   /// A client that retries too early costs little: its next response waits until it may return.
   private func shed(_ request: HTTPRequest) {
     let now = ContinuousClock.now
-    guard let end = self.load.refusedUntil, end > now, !self.hasClientEnded else {
-      return self.refuseForNow()
+    guard let end = self.load.rejectedUntil, end > now, !self.hasClientEnded else {
+      return self.rejectForNow()
     }
     self.load.postponed = request
     self.deadline?.move(to: now.duration(to: end))
@@ -161,22 +161,22 @@ extension ServerConnection {
   func admitPostponed() -> Bool {
     guard let request = self.load.postponed.take() else { return false }
     // Precedence is for clients that still wait.
-    self.load.refusedUntil = self.hasClientEnded ? nil : .now
+    self.load.rejectedUntil = self.hasClientEnded ? nil : .now
     self.admit(request)
     return true
   }
 
-  private func refuseForNow() {
+  private func rejectForNow() {
     self.core.statistics.overloads += 1
-    self.load.refusedUntil = .now + Admission.retryAfter
-    self.load.isBodyRefused = false
+    self.load.rejectedUntil = .now + Admission.retryAfter
+    self.load.isBodyRejected = false
     self.release()
-    self.respond(self.core.admission.refusal, to: self.requestNumber)
+    self.respond(self.core.admission.rejection, to: self.requestNumber)
   }
 
   /// Responds to a request whose body is not taken, and closes the connection.
-  func refuseBody() {
-    var response = self.core.admission.refusal
+  func rejectBody() {
+    var response = self.core.admission.rejection
     if case .reject(let rejection) = self.load.screening {
       response = rejection
       self.core.statistics.refusals += 1
@@ -194,7 +194,7 @@ extension ServerConnection {
     if self.phase.isIdle {
       self.closeIdle()
     } else {
-      self.refuse(.serviceUnavailable, "the server has too many clients; this request came slowly")
+      self.reject(.serviceUnavailable, "the server has too many clients; this request came slowly")
     }
   }
 }

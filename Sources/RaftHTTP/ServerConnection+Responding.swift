@@ -13,7 +13,7 @@ extension ServerConnection {
 
   func dispatch() {
     guard let head = self.head else { preconditionFailure("a request ended before it began") }
-    if case .reject = self.load.screening { return self.refuseBody() }
+    if case .reject = self.load.screening { return self.rejectBody() }
     let request = self.request(head)
     self.body = []
     self.phase = .responding
@@ -65,10 +65,10 @@ extension ServerConnection {
     if self.awaitsResponse(to: number) { self.task = task }
   }
 
-  /// Changes the protocol of the connection, or sends the refusal.
+  /// Changes the protocol of the connection, or sends the rejection.
   private func respond(_ upgrade: Upgrade, _ request: HTTPRequest) {
     switch upgrade.take(request, self.connection) {
-    case .refused(let response):
+    case .rejected(let response):
       self.respond(response, to: self.requestNumber)
     case .accepted(let upgraded, let fields):
       self.head = nil
@@ -172,7 +172,7 @@ extension ServerConnection {
 
   /// Sends an error and closes the connection, since the bytes after an invalid request cannot be
   /// trusted.
-  func refuse(_ status: HTTPStatus, _ reason: String) {
+  func reject(_ status: HTTPStatus, _ reason: String) {
     self.core.statistics.refusals += 1
     _ = self.write(
       .text("\(reason)\n", status), without: self.head?.method == .head, ending: .close)

@@ -7,7 +7,7 @@ extension ServerConnection {
   /// Whether these are the first bytes of an encrypted connection; its content is then delivered
   /// decrypted.
   ///
-  /// Refuses plain text where encryption is required.
+  /// Rejects plain text where encryption is required.
   func isHandshake(_ input: UnsafeRawBufferPointer) -> Bool {
     guard let security = self.core.configuration.security, !self.isSecurityKnown else {
       return false

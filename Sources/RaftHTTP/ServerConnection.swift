@@ -120,7 +120,7 @@ final class ServerConnection: ConnectionHandler {
         }
       }
     } catch {
-      self.refuse(error.status, error.reason)
+      self.reject(error.status, error.reason)
     }
     self.isParsing = false
     switch self.phase {
@@ -159,7 +159,7 @@ final class ServerConnection: ConnectionHandler {
     self.body = []
     self.expectBody(after: head)
     if head.expectsContinue, !hasMore {
-      if self.load.isBodyRefused { return self.refuseBody() }
+      if self.load.isBodyRejected { return self.rejectBody() }
       self.connection.write(Array("HTTP/1.1 100 Continue\r\n\r\n".utf8))
     }
   }
@@ -208,13 +208,13 @@ final class ServerConnection: ConnectionHandler {
       self.closeIdle()
     case .receiving:
       let limit = self.core.configuration.requestTimeout
-      self.refuse(.requestTimeout, "the request did not arrive within \(limit)")
+      self.reject(.requestTimeout, "the request did not arrive within \(limit)")
     case .responding:
       if self.admitPostponed() { return }
       self.task?.cancel()
       self.task = nil
       self.requestNumber += 1
-      self.refuse(.serviceUnavailable, "the request was not handled in time")
+      self.reject(.serviceUnavailable, "the request was not handled in time")
     case .flushing, .upgraded, .closing:
       break
     }

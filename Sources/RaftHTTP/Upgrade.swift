@@ -7,7 +7,7 @@ package struct Upgrade: Sendable {
     /// The connection changes to the protocol; the fields are sent with the response.
     case accepted(any UpgradedConnection, HTTPHeaders)
     /// The request gets an ordinary response.
-    case refused(HTTPResponse)
+    case rejected(HTTPResponse)
   }
 
   /// The protocol's name in the field `Upgrade`.

@@ -159,7 +159,7 @@ final class InProcessConnection: AppendStreaming {
     }
     return result.mapError { error in
       switch error {
-      case .refused(let refusal): .refused(refusal)
+      case .refused(let rejection): .refused(rejection)
       default: .remote(String(describing: error))
       }
     }

@@ -12,9 +12,9 @@ public import ServiceLifecycle
 /// let group = ServiceGroup(services: [server, cleaner], logger: logger)
 /// ```
 ///
-/// The work begins when this node leads, and is cancelled when it leads no longer. It never overlaps
-/// itself on one node: a new leadership waits until the work of the one before has returned, so the
-/// work must respond to cancellation.
+/// The work begins when this node leads, and is cancelled when it leads no longer. It never
+/// overlaps itself on one node: a new leadership waits until the work of the one before has
+/// returned, so the work must respond to cancellation.
 ///
 /// | the work | then |
 /// |---|---|
@@ -22,13 +22,14 @@ public import ServiceLifecycle
 /// | throws a `WriteError` or `ReadError` that says that the node does not serve now, for instance while it hands over | it begins again when the node serves, unless the leadership ends |
 /// | throws another error | ``run()`` throws it, which ends the service group |
 ///
-/// **Fencing.** Another node may already lead, and do the same work, while this one does not know it
-/// yet. What must not happen twice has to go through `Leadership.write(_:)` of the handle that the work
-/// gets: the write is refused if the leadership is over. For an effect outside of the cluster, first
-/// write that you are about to cause it, and cause it only if the response allows it.
+/// **Fencing.** Another node may already lead, and do the same work, while this one does not know
+/// it yet. What must not happen twice has to go through `Leadership.write(_:)` of the handle that
+/// the work gets: the write is rejected if the leadership is over. For an effect outside of the
+/// cluster, first write that you are about to cause it, and cause it only if the response allows
+/// it.
 ///
-/// In a service group, put it behind the server: groups end their last service first, so the work ends
-/// before the leadership is handed over.
+/// In a service group, put it behind the server: groups end their last service first, so the work
+/// ends before the leadership is handed over.
 public struct LeaderService<Machine: StateMachine>: Service {
   /// The work of one leadership.
   public typealias Work = @Sendable (RaftNode<Machine>.Leadership) async throws -> Void
@@ -40,7 +41,7 @@ public struct LeaderService<Machine: StateMachine>: Service {
   ///
   /// - Parameters:
   ///   - node: The node whose leadership counts.
-  ///   - work: The work; requests to its handle are refused when the leadership has ended.
+  ///   - work: The work; requests to its handle are rejected when the leadership has ended.
   public init(on node: RaftNode<Machine>, _ work: @escaping Work) {
     self.node = node
     self.work = { leadership in
@@ -55,12 +56,13 @@ public struct LeaderService<Machine: StateMachine>: Service {
 
   /// Another service, made anew for each leadership.
   ///
-  /// It is cancelled when the leadership ends. When the service group shuts down gracefully, so does
-  /// the service.
+  /// It is cancelled when the leadership ends. When the service group shuts down gracefully, so
+  /// does the service.
   ///
   /// - Parameters:
   ///   - node: The node whose leadership counts.
-  ///   - service: An expression that makes the service; evaluated at the beginning of each leadership.
+  ///   - service: An expression that makes the service; evaluated at the beginning of each
+  ///     leadership.
   public init(
     on node: RaftNode<Machine>,
     running service: @autoclosure @escaping @Sendable () throws -> any Service
@@ -89,8 +91,8 @@ public struct LeaderService<Machine: StateMachine>: Service {
           await shift.isOver()
           return true
         }
-        // If the node has stopped, it is still up to the group when this service ends: one that ends
-        // by itself counts as a failure.
+        // If the node has stopped, it is still up to the group when this service ends: one that
+        // ends by itself counts as a failure.
         while let isOver = try await group.next(), !isOver {}
         group.cancelAll()
         try await group.waitForAll()
@@ -118,7 +120,7 @@ public struct LeaderService<Machine: StateMachine>: Service {
   }
 }
 
-/// Whether a node has refused a request because it does not serve now.
+/// Whether a node has rejected a request because it does not serve now.
 private func isPassing(_ error: any Error) -> Bool {
   switch error {
   case WriteError.notLeader, WriteError.noQuorum, WriteError.transferring,

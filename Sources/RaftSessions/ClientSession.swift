@@ -111,8 +111,8 @@ where Machine.Response: Codable {
         guard self.clock.now() < deadline else { throw .notWritten("the session has expired") }
       case .refused(.responseDiscarded):
         throw .outcomeUnknown("it was applied once, but the servers have discarded its response")
-      case .refused(let refusal):
-        throw isRepeated ? .outcomeUnknown("\(refusal)") : .refused(refusal)
+      case .refused(let rejection):
+        throw isRepeated ? .outcomeUnknown("\(rejection)") : .refused(rejection)
       case .opened, .closed:
         throw .outcomeUnknown("the response belongs to another command")
       }
@@ -179,7 +179,7 @@ where Machine.Response: Codable {
         state.session = state.session ?? session
         return state.session ?? session
       }
-    case .refused(let refusal): throw .refused(refusal)
+    case .refused(let rejection): throw .refused(rejection)
     case .done, .closed: throw .notWritten("the response belongs to another command")
     }
   }
@@ -251,7 +251,7 @@ public enum SessionError: Error, Hashable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .notWritten(let reason): "the command did not take effect: \(reason)"
-    case .refused(let refusal): "the command did not take effect: \(refusal)"
+    case .refused(let rejection): "the command did not take effect: \(rejection)"
     case .outcomeUnknown(let reason): "the command may have taken effect: \(reason)"
     }
   }

@@ -241,7 +241,7 @@ extension SessionMachine {
   }
 }
 
-/// Its encoding always fails, so the command is refused with `WriteError.notEncodable`.
+/// Its encoding always fails, so the command is rejected with `WriteError.notEncodable`.
 @usableFromInline
 struct MarkedCommand: Encodable {
   @usableFromInline init() {}

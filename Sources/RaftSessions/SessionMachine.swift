@@ -128,7 +128,7 @@ where Machine.Response: Codable {
       switch self.table.judge(place, now: context.timestamp) {
       case .apply: return .apply(command, place)
       case .response(let response): return .respond(.done(response))
-      case .refuse(let refusal): return .respond(.refused(refusal))
+      case .reject(let rejection): return .respond(.refused(rejection))
       case .compare(let earlier):
         guard Self.canEncode(command, to: earlier.fingerprint) else {
           return .respond(.refused(.serialReused))
@@ -137,8 +137,8 @@ where Machine.Response: Codable {
       }
     case .open(let lifetime):
       self.wasOpened = true
-      let refusal = self.table.open(at: index, lifetime, now: context.timestamp)
-      return .respond(refusal.map { .refused($0) } ?? .opened(SessionID(index.rawValue)))
+      let rejection = self.table.open(at: index, lifetime, now: context.timestamp)
+      return .respond(rejection.map { .refused($0) } ?? .opened(SessionID(index.rawValue)))
     case .close(let session):
       self.table.close(session, now: context.timestamp)
       return .respond(.closed)

@@ -26,7 +26,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     }
 
     @inlinable var judgement: Judgement {
-      self.response.map { .response($0) } ?? .refuse(.responseDiscarded)
+      self.response.map { .response($0) } ?? .reject(.responseDiscarded)
     }
   }
 
@@ -70,7 +70,7 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
   enum Judgement {
     case apply
     case response(Response)
-    case refuse(SessionRefusal)
+    case reject(SessionRefusal)
     /// Its number was applied with other bytes.
     case compare(StoredResponse)
   }
@@ -138,11 +138,11 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
     let part = Self.part(of: id)
     guard let found = self.parts[part].index(forKey: id),
       !self.parts[part].values[found].isExpired(at: now)
-    else { return .refuse(.unknownSession) }
+    else { return .reject(.unknownSession) }
     guard !place.isLookup else {
       let session = self.parts[part].values[found]
       return session.responses.first { $0.serial == place.serial }?.judgement
-        ?? .refuse(place.serial < session.settled ? .alreadySettled : .unknownSerial)
+        ?? .reject(place.serial < session.settled ? .alreadySettled : .unknownSerial)
     }
     let isCrowded = self.isLimited && self.usage.responses - self.count >= Self.extraResponsesMax
     return Self.judge(
@@ -165,9 +165,9 @@ struct SessionTable<Response: Codable & Sendable>: Sendable {
       }
       session.responses.releaseSpareCapacity()
     }
-    guard place.serial >= session.settled else { return .refuse(.alreadySettled) }
+    guard place.serial >= session.settled else { return .reject(.alreadySettled) }
     guard let earlier = session.responses.first(where: { $0.serial == place.serial }) else {
-      return place.serial - session.settled < window ? .apply : .refuse(.tooFarAhead)
+      return place.serial - session.settled < window ? .apply : .reject(.tooFarAhead)
     }
     return earlier.fingerprint == place.fingerprint ? earlier.judgement : .compare(earlier)
   }

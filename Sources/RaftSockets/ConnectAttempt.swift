@@ -8,7 +8,7 @@ final class ConnectAttempt: EventSource {
   private var token: SourceToken?
   private var completion: ((Result<Connection, SocketError>) -> Void)?
 
-  /// - Throws: if the system refuses the attempt at once.
+  /// - Throws: if the system rejects the attempt at once.
   init(
     to address: SocketAddress, on loop: EventLoop,
     completion: @escaping (Result<Connection, SocketError>) -> Void

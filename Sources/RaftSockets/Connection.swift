@@ -61,7 +61,7 @@ public final class Connection {
     case none
   }
 
-  /// Takes over a connected, nonblocking descriptor; closes it if the loop refuses it.
+  /// Takes over a connected, nonblocking descriptor; closes it if the loop rejects it.
   init(descriptor: Int32, peer: SocketAddress, loop: EventLoop) throws(SocketError) {
     self.loop = loop
     self.core = loop.core

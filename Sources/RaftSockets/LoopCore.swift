@@ -215,7 +215,7 @@ final class LoopCore {
     return self.taskJobs
   }
 
-  /// Ends all sources and residents; further ones are refused.
+  /// Ends all sources and residents; further ones are rejected.
   func stop() {
     self.isStopping = true
     for slot in self.slots { slot.source?.loopIsStopping() }

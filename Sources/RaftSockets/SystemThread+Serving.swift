@@ -8,7 +8,9 @@ extension SystemThread {
     named name: String, _ body: @escaping @Sendable () -> Void
   ) throws(SocketError) -> SystemThread {
     do {
-      return try withSignalsBlocked { () throws(ThreadRefusal) in try .start(named: name, body) }
+      return try withSignalsBlocked { () throws(ThreadCreationError) in
+        try .start(named: name, body)
+      }
     } catch {
       throw .system(operation: "start a thread", code: error.errno)
     }

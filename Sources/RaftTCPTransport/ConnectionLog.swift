@@ -1,6 +1,6 @@
 internal import RaftConcurrency
 
-/// Counts refused and ended connections, and logs the reasons.
+/// Counts rejected and ended connections, and logs the reasons.
 ///
 /// Logs at most a few lines a second, so that clients of the port cannot fill a disk.
 final class ConnectionLog: Sendable {

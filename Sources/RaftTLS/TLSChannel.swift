@@ -21,7 +21,7 @@ final class TLSChannel: SecureChannel {
   private var hasHeard = false
   private var hasOpened = false
   private var hasFailed = false
-  /// Why the peer's certificate was refused.
+  /// Why the peer's certificate was rejected.
   private var rejectionReason: String?
 
   init(_ context: TLSContext, _ rules: CertificateRules, as side: Side) {

@@ -38,37 +38,37 @@ struct ClusterLoadTests {
     #expect(Self.judge(response) == .bad)
   }
 
-  @Test("The refusal of a busy server is no error")
-  func refusals() {
+  @Test("The rejection of a busy server is no error")
+  func rejections() {
     let body = #"{"Err":{"Overloaded":{"message":"m"}}}"#
     let rest = "Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
-    #expect(Self.judge("HTTP/1.1 503 Service Unavailable\r\n\(rest)") == .refused)
+    #expect(Self.judge("HTTP/1.1 503 Service Unavailable\r\n\(rest)") == .rejected)
     #expect(Self.judge("HTTP/1.1 200 OK\r\n\(rest)") == .bad)
   }
 
   /// Clients that sent requests for a second.
   private static func row(
-    _ operations: Int, refusals: Int = 0, errors: Int = 0
+    _ operations: Int, rejections: Int = 0, errors: Int = 0
   ) -> OverloadReport.Row {
     var outcome = ClientLoad.Outcome(
       operations: operations, errors: errors, nanoseconds: 1_000_000_000)
-    outcome.refusals = refusals
+    outcome.rejections = rejections
     return .init(name: "clients", clients: 1, outcome: outcome)
   }
 
   @Test(
-    "Overload is borne well if most writes succeed, then and later, and others are refused properly",
+    "Overload is borne well if most writes succeed, then and later, and others are rejected properly",
     arguments: [
-      (Self.row(81, refusals: 900), Self.row(100), true), (Self.row(79), Self.row(100), false),
+      (Self.row(81, rejections: 900), Self.row(100), true), (Self.row(79), Self.row(100), false),
       (Self.row(100, errors: 1), Self.row(100), false), (Self.row(100), Self.row(79), false),
-      (Self.row(100), Self.row(100, refusals: 1), false),
+      (Self.row(100), Self.row(100, rejections: 1), false),
     ])
   func overload(
     _ overload: OverloadReport.Row, _ afterwards: OverloadReport.Row, isGood: Bool
   ) {
     let report = OverloadReport(
       best: Self.row(100), overload: overload, reader: Self.row(1),
-      writer: Self.row(1, refusals: 5), afterwards: afterwards, hasSameLeader: true,
+      writer: Self.row(1, rejections: 5), afterwards: afterwards, hasSameLeader: true,
       peakMemory: 1 << 20)
     #expect(report.complaints.isEmpty == isGood)
   }

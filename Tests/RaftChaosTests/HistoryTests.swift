@@ -23,11 +23,11 @@ struct HistoryTests {
         == ["w0-1: it was acknowledged, and server 3 was not asked for it"])
   }
 
-  @Test("A write that was refused, or whose outcome is unknown, may be missing")
+  @Test("A write that was rejected, or whose outcome is unknown, may be missing")
   func unacknowledgedWrites() {
     let ledger = Ledger()
     ledger.note(Self.line, .unknown("no response"))
-    ledger.note(Ledger.Line(key: "w0-2", value: "8"), .refused("no leader"))
+    ledger.note(Ledger.Line(key: "w0-2", value: "8"), .rejected("no leader"))
     #expect(ledger.losses(at: "server 1", holding: ["w0-1": nil]) == [])
     #expect(ledger.unknownCount == 1)
   }
@@ -43,7 +43,7 @@ struct HistoryTests {
     let from = ledger.mark
     write("b", .done(2))
     write("c", .done(3))
-    write("rejected", .refused("no leader"))
+    write("rejected", .rejected("no leader"))
     write("unknown", .unknown("timeout"))
     let to = ledger.mark
     write("later", .unknown("timeout"))

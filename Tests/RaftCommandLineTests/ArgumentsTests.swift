@@ -61,7 +61,7 @@ struct ArgumentsTests {
       ("a --wet=yes", "--wet takes no value"),
       ("a --wet --wet", "--wet is given twice"),
     ])
-  func refusals(line: String, problem: String) {
+  func rejections(line: String, problem: String) {
     #expect(throws: UsageError(problem, verb: "it")) { try self.arguments(line) }
   }
 
@@ -91,7 +91,7 @@ struct ArgumentsTests {
   }
 
   @Test(
-    "What is no number or too large a one is refused", arguments: ["", "k", "12q", "99999999999g"])
+    "What is no number or too large a one is rejected", arguments: ["", "k", "12q", "99999999999g"])
   func noMagnitudes(text: String) {
     #expect(throws: UsageError.self) { try Magnitude.number(text, of: "--n", in: 1...Int.max) }
   }

@@ -81,7 +81,7 @@ struct VerbTests {
     }
   }
 
-  @Test("Entries that are not there are refused, and corrupt ones reported with where to go on")
+  @Test("Entries that are not there are rejected, and corrupt ones reported with where to go on")
   func dumpsWhatIsThere() async throws {
     try await FolderUnderTest.with(Self.payloads) { folder in
       #expect { try self.dump("log", "dump", folder.path, "--from", "99") } throws: {
@@ -137,7 +137,7 @@ struct VerbTests {
   }
 
   @Test("A folder that cannot be used is reported, with status 2")
-  func refusesFolders() async throws {
+  func rejectsDirectories() async throws {
     try await FolderUnderTest.with([]) { folder in
       let store = try await FileStore.open(directory: folder.path, node: 3)
       await #expect { try await Self.report("log", "inspect", folder.path) } throws: {

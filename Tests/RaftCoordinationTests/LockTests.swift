@@ -67,25 +67,25 @@ struct LockTests {
     #expect(try trial.acquire("s", permits: 4, after: .seconds(60)).token != nil)
   }
 
-  @Test("What no lock accepts is refused, and leaves nothing behind")
-  func refusals() throws {
+  @Test("What no lock accepts is rejected, and leaves nothing behind")
+  func rejections() throws {
     var trial = Trial()
-    func refusal(
+    func rejection(
       _ name: String = "b", permits: Int = 1, lease: Duration = .seconds(1), isQueued: Bool = true
     ) throws -> Coordination.Response {
       try trial.apply(
         .acquire(.init(name, permits: permits, lease: lease, isQueued: isQueued)))
     }
-    #expect(try refusal("") == .refused(.nameOutOfRange))
-    #expect(try refusal(String(repeating: "x", count: 1025)) == .refused(.nameOutOfRange))
-    #expect(try refusal(permits: 0) == .refused(.otherPermits))
-    #expect(try refusal(lease: .seconds(-1)) == .refused(.leaseOutOfRange))
-    #expect(try refusal(lease: .seconds(Int64.max)) == .refused(.leaseOutOfRange))
+    #expect(try rejection("") == .refused(.nameOutOfRange))
+    #expect(try rejection(String(repeating: "x", count: 1025)) == .refused(.nameOutOfRange))
+    #expect(try rejection(permits: 0) == .refused(.otherPermits))
+    #expect(try rejection(lease: .seconds(-1)) == .refused(.leaseOutOfRange))
+    #expect(try rejection(lease: .seconds(Int64.max)) == .refused(.leaseOutOfRange))
     #expect(trial.coordination.claimCount == 0)
     _ = try trial.acquire("b", lease: .seconds(60))
-    #expect(try refusal(isQueued: false) == .refused(.held))
+    #expect(try rejection(isQueued: false) == .refused(.held))
     for _ in 1..<1024 { _ = try trial.acquire("b", lease: .seconds(60)) }
-    #expect(try refusal() == .refused(.crowded))
+    #expect(try rejection() == .refused(.crowded))
     #expect(trial.coordination.claimCount == 1024)
   }
 

@@ -32,8 +32,8 @@ struct TreeTests {
     #expect(try trial.apply(.commit(.init([.delete("a")]))) == .committed(revision: 4))
   }
 
-  @Test("A transaction over too many keys or bytes is refused, and so is a full tree")
-  func refusals() throws {
+  @Test("A transaction over too many keys or bytes is rejected, and so is a full tree")
+  func rejections() throws {
     var trial = Trial()
     func response(_ changes: [Coordination.Change]) throws -> Coordination.Response {
       try trial.apply(.commit(.init(changes)))

@@ -18,7 +18,7 @@ struct DamageTests {
     try await OpenStore.disk(after: steps, segmentSize: segmentSize, isClosed: false)
   }
 
-  /// What the disk holds, or how the store refuses it.
+  /// What the disk holds, or how the store rejects it.
   private static func contents(_ disk: SimulatedFileSystem) async -> Result<StoreModel, any Error> {
     do {
       return .success(try await OpenStore.open(disk).readAndClose())
@@ -214,7 +214,7 @@ struct DamageTests {
     #expect(try !disk.names(in: "/data/node/log").contains("00000000000000000001.log"))
   }
 
-  @Test("An entry damaged after the log was loaded is refused when it is read, the others are not")
+  @Test("An entry damaged after the log was loaded is rejected when it is read, the others are not")
   func findsDamageWhenReading() async throws {
     let steps: [Step] = (1...3).map { _ in .append(term: 1, sizes: [60]) }
     let (disk, model) = try await Self.disk(after: steps)

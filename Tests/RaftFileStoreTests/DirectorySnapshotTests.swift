@@ -78,12 +78,12 @@ struct DirectorySnapshotTests {
   }
 
   @Test(
-    "A path that leads out of the directory, or twice to one file, is refused, and nothing is left",
+    "A path that leads out of the directory, or twice to one file, is rejected, and nothing is left",
     arguments: [
       ["../x"], ["a/../../x"], ["/etc/x"], ["./x"], ["a//b"], ["a/"], ["a\u{0}b"], ["b", "a"],
       ["a", "a"], ["a", "a/b"], [".."],
     ])
-  func refusesPaths(_ paths: [String]) async throws {
+  func rejectsPaths(_ paths: [String]) async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     await #expect(throws: StorageError.self) {
       try await DirectorySnapshot(fileSystem: disk).unpack(
@@ -152,7 +152,7 @@ struct DirectorySnapshotTests {
     }
   }
 
-  @Test("On the machine's disk too; a name that is taken is refused, and a pipe is not packed")
+  @Test("On the machine's disk too; a name that is taken is rejected, and a pipe is not packed")
   func forReal() async throws {
     let root = makeTemporaryDirectory()
     let disk = SystemFileSystem()

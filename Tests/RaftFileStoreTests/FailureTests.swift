@@ -136,8 +136,8 @@ struct FailureTests {
     #expect(judged >= 40)
   }
 
-  @Test("Before it is loaded and after it is closed, a log refuses every use")
-  func refusesOutOfTurn() async throws {
+  @Test("Before it is loaded and after it is closed, a log rejects every use")
+  func rejectsOutOfTurn() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     let store = try await FileStore.open(directory: "/data/node", node: 7, fileSystem: disk)
     let early = OpenStore(store: store, loaded: StoredLog(incarnation: store.incarnation))

@@ -11,7 +11,7 @@ struct FolderTests {
   private let disk = SimulatedFileSystem()
 
   /// The error with which the store cannot be opened, if any.
-  private static func refusal(
+  private static func rejection(
     _ disk: any FileSystem, directory: String = OpenStore.directory, node: NodeID = 7,
     cluster: ClusterID? = nil
   ) async -> StorageError? {
@@ -24,15 +24,15 @@ struct FolderTests {
     }
   }
 
-  @Test("A second opening is refused and names the process, until the first one closes")
+  @Test("A second opening is rejected and names the process, until the first one closes")
   func locks() async throws {
     let open = try await OpenStore.open(self.disk)
-    let error = await Self.refusal(self.disk)
+    let error = await Self.rejection(self.disk)
     #expect(error?.kind == .locked)
     #expect(error?.message.contains("process \(self.disk.processID)") == true, "\(error as Any)")
     #expect(error?.message.contains("/data/node") == true)
     await open.store.close()
-    #expect(await Self.refusal(self.disk) == nil)
+    #expect(await Self.rejection(self.disk) == nil)
   }
 
   @Test("An opening that fails leaves the directory free at once")
@@ -40,7 +40,7 @@ struct FolderTests {
     await (try OpenStore.open(self.disk)).store.close()
     for _ in 0..<30 {
       self.disk.failNext(.list, on: "/data/node/snapshots")
-      #expect(await Self.refusal(self.disk)?.kind == .io)
+      #expect(await Self.rejection(self.disk)?.kind == .io)
     }
     await (try OpenStore.open(self.disk)).store.close()
   }
@@ -49,28 +49,28 @@ struct FolderTests {
   func locksForReal() async throws {
     let directory = makeTemporaryDirectory()
     let open = try await OpenStore.open(SystemFileSystem(), directory: directory)
-    let error = await Self.refusal(SystemFileSystem(), directory: directory)
+    let error = await Self.rejection(SystemFileSystem(), directory: directory)
     #expect(error?.kind == .locked)
     #expect(error?.message.hasPrefix("process ") == true, "\(error as Any)")
     await open.store.close()
     try SystemFileSystem().removeAll(directory)
   }
 
-  @Test("The directory of another node is refused")
-  func refusesOtherNode() async throws {
+  @Test("The directory of another node is rejected")
+  func rejectsOtherNode() async throws {
     await (try OpenStore.open(self.disk, node: 7)).store.close()
-    let error = await Self.refusal(self.disk, node: 8)
+    let error = await Self.rejection(self.disk, node: 8)
     #expect(error?.kind == .foreign)
     #expect(error?.message.contains("node 7, not of node 8") == true)
   }
 
-  @Test("The directory of another cluster is refused, that of a recovered one is not")
-  func refusesOtherCluster() async throws {
+  @Test("The directory of another cluster is rejected, that of a recovered one is not")
+  func rejectsOtherCluster() async throws {
     let cluster = ClusterID(high: 1, low: 2)
     let open = try await OpenStore.open(self.disk, cluster: cluster)
     try await open.flush { open.store.log.adopt(cluster, completion: $0) }
     await open.store.close()
-    let error = await Self.refusal(self.disk, cluster: ClusterID(high: 1, low: 3))
+    let error = await Self.rejection(self.disk, cluster: ClusterID(high: 1, low: 3))
     #expect(error?.kind == .foreign)
     for generation in [0, 1] as [UInt32] {
       let again = try await OpenStore.open(
@@ -94,23 +94,23 @@ struct FolderTests {
     await open.store.close()
   }
 
-  @Test("A newer version of the format is refused as foreign")
-  func refusesNewerVersion() async throws {
+  @Test("A newer version of the format is rejected as foreign")
+  func rejectsNewerVersion() async throws {
     await (try OpenStore.open(self.disk)).store.close()
     let file = try self.disk.open("/data/node/IDENTITY", .readWrite)
     try file.write([3], at: 4)
-    let error = await Self.refusal(self.disk)
+    let error = await Self.rejection(self.disk)
     #expect(error?.kind == .foreign)
     #expect(error?.message.contains("upgrade") == true, "\(error as Any)")
   }
 
-  @Test("Any byte of the identity turned is refused")
-  func refusesDamagedIdentity() async throws {
+  @Test("Any byte of the identity turned is rejected")
+  func rejectsCorruptIdentity() async throws {
     await (try OpenStore.open(self.disk)).store.close()
     for offset in 0..<64 {
       let copy = self.disk.copy()
       try copy.flip(bit: offset % 8, at: offset, in: "/data/node/IDENTITY")
-      let error = await Self.refusal(copy)
+      let error = await Self.rejection(copy)
       // A turned version looks like a newer one.
       #expect(error?.kind == (4..<8 ~= offset ? .foreign : .corrupted), "byte \(offset)")
     }
@@ -139,18 +139,18 @@ struct FolderTests {
     #expect(try reader.readUInt32("checksum") == CRC32C.checksum(of: bytes, in: 0..<60))
   }
 
-  @Test("A log without its identity is refused, and so are the segments of another directory")
-  func refusesMixedFiles() async throws {
+  @Test("A log without its identity is rejected, and so are the segments of another directory")
+  func rejectsMixedFiles() async throws {
     await (try OpenStore.open(self.disk)).store.close()
     await (try OpenStore.open(self.disk, directory: "/data/other")).store.close()
     let segment = "/log/00000000000000000001.log"
     let mixed = self.disk.copy()
     try mixed.replaceFile(
       at: "/data/node" + segment, with: try mixed.readFile(at: "/data/other" + segment))
-    let foreign = await Self.refusal(mixed)
+    let foreign = await Self.rejection(mixed)
     #expect(foreign?.kind == .foreign, "\(foreign as Any)")
     try self.disk.remove("/data/node/IDENTITY")
-    #expect(await Self.refusal(self.disk)?.kind == .corrupted)
+    #expect(await Self.rejection(self.disk)?.kind == .corrupted)
   }
 
   @Test("An incarnation stays for as long as the directory, and is new in a new one")

@@ -43,7 +43,7 @@ struct FullDiskTests {
   }
 
   @Test(
-    "Entries are refused in time; votes, truncations and purges are written; space is found again",
+    "Entries are rejected in time; votes, truncations and purges are written; space is found again",
     arguments: [SegmentAllocation.prewritten, .asWritten])
   func goesOn(_ allocation: SegmentAllocation) async throws {
     let disk = SimulatedFileSystem(capacity: 90_000, journal: .nothing)

@@ -82,12 +82,12 @@ struct SnapshotTests {
       try copy.flip(bit: offset % 8, at: offset, in: path)
       // A turned version looks like a newer one.
       let expected: StorageError.Kind = 4..<8 ~= offset ? .foreign : .corrupted
-      #expect(await Self.refusal(copy)?.kind == expected, "byte \(offset) of \(size)")
+      #expect(await Self.rejection(copy)?.kind == expected, "byte \(offset) of \(size)")
     }
   }
 
   /// Why the newest snapshot on the disk cannot be read.
-  private static func refusal(_ disk: SimulatedFileSystem) async -> StorageError? {
+  private static func rejection(_ disk: SimulatedFileSystem) async -> StorageError? {
     do {
       let store = try await FileStore.open(directory: "/data/node", node: 7, fileSystem: disk)
       try await withCleanup {

@@ -46,7 +46,7 @@ struct ViewTests {
     #expect(try view.snapshots(.everything).allSatisfy { $0.damage == nil })
   }
 
-  @Test("A log that lost its newest files is refused, and the last one named", arguments: [1, 3])
+  @Test("A log that lost its newest files is rejected, and the last one named", arguments: [1, 3])
   func newestRemoved(_ count: Int) async throws {
     let steps = (0..<30).map { _ in Step.append(term: 1, sizes: [100]) }
     let (disk, _) = try await Self.disk(after: steps)
@@ -98,7 +98,7 @@ struct ViewTests {
     return try #require(view.log.segments.last { $0.use == .active }?.recordsEnd)
   }
 
-  @Test("A directory in use is refused with its process, and one that is looked at is not opened")
+  @Test("A directory in use is rejected with its process, and one that is looked at is not opened")
   func excludesNodes() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     let open = try await OpenStore.open(disk)
@@ -122,7 +122,7 @@ struct ViewTests {
   }
 
   @Test("Where nothing is, that is said, and nothing is made")
-  func refusesNothing() throws {
+  func rejectsNothing() throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     #expect {
       try FileStoreView.open(directory: "/data/none", fileSystem: disk)

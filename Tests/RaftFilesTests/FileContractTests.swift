@@ -63,8 +63,8 @@ struct FileContractTests {
     }
   }
 
-  @Test("What cannot be opened is refused with the reason", arguments: Disk.allCases)
-  func refusesToOpen(disk: Disk) throws {
+  @Test("What cannot be opened is rejected with the reason", arguments: Disk.allCases)
+  func rejectsToOpen(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
       try files.make("\(root)/a")
       #expect(throws: FileError(.open, root, .other(errno: EISDIR))) {
@@ -124,7 +124,7 @@ struct FileContractTests {
   }
 
   @Test(
-    "A closed handle refuses every use, and a second close does nothing", arguments: Disk.allCases)
+    "A closed handle rejects every use, and a second close does nothing", arguments: Disk.allCases)
   func closes(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
       let path = "\(root)/a"

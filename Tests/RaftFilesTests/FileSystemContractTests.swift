@@ -34,7 +34,7 @@ struct FileSystemContractTests {
   }
 
   @Test("A directory is not made over or below a file", arguments: Disk.allCases)
-  func refusesDirectories(disk: Disk) throws {
+  func rejectsDirectories(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
       let path = "\(root)/a"
       try files.make(path)
@@ -180,15 +180,15 @@ struct FileSystemContractTests {
   func locks(disk: Disk) throws {
     try disk.inEmptyDirectory { files, root in
       let path = "\(root)/lock"
-      let refused = FileError(.lock, path, .locked(byPID: disk.processID))
+      let rejected = FileError(.lock, path, .locked(byPID: disk.processID))
       let first = try files.lock(path)
-      // A refused claim must leave the holder's id for the next one to read.
-      for _ in 1...2 { #expect(throws: refused) { try files.lock(path) } }
+      // A rejected claim must leave the holder's id for the next one to read.
+      for _ in 1...2 { #expect(throws: rejected) { try files.lock(path) } }
       first.release()
       first.release()
       let second = try files.lock(path)
       first.release()
-      #expect(throws: refused) { try files.lock(path) }
+      #expect(throws: rejected) { try files.lock(path) }
       #expect(second.path == path)
     }
   }

@@ -58,7 +58,7 @@ struct SystemFileSystemTests {
     }
   }
 
-  @Test("A close while others read leaves each read whole or refused")
+  @Test("A close while others read leaves each read whole or rejected")
   func closesUnderReaders() throws {
     try inTemporaryDirectory { root in
       let bytes = [UInt8](repeating: 7, count: 4096)

@@ -24,7 +24,7 @@ struct HTTPClientFaultTests {
   }
 
   @Test("Where nobody listens a request is unreachable, and nothing was sent")
-  func refused() async throws {
+  func rejected() async throws {
     // A port that was free a moment ago may be another test's by now; this one is never.
     let nobody = SocketAddress.loopback(port: 1)
     let reason = "\(nobody) refused the connection: no process listens there"
@@ -176,7 +176,7 @@ struct HTTPClientFaultTests {
     #expect(server.acceptCount == 0)
   }
 
-  @Test("Closing the client ends its requests; later ones are refused")
+  @Test("Closing the client ends its requests; later ones are rejected")
   func closing() async throws {
     let gate = Gate()
     let server = try await ScriptedServer(on: self.loop) { connection in

@@ -72,7 +72,7 @@ struct HTTPClientTests {
   }
 
   @Test("The client gets an early rejection, though its body was not read to the end")
-  func earlyRefusal() async throws {
+  func earlyRejection() async throws {
     let server = try await self.loop.serve(.init(limits: HTTPLimits(bodyBytes: 1000))) { _ in
       .init()
     }
@@ -127,7 +127,7 @@ struct HTTPClientTests {
   }
 
   @Test(
-    "A response beyond the limits is refused",
+    "A response beyond the limits is rejected",
     arguments: [
       ("Content-Length: 11\r\n\r\n", "the body exceeds the limit of 10 bytes"),
       ("A: 1\r\nB: 2\r\nC: 3\r\n\r\n", "more than 2 header fields were sent"),
@@ -144,7 +144,7 @@ struct HTTPClientTests {
   }
 
   @Test(
-    "A request that is no HTTP is refused before anything is sent",
+    "A request that is no HTTP is rejected before anything is sent",
     arguments: [
       HTTPRequest(.get, "/a b"), HTTPRequest(.get, "/a\r\nX: 1"), HTTPRequest(.get, ""),
       HTTPRequest(HTTPMethod(rawValue: "G T"), "/"),

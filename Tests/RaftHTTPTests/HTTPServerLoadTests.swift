@@ -9,7 +9,7 @@ import Testing
 struct HTTPServerLoadTests {
   private let loop = LoopPerTest.loop
   private static let write = "POST /write HTTP/1.1\r\nHost: a\r\n\r\n"
-  private static let refused = "HTTP/1.1 503 Service Unavailable\r\n"
+  private static let rejected = "HTTP/1.1 503 Service Unavailable\r\n"
 
   /// Runs a server that takes on so many writes, each of which waits at the gate.
   private func withServer(
@@ -28,8 +28,8 @@ struct HTTPServerLoadTests {
     gate.open()
   }
 
-  @Test("What exceeds the limit is refused at once; all else, and what comes later, is served")
-  func refusal() async throws {
+  @Test("What exceeds the limit is rejected at once; all else, and what comes later, is served")
+  func rejection() async throws {
     try await self.withServer(writes: 2) { server, gate in
       let running = [
         try await connect(to: server.address, on: self.loop),
@@ -39,10 +39,10 @@ struct HTTPServerLoadTests {
       await gate.reached(by: 2)
       let late = try await connect(to: server.address, on: self.loop)
       try await late.write(Self.write)
-      let refusal = try await late.readText()
-      #expect(refusal.hasPrefix(Self.refused))
-      #expect(refusal.contains("\r\nRetry-After: 1\r\n"))
-      #expect(refusal.hasSuffix("\r\n\r\n{\"busy\":true}"))
+      let rejection = try await late.readText()
+      #expect(rejection.hasPrefix(Self.rejected))
+      #expect(rejection.contains("\r\nRetry-After: 1\r\n"))
+      #expect(rejection.hasSuffix("\r\n\r\n{\"busy\":true}"))
       try await late.write("GET /status HTTP/1.1\r\nHost: a\r\n\r\n")
       #expect(try await late.readText().hasSuffix("done"))
       gate.open()
@@ -64,7 +64,7 @@ struct HTTPServerLoadTests {
       let insistent = try await connect(to: server.address, on: self.loop)
       let start = ContinuousClock.now
       try await insistent.write(Self.write + Self.write)
-      #expect(try await insistent.readText().hasPrefix(Self.refused))
+      #expect(try await insistent.readText().hasPrefix(Self.rejected))
       // The second request gets to the handler although the first client's has no response.
       await gate.reached(by: 2)
       #expect(start.duration(to: .now) >= .milliseconds(900))
@@ -88,7 +88,7 @@ struct HTTPServerLoadTests {
       _ = try await other()
       _ = try await other()
       await gate.reached(by: 6)
-      #expect(try await other().readText().hasPrefix(Self.refused))
+      #expect(try await other().readText().hasPrefix(Self.rejected))
     }
   }
 
@@ -112,7 +112,7 @@ struct HTTPServerLoadTests {
     #expect(await server.statistics.connectionsOpen <= 32)
   }
 
-  @Test("Long bodies that find no room are refused, short ones are not")
+  @Test("Long bodies that find no room are rejected, short ones are not")
   func bodies() async throws {
     var configuration = HTTPServer.Configuration(limits: HTTPLimits(bodyBytes: 100_000))
     configuration.load.bodyBytes = 100_000
@@ -125,11 +125,11 @@ struct HTTPServerLoadTests {
     #expect(try await slow.readText().hasSuffix("0"))
     let client = try await connect(to: server.address, on: self.loop)
     try await client.write(post(60_000) + String(repeating: "x", count: 60_000))
-    #expect(try await client.readText().hasPrefix(Self.refused))
+    #expect(try await client.readText().hasPrefix(Self.rejected))
     try await client.write(
       "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\nea60\r\n"
         + String(repeating: "x", count: 60_000) + "\r\n0\r\n\r\n")
-    #expect(try await client.readText().hasPrefix(Self.refused))
+    #expect(try await client.readText().hasPrefix(Self.rejected))
     try await client.write(post(1000) + String(repeating: "x", count: 1000))
     #expect(try await client.readText().hasSuffix("1000"))
     try await slow.write(String(repeating: "x", count: 60_000))

@@ -121,10 +121,10 @@ struct HTTPServerTests {
     await connection.finishWriting()
     let response = try await connection.readToEnd()
     #expect(response == "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nPOST /w hi")
-    let refusal = try await rawExchange(
+    let rejection = try await rawExchange(
       head + "Content-Length: 11\r\n\r\n", with: server.address, on: self.loop)
-    #expect(refusal.hasPrefix("HTTP/1.1 413 Content Too Large\r\n"))
-    #expect(refusal.hasSuffix("\r\n\r\nthe body exceeds the limit of 10 bytes\n"))
+    #expect(rejection.hasPrefix("HTTP/1.1 413 Content Too Large\r\n"))
+    #expect(rejection.hasSuffix("\r\n\r\nthe body exceeds the limit of 10 bytes\n"))
   }
 
   @Test(
@@ -143,7 +143,7 @@ struct HTTPServerTests {
         "431 Request Header Fields Too Large"
       ),
     ])
-  func refusals(request: String, status: String) async throws {
+  func rejections(request: String, status: String) async throws {
     let limits = HTTPLimits(bodyBytes: 10)
     let server = try await self.loop.serve(.init(limits: limits)) { Self.describe($0) }
     let text = try await rawExchange(
@@ -166,7 +166,7 @@ struct HTTPServerTests {
     #expect(!text.contains("evil"))
   }
 
-  @Test("A second server at the same port is refused with the address")
+  @Test("A second server at the same port is rejected with the address")
   func addressInUse() async throws {
     let server = try await self.loop.serve { _ in .init() }
     await #expect(throws: SocketError.addressInUse(server.address)) {

@@ -216,7 +216,7 @@ struct RequestParserTests {
 }
 
 extension RequestParserTests {
-  @Test("Damaged requests are read or refused, the same however they are cut")
+  @Test("Damaged requests are read or rejected, the same however they are cut")
   func damage() {
     var random = SeededGenerator(seed: 11)
     func next(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }

@@ -70,8 +70,8 @@ struct ResponseParserTests {
     #expect(reading.messages.map(\.head.headers) == [["A": "b c d", "E": "f"]])
   }
 
-  @Test("A malformed response is refused with its reason", arguments: malformed)
-  func refused(text: String, reason: String) {
+  @Test("A malformed response is rejected with its reason", arguments: malformed)
+  func rejected(text: String, reason: String) {
     let reading = readResponse([Array(text.utf8)], limits: ResponseParserTests.limits)
     #expect(reading.error?.reason == reason)
   }

@@ -85,7 +85,7 @@ struct JSONFragmentTests {
     arguments: [
       (" 1", 0), ("1 ", 1), ("\n[]", 0), ("[]\r", 2), ("", 0), ("1,2", 1), ("}", 0), ("1} ", 1),
     ])
-  func refused(_ text: String, _ offset: Int) {
+  func rejected(_ text: String, _ offset: Int) {
     let error = #expect(throws: JSONError.self) { try JSONFragment(Array(text.utf8)) }
     #expect(error?.reason == .malformed)
     #expect(error?.offset == offset)

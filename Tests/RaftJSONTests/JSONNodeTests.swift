@@ -51,8 +51,8 @@ struct JSONNodeTests {
     #expect(number.integer(as: Int64.self) == nil)
   }
 
-  @Test("What is no integer, or too large for its type, is refused")
-  func refusedIntegers() {
+  @Test("What is no integer, or too large for its type, is rejected")
+  func rejectedIntegers() {
     #expect(
       self.message { try self.node("18446744073709551616").uint64() }
         == "at $ (byte 0): expected an integer from 0 to 18446744073709551615, "
@@ -181,7 +181,7 @@ struct JSONNodeTests {
       ("[[]]", "at $[0] (byte 1): expected an unsigned integer, found an array"),
       (#""abc""#, #"at $ (byte 0): expected an array, found string "abc""#),
     ])
-  func refusedBytes(_ text: String, _ expected: String) {
+  func rejectedBytes(_ text: String, _ expected: String) {
     #expect(self.message { try self.node(text).bytes() } == expected)
   }
 }

@@ -45,17 +45,17 @@ struct JSONRandomTests {
   @Test("No change of a valid text makes the reader crash, and both ways of checking agree")
   func mutations() {
     var random = SeededGenerator(seed: 6)
-    var refused = 0
+    var rejected = 0
     for _ in 0..<600 {
       let text = JSON.random(depth: 3, using: &random).bytes()
       for _ in 0..<20 {
         var bytes = text
         for _ in 0..<Int.random(in: 1...3, using: &random) { bytes.mutate(using: &random) }
-        if !self.check(bytes) { refused += 1 }
+        if !self.check(bytes) { rejected += 1 }
       }
     }
     // The changes are neither all harmless nor all fatal.
-    #expect(1000..<11_000 ~= refused)
+    #expect(1000..<11_000 ~= rejected)
   }
 
   /// Reads the bytes in every way; true if they are JSON.

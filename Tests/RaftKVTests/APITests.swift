@@ -117,7 +117,7 @@ struct APITests {
     }
   }
 
-  @Test("A value may be as long as a command, and a longer one is refused with the limit")
+  @Test("A value may be as long as a command, and a longer one is rejected with the limit")
   func longValues() async throws {
     try await ServerUnderTest.withLeader { server in
       func write(_ count: Int) async throws -> HTTPResponse {
@@ -135,7 +135,7 @@ struct APITests {
     }
   }
 
-  @Test("Of too many writes, some take effect and the others are refused as overload")
+  @Test("Of too many writes, some take effect and the others are rejected as overload")
   func overload() async throws {
     try await ServerUnderTest.withCluster([1, 2]) { options in
       options.writesMax = 1
@@ -147,22 +147,22 @@ struct APITests {
         }
         return try await group.reduce(into: []) { $0.append($1) }
       }
-      let refusals = responses.filter { $0.status != .ok }
-      #expect((1..<50).contains(refusals.count))
-      for refusal in refusals {
-        #expect(refusal.status == .serviceUnavailable)
-        #expect(refusal.headers["Retry-After"] == "1")
-        #expect(refusal.text.hasPrefix(#"{"Err":{"Overloaded":{"message":""#))
+      let rejections = responses.filter { $0.status != .ok }
+      #expect((1..<50).contains(rejections.count))
+      for rejection in rejections {
+        #expect(rejection.status == .serviceUnavailable)
+        #expect(rejection.headers["Retry-After"] == "1")
+        #expect(rejection.text.hasPrefix(#"{"Err":{"Overloaded":{"message":""#))
       }
       for response in responses where response.status == .ok {
         #expect(response.text.hasPrefix(#"{"Ok":{"log_id":"#))
       }
       let metrics = try await leader.text("/metrics/text")
-      #expect(metrics.contains("\nraft_api_refused_total \(refusals.count)\n"))
+      #expect(metrics.contains("\nraft_api_refused_total \(rejections.count)\n"))
     }
   }
 
-  @Test("Memberships that cannot be are refused by name")
+  @Test("Memberships that cannot be are rejected by name")
   func badMemberships() async throws {
     try await ServerUnderTest.withLeader { server in
       let unknown = try await server.text("/change-membership", "[1,4]")
@@ -233,7 +233,7 @@ struct APITests {
   }
 
   @Test(
-    "A body that makes no request is refused with 400 and the position of the fault",
+    "A body that makes no request is rejected with 400 and the position of the fault",
     arguments: [
       ("/write", "", "at $ (byte 0): expected a value, found the end of the text"),
       ("/write", "{\"Set\":", "at $.Set (byte 7): expected a value, found the end of the text"),
@@ -281,7 +281,7 @@ struct APITests {
     }
   }
 
-  @Test("A request with more values than any needs is refused before they take memory")
+  @Test("A request with more values than any needs is rejected before they take memory")
   func manyValues() async throws {
     try await ServerUnderTest.withOne { server in
       let body = "[" + String(repeating: "[],", count: 1 << 16) + "[]]"

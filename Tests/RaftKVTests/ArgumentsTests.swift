@@ -167,7 +167,7 @@ struct ArgumentsTests {
   }
 
   @Test(
-    "What makes no sense is refused with what was expected",
+    "What makes no sense is rejected with what was expected",
     arguments: [
       ("sevre", "unknown subcommand 'sevre'; did you mean 'serve'?"),
       ("--verbose", "unknown option '--verbose'"),
@@ -223,7 +223,7 @@ struct ArgumentsTests {
         "--heartbeat-interval must be shorter than half of --election-timeout-min (1.5 seconds)"
       ),
     ])
-  func refusals(line: String, problem: String) {
+  func rejections(line: String, problem: String) {
     let error = #expect(throws: UsageError.self) { try Invocation(line.words) }
     #expect(error?.problem == problem)
     #expect(error?.code == .usage)

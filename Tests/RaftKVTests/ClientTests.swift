@@ -79,9 +79,9 @@ struct ClientTests {
 
   @Test("A busy server is asked again, with a compare-and-set too")
   func waitsForBusyServer() async throws {
-    let refusal = #"{"Err":{"Overloaded":{"message":"m"}}}"#
+    let rejection = #"{"Err":{"Overloaded":{"message":"m"}}}"#
     let scripts = [
-      [.json(refusal, .serviceUnavailable), .json(refusal), Self.written], [Self.unknown],
+      [.json(rejection, .serviceUnavailable), .json(rejection), Self.written], [Self.unknown],
     ]
     try await ScriptedServer.with(scripts) { servers, _, client in
       let receipt = try await client.write(Self.swap)
@@ -90,8 +90,8 @@ struct ClientTests {
     }
   }
 
-  @Test("A refusal that certainly changed nothing is retried, a compare-and-set too")
-  func retriesRefusals() async throws {
+  @Test("A rejection that certainly changed nothing is retried, a compare-and-set too")
+  func retriesRejections() async throws {
     let script = [
       Self.nobody, .json(#"{"Err":{"NoQuorum":{"message":"m"}}}"#),
       .json(#"{"Err":{"Overloaded":{"message":"m"}}}"#), .json(#"{"Err":{"Fatal":"Stopped"}}"#),
@@ -105,7 +105,7 @@ struct ClientTests {
   }
 
   @Test("A write that no leader would accept fails at once")
-  func refusals() async throws {
+  func rejections() async throws {
     let tooLarge = #"{"Err":{"TooLarge":{"bytes":9,"limit":8}}}"#
     for (response, message) in [
       (HTTPResponse.text("bad\n", .badRequest), "400 Bad Request: bad\n"),

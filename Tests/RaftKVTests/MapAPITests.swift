@@ -77,14 +77,14 @@ struct MapAPITests {
       #expect(first.value?.value == "mine")
       // Applied again, it would find the key.
       #expect(try await once(0, "a") == first)
-      #expect(try await once(0, "b").addition == .refusal(.serialReused))
+      #expect(try await once(0, "b").addition == .rejection(.serialReused))
       #expect(try await once(1, "a").value == nil)
       _ = try await server.text("/write", #"{"CloseSession":{"session":\#(session)}}"#)
-      #expect(try await once(0, "a").addition == .refusal(.unknownSession))
+      #expect(try await once(0, "a").addition == .rejection(.unknownSession))
     }
   }
 
-  @Test("What a server does not know is refused, even while it is down, until it is removed")
+  @Test("What a server does not know is rejected, even while it is down, until it is removed")
   func gate() async throws {
     try await ServerUnderTest.withCluster([1, 2, 3], outdated: [3]) { servers in
       let client = servers[0].client()

@@ -75,7 +75,7 @@ struct MemoryTests {
     writer.encode(huge)
     var reader = PayloadReader(writer.bytes)
     let restored: KVReceipt = try reader.decode()
-    #expect(restored.response.addition == .refusal(.responseDiscarded))
+    #expect(restored.response.addition == .rejection(.responseDiscarded))
     #expect(restored.byteCount == huge.byteCount)
     #expect(
       String(decoding: writer.bytes, as: UTF8.self).hasSuffix(

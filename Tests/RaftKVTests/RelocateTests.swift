@@ -10,7 +10,7 @@ import Testing
 @Suite("Servers that all have new addresses", .realTime, .timeLimit(.minutes(5)))
 struct RelocateTests {
   @Test(
-    "What is no list of servers with their addresses is refused",
+    "What is no list of servers with their addresses is rejected",
     arguments: [
       "", "1", "1=a:1", "a=a:1/a:2", "1=a:1/a:2/a:3", "1=a:1/a:0", "1=0.0.0.0:1/a:2",
       "1=a:1/a:2,1=a:3/a:4",

@@ -131,8 +131,8 @@ struct SecurityTests {
     for number in 0..<count {
       #expect(try await safe.read(Key("key-\(number)"))?.value == "\(number)")
     }
-    let refused = try await Program.run(["get", "key-0", "--cluster", "\(addresses[0])"])
-    #expect(refused.errors.contains("use TLS"))
+    let rejected = try await Program.run(["get", "key-0", "--cluster", "\(addresses[0])"])
+    #expect(rejected.errors.contains("use TLS"))
   }
 
   private static func await(_ server: SocketAddress, _ client: KVClient) async throws {

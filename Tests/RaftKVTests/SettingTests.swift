@@ -131,7 +131,7 @@ struct SettingTests {
   }
 
   @Test(
-    "A value that no server starts with is refused, with the option and the rule",
+    "A value that no server starts with is rejected, with the option and the rule",
     arguments: [
       ("--pre-vote maybe", "--pre-vote must be on or off, not 'maybe'"),
       ("--purge-batch 0", "--purge-batch must be a number from 1 to 2147483647, not '0'"),
@@ -157,7 +157,7 @@ struct SettingTests {
           + "(1.5 seconds)"
       ),
     ])
-  func refusals(rest: String, problem: String) {
+  func rejections(rest: String, problem: String) {
     let error = #expect(throws: UsageError.self) { try self.configuration(rest.words) }
     #expect(error?.problem == problem)
   }

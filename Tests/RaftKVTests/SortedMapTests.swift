@@ -97,7 +97,7 @@ struct SortedMapTests {
   }
 
   @Test(
-    "What is no map, or not whole, is refused",
+    "What is no map, or not whole, is rejected",
     arguments: [
       "", "{", "}", "[]", #"{"a":{"value":"1","version":2}"#, #"{"a":{"value":"1","version":2},"#,
       #"{"a":{"value":"1","version":2}}}"#, #"{"a":{"value":"1","version":2}"b"#,

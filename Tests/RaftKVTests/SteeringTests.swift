@@ -148,7 +148,7 @@ struct SteeringTests {
   }
 
   @Test(
-    "An invalid command line is refused with what was expected",
+    "An invalid command line is rejected with what was expected",
     arguments: [
       ("trigger", "ACTION is missing"),
       (
@@ -160,7 +160,7 @@ struct SteeringTests {
       ("switch clock on a:1", "NAME must be one of tick, heartbeat, elect, pre-vote, not 'clock'"),
       ("switch tick maybe a:1", "STATE must be on or off, not 'maybe'"),
     ])
-  func refusals(line: String, problem: String) {
+  func rejections(line: String, problem: String) {
     let error = #expect(throws: UsageError.self) { try Self.verb(line) }
     #expect(error?.problem == problem)
   }

@@ -52,7 +52,7 @@ struct TransactionTests {
     #expect(try self.apply(take).value == VersionedValue(value: "me", version: 6))
   }
 
-  @Test("A transaction over too many keys is refused before it is written")
+  @Test("A transaction over too many keys is rejected before it is written")
   func tooMany() {
     let operations = Array(repeating: #"{"Delete":{"key":"a"}}"#, count: 1025)
     let text = #"{"Transaction":{"then":[\#(operations.joined(separator: ","))]}}"#
@@ -146,7 +146,7 @@ struct TransactionTests {
   }
 
   @Test(
-    "Snapshots without new commands are as ever; others carry all, and earlier versions refuse them"
+    "Snapshots without new commands are as ever; others carry all, and earlier versions reject them"
   )
   func snapshots() async throws {
     var replica = KVReplica()

@@ -36,7 +36,7 @@ struct WatchTests {
       let response: KVClient.Reply<ChangeHistory.Page> = try await client.ask(
         "/watch", Array(#"{"since":0,"wait_ms":200}"#.utf8), isRepeatable: true,
         wait: .seconds(60).patient
-      ) { (error: WatchError) in .refuse("\(error)") }
+      ) { (error: WatchError) in .reject("\(error)") }
       #expect(response.value.changes.isEmpty)
     }
   }

@@ -94,8 +94,8 @@ struct MemoryLogStoreTests {
     #expect(stored == StoredLog(incarnation: Incarnation(42)))
   }
 
-  @Test("A closed store refuses writes and reads, and goes on where it was once it is loaded")
-  func refusesWhenClosed() async throws {
+  @Test("A closed store rejects writes and reads, and goes on where it was once it is loaded")
+  func rejectsWhenClosed() async throws {
     let store = MemoryLogStore()
     _ = store.save(Vote(leader: self.leader, isCommitted: true), completion: self.completion())
     _ = store.append(
@@ -137,7 +137,7 @@ struct MemoryLogStoreTests {
   }
 
   @Test("An append that leaves a gap stops the process", .exitsProcess)
-  func refusesGap() async {
+  func rejectsGap() async {
     await #expect(processExitsWith: .failure) {
       let run = EntryRun(
         leader: LeaderID(term: 1, node: 1), first: 5, count: 1, byteCount: 0, kind: .blank,

@@ -34,7 +34,7 @@ struct MemorySnapshotStoreTests {
   }
 
   @Test("A writer that has committed or was abandoned rejects further use")
-  func refusesAfterEnd() async throws {
+  func rejectsAfterEnd() async throws {
     let store = MemorySnapshotStore()
     let committed = try await store.begin(self.meta)
     _ = try await committed.commit()

@@ -110,7 +110,7 @@ struct ReadinessTests {
   }
 
   @Test("A closed descriptor cannot be watched")
-  func refusal() throws {
+  func rejection() throws {
     let bench = try Bench()
     #expect(raft_watch(bench.queue, -1, UInt32(POLLIN), 1) == -1)
     #expect(errno == EBADF)

@@ -81,7 +81,7 @@ struct MachineTests {
     await map.store.close()
   }
 
-  @Test("A snapshot that ends within a row, or has another form, is refused and leaves nothing")
+  @Test("A snapshot that ends within a row, or has another form, is rejected and leaves nothing")
   func badContent() async throws {
     let map = PersistentMap(store: try await self.open())
     let meta = SnapshotMeta(
@@ -108,7 +108,7 @@ struct MachineTests {
     await map.store.close()
   }
 
-  @Test("A table whose store is closed refuses everything")
+  @Test("A table whose store is closed rejects everything")
   func closed() async throws {
     let store = try await self.open()
     let frozen = try store.machine.freeze()

@@ -18,8 +18,8 @@ struct OpeningTests {
     try await RocksDBStore.open(directory: self.directory, node: node, cluster: cluster)
   }
 
-  /// The error with which opening, or loading the log, is refused.
-  private func refusal(
+  /// The error with which opening, or loading the log, is rejected.
+  private func rejection(
     _ node: NodeID = 1, cluster: ClusterID? = nil
   ) async -> StorageError? {
     do {
@@ -43,7 +43,7 @@ struct OpeningTests {
     #expect(try SystemFileSystem().names(in: self.directory) == [])
     try await self.open(3).close()
     #expect(RocksDBStore.node(in: self.directory) == 3)
-    #expect(await self.refusal(3) == nil)
+    #expect(await self.rejection(3) == nil)
   }
 
   /// A store in which a few entries are durable.
@@ -79,25 +79,25 @@ struct OpeningTests {
     await other.close()
   }
 
-  @Test("Another node, and another cluster, are refused; a later generation is not")
+  @Test("Another node, and another cluster, are rejected; a later generation is not")
   func foreign() async throws {
     let store = try await self.open()
     try await self.fill(store)
     await store.close()
-    #expect(await self.refusal(2)?.kind == .foreign)
-    #expect(await self.refusal(cluster: ClusterID(high: 1, low: 3))?.kind == .foreign)
-    #expect(await self.refusal(cluster: ClusterID(high: 1, low: 2, generation: 4)) == nil)
-    #expect(await self.refusal() == nil)
+    #expect(await self.rejection(2)?.kind == .foreign)
+    #expect(await self.rejection(cluster: ClusterID(high: 1, low: 3))?.kind == .foreign)
+    #expect(await self.rejection(cluster: ClusterID(high: 1, low: 2, generation: 4)) == nil)
+    #expect(await self.rejection() == nil)
   }
 
   @Test("While it is open nobody else opens it")
   func locked() async throws {
     let store = try await self.open()
-    let refusal = await self.refusal()
-    #expect(refusal?.kind == .locked)
-    #expect(refusal?.message.contains("process \(getpid())") == true)
+    let rejection = await self.rejection()
+    #expect(rejection?.kind == .locked)
+    #expect(rejection?.message.contains("process \(getpid())") == true)
     await store.close()
-    #expect(await self.refusal() == nil)
+    #expect(await self.rejection() == nil)
   }
 
   @Test("A database that was never finished is made anew")
@@ -110,7 +110,7 @@ struct OpeningTests {
     #expect(again.incarnation != store.incarnation)
     await again.close()
     #expect(try SystemFileSystem().status(of: mark) == nil)
-    #expect(await self.refusal(2) == nil)
+    #expect(await self.rejection(2) == nil)
   }
 
   @Test("A file store's directory is rejected, and so is a database without CURRENT or synced")
@@ -118,7 +118,7 @@ struct OpeningTests {
     let disk = SystemFileSystem()
     try disk.createDirectory(FilePath.joining(self.directory, "log"))
     try disk.open(FilePath.joining(self.directory, "IDENTITY"), .createNew).close()
-    #expect(await self.refusal()?.kind == .foreign)
+    #expect(await self.rejection()?.kind == .foreign)
     try SystemFileSystem().removeAll(self.directory)
     let store = try await self.open()
     await store.close()
@@ -154,7 +154,7 @@ struct OpeningTests {
     try log.write([UInt8](repeating: 0, count: 1 << 18), at: 1 << 19)
     log.close()
     // If the synced count includes that write, it is lost; otherwise it was never acknowledged.
-    #expect(await self.refusal()?.kind == .corrupted)
+    #expect(await self.rejection()?.kind == .corrupted)
     try disk.replaceFile(at: count, with: before)
     let again = try await self.open()
     #expect(try await again.log.load().last?.index == 2)
@@ -233,7 +233,7 @@ struct OpeningTests {
     #expect(sortedCount >= 4 && tried >= 150 && told > tried / 4)
   }
 
-  @Test("A device that refuses a write stops the store for good, with a typed error", .exitsProcess)
+  @Test("A device that rejects a write stops the store for good, with a typed error", .exitsProcess)
   func failingDevice() async throws {
     await #expect(processExitsWith: .exitCode(17)) {
       // Nothing this process writes may be larger: the system returns EFBIG, as a device might EIO.

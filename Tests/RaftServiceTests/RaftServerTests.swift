@@ -163,7 +163,7 @@ struct RaftServerTests {
   }
 
   @Test("If its port is in use, its folder is free again")
-  func refused() async throws {
+  func rejected() async throws {
     try await Self.withFolder { folder in
       let first = try await RaftServer(
         id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(folder)/1")

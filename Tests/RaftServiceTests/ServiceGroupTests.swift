@@ -87,7 +87,8 @@ struct ServiceGroupTests {
     let log = InMemoryLogHandler()
     let logger = Logger(label: "node-1") { _ in log }
     let node = try RaftNode(
-      id: 1, machine: Refuser(), logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore(),
+      id: 1, machine: FailingMachine(), logStore: MemoryLogStore(),
+      snapshotStore: MemorySnapshotStore(),
       transport: InProcessNetwork().transport(for: 1))
     node.logEvents(to: logger)
     let group = ServiceGroup(services: [node], logger: logger)
@@ -129,13 +130,13 @@ struct ServiceGroupTests {
 }
 
 /// A machine that fails with the first command.
-private struct Refuser: SynchronousStateMachine, FrozenState {
-  struct Refusal: Error, CustomStringConvertible {
+private struct FailingMachine: SynchronousStateMachine, FrozenState {
+  struct Rejection: Error, CustomStringConvertible {
     let description = "rejects everything"
   }
 
   mutating func apply(_ command: [UInt8], in context: ApplyContext) throws -> Int {
-    throw Refusal()
+    throw Rejection()
   }
 
   func freeze() -> any FrozenState { self }

@@ -68,7 +68,7 @@ struct AccessListTests {
       (Self.request(token: " #c"), nil, nil),
     ]
     for (request, code, rest) in cases {
-      let response = access.refusal(of: request, needing: .write)
+      let response = access.rejection(of: request, needing: .write)
       #expect(response?.status.code == code)
       #expect(response?.headers["WWW-Authenticate"] == rest.map { #"Bearer realm="raft""# + $0 })
     }
@@ -81,7 +81,7 @@ struct AccessListTests {
     let file = "\(directory.path)/access"
     #expect(Output.write("operate certificate admin", toFile: file))
     let access = try AccessControl(file: file) { _ in }
-    let response = access.refusal(of: Self.request(from: "carol"), needing: .read)
+    let response = access.rejection(of: Self.request(from: "carol"), needing: .read)
     #expect(response?.status == .unauthorized)
     #expect(response?.text.contains("the certificate 'carol' has no rights") == true)
   }

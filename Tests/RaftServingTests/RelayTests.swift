@@ -119,7 +119,7 @@ struct RelayTests {
   }
 
   @Test("A connection to a port at which nothing listens ends")
-  func refusal() throws {
+  func rejection() throws {
     let relay = try Relay(delay: LinkDelay(roundTrip: 2))
     defer { relay.stop() }
     let closed = try LocalSocket.listening()

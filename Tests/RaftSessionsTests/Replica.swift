@@ -39,8 +39,8 @@ struct Replica<Machine: SynchronousStateMachine> where Machine.Response: Codable
   ) throws -> SessionRefusal? {
     let place = SessionCommand<Machine.Command>.Place(
       SessionID(UInt64(session)), serial: UInt64(serial), settled: UInt64(settled))
-    guard case .refused(let refusal) = try self.apply(.once(command, place)) else { return nil }
-    return refusal
+    guard case .refused(let rejection) = try self.apply(.once(command, place)) else { return nil }
+    return rejection
   }
 
   /// Restores a snapshot of the machine, or one with these bytes.

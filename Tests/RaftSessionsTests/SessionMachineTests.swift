@@ -50,7 +50,7 @@ private struct Desk {
     let place = SessionCommand<Int>.Place(session, serial: serial, settled: settled)
     switch try self.apply(.once(step, place), after: time) {
     case .done(let sum): return "\(sum)"
-    case .refused(let refusal): return refusal.rawValue
+    case .refused(let rejection): return rejection.rawValue
     case .opened, .closed: return "?"
     }
   }
@@ -72,7 +72,7 @@ struct SessionMachineTests {
   }
 
   @Test("A command that cannot get a correct response is rejected, and not applied")
-  func refusals() throws {
+  func rejections() throws {
     var desk = Desk()
     let session = try desk.open()
     #expect(try desk.once(1, session, 3, settled: 3) == "1")

@@ -47,7 +47,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("Listening at a foreign address is refused with that address")
+  @Test("Listening at a foreign address is rejected with that address")
   func foreignAddress() async throws {
     try await withLoop { loop in
       let foreign = try SocketAddress(parsing: "192.0.2.1:0")
@@ -57,8 +57,8 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A port where nobody listens refuses the connection")
-  func refused() async throws {
+  @Test("A port where nobody listens rejects the connection")
+  func rejected() async throws {
     try await withLoop { loop in
       // A port that was free a moment ago may be another test's by now; this one is never.
       let nobody = SocketAddress.loopback(port: 1)

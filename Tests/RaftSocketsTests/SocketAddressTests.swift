@@ -55,7 +55,7 @@ struct SocketAddressTests {
       ("h st:80", "the host is neither an IP address nor a possible name"),
       ("http://h:80", "a scheme or a path is not allowed"),
     ])
-  func refused(text: String, problem: String) {
+  func rejected(text: String, problem: String) {
     let error = #expect(throws: SocketAddressError.self) { try SocketAddress(parsing: text) }
     #expect(error?.problem == problem)
     #expect(

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RaftSockets
 
-@Suite("What is said of sockets that the system refuses")
+@Suite("What is said of sockets that the system rejects")
 struct SocketErrorTests {
   @Test(
     "A connection that is not made is not taken for a port that cannot be listened at",

@@ -75,8 +75,8 @@ struct StoreCodableTests {
     #expect(back.byteCount == 0)
   }
 
-  @Test("Bytes that are cut, or go on, are refused wherever that is")
-  func refusesOtherLengths() throws {
+  @Test("Bytes that are cut, or go on, are rejected wherever that is")
+  func rejectsOtherLengths() throws {
     let all: [([UInt8], ([UInt8]) throws(StorageError) -> Void)] = [
       (
         Vote(leader: Self.leader, isCommitted: false).encoded(),
@@ -101,7 +101,7 @@ struct StoreCodableTests {
   }
 
   @Test("A membership of a newer version is foreign, not damaged")
-  func refusesNewer() throws {
+  func rejectsNewer() throws {
     var bytes = try Self.membership().encoded()
     bytes[4] = 200  // behind the length
     let newer = bytes

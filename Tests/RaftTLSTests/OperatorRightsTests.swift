@@ -106,10 +106,10 @@ struct OperatorRightsTests {
       let foreign = "\(certificates.path)/foreign"
       try CertificateAuthority(in: certificates.path, for: "billing")
         .issue(for: .client("admin"), into: foreign)
-      let refusal = await #expect(throws: HTTPClientError.self) {
+      let rejection = await #expect(throws: HTTPClientError.self) {
         try await status(.tls(certificates: foreign))
       }
-      #expect("\(refusal as Any)".contains("not a member of billing"))
+      #expect("\(rejection as Any)".contains("not a member of billing"))
       // It is the server's check that counts.
       let curl = Curl(certificates: foreign, folder: foreign)
       let response = try await curl.send(

@@ -36,7 +36,7 @@ struct TLSTests {
       try certificates.issue(.member(1, hosts: ["db.example"]), as: "1")
       let last = try await repeated(
         until: "its certificate names member 1 of orders, not 127.0.0.1"
-      ) { try await HTTPClient(on: loop, .tls(certificates: bare)).refusal(of: address) }
+      ) { try await HTTPClient(on: loop, .tls(certificates: bare)).rejection(of: address) }
       #expect(last == nil)
     }
   }
@@ -64,21 +64,21 @@ struct TLSTests {
     try await withServer { folder, certificates, loop, address in
       let client = HTTPClient(on: loop, try certificates.member(2))
       #expect(
-        try await client.refusal(of: address, member: 3).contains(
+        try await client.rejection(of: address, member: 3).contains(
           "its certificate names member 1 of orders, not member 3 of orders"))
       // A kept connection to the same address is not used for another member either.
       #expect(try await client.get(address, member: 1) == "encrypted member 2 2")
       #expect(
-        try await client.refusal(of: address, member: 3).contains("not member 3 of orders"))
+        try await client.rejection(of: address, member: 3).contains("not member 3 of orders"))
       let strangers = try Certificates(in: folder, cluster: "strangers")
       let stranger = HTTPClient(on: loop, try strangers.member(2))
       #expect(
-        try await stranger.refusal(of: address, member: 1).contains(
+        try await stranger.rejection(of: address, member: 1).contains(
           "its certificate is not valid"))
     }
   }
 
-  @Test("A certificate that has expired is refused, and the reason is reported")
+  @Test("A certificate that has expired is rejected, and the reason is reported")
   func expired() async throws {
     try await withServer { _, certificates, loop, address in
       let client = HTTPClient(on: loop, try certificates.member(2, days: -1))
@@ -134,9 +134,9 @@ struct TLSTests {
   func replaced() async throws {
     try await withServer { _, certificates, loop, address in
       let folder = try certificates.issue(.client("before"))
-      let refusal = Promise<String>()
+      let rejection = Promise<String>()
       let security = try ConnectionSecurity.tls(certificates: folder) { line in
-        if line.contains("stay in use") { refusal.keep(line) }
+        if line.contains("stay in use") { rejection.keep(line) }
       }
       let client = HTTPClient(on: loop, security)
       #expect(try await client.get(address) == "encrypted before -")
@@ -148,12 +148,12 @@ struct TLSTests {
       try certificates.issue(.client("after"))
       #expect(try await repeated(until: "encrypted after -", askAnew) == nil)
       try SystemFileSystem().replaceFile(at: "\(folder)/tls.crt", with: Array("nonsense".utf8))
-      let isRefused = try await repeated(until: "tls.crt") {
+      let isRejected = try await repeated(until: "tls.crt") {
         let response = try await askAnew()
         #expect(response == "encrypted after -")
-        return refusal.current ?? ""
+        return rejection.current ?? ""
       }
-      #expect(isRefused == nil)
+      #expect(isRejected == nil)
     }
   }
 
@@ -175,7 +175,7 @@ struct TLSTests {
     }
   }
 
-  @Test("Where encryption is required, plain text is refused with the reason")
+  @Test("Where encryption is required, plain text is rejected with the reason")
   func plainText() async throws {
     try await withServer { _, _, loop, address in
       let response = try await HTTPClient(on: loop).send(
@@ -232,7 +232,7 @@ struct TLSTests {
 }
 
 extension HTTPClient {
-  fileprivate func refusal(of address: SocketAddress, member: UInt64? = nil) async throws
+  fileprivate func rejection(of address: SocketAddress, member: UInt64? = nil) async throws
     -> String
   {
     do throws(HTTPClientError) {

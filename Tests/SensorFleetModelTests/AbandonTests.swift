@@ -8,10 +8,10 @@ struct AbandonTests {
   func abandon() throws {
     var fleet = try ConfigurationTests.fleet(of: 5)
     let (first, last) = (fleet.shards[0].inSync[0], fleet.shards[0].inSync[1])
-    #expect(throws: FleetRefusal.self) { try fleet.apply(.abandon(last), at: 101) }
+    #expect(throws: FleetRejection.self) { try fleet.apply(.abandon(last), at: 101) }
     for id in [first, last] { try fleet.apply(.lost(id, starts: 1), at: 102) }
-    #expect(throws: FleetRefusal.self) { try fleet.apply(.abandon(first), at: 103) }
-    #expect(throws: FleetRefusal.self) { try fleet.apply(.leave(last), at: 103) }
+    #expect(throws: FleetRejection.self) { try fleet.apply(.abandon(first), at: 103) }
+    #expect(throws: FleetRejection.self) { try fleet.apply(.leave(last), at: 103) }
     let before = fleet
     try fleet.apply(.abandon(last), at: 104)
     for (old, new) in zip(before.shards, fleet.shards) {

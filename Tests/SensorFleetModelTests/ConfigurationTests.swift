@@ -100,7 +100,7 @@ struct ConfigurationTests {
     // The other one lacks what was acknowledged meanwhile: it gets nothing.
     try fleet.apply(.started(ServerID(1), store: "store-1"), at: 302)
     #expect(fleet.shards.allSatisfy { $0.primary == nil && $0.filling.isEmpty })
-    #expect(throws: FleetRefusal.lastInSync(ShardID(0), ServerID(2))) {
+    #expect(throws: FleetRejection.lastInSync(ShardID(0), ServerID(2))) {
       try fleet.apply(.leave(ServerID(2)), at: 303)
     }
     try fleet.apply(.started(ServerID(2), store: "store-2"), at: 304)
@@ -191,7 +191,7 @@ struct ConfigurationTests {
     }
     #expect(digests.count == 3)
     for days in [0, -1, 36_501] {
-      #expect(throws: FleetRefusal.self) { try fleet.apply(.keep(days: days), at: 301) }
+      #expect(throws: FleetRejection.self) { try fleet.apply(.keep(days: days), at: 301) }
       #expect(fleet.retentionDays == 36_500)
     }
     try fleet.apply(.keep(days: nil), at: 302)
@@ -203,14 +203,14 @@ struct ConfigurationTests {
     }
   }
 
-  @Test("What does not fit is refused with the reason, and changes nothing")
-  func refusals() throws {
+  @Test("What does not fit is rejected with the reason, and changes nothing")
+  func rejections() throws {
     var fleet = try Self.fleet(of: 3, shards: 6)
     let shard = fleet.shards[0]
     let primary = try #require(shard.primary)
     let backup = try #require(shard.inSync.first { $0 != primary })
     let other = try #require(fleet.servers.map(\.id).first { !shard.inSync.contains($0) })
-    for (command, refusal) in [
+    for (command, rejection) in [
       (.found(shardCount: 1, PlacementParameters()), .alreadyFounded),
       (
         .register(ServerID(1), zone: "z", address: "a", store: "another"),
@@ -240,9 +240,9 @@ struct ConfigurationTests {
       (
         .filled(ShardID(77), shard.epoch, by: primary, other), .unknownShard(ShardID(77))
       ),
-    ] as [(FleetCommand, FleetRefusal)] {
+    ] as [(FleetCommand, FleetRejection)] {
       let before = fleet
-      #expect(throws: refusal) { try fleet.apply(command, at: 300) }
+      #expect(throws: rejection) { try fleet.apply(command, at: 300) }
       #expect(fleet == before)
     }
   }

@@ -7,7 +7,7 @@ struct IngestAttemptTests {
     IngestAttempt(tenure: Epoch(3), request: request, number: number)
   }
 
-  @Test("An attempt is refused after a later one, and only then")
+  @Test("An attempt is rejected after a later one, and only then")
   func order() {
     var seen = RepeatedRequests()
     func takes(_ attempt: IngestAttempt, at seconds: Int = 0) -> Bool {

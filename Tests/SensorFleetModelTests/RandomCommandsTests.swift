@@ -78,7 +78,7 @@ struct RandomCommandsTests {
       await Task.yield()
       let command = Self.command(&dice, for: fleet)
       let before = fleet
-      do throws(FleetRefusal) {
+      do throws(FleetRejection) {
         try fleet.apply(command, at: index)
         taken += 1
         Self.check(before, fleet, command)

@@ -34,11 +34,11 @@ struct RulesTests {
   }
 
   @Test(
-    "A replica keeps what agrees, cuts off what contradicts, and refuses epochs that are over",
+    "A replica keeps what agrees, cuts off what contradicts, and rejects epochs that are over",
     arguments: [
       // An epoch that is over, by a received message or by what is stored.
-      (1, 3, (5, 2), [], .refuse(known: Epoch(3))),
-      (1, 0, (5, 2), [], .refuse(known: Epoch(2))),
+      (1, 3, (5, 2), [], .reject(known: Epoch(3))),
+      (1, 0, (5, 2), [], .reject(known: Epoch(2))),
       // Nothing new; more; and what is here already.
       (2, 2, (5, 2), [], .store(keep: 5, known: 0)),
       (3, 2, (5, 2), [(6, 3)], .store(keep: 5, known: 0)),
@@ -132,9 +132,9 @@ struct RulesTests {
         epoch: Epoch(1), known: known, previous: Self.point(2, 1), records: [Self.point(3, 1)],
         in: shape)
     }
-    #expect(judgement(known: nil) == .refuse(known: Epoch(1)))
+    #expect(judgement(known: nil) == .reject(known: Epoch(1)))
     // After its start it knows epoch 2.
-    #expect(judgement(known: Epoch(2)) == .refuse(known: Epoch(2)))
+    #expect(judgement(known: Epoch(2)) == .reject(known: Epoch(2)))
     #expect(first.acknowledged == 2)
     // What would happen otherwise: server 1 reports to a client that all have record 3.
     #expect(judgement(known: .zero) == .store(keep: 2, known: 0))

@@ -167,7 +167,7 @@ extension World {
     var confirmed: UInt64?
     var agreesThrough: UInt64 = 0
     switch judgement {
-    case .refuse: return
+    case .reject: return
     case .mismatch(let through): agreesThrough = through
     case .store(var keep, let known):
       if self.flaw == .cutsOffWhatIsNotSent {

@@ -57,7 +57,7 @@ struct World {
     let run: Int
     let shard: ShardID
     let epoch: Epoch
-    /// Through which record the sender agrees; `nil` for a mismatch or a refusal.
+    /// Through which record the sender agrees; `nil` for a mismatch or a rejection.
     let confirmed: UInt64?
     let agreesThrough: UInt64
   }
@@ -129,7 +129,7 @@ struct World {
 
   func now(_ id: ServerID) -> Duration { self.time * self.processes[id]!.drift }
 
-  /// Somebody proposes, and it is committed or refused at once; servers apply it later.
+  /// Somebody proposes, and it is committed or rejected at once; servers apply it later.
   mutating func propose(_ command: FleetCommand) {
     var next = self.fleet
     guard (try? next.apply(command, at: UInt64(self.log.count))) != nil else { return }

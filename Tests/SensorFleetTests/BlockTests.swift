@@ -110,7 +110,7 @@ struct BlockTests {
   }
 
   @Test(
-    "Bytes that are cut off or changed are refused, or give other readings; nothing else happens")
+    "Bytes that are cut off or changed are rejected, or give other readings; nothing else happens")
   func malformed() throws {
     var table = SeriesTable()
     for reading in Self.readings(seed: 5).prefix(40) { table.add(reading) }

@@ -43,12 +43,12 @@ struct DeviceListTests {
   }
 
   @Test(
-    "Wrong parameters are refused",
+    "Wrong parameters are rejected",
     arguments: [
       ("limit=0", "limit"), ("limit=10001", "limit"), ("limit=x", "limit"),
       ("prefix=" + String(repeating: "x", count: 256), "prefix"),
     ])
-  func refusals(query: String, field: String) {
+  func rejections(query: String, field: String) {
     let error = #expect(throws: FieldError.self) { try Self.list(query) }
     #expect(error?.field == field)
   }

@@ -102,8 +102,8 @@ struct KeepingFleetTests {
         let response = try await rig.send(.post, "/keep", body)
         #expect(response.status == .badRequest)
       }
-      let refused = try await rig.send(.post, "/keep", #"{"days":0}"#)
-      #expect(refused.text.contains("days must be 1 to 36500"))
+      let rejected = try await rig.send(.post, "/keep", #"{"days":0}"#)
+      #expect(rejected.text.contains("days must be 1 to 36500"))
       #expect(try await run("keep", "forever").text == "readings are kept for ever\n")
       try await Self.wait(for: nil, rig)
       try await rig.stopAll()

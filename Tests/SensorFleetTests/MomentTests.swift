@@ -48,7 +48,7 @@ struct MomentTests {
   }
 
   @Test(
-    "What is no time, or has several meanings, is refused with the cause",
+    "What is no time, or has several meanings, is rejected with the cause",
     arguments: [
       ("soon", "is no time"), ("", "is no time"), ("07:30:00", "is no time"), ("nan", "is no time"),
       ("2026-11-21 07:30 tomorrow", "several meanings, 'tomorrow'"),
@@ -67,7 +67,7 @@ struct MomentTests {
       ("86400000", "time-unit says it"), ("-5", "lies before 1970"),
       ("1.79525E+12", "all its digits are needed"), ("99999999999999999999", "too large"),
     ])
-  func refusals(text: String, cause: String) throws {
+  func rejections(text: String, cause: String) throws {
     let error = #expect(throws: FieldError.self) {
       try MomentReader().milliseconds(text, of: "when")
     }

@@ -41,7 +41,7 @@ struct NumberTests {
     #expect(try Self.read(" ") == .empty)
   }
 
-  @Test("Other numbers show what the mark of 1,234 means; without them it is refused")
+  @Test("Other numbers show what the mark of 1,234 means; without them it is rejected")
   func marks() throws {
     #expect(try Self.read("1,234", after: ["21,5"]) == .number(1.234, unit: ""))
     #expect(
@@ -60,7 +60,7 @@ struct NumberTests {
   }
 
   @Test(
-    "Damaged numbers are refused",
+    "Damaged numbers are rejected",
     arguments: [
       "2l.5", "1.2.3", "1,23,456", "12:30", "21 5", "2026-11-21", "5 pipes burst", "1e999",
       "9007199254740993", "1.234.5", "<0.5", "~ 7",

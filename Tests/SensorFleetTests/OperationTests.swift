@@ -55,7 +55,7 @@ struct OperationTests {
   func lastServer() async throws {
     try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { rig, _ in
       let error = await #expect(throws: ClientError.self) {
-        try await rig.client.ask(.post, "/leave?server=1").checkForRefusal()
+        try await rig.client.ask(.post, "/leave?server=1").checkForRejection()
       }
       #expect(error?.description.contains("no other server is in service") == true)
       #expect(await rig.configuration()?.server(ServerID(1))?.state == .inService)
@@ -149,8 +149,8 @@ struct OperationTests {
         await rig.configuration()?.server(server.id)?.state == .inService
       }
       let stranger = #"{"server":2,"fleet":"other","leader":"127.0.0.1:9"}"#
-      let refused = try await rig.send(.post, "/claim", stranger, to: server)
-      #expect(refused.status == .conflict)
+      let rejected = try await rig.send(.post, "/claim", stranger, to: server)
+      #expect(rejected.status == .conflict)
       #expect(try await rig.send(.post, "/claim", claim, to: server).status == .ok)
       await #expect(throws: Failure.self) {
         try await rig.wait(for: "the server to end") { false }

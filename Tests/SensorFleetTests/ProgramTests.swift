@@ -72,7 +72,7 @@ struct ProgramTests {
     }
   }
 
-  @Test("A folder of another server is refused; so is a second process in one folder")
+  @Test("A folder of another server is rejected; so is a second process in one folder")
   func folders() async throws {
     try await RigFixture.withRig { rig, folder in
       let first = try await rig.start(1)
@@ -85,7 +85,7 @@ struct ProgramTests {
     }
   }
 
-  @Test("A folder of another fleet is refused by the one that it is sent to")
+  @Test("A folder of another fleet is rejected by the one that it is sent to")
   func otherFleet() async throws {
     try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { rig, folder in
       let own = rig.all[0]
@@ -125,7 +125,7 @@ struct InvocationTests {
   }
 
   @Test(
-    "What makes no sense is refused with what was expected",
+    "What makes no sense is rejected with what was expected",
     arguments: [
       ("sevre", "unknown subcommand 'sevre'; did you mean 'serve'?"),
       ("serve", "--id is missing"),
@@ -144,7 +144,7 @@ struct InvocationTests {
       ),
       ("ingest", "FILE.csv is missing"),
     ])
-  func refusals(line: String, problem: String) {
+  func rejections(line: String, problem: String) {
     let error = #expect(throws: UsageError.self) {
       try Invocation(line.split(separator: " ").map(String.init))
     }

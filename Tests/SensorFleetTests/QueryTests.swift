@@ -126,7 +126,7 @@ struct QueryTests {
       ("device=a&from=1&to=2&every=1", "every"), ("device=a&from=1&to=2&limit=0", "limit"),
       ("device=a&from=0&to=9000000&aggregate=sum&every=1", "every"),
     ])
-  func refusals(text: String, field: String) {
+  func rejections(text: String, field: String) {
     let error = #expect(throws: FieldError.self) { try Self.query(text) }
     #expect(error?.field == field)
   }

@@ -150,7 +150,7 @@ struct ReadingsTests {
     #expect(rows.rejected.map(\.field) == ["time", "time"])
   }
 
-  @Test("Readings survive encoding and decoding; bytes that end too early are refused")
+  @Test("Readings survive encoding and decoding; bytes that end too early are rejected")
   func codec() throws {
     let readings = [Reading("a", at: -5, ["t": 1, "é": .pi]), Reading("b", at: .max, ["x": -0.0])]
     let bytes = ReadingsCodec.encode(readings)

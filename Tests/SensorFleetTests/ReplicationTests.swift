@@ -44,7 +44,7 @@ struct ReplicationTests {
       #expect(throws: DecodingError.self) { try ReplicationMessage(changed) }
     }
     let response = ReplicationResponse([
-      .stored(through: 7), .mismatch(agreesThrough: 0), .refused(known: Epoch(9)),
+      .stored(through: 7), .mismatch(agreesThrough: 0), .rejected(known: Epoch(9)),
     ])
     #expect(try ReplicationResponse(response.bytes) == response)
     #expect(throws: DecodingError.self) { try ReplicationResponse([5, 0, 0, 0, 0, 0, 0, 0, 0]) }
@@ -70,7 +70,7 @@ struct ReplicationTests {
     #expect(readings.flatMap(\.values) == values)
   }
 
-  @Test("Records whose epochs do not fit their message are refused")
+  @Test("Records whose epochs do not fit their message are rejected")
   func wrongEpochs() throws {
     for (previous, epoch, message) in [(2, 1, 4), (2, 5, 4)] as [(UInt64, UInt64, UInt64)] {
       let message = ReplicationMessage(

@@ -83,7 +83,7 @@ struct SimulatedFleet: StateMachine {
     }
     let before = self.machine.configuration
     let receipt = self.machine.apply(command, in: context)
-    if receipt.refusal == nil { self.err(command, after: before) }
+    if receipt.rejection == nil { self.err(command, after: before) }
     return receipt.index
   }
 

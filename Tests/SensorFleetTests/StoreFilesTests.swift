@@ -144,7 +144,7 @@ struct StoreFilesTests {
     await store.close()
   }
 
-  @Test("A disk without room refuses readings, begins tenures, and takes both when there is room")
+  @Test("A disk without room rejects readings, begins tenures, and takes both when there is room")
   func shortage() async throws {
     let files = SimulatedFileSystem()
     let store = try await Self.open(files)

@@ -34,7 +34,7 @@ struct TableDisguiseTests {
       "\(String(decoding: bytes, as: UTF8.self))")
   }
 
-  @Test("A table with a damaged byte is read, or refused in words, and never stops the process")
+  @Test("A table with a damaged byte is read, or rejected in words, and never stops the process")
   func damage() {
     for seed in UInt64(1)...300 {
       var disguise = Disguise(seed: seed)

@@ -36,8 +36,8 @@ struct TableTests {
     try Self.read(Array(text.utf8), options)
   }
 
-  /// The message with which a whole table is refused.
-  private static func refusal(_ text: String, _ options: [String: String] = [:]) -> String {
+  /// The message with which a whole table is rejected.
+  private static func rejection(_ text: String, _ options: [String: String] = [:]) -> String {
     do {
       return "understood: \(try Self.read(text, options))"
     } catch {
@@ -248,7 +248,7 @@ struct TableTests {
   }
 
   @Test(
-    "An unclear table is refused with the row and the option that makes it clear",
+    "An unclear table is rejected with the row and the option that makes it clear",
     arguments: [
       ("", "is empty"),
       ("a,b\n1,2\n", "no head with a column for the time"),
@@ -272,8 +272,8 @@ struct TableTests {
       ("device,time\na,2026-11-21\n", "no column is left for them"),
     ])
   func unclear(text: String, cause: String) {
-    let refusal = Self.refusal(text)
-    #expect(refusal.contains(cause), "\(refusal)")
+    let rejection = Self.rejection(text)
+    #expect(rejection.contains(cause), "\(rejection)")
   }
 
   @Test("Options give what a table does not have")
@@ -289,7 +289,7 @@ struct TableTests {
         "x,\"a, b\",n\nq,2026-11-21 07:30,7\n", ["device-column": "x", "time-column": "a, b"]
       )
       .readings == [Reading("q", at: Self.moment, ["n": 7])])
-    let given = Self.refusal("device,time,t\na,2026-11-21,1\n", ["device": "b"])
+    let given = Self.rejection("device,time,t\na,2026-11-21,1\n", ["device": "b"])
     #expect(given.contains("the table has a column for the device"))
   }
 
@@ -331,7 +331,7 @@ struct TableTests {
     #expect(failure?.message.hasPrefix("table, row 3, column 1: this is not UTF-8") == true)
   }
 
-  @Test("A long table is read in pieces, and a row that never ends is refused")
+  @Test("A long table is read in pieces, and a row that never ends is rejected")
   func longText() throws {
     var text = "device,time,t,note\n"
     for number in 0..<20_000 {
@@ -341,7 +341,7 @@ struct TableTests {
     #expect(outcome.readings.map { $0.values[0].value } == (0..<20_000).map(Double.init))
     #expect(outcome.rejected == [])
     let open = text + "a,1700000000,1,\"" + String(repeating: "x", count: TableRows.rowBytesMax)
-    #expect(Self.refusal(open).contains("row 20002: it has no end; is a quote not closed?"))
+    #expect(Self.rejection(open).contains("row 20002: it has no end; is a quote not closed?"))
   }
 
   @Test("What comes before a position that cannot be read is read")
@@ -355,7 +355,7 @@ struct TableTests {
     }
   }
 
-  @Test("Files are read as they are, unpacked, or refused with what to do")
+  @Test("Files are read as they are, unpacked, or rejected with what to do")
   func files() async throws {
     let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
     defer { folder.remove() }

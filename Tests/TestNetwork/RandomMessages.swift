@@ -89,7 +89,7 @@ extension RandomVocabulary {
     }
   }
 
-  package mutating func refusal() -> Refusal {
+  package mutating func rejection() -> Refusal {
     switch self.count(9) {
     case 8: .contact(.wrongLeadershipRule(theirs: .onePerTerm, ours: .manyPerTerm))
     case 0: .contact(.unknownProtocol(version: self.small(), newestKnown: self.small()))
@@ -116,7 +116,7 @@ extension RandomVocabulary {
 
   package mutating func message(of kind: WireMessage.Kind) -> WireMessage {
     switch kind {
-    case .refusal: .refusal(self.refusal())
+    case .refusal: .refusal(self.rejection())
     case .append: .append(self.append())
     case .appendReply: .appendReply(self.appendReply())
     case .appendReplyWithStatus: .appendReply(self.appendReplyWithStatus())

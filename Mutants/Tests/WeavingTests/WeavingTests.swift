@@ -22,7 +22,7 @@ struct WeavingTests {
     #expect(self.text.lineText(at: place.lowerBound) == "a < b")
   }
 
-  @Test("A text that is gone or stands there twice is refused, with the file's name")
+  @Test("A text that is gone or stands there twice is rejected, with the file's name")
   func missing() {
     #expect(throws: MutantError("A.swift does not contain 'a > b' any more")) {
       try self.text.place(of: "a > b", after: nil)
@@ -48,7 +48,7 @@ struct WeavingTests {
       woven == "x = (Mutation.active == 1 ? (true) : (((Mutation.active == 2) != (a ^^^~ b))))")
   }
 
-  @Test("Alternatives that overlap are refused")
+  @Test("Alternatives that overlap are rejected")
   func overlapping() {
     let text = SourceText(path: "A.swift", text: "a b c")
     #expect(throws: MutantError.self) {

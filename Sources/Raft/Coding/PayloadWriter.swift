@@ -5,7 +5,7 @@ public struct PayloadWriter: Sendable {
   /// All bytes so far.
   @usableFromInline var buffer: [UInt8] = []
   /// Why the last command cannot be encoded.
-  @usableFromInline package var refusal: String?
+  @usableFromInline package var rejection: String?
   /// Whether ``encode(_:)`` writes only what the releases 0.1.0 and 0.2.0 can read.
   @usableFromInline package var writesLegacyEncoding = false
   /// Whether ``encode(_:)`` sorts sets and dictionaries, so that equal values have equal bytes.
@@ -69,7 +69,7 @@ public struct PayloadWriter: Sendable {
     self.defersReadBack = true
     Machine.encode(command, into: &self)
     self.defersReadBack = false
-    guard self.refusal == nil else { return }
+    guard self.rejection == nil else { return }
     do {
       _ = try Machine.decode(
         PayloadReader(self.buffer, start..<self.buffer.count, isReadingBack: true)
@@ -115,7 +115,7 @@ public struct PayloadWriter: Sendable {
   mutating func readBack(
     _ type: Any.Type, from start: Int, _ body: (PayloadReader) throws -> Void
   ) {
-    guard self.refusal == nil, !self.defersReadBack else { return }
+    guard self.rejection == nil, !self.defersReadBack else { return }
     do {
       try body(PayloadReader(self.buffer, start..<self.buffer.count, isReadingBack: true))
     } catch {
@@ -128,13 +128,13 @@ public struct PayloadWriter: Sendable {
   mutating func reject(_ reason: String, from start: Int) {
     let reason = String(reason.unicodeScalars.prefix(2000))
     self.buffer.removeLast(max(0, self.buffer.count - start - 1))
-    self.refusal = self.refusal ?? reason
+    self.rejection = self.rejection ?? reason
     SnapshotEncoding.current.get()?.failure.withLock { $0 = $0 ?? reason }
   }
 
   /// The bytes, unless a value could not be encoded.
   package func checked() throws -> [UInt8] {
-    if let refusal = self.refusal { throw EncodingError.unwritable(refusal) }
+    if let rejection = self.rejection { throw EncodingError.unwritable(rejection) }
     return self.buffer
   }
 }

@@ -26,7 +26,7 @@ extension EngineDriver {
       self.receive(request, reply)
     case .request(let request, let leadership):
       if let leadership, self.engine.leadership != leadership {
-        request.refuse(leader: self.presentLeader)
+        request.reject(leader: self.presentLeader)
       } else {
         request.begin(in: &self)
       }
@@ -42,14 +42,14 @@ extension EngineDriver {
       self.step(.snapshotReceptionFailed(ticket))
     case .stop(let failure):
       self.stop(failure)
-    case .refused(let peer, let refusal):
-      self.refusals[peer] = refusal
+    case .rejected(let peer, let rejection):
+      self.rejections[peer] = rejection
       // The engine must learn that the peer's data was replaced.
-      if case .wrongIncarnation(_, let reached) = refusal {
-        self.step(.contactRefused(by: peer, reached: reached))
+      if case .wrongIncarnation(_, let reached) = rejection {
+        self.step(.contactRejected(by: peer, reached: reached))
       }
     case .appendResponded(let response, let sent):
-      if !self.refusals.isEmpty { self.refusals[sent.peer] = nil }
+      if !self.rejections.isEmpty { self.rejections[sent.peer] = nil }
       self.noteStatus(response.status, sent, by: response.incarnation)
       self.step(.appendResponded(response.outcome, sent, by: response.incarnation))
       if let digest = response.digest { self.compare(digest, sent, by: response.incarnation) }
@@ -73,8 +73,8 @@ extension EngineDriver {
   private mutating func receive(
     _ request: consuming AppendRequest, _ reply: consuming @escaping AppendReplyTo
   ) {
-    if let refusal = self.refusal(of: request.contact) {
-      reply(.failure(refusal))
+    if let rejection = self.rejection(of: request.contact) {
+      reply(.failure(rejection))
       return
     }
     // A nearly full disk rejects only client entries. The leader's own are small, and a new leader
@@ -118,9 +118,9 @@ extension EngineDriver {
   }
 
   /// Why a message is rejected before it reaches the engine; `nil` if the engine handles it.
-  mutating func refusal(of contact: Contact) -> RequestError? {
-    if let refusal = self.engine.refusalNow(of: contact) {
-      return .refused(refusal)
+  mutating func rejection(of contact: Contact) -> RequestError? {
+    if let rejection = self.engine.rejectionNow(of: contact) {
+      return .refused(rejection)
     }
     return self.questions.count < Self.questionsMax ? nil : .busy
   }

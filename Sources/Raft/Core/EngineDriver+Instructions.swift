@@ -31,12 +31,12 @@ extension EngineDriver {
       self.store.purge(through: logID)
     case .noteCommitted(let logID):
       self.store.note(committed: logID)
-    case .refuseProposed(let refusal):
-      self.refuse(
-        self.barrier.isEmpty ? self.takeBatch().writers : self.takeBarrier(), refusal)
+    case .rejectProposed(let rejection):
+      self.reject(
+        self.barrier.isEmpty ? self.takeBatch().writers : self.takeBarrier(), rejection)
     case .abandonWrites(let last):
       self.commitNotices.removeAll { $0.logID.index >= last.nextIndex }
-      self.core.machine.refuse(self.tail.takeWriters(from: last.nextIndex), .outcomeUnknown)
+      self.core.machine.reject(self.tail.takeWriters(from: last.nextIndex), .outcomeUnknown)
       self.core.worker.add(.abandon(from: last.nextIndex))
     case .sendAppend(let peer, let through, let message, let header, let isSized):
       self.sendAppend(
@@ -113,12 +113,12 @@ extension EngineDriver {
     return durability
   }
 
-  private func refuse(_ writers: [Writer], _ refusal: ProposalRefusal) {
-    switch refusal {
-    case .notLeader: self.core.machine.refuse(writers, .notLeader(self.leaderHint))
-    case .noQuorum: self.core.machine.refuse(writers, .noQuorum)
+  private func reject(_ writers: [Writer], _ rejection: ProposalRejection) {
+    switch rejection {
+    case .notLeader: self.core.machine.reject(writers, .notLeader(self.leaderHint))
+    case .noQuorum: self.core.machine.reject(writers, .noQuorum)
     case .transferring(let target):
-      self.core.machine.refuse(writers, .transferring(to: self.hint(at: target)))
+      self.core.machine.reject(writers, .transferring(to: self.hint(at: target)))
     }
   }
 

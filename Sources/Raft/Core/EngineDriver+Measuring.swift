@@ -55,7 +55,7 @@ extension EngineDriver {
     case .sendHeartbeat: plan.recorder?.add(1, to: .heartbeats)
     case .sendAppend: plan.recorder?.add(1, to: .appends)
     case .sendSnapshot: plan.recorder?.add(1, to: .snapshotsSent)
-    case .refuseProposed: plan.recorder?.add(1, to: .refusals)
+    case .rejectProposed: plan.recorder?.add(1, to: .refusals)
     case .abandonWrites: if plan.isTiming { self.core.instruments.abandon() }
     case .apply(let logID):
       if plan.isTiming { self.core.instruments.committed(through: logID.index, at: self.now) }

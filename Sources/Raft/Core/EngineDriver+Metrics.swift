@@ -19,8 +19,8 @@ extension EngineDriver {
         by: clock)
       Metrics.put(self.catchUp.dueIndex, &metrics.dueIndex, .committed, &changed)
       Metrics.put(self.catchUp.hasCaughtUp, &metrics.hasCaughtUp, .applied, &changed)
-      if !self.refusals.isEmpty || !metrics.refusals.isEmpty {
-        changed.formUnion(metrics.show(self.refusals))
+      if !self.rejections.isEmpty || !metrics.refusals.isEmpty {
+        changed.formUnion(metrics.show(self.rejections))
       }
       if self.engine.isPaused { Metrics.put(self.pause, &metrics.pause, .applied, &changed) }
       if !self.clocks.skews.isEmpty || !metrics.clockSkews.isEmpty {
@@ -122,8 +122,8 @@ extension Metrics {
   }
 
   /// Publishes the rejections of peers that still reject messages; returns the changed part.
-  fileprivate mutating func show(_ refusals: [NodeID: ContactRefusal]) -> MetricsParts {
-    let present = refusals.filter { id, _ in
+  fileprivate mutating func show(_ rejections: [NodeID: ContactRefusal]) -> MetricsParts {
+    let present = rejections.filter { id, _ in
       self.replication.contains { $0.id == id && $0.trouble == .failing(.refused) }
     }
     var changed: MetricsParts = []

@@ -7,14 +7,14 @@ extension EngineDriver {
   mutating func proposeWrites(of core: RaftCore) {
     if !self.batch.writes.bounds.isEmpty {
       let misplaced = self.batch.writes.takeWriters(boundToOtherThan: self.engine.leadership)
-      core.machine.refuse(misplaced, .notLeader(self.presentLeader))
+      core.machine.reject(misplaced, .notLeader(self.presentLeader))
     }
     if self.shortage != nil && self.engine.isLeader
       || self.engine.isPaused && self.leaderHint == nil
     {
       self.plan.recorder?.add(1, to: .refusals)
       let error: WriteError = self.pause.map { .stopped($0.failure) } ?? .storageFull
-      return core.machine.refuse(self.takeBatch().writers, error)
+      return core.machine.reject(self.takeBatch().writers, error)
     }
     let time = self.clusterTime(of: core)
     if time == nil || !self.batch.writes.needs.isEmpty, self.acceptsWrites() {
@@ -42,7 +42,7 @@ extension EngineDriver {
       do {
         return try self.raiseVersion(to: version)
       } catch {
-        self.core.machine.refuse(self.batch.writes.takeWriters(needing: version), error)
+        self.core.machine.reject(self.batch.writes.takeWriters(needing: version), error)
       }
     }
     return true

@@ -52,7 +52,7 @@ struct EngineDriver {
   /// The writer that waits for the blank entry that is being proposed.
   var barrier: [Writer] = []
   /// Why peers rejected the last message.
-  var refusals: [NodeID: ContactRefusal] = [:]
+  var rejections: [NodeID: ContactRefusal] = [:]
   /// Responses that are deferred to the end of the turn, so that the metrics agree with them.
   var deferredResponses: [@Sendable () -> Void] = []
   /// Whether the node stops as soon as its leadership is transferred.

@@ -24,7 +24,7 @@ enum Event: Sendable {
   /// The application knows the version of a member that announces none.
   case versionAssumed(UInt16, of: NodeID)
   /// A peer rejected a message of this node.
-  case refused(by: NodeID, ContactRefusal)
+  case rejected(by: NodeID, ContactRefusal)
   /// A peer responded to an append or a heartbeat.
   case appendResponded(AppendResponse, SentRequest)
   /// The digest of the machine's state after an entry at which replicas are compared.
@@ -59,7 +59,7 @@ extension Event {
     case .request(let request, _): request.stop(failure, isBegun: false)
     case .input, .workerReport, .snapshotReceived, .receptionFailed, .stop, .watched,
       .appendResponded,
-      .refused, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
+      .rejected, .marked, .digested, .paused, .versionAssumed, .snapshotFailed:
       break
     }
   }

@@ -279,10 +279,10 @@ final class Mailbox: Sendable {
       let length = writes.payloads.buffer.count &- bytes &- encoded
       encoded &+= length
       let total = encoded &+ (number &+ 1) &* EntryChunk.entryOverhead
-      guard length <= self.writeBytesMax, total <= room, writes.payloads.refusal == nil else {
+      guard length <= self.writeBytesMax, total <= room, writes.payloads.rejection == nil else {
         writes.ends.removeLast(writes.ends.count - entries)
         writes.payloads.buffer.removeLast(encoded)
-        if let refusal = writes.payloads.refusal.take() { throw .notEncodable(refusal) }
+        if let rejection = writes.payloads.rejection.take() { throw .notEncodable(rejection) }
         if length > self.writeBytesMax {
           throw .tooLarge(bytes: length, limit: self.writeBytesMax)
         }

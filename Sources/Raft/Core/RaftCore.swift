@@ -167,8 +167,8 @@ final class RaftCore: Sendable {
 
   /// Sends the core the reason if a peer rejected a message.
   func note(_ error: any Error, of peer: NodeID) {
-    guard case TransportError.refused(let refusal) = error else { return }
-    self.post(.refused(by: peer, refusal))
+    guard case TransportError.refused(let rejection) = error else { return }
+    self.post(.rejected(by: peer, rejection))
   }
 
   /// The completion for a write, which reports to the core.
@@ -208,7 +208,7 @@ final class RaftCore: Sendable {
     do throws(NodeFailure) {
       start = try await self.completeUnsafeRecovery(self.recover())
     } catch {
-      return self.refuseToRun(error)
+      return self.exitUnsupported(error)
     }
     let (recovery, position) = start
     self.identity.withLock { $0 = NodeIdentity(of: self.id, recovery) }
@@ -216,7 +216,7 @@ final class RaftCore: Sendable {
     do throws(StorageError) {
       runner = TurnRunner(try EngineDriver(self, recovery))
     } catch {
-      return self.refuseToRun(.storage(error))
+      return self.exitUnsupported(.storage(error))
     }
     // A task without an executor preference is cheaper than one whose preference is `nil`.
     let work: @Sendable () async -> Void = { [snapshot = recovery.snapshot?.meta] in
@@ -252,7 +252,7 @@ final class RaftCore: Sendable {
   }
 
   /// Ends a node whose stores or flight recording cannot be used.
-  private func refuseToRun(_ failure: NodeFailure) -> [Task<Void, Never>] {
+  private func exitUnsupported(_ failure: NodeFailure) -> [Task<Void, Never>] {
     self.finish(failure)
     self.worker.abandon()
     self.worker.durability?.store.close()
@@ -306,8 +306,8 @@ final class RaftCore: Sendable {
 
   /// Fails all pending requests, except writers that were passed to the machine, which fails them.
   private func finish(_ failure: NodeFailure, _ driver: inout EngineDriver) {
-    self.machine.refuse(driver.takeWriters(), .outcomeUnknown)
-    self.machine.refuse(driver.takeBatch().writers, .stopped(failure))
+    self.machine.reject(driver.takeWriters(), .outcomeUnknown)
+    self.machine.reject(driver.takeBatch().writers, .stopped(failure))
     for question in driver.takeQuestions() { question.stop(failure) }
     self.finish(failure)
   }
@@ -315,7 +315,7 @@ final class RaftCore: Sendable {
   /// Closes the mailbox and responds to the requests in it, then publishes the end of the node.
   private func finish(_ failure: NodeFailure) {
     let rest = self.mailbox.close(failure)
-    self.machine.refuse(rest.writes.writers, .stopped(failure))
+    self.machine.reject(rest.writes.writers, .stopped(failure))
     for event in rest.events { event.stop(failure) }
     self.worker.close()
     var metrics = self.board.latest

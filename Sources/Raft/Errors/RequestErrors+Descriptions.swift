@@ -160,7 +160,7 @@ extension RequestError: CustomStringConvertible {
   /// Why the message was not handled.
   public var description: String {
     switch self {
-    case .refused(let refusal): String(describing: refusal)
+    case .refused(let rejection): String(describing: rejection)
     case .malformed: "no correct peer sends such a message"
     case .busy: "the node is starting, or busy with other requests of this kind: try again later"
     case .interrupted(let error): "the snapshot could not be received: \(error)"

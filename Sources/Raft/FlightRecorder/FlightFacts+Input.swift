@@ -78,7 +78,7 @@ extension FlightFacts {
     case .connectionEnded(let peer):
       self.init(.connectionEnded)
       self.set(peer: peer)
-    case .contactRefused(let peer, let life):
+    case .contactRejected(let peer, let life):
       self.init(.contactRefused)
       self.set(peer: peer)
       self.words[0] = life.rawValue

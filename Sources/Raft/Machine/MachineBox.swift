@@ -27,7 +27,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   /// Notes the writers of a batch, which get their responses when its entries are applied.
   @usableFromInline
   func expect(_ writers: [Writer], from first: LogIndex) {
-    if !self.writers.add(writers, from: first) { self.refuse(writers, .outcomeUnknown) }
+    if !self.writers.add(writers, from: first) { self.reject(writers, .outcomeUnknown) }
   }
 
   @usableFromInline var version: Int { Machine.version }
@@ -246,30 +246,30 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
   /// Notifies the expected writers of entries from this index on that the outcome is unknown.
   @usableFromInline
   func abandon(from index: LogIndex) {
-    self.refuse(self.writers.takeAll(from: index))
+    self.reject(self.writers.takeAll(from: index))
   }
 
   /// Notifies all expected writers that the outcome is unknown, even while the machine hangs.
   @usableFromInline
   func close() {
-    self.refuse(self.writers.close())
+    self.reject(self.writers.close())
   }
 
   @usableFromInline
-  func refuse(_ writers: [IndexedWriter]) {
+  func reject(_ writers: [IndexedWriter]) {
     for writer in writers {
-      self.refuse(writer.form, writer.token, .outcomeUnknown)
+      self.reject(writer.form, writer.token, .outcomeUnknown)
     }
   }
 
   @usableFromInline
-  func refuse(_ writers: [Writer], _ error: WriteError) {
+  func reject(_ writers: [Writer], _ error: WriteError) {
     for writer in writers {
-      self.refuse(writer.form, writer.token, error)
+      self.reject(writer.form, writer.token, error)
     }
   }
 
-  private func refuse(_ form: Writer.Form, _ token: ReplyToken, _ error: WriteError) {
+  private func reject(_ form: Writer.Form, _ token: ReplyToken, _ error: WriteError) {
     switch form {
     case .single:
       token.continuation(for: Machine.Response.self).resume(returning: .failure(error))

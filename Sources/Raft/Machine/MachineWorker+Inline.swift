@@ -78,7 +78,7 @@ extension MachineWorker {
     } catch {
       self.workerState.failure = error
       applied.hasFailed = true
-      self.machine.refuse(Array(item.writers[next...]), .outcomeUnknown)
+      self.machine.reject(Array(item.writers[next...]), .outcomeUnknown)
       return
     }
     if next < item.writers.count {

@@ -73,7 +73,7 @@ extension MachineWorker {
       defer {
         self.builds.wrappingSubtract(1, ordering: .releasing)
         // An empty job wakes the worker, so that it sees that the build has ended.
-        if self.hosting != nil { self.add(.lend(MachineAccess(lend: {}, refuse: {}))) }
+        if self.hosting != nil { self.add(.lend(MachineAccess(lend: {}, reject: {}))) }
       }
       do {
         let permit = try await self.hosting?.host.snapshotBuilds.acquire()

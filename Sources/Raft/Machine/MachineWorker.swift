@@ -23,7 +23,7 @@ final class MachineWorker: Sendable {
   /// An access to the machine by the application; exactly one of the functions is called, once.
   struct MachineAccess: Sendable {
     let lend: @Sendable () async -> Void
-    let refuse: @Sendable () -> Void
+    let reject: @Sendable () -> Void
   }
 
   /// The position in the log of the machine's state.
@@ -140,7 +140,7 @@ final class MachineWorker: Sendable {
   /// Closes the queue and rejects all waiting jobs, even while the machine hangs.
   func abandon() {
     self.queue.close()
-    for job in self.queue.removeAll() { self.refuse(job) }
+    for job in self.queue.removeAll() { self.reject(job) }
     self.machine.close()
   }
 
@@ -184,7 +184,7 @@ final class MachineWorker: Sendable {
         let job = await self.queue.next()
       {
         guard self.workerState.failure == nil else {
-          self.refuse(job)
+          self.reject(job)
           if self.workerState.pause != nil { self.skip(job, report) }
           continue
         }
@@ -218,12 +218,12 @@ final class MachineWorker: Sendable {
     }
   }
 
-  private func refuse(_ job: Job) {
+  private func reject(_ job: Job) {
     switch job {
     case .lend(let loan):
-      loan.refuse()
+      loan.reject()
     case .apply(let items):
-      for item in items { self.machine.refuse(item.writers, .outcomeUnknown) }
+      for item in items { self.machine.reject(item.writers, .outcomeUnknown) }
     case .applyStored, .buildSnapshot, .install, .abandon, .digestIfIdle:
       break
     }
@@ -259,7 +259,7 @@ final class MachineWorker: Sendable {
     _ items: [LogTail.Item], _ position: inout Position, _ report: @Sendable (Event) -> Void
   ) async throws(NodeFailure) {
     guard !self.isSuperseded(position.applied) else {
-      self.refuse(.apply(items))
+      self.reject(.apply(items))
       for item in items { self.forget(item) }
       return
     }

@@ -21,7 +21,7 @@ protocol UntypedMachine: AnyObject, Sendable {
   /// Returns a function that notifies the sender of a submitted command of its committed position.
   func commitNotice(_ token: ReplyToken) -> @Sendable (LogID) -> Void
   /// Fails writers whose commands are not applied here.
-  func refuse(_ writers: [Writer], _ error: WriteError)
+  func reject(_ writers: [Writer], _ error: WriteError)
   /// Notifies the expected writers of entries from this index on that their outcome is unknown.
   func abandon(from index: LogIndex)
   /// Notifies all expected writers, now and later, that their outcome is unknown.

@@ -23,7 +23,7 @@ final class WitnessMachine: UntypedMachine {
   func commitNotice(_ token: ReplyToken) -> @Sendable (LogID) -> Void {
     self.writers.commitNotice(token)
   }
-  func refuse(_ writers: [Writer], _ error: WriteError) { self.writers.refuse(writers, error) }
+  func reject(_ writers: [Writer], _ error: WriteError) { self.writers.reject(writers, error) }
   func abandon(from index: LogIndex) { self.writers.abandon(from: index) }
   func close() { self.writers.close() }
   func freeze() -> any FrozenState { WithheldState() }

@@ -42,7 +42,7 @@ extension TransportError: CustomStringConvertible {
     case .unreachable(let reason): "the peer cannot be reached: \(reason)"
     case .connectionLost(let reason): "the connection broke: \(reason)"
     case .timedOut: "no response before the timeout"
-    case .refused(let refusal): "the peer rejected the message: \(refusal)"
+    case .refused(let rejection): "the peer rejected the message: \(rejection)"
     case .remote(let reason): "the peer failed: \(reason)"
     case .tooLarge(let reason): "the message is too large: \(reason)"
     case .unsupported(let what): "the peer does not know \(what)"

@@ -80,8 +80,8 @@ extension RaftCore {
   {
     let value = await withUnsafeContinuation { (reply: UnsafeContinuation<Value?, Never>) in
       let loan = MachineWorker.MachineAccess(
-        lend: { reply.resume(returning: await body()) }, refuse: { reply.resume(returning: nil) })
-      if !self.worker.add(.lend(loan)) { loan.refuse() }
+        lend: { reply.resume(returning: await body()) }, reject: { reply.resume(returning: nil) })
+      if !self.worker.add(.lend(loan)) { loan.reject() }
     }
     guard let value else { throw StorageError(.closed, "the state machine has stopped") }
     return value

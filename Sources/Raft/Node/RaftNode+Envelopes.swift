@@ -38,11 +38,11 @@ extension RaftNode {
     guard !envelopes.isEmpty else { return }
     let core = self.core
     _ = try await withUnsafeContinuation { (reply: Reply<LogID, WriteError>) in
-      let refusal = core.mailbox.propose(
+      let rejection = core.mailbox.propose(
         count: envelopes.count, form: .barrier, token: ReplyToken(reply), boundTo: leadership,
         version: version, opened: core.instruments.isTiming ? core.clock.now() : nil
       ) { $0.write(envelopes[$1]) }
-      if let refusal { reply.resume(returning: .failure(refusal)) }
+      if let rejection { reply.resume(returning: .failure(rejection)) }
     }.get()
   }
 }

@@ -16,7 +16,7 @@ extension RaftNode {
       return body(box.machine)
     }
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
-      MachineWorker.MachineAccess(lend: { resume(body(box.machine)) }, refuse: { resume(nil) })
+      MachineWorker.MachineAccess(lend: { resume(body(box.machine)) }, reject: { resume(nil) })
     }
   }
 
@@ -36,7 +36,7 @@ extension RaftNode {
     let box = self.box
     return try await self.lend { (resume: @escaping @Sendable (Value?) -> Void) in
       MachineWorker.MachineAccess(
-        lend: { resume(await body(&box.machine)) }, refuse: { resume(nil) })
+        lend: { resume(await body(&box.machine)) }, reject: { resume(nil) })
     }
   }
 
@@ -47,7 +47,7 @@ extension RaftNode {
     let value = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Value?, Never>) in
       let loan = loan { continuation.resume(returning: $0) }
-      if !self.core.worker.add(.lend(loan)) { loan.refuse() }
+      if !self.core.worker.add(.lend(loan)) { loan.reject() }
     }
     if let value { return value }
     // The core publishes the worker's reason in its next turn.

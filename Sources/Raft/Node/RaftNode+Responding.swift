@@ -20,8 +20,8 @@ extension RaftNode {
     _ request: consuming AppendRequest,
     reply: @escaping @Sendable (Result<AppendResponse, RequestError>) -> Void
   ) {
-    if let refusal = self.core.mailbox.receive(.append(consume request, reply)) {
-      reply(.failure(refusal))
+    if let rejection = self.core.mailbox.receive(.append(consume request, reply)) {
+      reply(.failure(rejection))
     }
   }
 
@@ -87,8 +87,8 @@ extension RaftNode {
   ) async throws(RequestError) -> Response {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<Response, RequestError>, Never>) in
-      if let refusal = self.core.mailbox.receive(.request(question(continuation))) {
-        continuation.resume(returning: .failure(refusal))
+      if let rejection = self.core.mailbox.receive(.request(question(continuation))) {
+        continuation.resume(returning: .failure(rejection))
       }
     }
     return try result.get()

@@ -38,12 +38,12 @@ extension RaftNode {
   ) throws(WriteError) {
     let submission = responder.map { Submission<Machine>($0) }
     let token = submission.map { ReplyToken(keeping: $0) } ?? .none
-    let refusal = self.propose(
+    let rejection = self.propose(
       count: 1, form: submission == nil ? .unheard : .submission, token: token,
       boundTo: leadership
     ) { _ in command }
-    guard let refusal else { return }
+    guard let rejection else { return }
     if submission != nil { token.takeObject(as: Submission<Machine>.self) }
-    throw refusal
+    throw rejection
   }
 }

@@ -57,10 +57,10 @@ extension RaftNode {
   ) async throws(WriteError) -> Machine.Response {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<Machine.Response, WriteError>, Never>) in
-      let refusal = self.propose(
+      let rejection = self.propose(
         count: 1, form: .single, token: ReplyToken(continuation), boundTo: leadership
       ) { _ in command }
-      if let refusal { continuation.resume(returning: .failure(refusal)) }
+      if let rejection { continuation.resume(returning: .failure(rejection)) }
     }
     return try result.get()
   }
@@ -72,11 +72,11 @@ extension RaftNode {
     guard !commands.isEmpty else { return [] }
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<[Machine.Response], WriteError>, Never>) in
-      let refusal = self.propose(
+      let rejection = self.propose(
         count: commands.count, form: .several, token: ReplyToken(continuation),
         boundTo: leadership
       ) { commands[$0] }
-      if let refusal { continuation.resume(returning: .failure(refusal)) }
+      if let rejection { continuation.resume(returning: .failure(rejection)) }
     }
     return try result.get()
   }
@@ -110,8 +110,8 @@ extension RaftNode {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<LogID, WriteError>, Never>) in
       let request = BarrierRequest(token: ReplyToken(continuation))
-      if let refusal = self.core.mailbox.propose(.request(request, boundTo: leadership)) {
-        continuation.resume(returning: .failure(refusal))
+      if let rejection = self.core.mailbox.propose(.request(request, boundTo: leadership)) {
+        continuation.resume(returning: .failure(rejection))
       }
     }
     return try result.get()

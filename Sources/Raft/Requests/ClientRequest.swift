@@ -46,11 +46,11 @@ struct BootstrapRequest: ClientRequest {
   func result(_ response: Response, in driver: inout EngineDriver) -> Result<Void, BootstrapError> {
     switch response {
     case .bootstrapped: .success(())
-    case .bootstrapRefused(.notAllowed(let last, let vote)):
+    case .bootstrapRejected(.notAllowed(let last, let vote)):
       .failure(.notAllowed(last: last, vote: vote))
-    case .bootstrapRefused(.notVoter):
+    case .bootstrapRejected(.notVoter):
       .failure(.notVoter(driver.core.id, self.membership.members))
-    case .bootstrapRefused(.witness): .failure(.witness(driver.core.id))
+    case .bootstrapRejected(.witness): .failure(.witness(driver.core.id))
     default: preconditionFailure("\(response) is not a response to a bootstrap")
     }
   }
@@ -72,8 +72,8 @@ struct ReversionRequest: ClientRequest {
   ) -> Result<Void, LogReversionError> {
     switch response {
     case .reversionAllowed: .success(())
-    case .reversionRefused(.notLeader): .failure(.notLeader(driver.leaderHint))
-    case .reversionRefused(.nothingLost(let id)): .failure(.nothingLost(id))
+    case .reversionRejected(.notLeader): .failure(.notLeader(driver.leaderHint))
+    case .reversionRejected(.nothingLost(let id)): .failure(.nothingLost(id))
     default: preconditionFailure("\(response) is not a response to a log reversion request")
     }
   }

@@ -13,21 +13,21 @@ struct HandoverRequest: ClientRequest {
   {
     switch response {
     case .leadershipTransferred(let target): .success(target)
-    case .transferRefused(.notLeader): .failure(.notLeader(driver.leaderHint))
-    case .transferRefused(.alreadyLeads): .failure(.alreadyLeads)
-    case .transferRefused(.unknown(let id)): .failure(.notMember(id))
-    case .transferRefused(.learner(let id)): .failure(.notVoter(id))
-    case .transferRefused(.witness(let id)): .failure(.witness(id))
-    case .transferRefused(.noOtherVoter): .failure(.noOtherVoter)
-    case .transferRefused(.noneHeard): .failure(.noneHeard)
-    case .transferRefused(.replaced(let other)): .failure(.replaced(by: other))
-    case .transferRefused(.givenUp(let id)): .failure(.givenUp(id))
-    case .transferRefused(.outcomeUnknown): .failure(.outcomeUnknown)
+    case .transferRejected(.notLeader): .failure(.notLeader(driver.leaderHint))
+    case .transferRejected(.alreadyLeads): .failure(.alreadyLeads)
+    case .transferRejected(.unknown(let id)): .failure(.notMember(id))
+    case .transferRejected(.learner(let id)): .failure(.notVoter(id))
+    case .transferRejected(.witness(let id)): .failure(.witness(id))
+    case .transferRejected(.noOtherVoter): .failure(.noOtherVoter)
+    case .transferRejected(.noneHeard): .failure(.noneHeard)
+    case .transferRejected(.replaced(let other)): .failure(.replaced(by: other))
+    case .transferRejected(.givenUp(let id)): .failure(.givenUp(id))
+    case .transferRejected(.outcomeUnknown): .failure(.outcomeUnknown)
     default: preconditionFailure("\(response) is not a response to a transfer")
     }
   }
 
-  func refuse(leader: LeaderHint?) { self.reply.resume(returning: .failure(.notLeader(leader))) }
+  func reject(leader: LeaderHint?) { self.reply.resume(returning: .failure(.notLeader(leader))) }
 
   static func stopped(_ failure: NodeFailure, isBegun: Bool) -> TransferError {
     isBegun ? .outcomeUnknown : .stopped(failure)

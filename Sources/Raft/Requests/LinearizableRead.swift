@@ -23,8 +23,8 @@ struct LinearizableRead: Request {
     case .readable(let barrier, let end):
       driver.reads.grant(ReadPermit(barrier: barrier, end: end), to: [self])
     // This node has stepped down, so the read is retried at the next leader.
-    case .readRefused(.notLeader): driver.reads.add(self)
-    case .readRefused(.noQuorum(let heard)): self.fail(.noQuorum(heard: heard))
+    case .readRejected(.notLeader): driver.reads.add(self)
+    case .readRejected(.noQuorum(let heard)): self.fail(.noQuorum(heard: heard))
     default: preconditionFailure("\(response) is not a response to a read")
     }
   }
@@ -67,8 +67,8 @@ struct BarrierQuestion: PeerRequest {
     switch response {
     // The lease held after the request arrived, so it may safely expire before the response does.
     case .readable(let barrier, _): .granted(barrier)
-    case .readRefused(.notLeader): .notLeader(driver.engine.vote)
-    case .readRefused(.noQuorum): .unconfirmed
+    case .readRejected(.notLeader): .notLeader(driver.engine.vote)
+    case .readRejected(.noQuorum): .unconfirmed
     default: nil
     }
   }

@@ -18,21 +18,21 @@ struct MembershipRequest: ClientRequest {
     switch response {
     case .membershipChanged(let logID, let membership):
       .success(MembershipReceipt(logID: logID, membership: membership))
-    case .membershipRefused(.notLeader): .failure(.notLeader(driver.leaderHint))
-    case .membershipRefused(.noQuorum): .failure(.noQuorum)
-    case .membershipRefused(.transferring(let target)):
+    case .membershipRejected(.notLeader): .failure(.notLeader(driver.leaderHint))
+    case .membershipRejected(.noQuorum): .failure(.noQuorum)
+    case .membershipRejected(.transferring(let target)):
       .failure(.transferring(to: driver.hint(at: target)))
-    case .membershipRefused(.inProgress(let committed, let effective)):
+    case .membershipRejected(.inProgress(let committed, let effective)):
       .failure(.inProgress(committed: committed, effective: effective))
-    case .membershipRefused(.preconditionFailed(let expected, let actual)):
+    case .membershipRejected(.preconditionFailed(let expected, let actual)):
       .failure(.preconditionFailed(expected: expected, actual: actual))
-    case .membershipRefused(.invalid(let error)): .failure(.invalid(error))
-    case .membershipRefused(.outcomeUnknown): .failure(.outcomeUnknown)
+    case .membershipRejected(.invalid(let error)): .failure(.invalid(error))
+    case .membershipRejected(.outcomeUnknown): .failure(.outcomeUnknown)
     default: preconditionFailure("\(response) is not a response to a membership change")
     }
   }
 
-  func refuse(leader: LeaderHint?) { self.reply.resume(returning: .failure(.notLeader(leader))) }
+  func reject(leader: LeaderHint?) { self.reply.resume(returning: .failure(.notLeader(leader))) }
 
   /// A change that has begun is completed or undone by the next leader.
   static func stopped(_ failure: NodeFailure, isBegun: Bool) -> MembershipChangeError {

@@ -15,8 +15,8 @@ protocol PeerRequest: Request {
 
 extension PeerRequest {
   func begin(in driver: inout EngineDriver) {
-    if let refusal = driver.refusal(of: self.contact) {
-      self.reply.resume(returning: .failure(refusal))
+    if let rejection = driver.rejection(of: self.contact) {
+      self.reply.resume(returning: .failure(rejection))
       return
     }
     let sender = Sender(node: self.contact.sender, cluster: self.contact.cluster)
@@ -40,8 +40,8 @@ extension RequestError {
   /// Translates the engine's rejection of a message.
   init(_ response: Response) {
     switch response {
-    case .refused(.malformed): self = .malformed
-    case .refused(.busy): self = .busy
+    case .rejected(.malformed): self = .malformed
+    case .rejected(.busy): self = .busy
     default: preconditionFailure("\(response) is not a response to a message")
     }
   }

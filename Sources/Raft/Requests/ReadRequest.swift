@@ -17,13 +17,13 @@ struct ReadRequest: ClientRequest {
   ) -> Result<ReadPermit, ReadError> {
     switch response {
     case .readable(let logID, let end): .success(ReadPermit(barrier: logID, end: end))
-    case .readRefused(.notLeader): .failure(.notLeader(driver.leaderHint))
-    case .readRefused(.noQuorum(let heard)): .failure(.noQuorum(heard: heard))
+    case .readRejected(.notLeader): .failure(.notLeader(driver.leaderHint))
+    case .readRejected(.noQuorum(let heard)): .failure(.noQuorum(heard: heard))
     default: preconditionFailure("\(response) is not a response to a read")
     }
   }
 
-  func refuse(leader: LeaderHint?) { self.reply.resume(returning: .failure(.notLeader(leader))) }
+  func reject(leader: LeaderHint?) { self.reply.resume(returning: .failure(.notLeader(leader))) }
 
   static func stopped(_ failure: NodeFailure, isBegun: Bool) -> ReadError { .stopped(failure) }
 }
@@ -62,7 +62,7 @@ struct BarrierRequest: Request {
     preconditionFailure("\(response) matches no request")
   }
 
-  func refuse(leader: LeaderHint?) { self.fail(.notLeader(leader)) }
+  func reject(leader: LeaderHint?) { self.fail(.notLeader(leader)) }
 
   func stop(_ failure: NodeFailure, isBegun: Bool) { self.fail(.stopped(failure)) }
 

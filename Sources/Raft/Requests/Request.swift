@@ -11,7 +11,7 @@ protocol Request: Sendable {
   func respond(_ response: Response, in driver: inout EngineDriver)
 
   /// Notifies the caller that the leadership to which the request was bound has ended.
-  func refuse(leader: LeaderHint?)
+  func reject(leader: LeaderHint?)
 
   /// Notifies the caller that the node stopped before the engine responded.
   ///
@@ -21,7 +21,7 @@ protocol Request: Sendable {
 
 extension Request {
   /// Only some kinds of requests can be bound to a leadership; the others never get here.
-  func refuse(leader: LeaderHint?) {
+  func reject(leader: LeaderHint?) {
     preconditionFailure("\(self) is never bound to a leadership")
   }
 }

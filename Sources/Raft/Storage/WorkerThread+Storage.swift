@@ -5,7 +5,7 @@ extension WorkerThread {
   package convenience init(
     name: String, whenIdle: (after: Duration, job: Job)? = nil
   ) throws(StorageError) {
-    do throws(ThreadRefusal) {
+    do throws(ThreadCreationError) {
       try self.init(named: name, whenIdle: whenIdle)
     } catch {
       throw StorageError(.io, error.description)

@@ -14,13 +14,13 @@ extension Forwarding {
     }
     var writer = PayloadWriter()
     let isEncoded = coder.encode(typed, &writer)
-    if writer.refusal != nil || writer.bytes.count > KeyTable.responseBytesMax {
+    if writer.rejection != nil || writer.bytes.count > KeyTable.responseBytesMax {
       keys?.warnOnce(
         "a response cannot be stored, so a retry with its idempotency key fails", "reason",
         "\(Machine.Response.self) " + (isEncoded ? "is longer than 16 MiB" : "fails to be coded"))
     }
     guard !isEncoded else { return (writer.bytes, nil) }
-    return ([], coder.keepsErrors && writer.refusal == nil ? response : nil)
+    return ([], coder.keepsErrors && writer.rejection == nil ? response : nil)
   }
 
   func warnOfUncodableResponse() {

@@ -24,7 +24,7 @@ struct ResponseCoder<Value>: @unchecked Sendable {
     ResponseCoder<Same>(
       encode: { value, writer in
         writer.encode(value)
-        return writer.refusal == nil
+        return writer.rejection == nil
       }, decode: { try $0.decode(Same.self) }) as? Self
   }
 }

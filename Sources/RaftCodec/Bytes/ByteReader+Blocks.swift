@@ -15,7 +15,7 @@ extension ByteReader {
 
   /// Reads a number of elements, each of which takes at least `size` bytes.
   ///
-  /// A number that the remaining bytes cannot hold is refused before any allocation.
+  /// A number that the remaining bytes cannot hold is rejected before any allocation.
   mutating func readCount(_ what: String, ofSize size: Int) throws(CodecError) -> Int {
     let count = Int(try self.readUInt32(what))
     guard count <= self.remaining / size else {

@@ -15,8 +15,8 @@ public enum Refusal: Hashable, Sendable {
   case failed(String)
 }
 
-/// The numbers of the refusals.
-private enum RefusalKind: UInt8 {
+/// The numbers of the rejections.
+private enum RejectionKind: UInt8 {
   case contact = 0
   case notMember = 1
   case unsupported = 2
@@ -24,8 +24,8 @@ private enum RefusalKind: UInt8 {
   case failed = 4
 }
 
-/// The numbers of the reasons for which a message header is refused.
-private enum ContactRefusalKind: UInt8 {
+/// The numbers of the reasons for which a message header is rejected.
+private enum ContactRejectionKind: UInt8 {
   case unknownProtocol = 0
   case wrongNode = 1
   case wrongIncarnation = 2
@@ -35,48 +35,48 @@ private enum ContactRefusalKind: UInt8 {
 }
 
 extension ByteWriter {
-  mutating func write(_ refusal: Refusal) {
-    switch refusal {
+  mutating func write(_ rejection: Refusal) {
+    switch rejection {
     case .contact(let reason):
-      self.write(RefusalKind.contact.rawValue)
+      self.write(RejectionKind.contact.rawValue)
       self.write(reason)
     case .notMember(let committed):
-      self.write(RefusalKind.notMember.rawValue)
+      self.write(RejectionKind.notMember.rawValue)
       self.write(committed)
     case .unsupported(let what):
-      self.write(RefusalKind.unsupported.rawValue)
+      self.write(RejectionKind.unsupported.rawValue)
       self.write(text: what)
     case .overloaded:
-      self.write(RefusalKind.overloaded.rawValue)
+      self.write(RejectionKind.overloaded.rawValue)
     case .failed(let reason):
-      self.write(RefusalKind.failed.rawValue)
+      self.write(RejectionKind.failed.rawValue)
       self.write(text: reason)
     }
   }
 
-  private mutating func write(_ refusal: ContactRefusal) {
-    switch refusal {
+  private mutating func write(_ rejection: ContactRefusal) {
+    switch rejection {
     case .unknownProtocol(let version, let newestKnown):
-      self.write(ContactRefusalKind.unknownProtocol.rawValue)
+      self.write(ContactRejectionKind.unknownProtocol.rawValue)
       self.write(version)
       self.write(newestKnown)
     case .wrongNode(let meant, let reached):
-      self.write(ContactRefusalKind.wrongNode.rawValue)
+      self.write(ContactRejectionKind.wrongNode.rawValue)
       self.write(meant)
       self.write(reached)
     case .wrongIncarnation(let meant, let reached):
-      self.write(ContactRefusalKind.wrongIncarnation.rawValue)
+      self.write(ContactRejectionKind.wrongIncarnation.rawValue)
       self.write(meant)
       self.write(reached)
     case .wrongCluster(let theirs, let ours):
-      self.write(ContactRefusalKind.wrongCluster.rawValue)
+      self.write(ContactRejectionKind.wrongCluster.rawValue)
       self.write(theirs)
       self.write(ours)
     case .ownMessage(let node):
-      self.write(ContactRefusalKind.ownMessage.rawValue)
+      self.write(ContactRejectionKind.ownMessage.rawValue)
       self.write(node)
     case .wrongLeadershipRule(let theirs, let ours):
-      self.write(ContactRefusalKind.wrongLeadershipRule.rawValue)
+      self.write(ContactRejectionKind.wrongLeadershipRule.rawValue)
       self.write(theirs.rawValue)
       self.write(ours.rawValue)
     }
@@ -84,9 +84,9 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-  mutating func readRefusal() throws(CodecError) -> Refusal {
-    switch try self.readCase(of: RefusalKind.self, "a rejection") {
-    case .contact: .contact(try self.readContactRefusal())
+  mutating func readRejection() throws(CodecError) -> Refusal {
+    switch try self.readCase(of: RejectionKind.self, "a rejection") {
+    case .contact: .contact(try self.readContactRejection())
     case .notMember: .notMember(committed: try self.readLogID())
     case .unsupported: .unsupported(try self.readText("a rejection's reason"))
     case .overloaded: .overloaded
@@ -94,8 +94,8 @@ extension ByteReader {
     }
   }
 
-  private mutating func readContactRefusal() throws(CodecError) -> ContactRefusal {
-    switch try self.readCase(of: ContactRefusalKind.self, "the reason for a rejected contact") {
+  private mutating func readContactRejection() throws(CodecError) -> ContactRefusal {
+    switch try self.readCase(of: ContactRejectionKind.self, "the reason for a rejected contact") {
     case .unknownProtocol:
       .unknownProtocol(
         version: try self.readUInt32("a protocol version"),

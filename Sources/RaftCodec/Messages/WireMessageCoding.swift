@@ -29,7 +29,7 @@ extension WireMessage {
 extension ByteWriter {
   mutating func write(_ message: WireMessage) {
     switch message {
-    case .refusal(let refusal): self.write(refusal)
+    case .refusal(let rejection): self.write(rejection)
     case .append(let append): self.write(append)
     case .appendReply(let reply): self.write(reply)
     case .heartbeat(let header): self.write(header)
@@ -53,7 +53,7 @@ extension ByteWriter {
 extension ByteReader {
   mutating func readMessage(of kind: WireMessage.Kind) throws(CodecError) -> WireMessage {
     switch kind {
-    case .refusal: .refusal(try self.readRefusal())
+    case .refusal: .refusal(try self.readRejection())
     case .append: .append(try self.readAppendMessage())
     case .appendReply: .appendReply(try self.readAppendReplyMessage())
     case .appendReplyWithStatus: .appendReply(try self.readAppendReplyWithStatus())

@@ -2,8 +2,8 @@ public import RaftEngine
 
 /// Terms and log indexes are less than this number in every format.
 ///
-/// A node could not count on from the largest possible number, so larger ones are refused when they
-/// are read.
+/// A node could not count on from the largest possible number, so larger ones are rejected when
+/// they are read.
 let positionLimit: UInt64 = 1 << 63
 
 extension ByteWriter {

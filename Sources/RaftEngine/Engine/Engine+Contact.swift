@@ -17,7 +17,7 @@ extension Engine {
 
   /// Why a message with this header must be rejected; `nil` if it is accepted.
   @inline(__always)
-  package func refusal(of contact: Contact) -> ContactRefusal? {
+  package func rejection(of contact: Contact) -> ContactRefusal? {
     guard contact.protocolVersion <= Contact.currentProtocolVersion else {
       return .unknownProtocol(
         version: contact.protocolVersion, newestKnown: Contact.currentProtocolVersion)

@@ -81,7 +81,7 @@ extension Engine {
   /// Its term is above every term that this node has adopted or rejected. Otherwise a candidate
   /// with a shorter log could keep a higher term than the only one that can win.
   var nextCampaignVote: Vote {
-    let term = max(self.vote.term, self.termRefused).next
+    let term = max(self.vote.term, self.termRejected).next
     return Vote(leader: LeaderID(term: term, node: self.id), isCommitted: false)
   }
 
@@ -126,7 +126,7 @@ extension Engine {
       self.role = .campaigning(campaign)
       self.becomeLeaderIfElected()
     } else {
-      self.refused(response, from: peer)
+      self.handleVoteRejection(response, from: peer)
     }
   }
 
@@ -134,7 +134,7 @@ extension Engine {
   ///
   /// If the voter's log is longer, this node delays its next campaign once by
   /// ``EngineConfiguration/electionTimeoutMax``, so that nodes with longer logs campaign first.
-  mutating func refused(_ response: VoteResponse, from peer: NodeID) {
+  mutating func handleVoteRejection(_ response: VoteResponse, from peer: NodeID) {
     self.heard(response.vote)
     if !response.isGranted, let logID = response.excludedBy { self.excluded(by: logID, peer) }
     guard !response.isGranted, response.lastLogID.isAfter(self.log.last), !self.hasSeenLongerLog
@@ -172,7 +172,7 @@ extension Engine {
   /// The peer may have voted for another candidate of the same term and have no membership yet, so
   /// it does not know that a committed vote overrides its own (see ``allows(_:after:)``). It
   /// accepts only a higher term, so this leader campaigns again.
-  mutating func refused(_ vote: Vote) {
+  mutating func handleHigherVote(_ vote: Vote) {
     self.heard(vote)
     guard self.isLeader, vote.term == self.vote.term, vote.leader != self.vote.leader,
       !vote.isCommitted, self.canCampaign
@@ -190,7 +190,7 @@ extension Engine {
 
   mutating func voteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
     guard Self.isWellFormed(request, from: sender) else {
-      self.respond(ticket, .refused(.malformed))
+      self.respond(ticket, .rejected(.malformed))
       return
     }
     self.woken()
@@ -203,7 +203,7 @@ extension Engine {
       self.stepDown(for: request.vote)
       self.adopt(request.vote)
     }
-    if !isGranted { self.termRefused = max(self.termRefused, request.vote.term) }
+    if !isGranted { self.termRejected = max(self.termRejected, request.vote.term) }
     let response = VoteResponse(
       vote: self.vote, isGranted: isGranted, lastLogID: self.log.last,
       excludedBy: isGranted ? nil : self.exclusion(of: sender.node))

@@ -17,7 +17,7 @@ extension Engine {
     guard Engine.isWellFormed(header, runs), header.vote.leader.node == sender.node,
       sender.node != self.id
     else {
-      self.respond(ticket, .refused(.malformed))
+      self.respond(ticket, .rejected(.malformed))
       return
     }
     guard self.follow(header.vote, sender) else {
@@ -157,7 +157,7 @@ extension Engine {
   /// Stops the node without overwriting anything: a leader contradicts a committed entry, so some
   /// node has lost entries that it had acknowledged.
   mutating func diverged(at logID: LogID, _ ticket: Ticket) {
-    self.respond(ticket, .refused(.malformed))
+    self.respond(ticket, .rejected(.malformed))
     self.instructions.append(.stop(.diverged(at: logID)))
   }
 }

@@ -22,7 +22,7 @@ extension Engine {
   }
 
   /// Records that the peer runs as a different incarnation than expected: its data was replaced.
-  mutating func contactRefused(by peer: NodeID, reached incarnation: Incarnation) {
+  mutating func contactRejected(by peer: NodeID, reached incarnation: Incarnation) {
     guard self.isLeader, let place = self.leaderships[0].place(of: peer),
       let known = self.leaderships[0].progress[place].incarnation, known != incarnation
     else { return }

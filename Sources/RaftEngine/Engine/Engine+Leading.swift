@@ -28,13 +28,13 @@ extension Engine {
       self.role = .following(Following())
       self.commitNoticeDue = nil
       for read in lead.reads {
-        self.respond(read.ticket, .readRefused(.notLeader))
+        self.respond(read.ticket, .readRejected(.notLeader))
       }
       for deferred in lead.deferredChanges {
-        self.respond(deferred.ticket, .membershipRefused(.notLeader))
+        self.respond(deferred.ticket, .membershipRejected(.notLeader))
       }
       if let ticket = lead.changeTicket {
-        self.respond(ticket, .membershipRefused(.outcomeUnknown))
+        self.respond(ticket, .membershipRejected(.outcomeUnknown))
       }
       if let transfer = lead.transfer { self.tellTransferEnd(transfer, for: vote) }
       self.instructions.append(.abandonWrites(after: self.committed))
@@ -53,14 +53,14 @@ extension Engine {
   /// progress; otherwise rejects them.
   mutating func propose(_ kind: EntryKind, count: Int, byteCount: Int, timestamp: Timestamp) {
     guard self.isLeader else {
-      self.instructions.append(.refuseProposed(.notLeader))
+      self.instructions.append(.rejectProposed(.notLeader))
       return
     }
     self.withLeaderState { engine, lead in
       if let target = lead.transfer?.target {
-        engine.instructions.append(.refuseProposed(.transferring(to: target)))
+        engine.instructions.append(.rejectProposed(.transferring(to: target)))
       } else if !engine.hasContact(since: lead.contact) {
-        engine.instructions.append(.refuseProposed(.noQuorum))
+        engine.instructions.append(.rejectProposed(.noQuorum))
       } else {
         engine.append(
           kind: kind, count: count, byteCount: byteCount, timestamp: timestamp, membership: nil,

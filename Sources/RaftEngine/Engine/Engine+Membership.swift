@@ -11,15 +11,15 @@ extension Engine {
       self.cluster == nil || wanted.terms.cluster == nil || wanted.terms.cluster == self.cluster
     else {
       self.respond(
-        ticket, .bootstrapRefused(.notAllowed(last: self.log.last, vote: self.vote)))
+        ticket, .bootstrapRejected(.notAllowed(last: self.log.last, vote: self.vote)))
       return
     }
     guard wanted.isVoter(self.id) else {
-      self.respond(ticket, .bootstrapRefused(.notVoter))
+      self.respond(ticket, .bootstrapRejected(.notVoter))
       return
     }
     guard self.configuration.role == .replica, wanted.canLead(self.id) else {
-      self.respond(ticket, .bootstrapRefused(.witness))
+      self.respond(ticket, .bootstrapRejected(.witness))
       return
     }
     var terms = wanted.terms
@@ -60,15 +60,15 @@ extension Engine {
 
   mutating func membershipChangeRequested(_ wish: Leadership.DeferredChange) {
     if let target = self.transferTarget {
-      self.respond(wish.ticket, .membershipRefused(.transferring(to: target)))
+      self.respond(wish.ticket, .membershipRejected(.transferring(to: target)))
       return
     }
     guard self.hasQuorumContact || !self.isLeader else {
-      self.respond(wish.ticket, .membershipRefused(.noQuorum))
+      self.respond(wish.ticket, .membershipRejected(.noQuorum))
       return
     }
     guard var lead = self.takeLeaderState() else {
-      self.respond(wish.ticket, .membershipRefused(.notLeader))
+      self.respond(wish.ticket, .membershipRejected(.notLeader))
       return
     }
     if self.committed.isAtLeast(lead.first) {
@@ -86,7 +86,7 @@ extension Engine {
     if let expected = wish.expected, expected != effective {
       self.respond(
         wish.ticket,
-        .membershipRefused(.preconditionFailed(expected: expected, actual: effective)))
+        .membershipRejected(.preconditionFailed(expected: expected, actual: effective)))
       return
     }
     guard !lead.isMaintaining else {
@@ -97,7 +97,7 @@ extension Engine {
     else {
       self.respond(
         wish.ticket,
-        .membershipRefused(
+        .membershipRejected(
           .inProgress(committed: self.membership.committed.logID, effective: effective)))
       return
     }
@@ -117,7 +117,7 @@ extension Engine {
       lead.changeTicket = wish.ticket
       self.propose(next, timestamp: wish.timestamp, &lead)
     } catch {
-      self.respond(wish.ticket, .membershipRefused(.invalid(error)))
+      self.respond(wish.ticket, .membershipRejected(.invalid(error)))
     }
   }
 

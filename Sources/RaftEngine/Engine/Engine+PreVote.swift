@@ -27,7 +27,7 @@ extension Engine {
   /// Only ``isNeededAsCandidate`` and ``isHeld`` may change, and a quiescent node wakes up.
   mutating func preVoteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
     guard Self.isWellFormed(request, from: sender) else {
-      self.respond(ticket, .refused(.malformed))
+      self.respond(ticket, .rejected(.malformed))
       return
     }
     self.woken()
@@ -51,7 +51,7 @@ extension Engine {
   ) {
     guard var preVote = self.preVote, preVote.vote == asked else { return }
     guard response.isGranted else {
-      self.refused(response, from: peer)
+      self.handleVoteRejection(response, from: peer)
       return
     }
     guard self.effective?.acceptsIncarnation(response.incarnation, as: peer) ?? false,

@@ -6,7 +6,7 @@ extension Engine {
   /// must acknowledge messages that are sent after the request arrived.
   mutating func readRequested(_ wish: ReadWish, _ ticket: Ticket) {
     guard var lead = self.takeLeaderState() else {
-      self.respond(ticket, .readRefused(.notLeader))
+      self.respond(ticket, .readRejected(.notLeader))
       return
     }
     // First rejects reads that timed out while this process was suspended.
@@ -15,7 +15,7 @@ extension Engine {
     if let end = self.leaseEnd(lead, for: wish) {
       self.respond(ticket, .readable(from: logID, while: end))
     } else if wish.timeout <= 0 {
-      self.respond(ticket, .readRefused(.noQuorum(heard: [self.id])))
+      self.respond(ticket, .readRejected(.noQuorum(heard: [self.id])))
     } else {
       lead.reads.append(
         .init(
@@ -73,7 +73,7 @@ extension Engine {
     guard !expired.isEmpty else { return }
     for read in expired {
       let heard = lead.progress.filter { $0.acknowledgedMessage > read.after }.map(\.id)
-      self.respond(read.ticket, .readRefused(.noQuorum(heard: [self.id] + heard)))
+      self.respond(read.ticket, .readRejected(.noQuorum(heard: [self.id] + heard)))
     }
     lead.reads.removeAll { $0.deadline <= self.now }
   }

@@ -209,7 +209,7 @@ extension Engine {
     _ outcome: AppendOutcome, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
     if case .higherVote(let vote) = outcome {
-      if self.place(of: sent) != nil { self.refused(vote) }
+      if self.place(of: sent) != nil { self.handleHigherVote(vote) }
       return
     }
     guard let place = self.place(of: sent), !self.leaderships[0].progress[place].hasLostData else {
@@ -319,13 +319,13 @@ extension Engine {
 
   mutating func reversionAllowed(_ peer: NodeID, _ ticket: Ticket) {
     guard var lead = self.takeLeaderState() else {
-      self.respond(ticket, .reversionRefused(.notLeader))
+      self.respond(ticket, .reversionRejected(.notLeader))
       return
     }
     guard let place = lead.progress.firstIndex(where: { $0.id == peer }),
       lead.progress[place].hasLostData
     else {
-      self.respond(ticket, .reversionRefused(.nothingLost(peer)))
+      self.respond(ticket, .reversionRejected(.nothingLost(peer)))
       self.restoreLeaderState(consume lead)
       return
     }

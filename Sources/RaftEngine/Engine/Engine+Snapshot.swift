@@ -133,7 +133,7 @@ extension Engine {
     guard Self.isWellFormed(meta, under: leader), leader.leader.node == sender.node,
       sender.node != self.id
     else {
-      self.respond(ticket, .refused(.malformed))
+      self.respond(ticket, .rejected(.malformed))
       return
     }
     guard self.follow(leader, sender), case .following(var following) = self.role else {
@@ -154,7 +154,7 @@ extension Engine {
       return
     }
     guard following.receiving == nil, following.installing == nil else {
-      self.respond(ticket, .refused(.busy))
+      self.respond(ticket, .rejected(.busy))
       return
     }
     following.receiving = ticket
@@ -238,7 +238,7 @@ extension Engine {
     guard let place = self.place(of: sent) else { return }
     guard vote == self.vote else {
       self.peerFailed(.remote, sent)
-      self.refused(vote)
+      self.handleHigherVote(vote)
       return
     }
     guard !self.leaderships[0].progress[place].hasLostData, var lead = self.takeLeaderState() else {

@@ -12,13 +12,13 @@ extension Engine {
   /// Begins a transfer to the wanted node, or to the voter with the most complete log if `nil`.
   mutating func transferWanted(to wanted: NodeID?, within limit: Int64?, _ ticket: Ticket) {
     guard var lead = self.takeLeaderState() else {
-      self.respond(ticket, .transferRefused(.notLeader))
+      self.respond(ticket, .transferRejected(.notLeader))
       return
     }
     let target: NodeID
     switch self.transferTarget(for: wanted, lead) {
-    case .failure(let refusal):
-      self.respond(ticket, .transferRefused(refusal.reason))
+    case .failure(let rejection):
+      self.respond(ticket, .transferRejected(rejection.reason))
       self.restoreLeaderState(lead)
       return
     case .success(let id):
@@ -39,29 +39,29 @@ extension Engine {
     self.restoreLeaderState(lead)
   }
 
-  private struct Refused: Error {
-    let reason: TransferRefusal
+  private struct Rejected: Error {
+    let reason: TransferRejection
   }
 
   private func transferTarget(
     for wanted: NodeID?, _ lead: Leadership
-  ) -> Result<NodeID, Refused> {
+  ) -> Result<NodeID, Rejected> {
     guard let wanted else {
       guard let id = lead.transfer?.target ?? self.bestSuccessor(lead) else {
         let isAlone = self.effective?.isAlone(self.id) ?? true
-        return .failure(Refused(reason: isAlone ? .noOtherVoter : .noneHeard))
+        return .failure(Rejected(reason: isAlone ? .noOtherVoter : .noneHeard))
       }
       return .success(id)
     }
-    guard wanted != self.id else { return .failure(Refused(reason: .alreadyLeads)) }
+    guard wanted != self.id else { return .failure(Rejected(reason: .alreadyLeads)) }
     guard self.effective?.member(wanted) != nil else {
-      return .failure(Refused(reason: .unknown(wanted)))
+      return .failure(Rejected(reason: .unknown(wanted)))
     }
     guard self.effective?.isVoter(wanted) ?? false else {
-      return .failure(Refused(reason: .learner(wanted)))
+      return .failure(Rejected(reason: .learner(wanted)))
     }
     guard !(self.effective?.isWitness(wanted) ?? false) else {
-      return .failure(Refused(reason: .witness(wanted)))
+      return .failure(Rejected(reason: .witness(wanted)))
     }
     return .success(wanted)
   }
@@ -126,7 +126,7 @@ extension Engine {
       // Acknowledged entries are durable, so the request was only too early: send it again.
       self.leaderships[0].transfer?.askedAt = nil
     case .voteChanged(_, let actual):
-      self.refused(actual)
+      self.handleHigherVote(actual)
       guard var lead = self.takeLeaderState() else { return }
       self.abortTransfer(&lead)
       self.restoreLeaderState(lead)
@@ -145,11 +145,11 @@ extension Engine {
     if self.committed.isAtLeast(lead.first) { self.membershipCommitted(&lead) }
   }
 
-  private mutating func endTransfer(_ refusal: TransferRefusal, _ lead: inout Leadership) {
+  private mutating func endTransfer(_ rejection: TransferRejection, _ lead: inout Leadership) {
     guard let transfer = lead.transfer else { return }
     lead.transfer = nil
     for ticket in transfer.tickets {
-      self.respond(ticket, .transferRefused(refusal))
+      self.respond(ticket, .transferRejected(rejection))
     }
   }
 
@@ -161,7 +161,7 @@ extension Engine {
       self.respond(
         ticket,
         isTaken
-          ? .leadershipTransferred(to: transfer.target) : .transferRefused(.outcomeUnknown))
+          ? .leadershipTransferred(to: transfer.target) : .transferRejected(.outcomeUnknown))
     }
   }
 
@@ -215,7 +215,7 @@ extension Engine {
       return
     }
     guard !self.isUnhealthy else {
-      self.respond(ticket, .refused(.busy))
+      self.respond(ticket, .rejected(.busy))
       return
     }
     let durable = self.durableLogID
@@ -225,7 +225,7 @@ extension Engine {
       return
     }
     guard case .following = self.role, self.canCampaign else {
-      self.respond(ticket, .refused(.malformed))
+      self.respond(ticket, .rejected(.malformed))
       return
     }
     self.respond(ticket, .transfer(.accepted))

@@ -64,7 +64,7 @@ extension Engine {
   /// Stops the node because the leader assumes that it has the other role; it would otherwise
   /// acknowledge data that it does not store.
   mutating func stopForRole(_ ticket: Ticket) {
-    self.respond(ticket, .refused(.malformed))
+    self.respond(ticket, .rejected(.malformed))
     self.instructions.append(.stop(.otherRole(than: self.configuration.role)))
   }
 

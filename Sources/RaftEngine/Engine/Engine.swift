@@ -70,7 +70,7 @@ package struct Engine: Hashable, Sendable {
   /// if the normal election timeout applies.
   var earlyElectionBackoff: Int64?
   /// The highest term in which this node rejected a candidate.
-  var termRefused: Term = 0
+  var termRejected: Term = 0
   /// The pre-vote in progress.
   var preVote: PreVote?
   /// Whether a voter with a longer log has rejected this node since its last campaign.
@@ -224,8 +224,8 @@ package struct Engine: Hashable, Sendable {
       self.preVoteResponded(response, from: peer, under: vote)
     case .snapshotResponded(let vote, let logID, let sent, let incarnation):
       self.snapshotResponded(vote, through: logID, sent, by: incarnation)
-    case .contactRefused(let peer, let incarnation):
-      self.contactRefused(by: peer, reached: incarnation)
+    case .contactRejected(let peer, let incarnation):
+      self.contactRejected(by: peer, reached: incarnation)
     case .appendSent(let last, let byteCount, let sent):
       self.appendSent(through: last, byteCount: byteCount, sent)
     case .peerFailed(let failure, let sent):

@@ -53,8 +53,8 @@ extension Engine {
   package mutating func contactNow(to id: NodeID) -> Contact { self.contact(to: id) }
 
   /// Why a message with this header must be rejected; `nil` if it is accepted.
-  package mutating func refusalNow(of contact: Contact) -> ContactRefusal? {
-    self.refusal(of: contact)
+  package mutating func rejectionNow(of contact: Contact) -> ContactRefusal? {
+    self.rejection(of: contact)
   }
 
   /// The role of a peer, as this node knows it; `nil` if the peer is no member.

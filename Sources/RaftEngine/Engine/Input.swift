@@ -129,7 +129,7 @@ package enum Input: Hashable, Sendable {
   /// engine did not know the size, or if fewer entries were sent than it asked for.
   case appendSent(through: LogIndex, byteCount: Int, SentRequest)
   /// A peer rejected a message that was meant for another incarnation.
-  case contactRefused(by: NodeID, reached: Incarnation)
+  case contactRejected(by: NodeID, reached: Incarnation)
   /// A peer responded to the transfer request of this leadership; `nil` if the request failed.
   case transferResponded(TransferResponse?, from: NodeID, under: Vote)
   /// A request to a peer failed.

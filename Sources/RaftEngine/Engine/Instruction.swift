@@ -20,7 +20,7 @@ package enum Instruction: Hashable, Sendable {
   // To writers.
 
   /// Reject the open batch.
-  case refuseProposed(ProposalRefusal)
+  case rejectProposed(ProposalRejection)
   /// Notify the writers of all entries after this position that their outcome is unknown.
   case abandonWrites(after: LogID?)
 
@@ -70,24 +70,24 @@ package enum Response: Hashable, Sendable {
   case vote(VoteResponse)
   case transfer(TransferResponse)
   case snapshot(Vote)
-  case refused(MessageRefusal)
+  case rejected(MessageRejection)
   case bootstrapped
-  case bootstrapRefused(BootstrapRefusal)
+  case bootstrapRejected(BootstrapRejection)
   case membershipChanged(LogID, Membership)
-  case membershipRefused(MembershipRefusal)
+  case membershipRejected(MembershipRejection)
   /// This node has adopted the target's vote.
   case leadershipTransferred(to: NodeID)
-  case transferRefused(TransferRefusal)
+  case transferRejected(TransferRejection)
   /// The caller may read when this position is applied; if a lease confirmed it, only before
   /// `while`.
   case readable(from: LogID, while: Instant?)
-  case readRefused(ReadRefusal)
+  case readRejected(ReadRejection)
   case reversionAllowed
-  case reversionRefused(ReversionRefusal)
+  case reversionRejected(ReversionRejection)
 }
 
 /// Why a batch of writes was rejected; none of it takes effect.
-package enum ProposalRefusal: Hashable, Sendable {
+package enum ProposalRejection: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader
   /// This node leads without quorum contact.
@@ -97,7 +97,7 @@ package enum ProposalRefusal: Hashable, Sendable {
 }
 
 /// Why a message was rejected.
-package enum MessageRefusal: Hashable, Sendable {
+package enum MessageRejection: Hashable, Sendable {
   /// No correct peer sends such a message.
   case malformed
   /// Another snapshot is being received, or this node is too unhealthy to take over the leadership.
@@ -105,7 +105,7 @@ package enum MessageRefusal: Hashable, Sendable {
 }
 
 /// Why a bootstrap was rejected.
-package enum BootstrapRefusal: Hashable, Sendable {
+package enum BootstrapRejection: Hashable, Sendable {
   /// The node has entries or a vote already.
   case notAllowed(last: LogID?, vote: Vote)
   /// The membership does not make this node a voter.
@@ -115,7 +115,7 @@ package enum BootstrapRefusal: Hashable, Sendable {
 }
 
 /// Why a membership change was rejected.
-package enum MembershipRefusal: Hashable, Sendable {
+package enum MembershipRejection: Hashable, Sendable {
   /// Another node leads, or none does; the change did not begin.
   case notLeader
   /// This node leads without quorum contact; the change did not begin.
@@ -133,7 +133,7 @@ package enum MembershipRefusal: Hashable, Sendable {
 }
 
 /// Why a linearizable read was rejected.
-package enum ReadRefusal: Hashable, Sendable {
+package enum ReadRejection: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader
   /// No quorum confirmed in time that this node still leads; only these nodes did.
@@ -141,7 +141,7 @@ package enum ReadRefusal: Hashable, Sendable {
 }
 
 /// Why a peer's progress was not reset after a loss of data.
-package enum ReversionRefusal: Hashable, Sendable {
+package enum ReversionRejection: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader
   /// This leader knows of no lost data on the peer.

@@ -20,7 +20,7 @@ package struct InstructionSummary: OptionSet, Hashable, Sendable {
   package static var apply: InstructionSummary { InstructionSummary(rawValue: 1 << 8) }
   package static var snapshotWork: InstructionSummary { InstructionSummary(rawValue: 1 << 9) }
   package static var respond: InstructionSummary { InstructionSummary(rawValue: 1 << 10) }
-  package static var refuseWrites: InstructionSummary { InstructionSummary(rawValue: 1 << 11) }
+  package static var rejectWrites: InstructionSummary { InstructionSummary(rawValue: 1 << 11) }
   package static var stop: InstructionSummary { InstructionSummary(rawValue: 1 << 12) }
   /// Any other instruction, such as storing the commit position.
   package static var other: InstructionSummary { InstructionSummary(rawValue: 1 << 13) }
@@ -31,7 +31,7 @@ package struct InstructionSummary: OptionSet, Hashable, Sendable {
     (.saveVote, "save vote"), (.appendEntries, "store entries"), (.truncate, "cut log"),
     (.purge, "purge log"), (.sendAppend, "send append"), (.sendHeartbeat, "send heartbeat"),
     (.requestVote, "request vote"), (.sendSnapshot, "send snapshot"), (.apply, "apply"),
-    (.snapshotWork, "snapshot"), (.respond, "respond"), (.refuseWrites, "reject writes"),
+    (.snapshotWork, "snapshot"), (.respond, "respond"), (.rejectWrites, "reject writes"),
     (.requestPreVote, "request pre-vote"), (.sendTransfer, "ask to take over"), (.stop, "stop"),
     (.other, "note"),
   ]
@@ -63,7 +63,7 @@ package struct InstructionSummary: OptionSet, Hashable, Sendable {
     case .truncate: self = .truncate
     case .purge: self = .purge
     case .adoptCluster, .noteCommitted: self = .other
-    case .refuseProposed, .abandonWrites: self = .refuseWrites
+    case .rejectProposed, .abandonWrites: self = .rejectWrites
     case .sendAppend(let peer, _, _, _, _): self.init(.sendAppend, to: peer)
     case .sendHeartbeat(let peer, _, _): self.init(.sendHeartbeat, to: peer)
     case .requestVote(let peer, _): self.init(.requestVote, to: peer)

@@ -17,7 +17,7 @@ extension Progress {
   ///
   /// After repeated rejections an append has only one entry, since it is likely to be rejected too.
   func sendEnd(of last: LogIndex, entriesMax: Int) -> LogIndex {
-    if self.refusals > Self.hintsFollowed, self.next > self.matched.nextIndex { return self.next }
+    if self.rejections > Self.hintsFollowed, self.next > self.matched.nextIndex { return self.next }
     return min(last, self.next + (min(entriesMax, self.entriesMax ?? entriesMax) - 1))
   }
 
@@ -37,7 +37,7 @@ extension Progress {
     self.state = .probing
     let end = max(min(rejected, candidate.nextIndex), self.matched.nextIndex)
     self.searchEnd = end
-    self.refusals = isCommon ? 0 : self.refusals + 1
+    self.rejections = isCommon ? 0 : self.rejections + 1
     self.next = end
     return true
   }
@@ -50,7 +50,7 @@ extension Progress {
       self.endSearch()
       return
     }
-    let leaps = self.refusals - Self.hintsFollowed
+    let leaps = self.rejections - Self.hintsFollowed
     self.next =
       leaps <= 0
       ? end : log.runStart(halfwayFrom: start, upTo: end, back: 2 << min(2 * (leaps - 1), 40))
@@ -58,11 +58,11 @@ extension Progress {
 
   /// Switches to bisection after a probe matched: the last match is between it and `searchEnd`.
   mutating func beginBisection() {
-    self.refusals = 64
+    self.rejections = 64
   }
 
   mutating func endSearch() {
     self.searchEnd = nil
-    self.refusals = 0
+    self.rejections = 0
   }
 }

@@ -58,7 +58,7 @@ package struct Progress: Hashable, Sendable {
   /// During a search: the index after the last one at which the logs can agree.
   var searchEnd: LogIndex?
   /// How many rejections in a row had a hint that did not match this log.
-  var refusals = 0
+  var rejections = 0
   /// The number of the last message sent when `matched` last advanced.
   ///
   /// If the peer rejects a position up to `matched` in response to a later message, it has lost

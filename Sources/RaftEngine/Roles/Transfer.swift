@@ -13,7 +13,7 @@ package struct Transfer: Hashable, Sendable {
 }
 
 /// Why the leadership was not transferred.
-package enum TransferRefusal: Hashable, Sendable {
+package enum TransferRejection: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader
   /// The target is this node, which leads already.

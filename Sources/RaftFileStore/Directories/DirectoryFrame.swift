@@ -39,8 +39,8 @@ enum DirectoryFrame {
     return writer.takeBytes()
   }
 
-  /// Why a path is refused; `nil` if it names a file within the directory.
-  static func refusal(of path: String) -> String? {
+  /// Why a path is rejected; `nil` if it names a file within the directory.
+  static func rejection(of path: String) -> String? {
     guard path.utf8.count <= self.pathMax else { return "its path has \(path.utf8.count) bytes" }
     guard !path.utf8.contains(0) else { return "its path has a zero byte" }
     guard !path.hasPrefix("/") else { return "its path leads to the root" }

@@ -55,8 +55,8 @@ struct DirectoryUnpacking {
     guard let path = String(validating: try await self.take(length), as: UTF8.self) else {
       throw self.damaged("a path is not valid text")
     }
-    if let refusal = DirectoryFrame.refusal(of: path) {
-      throw self.damaged("a file is rejected: \(refusal)")
+    if let rejection = DirectoryFrame.rejection(of: path) {
+      throw self.damaged("a file is rejected: \(rejection)")
     }
     if let previous, !previous.utf8.lexicographicallyPrecedes(path.utf8) {
       throw self.damaged("'\(path)' does not come behind '\(previous)'")

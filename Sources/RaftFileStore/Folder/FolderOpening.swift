@@ -58,7 +58,7 @@ struct FolderOpening: Sendable {
     try Self.check(own, isAdmittedTo: cluster, in: self.layout)
   }
 
-  /// Refuses a log without an identity file: it must not get a new incarnation.
+  /// Rejects a log without an identity file: it must not get a new incarnation.
   private func expectNoLog() throws(StorageError) {
     let names = try onDisk { () throws(FileError) in
       try self.fileSystem.status(of: self.layout.log) == nil

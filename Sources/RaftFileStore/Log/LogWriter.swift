@@ -249,7 +249,7 @@ struct LogWriter: Sendable {
     if let mark { try self.write(mark.record) }
   }
 
-  /// Refuses a cluster other than the one of the log.
+  /// Rejects a cluster other than the one of the log.
   private func admit(_ operation: LogOperation) throws(StorageError) {
     guard case .adopt(let cluster) = operation, let own = self.state.cluster,
       !own.admits(cluster)

@@ -3,8 +3,8 @@ internal import RaftCodec
 internal import RaftConcurrency
 internal import RaftFiles
 
-/// Collects the writes of all groups into batches for one ``LogWriter``: one sync, then one completion
-/// for each group.
+/// Collects the writes of all groups into batches for one ``LogWriter``: one sync, then one
+/// completion for each group.
 final class SharedLog: Sendable {
   /// Something that a caller waits for; it is done with the next batch.
   enum Request {
@@ -26,7 +26,7 @@ final class SharedLog: Sendable {
     fileprivate var withMarks: [GroupLog] = []
     fileprivate var requests: [Waiting] = []
     fileprivate var isDraining = false
-    fileprivate var refusal: StorageError?
+    fileprivate var rejection: StorageError?
   }
 
   /// The records of one sync, and who waits for it.
@@ -81,7 +81,7 @@ final class SharedLog: Sendable {
   {
     do throws(StorageError) {
       let mustWake = try self.state.withLock { (state) throws(StorageError) in
-        if let refusal = state.refusal { throw refusal }
+        if let rejection = state.rejection { throw rejection }
         if case .adopt(let cluster) = operation, let own = log.index.state.cluster,
           !own.admits(cluster)
         {
@@ -108,7 +108,7 @@ final class SharedLog: Sendable {
   func perform(_ request: Request) async throws(StorageError) {
     let result = Promise<StorageError?>()
     let mustWake = try self.state.withLock { (state) throws(StorageError) in
-      if let refusal = state.refusal { throw refusal }
+      if let rejection = state.rejection { throw rejection }
       state.requests.append((request, result))
       return !exchange(&state.isDraining, with: true)
     }
@@ -119,14 +119,14 @@ final class SharedLog: Sendable {
   /// Writes the rest, and ends the threads.
   func close() async {
     try? await self.perform(.probe)
-    self.state.withLock { $0.refusal = $0.refusal ?? .storeClosed }
+    self.state.withLock { $0.rejection = $0.rejection ?? .storeClosed }
     _ = self.writing.submit {
       _ = Self.attempt(self.writer, self.failure) { log, _ throws(StorageError) in try log.close() }
     }
     await self.writing.stop()
     await self.reading.stop()
     // The groups refer to this log.
-    self.state.withLock { $0 = State(refusal: $0.refusal) }
+    self.state.withLock { $0 = State(rejection: $0.rejection) }
   }
 
   // MARK: The writer's thread
@@ -136,7 +136,8 @@ final class SharedLog: Sendable {
     var isCompacting = false
     while self.state.withLock({ state in
       state.isDraining =
-        !state.withWrites.isEmpty || !state.requests.isEmpty || isCompacting && state.refusal == nil
+        !state.withWrites.isEmpty || !state.requests.isEmpty
+        || isCompacting && state.rejection == nil
       return state.isDraining
     }) {
       var batch = Batch()
@@ -231,7 +232,7 @@ final class SharedLog: Sendable {
   /// Fails the batch, and all that waits or comes later.
   private func fail(_ failed: Batch) {
     let error = self.failure.current ?? .storeClosed
-    self.state.withLock { $0.refusal = error.latched }
+    self.state.withLock { $0.rejection = error.latched }
     var rest = Batch()
     self.take(into: &rest)
     for batch in [failed, rest] {

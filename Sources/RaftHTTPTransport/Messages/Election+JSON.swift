@@ -72,7 +72,7 @@ extension TransferResponse: JSONShape {
   /// Writes `{"Ok":null}`, or under `Err` either `{"VoteChanged":{"expected":…,"actual":…}}` or
   /// `{"LogNotFlushed":{"expected":…,"actual":…}}`.
   public func write(to writer: inout JSONWriter) {
-    func refusal(_ name: String, expected: some JSONWritable, actual: some JSONWritable) {
+    func rejection(_ name: String, expected: some JSONWritable, actual: some JSONWritable) {
       writer.object { writer in
         writer.member("Err") { writer in
           writer.variant(name) { writer in
@@ -85,9 +85,9 @@ extension TransferResponse: JSONShape {
     switch self {
     case .accepted: writer.variant("Ok", JSON.null)
     case .voteChanged(let expected, let actual):
-      refusal("VoteChanged", expected: expected, actual: actual)
+      rejection("VoteChanged", expected: expected, actual: actual)
     case .logNotFlushed(let expected, let actual):
-      refusal("LogNotFlushed", expected: expected, actual: actual)
+      rejection("LogNotFlushed", expected: expected, actual: actual)
     }
   }
 

@@ -66,12 +66,12 @@ extension ContactRefusal {
 }
 
 extension RequestError: JSONShape {
-  /// Writes `{"Refused":…}` with the shape of a `ContactRefusal`, `{"Malformed":{"message":…}}`,
+  /// Writes `{"Rejected":…}` with the shape of a `ContactRefusal`, `{"Malformed":{"message":…}}`,
   /// `{"Busy":{"message":…}}`, `{"Interrupted":…}` with the shape of a `StorageError`, or
   /// `{"Fatal":…}`.
   public func write(to writer: inout JSONWriter) {
     switch self {
-    case .refused(let refusal): writer.variant("Refused", refusal)
+    case .refused(let rejection): writer.variant("Refused", rejection)
     case .malformed: writer.variant("Malformed", message: self)
     case .busy: writer.variant("Busy", message: self)
     case .interrupted(let error): writer.variant("Interrupted", error)

@@ -48,11 +48,11 @@ public struct RaftHTTPHandler: Sendable {
         // consent to a pre-vote.
         return .text("there is no group \(contact.group) here", .misdirectedRequest)
       }
-      // The body may have another format in a newer protocol: refuse it instead of reading it.
+      // The body may have another format in a newer protocol: reject it instead of reading it.
       guard contact.protocolVersion <= Contact.currentProtocolVersion else {
-        let refusal = ContactRefusal.unknownProtocol(
+        let rejection = ContactRefusal.unknownProtocol(
           version: contact.protocolVersion, newestKnown: Contact.currentProtocolVersion)
-        return .failed(.refused(refusal))
+        return .failed(.refused(rejection))
       }
       if let objection = contact.rejectionReason(to: request.identity) {
         return .text("\(objection)\n", .forbidden)

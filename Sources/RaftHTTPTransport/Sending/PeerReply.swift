@@ -62,11 +62,11 @@ struct PeerReply {
     guard let error = Self.requestError(response) else {
       return .remote("HTTP \(response.status): \(Self.excerpt(response.body[...]))")
     }
-    guard case .refused(let refusal) = error else {
+    guard case .refused(let rejection) = error else {
       // The body may say more than the error, for example where a message is malformed.
       return .remote(Self.excerpt(response.body[...]))
     }
-    return .refused(refusal)
+    return .refused(rejection)
   }
 
   private static func requestError(_ response: HTTPResponse) -> RequestError? {

@@ -15,8 +15,8 @@ public struct ForwardToLeader: JSONShape, Hashable, Sendable {
 
   static let name = "ForwardToLeader"
 
-  /// Why the leader itself refuses a request; openraft's clients ignore the reason and try again.
-  enum Refusal: String {
+  /// Why the leader itself rejects a request; openraft's clients ignore the reason and try again.
+  enum Rejection: String {
     /// The leader is handing over to the named server.
     case transferring = "Transferring"
     /// The leader has no quorum contact.
@@ -29,11 +29,11 @@ public struct ForwardToLeader: JSONShape, Hashable, Sendable {
   }
 
   /// Writes the error with its name and the leader's own reason.
-  func write(to writer: inout JSONWriter, because refusal: Refusal?) {
+  func write(to writer: inout JSONWriter, because rejection: Rejection?) {
     writer.variant(Self.name) { writer in
       writer.member("leader_id", self.leader?.id)
       writer.member("leader_node", self.leader?.member.map(NodeInfo.init))
-      if let refusal { writer.member("reason", refusal.rawValue) }
+      if let rejection { writer.member("reason", rejection.rawValue) }
     }
   }
 

@@ -31,7 +31,7 @@ extension JSONVariant {
     let reason =
       self.name == ForwardToLeader.name
       ? try self.required().optional("reason", as: String.self) : self.name
-    switch reason.flatMap(ForwardToLeader.Refusal.init) {
+    switch reason.flatMap(ForwardToLeader.Rejection.init) {
     case .noQuorum: return .noQuorum
     case .transferring:
       let content = try self.required()

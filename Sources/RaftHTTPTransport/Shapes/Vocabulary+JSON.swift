@@ -29,7 +29,7 @@ extension NodeID: JSONShape {
 
   /// Reads the number from the name of a member of `object`.
   init(name: String, of object: JSONNode) throws(JSONError) {
-    // Each number has one name: `01` and `+1` are refused.
+    // Each number has one name: `01` and `+1` are rejected.
     guard let number = UInt64(name), String(number) == name else {
       throw object.mismatch(expected: "node ids in plain digits as names, not \"\(name)\"")
     }

@@ -8,8 +8,8 @@ internal import RaftFiles
 /// An open RocksDB database, shared by the log, the snapshots and the state machine of one node.
 ///
 /// Any thread may use it; calls block during disk access. After a failed write all further writes
-/// are refused: RocksDB resumes by itself after some failures, and it is then unknown which earlier
-/// bytes were lost.
+/// are rejected: RocksDB resumes by itself after some failures, and it is then unknown which
+/// earlier bytes were lost.
 final class Database: Sendable {
   /// Whether a write is durable when it returns.
   enum Durability {
@@ -97,7 +97,7 @@ final class Database: Sendable {
   /// The number of the last synced write.
   var syncedWriteCount: UInt64 { self.synced.withLock { $0.number } }
 
-  /// Why writes are refused; `nil` if they are not.
+  /// Why writes are rejected; `nil` if they are not.
   var failure: StorageError? { self.state.withLock { $0.failure } }
 
   /// Writes a batch, completely or not at all.

@@ -15,8 +15,8 @@ struct CampaignValidity {
     var rounds: [Round] = []
     /// The vote for which the node asked last whether it could win.
     var question: Vote?
-    /// The highest round in which the node refused somebody in its current run.
-    var refused: Term = 0
+    /// The highest round in which the node rejected somebody in its current run.
+    var rejected: Term = 0
     /// The leader whose message arrived last, and when; `nil` once its connection has ended.
     var leader: (vote: Vote, heardAt: Instant)?
     /// The pre-vote rounds since the last message of a leader, or since an operator asked for an
@@ -92,23 +92,23 @@ struct CampaignValidity {
     }
   }
 
-  /// A node refuses a candidate of this round.
-  mutating func refused(_ term: Term, by node: NodeID) {
+  /// A node rejects a candidate of this round.
+  mutating func rejected(_ term: Term, by node: NodeID) {
     let place = Int(node.rawValue) - 1
-    self.candidates[place].refused = max(self.candidates[place].refused, term)
+    self.candidates[place].rejected = max(self.candidates[place].rejected, term)
   }
 
-  /// A node starts; what it asked and refused it does not remember.
+  /// A node starts; what it asked and rejected it does not remember.
   mutating func started(_ node: NodeID) {
     let index = Int(node.rawValue) - 1
     self.candidates[index] = Candidate(rounds: self.candidates[index].rounds)
   }
 
-  /// A leader goes on although a member refused it behind this vote.
+  /// A leader goes on although a member rejected it behind this vote.
   ///
   /// A node that voted for another candidate of the leader's term cannot follow in that term. Only
   /// a new term frees it, so a leader that is a voter must campaign again.
-  func goesOn(_ leadership: Vote, refusedBehind vote: Vote) throws(Finding) {
+  func goesOn(_ leadership: Vote, rejectedBehind vote: Vote) throws(Finding) {
     guard vote.term == leadership.term, vote.leader != leadership.leader, !vote.isCommitted
     else { return }
     throw Finding(.candidacies, "\(leadership) goes on, although \(vote) bars a member")
@@ -119,12 +119,12 @@ struct CampaignValidity {
   /// - Parameter asked: The membership whose voters it had to ask first; `nil` if it had not to.
   mutating func campaigned(_ node: NodeID, for vote: Vote, asked: Membership?) throws(Finding) {
     let place = Int(node.rawValue) - 1
-    guard vote.term > self.candidates[place].refused else {
+    guard vote.term > self.candidates[place].rejected else {
       throw Finding(
         .candidacies,
-        "node \(node) campaigns for \(vote), and rejected term \(self.candidates[place].refused)")
+        "node \(node) campaigns for \(vote), and rejected term \(self.candidates[place].rejected)")
     }
-    // It may have refused others since it asked, and stand above them.
+    // It may have rejected others since it asked, and stand above them.
     let question = self.candidates[place].question
     self.candidates[place].question = nil
     let granted = self.candidates[place].rounds.first { $0.vote == question }?.granted ?? []

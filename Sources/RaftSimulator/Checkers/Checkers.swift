@@ -61,7 +61,7 @@ struct Checkers {
         node.engine.effective?.isVoter(node.id) ?? false,
         lead.progress(of: sent.peer)?.session == sent.session
       else { break }
-      try self.campaignValidity.goesOn(vote, refusedBehind: barring)
+      try self.campaignValidity.goesOn(vote, rejectedBehind: barring)
     case .preVoteRequested:
       guard vote == voteBefore else {
         throw Finding(

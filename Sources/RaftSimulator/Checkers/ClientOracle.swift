@@ -15,13 +15,13 @@ struct ClientOracle {
     guard call.commitCount == 0 else {
       throw Finding(.clientOracle, "call \(call.number) is committed again at \(logID)")
     }
-    guard call.outcome != .refused else {
+    guard call.outcome != .rejected else {
       throw Finding(.clientOracle, "call \(call.number) was rejected and is committed at \(logID)")
     }
   }
 
-  /// A refused call takes no effect.
-  func refused(_ call: ClientCall) throws(Finding) {
+  /// A rejected call takes no effect.
+  func rejected(_ call: ClientCall) throws(Finding) {
     guard call.commitCount == 0 else {
       throw Finding(.clientOracle, "call \(call.number) is rejected and was committed")
     }
@@ -69,18 +69,18 @@ struct ClientOracle {
     }
   }
 
-  /// A change of the membership is refused: the reason that is given holds.
+  /// A change of the membership is rejected: the reason that is given holds.
   ///
   /// - Parameter isJoint: Whether the membership in force is joint.
-  func refused(_ refusal: MembershipRefusal, isJoint: Bool, node: NodeID) throws(Finding) {
+  func rejected(_ rejection: MembershipRejection, isJoint: Bool, node: NodeID) throws(Finding) {
     let holds =
-      switch refusal {
+      switch rejection {
       case .preconditionFailed(let expected, let actual): actual != expected
       case .inProgress(let committed, let effective): committed != effective || isJoint
       case .notLeader, .noQuorum, .transferring, .invalid, .outcomeUnknown: true
       }
     guard holds else {
-      throw Finding(.clientOracle, "node \(node) rejects a change without reason: \(refusal)")
+      throw Finding(.clientOracle, "node \(node) rejects a change without reason: \(rejection)")
     }
   }
 }

@@ -15,7 +15,7 @@ extension ClientCall.Outcome: CustomStringConvertible {
     case .written(let version): "written as version \(version)"
     case .mismatched(let found): "mismatch, found \(found)"
     case .found(let found): "found \(found)"
-    case .refused: "rejected"
+    case .rejected: "rejected"
     case .unknown: "outcome unknown"
     }
   }

@@ -17,8 +17,8 @@ struct ClientCall {
     case mismatched(RegisterMachine.Register)
     /// The read found this.
     case found(RegisterMachine.Register)
-    /// Refused: it never takes effect.
-    case refused
+    /// Rejected: it never takes effect.
+    case rejected
     /// It may or may not take effect.
     case unknown
 
@@ -26,7 +26,7 @@ struct ClientCall {
     var end: TraceMark.CallEnd {
       switch self {
       case .written, .mismatched, .found: .answered
-      case .refused: .refused
+      case .rejected: .refused
       case .pending, .unknown: .unknown
       }
     }

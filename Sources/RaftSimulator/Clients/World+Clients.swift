@@ -111,7 +111,7 @@ extension World {
     switch outcome {
     case .written, .mismatched: self.coverage.writesAcknowledged += 1
     case .found: self.coverage.readsAnswered += 1
-    case .refused: self.coverage.writesRefused += isRead ? 0 : 1
+    case .rejected: self.coverage.writesRefused += isRead ? 0 : 1
     case .unknown: self.coverage.writesUnknown += isRead ? 0 : 1
     case .pending: break
     }
@@ -132,10 +132,10 @@ extension World {
 
   // MARK: Writes
 
-  func refuseOpenBatch(of node: SimulatedNode) throws(Finding) {
+  func rejectOpenBatch(of node: SimulatedNode) throws(Finding) {
     for call in node.openBatch {
-      try self.checkers.clientOracle.refused(self.calls[call])
-      self.respond(call, .refused)
+      try self.checkers.clientOracle.rejected(self.calls[call])
+      self.respond(call, .rejected)
     }
     node.openBatch = []
   }
@@ -199,7 +199,7 @@ extension World {
       guard applied.nextIndex > read.from.index else { return false }
       // A lease is looked at again when the read is served.
       if let end = read.end, node.clock.instant(at: self.now) >= end {
-        self.respond(read.call, .refused)
+        self.respond(read.call, .rejected)
         return true
       }
       self.respond(read.call, .found(node.machine.state.registers[self.calls[read.call].register]))

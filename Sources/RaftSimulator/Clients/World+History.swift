@@ -23,7 +23,7 @@ extension World {
         history.succeed(ids[call.number], with: .mismatched(found: found.state))
       case .found(let found):
         history.succeed(ids[call.number], with: .read(found.state))
-      case .refused: history.fail(ids[call.number])
+      case .rejected: history.fail(ids[call.number])
       case .unknown: history.giveUp(on: ids[call.number])
       case .pending: break
       }

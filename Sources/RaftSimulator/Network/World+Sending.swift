@@ -83,19 +83,19 @@ extension World {
   }
 
   /// A message meant another incarnation of its receiver's data.
-  private func refuse(
-    _ packet: Packet, _ refusal: ContactRefusal, by node: SimulatedNode
+  private func reject(
+    _ packet: Packet, _ rejection: ContactRefusal, by node: SimulatedNode
   ) throws(Finding) {
-    guard case .wrongIncarnation(_, let reached) = refusal else {
-      throw Finding(.soundCommands, "\(node.summary) rejects n\(packet.from): \(refusal)")
+    guard case .wrongIncarnation(_, let reached) = rejection else {
+      throw Finding(.soundCommands, "\(node.summary) rejects n\(packet.from): \(rejection)")
     }
     self.coverage.livesRefused += 1
-    self.trace(.fault, node, "rejects n\(packet.from): \(refusal)")
+    self.trace(.fault, node, "rejects n\(packet.from): \(rejection)")
     self.lost(packet)
     guard !self.network.isCut(from: node.id, to: packet.from) else { return }
     let delay = self.dice.duration(upTo: 20 * milliseconds)
     self.eventQueue.add(
-      .refused(packet.from, life: packet.fromLife, by: node.id, reached), at: self.now + delay)
+      .rejected(packet.from, life: packet.fromLife, by: node.id, reached), at: self.now + delay)
   }
 
   private func reportLoss(
@@ -109,8 +109,8 @@ extension World {
 
   func deliver(_ packet: Packet, to node: SimulatedNode) throws(Finding) {
     if self.network.isOvertaken(packet) { self.coverage.messagesReordered += 1 }
-    if let contact = packet.contact, let refusal = node.engine.refusal(of: contact) {
-      try self.refuse(packet, refusal, by: node)
+    if let contact = packet.contact, let rejection = node.engine.rejection(of: contact) {
+      try self.reject(packet, rejection, by: node)
       return
     }
     self.arriving = (packet.from, packet.number)

@@ -10,7 +10,7 @@ enum CallText {
     "\(self.register(register))=\(value == 0 ? "nothing" : "\(value)")"
   }
 
-  static func refused(_ leader: NodeID?) -> String {
+  static func rejected(_ leader: NodeID?) -> String {
     "refused: \(leader.map { "\($0) leads" } ?? "nobody leads")"
   }
 

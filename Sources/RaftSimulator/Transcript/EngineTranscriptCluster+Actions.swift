@@ -18,24 +18,24 @@ extension EngineTranscriptCluster {
     switch response {
     case .append(let outcome): self.onResponse(call, CallText.append(outcome))
     case .vote(let reply): self.onResponse(call, CallText.vote(reply))
-    case .refused(let refusal): self.onResponse(call, "refused: \(refusal)")
+    case .rejected(let rejection): self.onResponse(call, "refused: \(rejection)")
     case .bootstrapped: self.onResponse(call, "done")
-    case .bootstrapRefused(.notAllowed): self.onResponse(call, "refused: it has a history")
-    case .bootstrapRefused(.notVoter): self.onResponse(call, "refused: it would be no voter")
-    case .bootstrapRefused(.witness): self.onResponse(call, "refused: it is a witness")
+    case .bootstrapRejected(.notAllowed): self.onResponse(call, "refused: it has a history")
+    case .bootstrapRejected(.notVoter): self.onResponse(call, "refused: it would be no voter")
+    case .bootstrapRejected(.witness): self.onResponse(call, "refused: it is a witness")
     case .membershipChanged(_, let membership): self.onResponse(call, "done: \(membership)")
-    case .membershipRefused(let refusal): self.onResponse(call, Self.text(refusal))
-    case .readRefused(let refusal):
-      if let number = self.calls[call] { self.refusals[number] = refusal }
+    case .membershipRejected(let rejection): self.onResponse(call, Self.text(rejection))
+    case .readRejected(let rejection):
+      if let number = self.calls[call] { self.rejections[number] = rejection }
     case .leadershipTransferred(let id): self.onResponse(call, CallText.Handover.done(to: id))
-    case .transferRefused(let refusal): self.onResponse(call, Self.text(refusal))
-    case .readable, .transfer, .snapshot, .reversionAllowed, .reversionRefused:
+    case .transferRejected(let rejection): self.onResponse(call, Self.text(rejection))
+    case .readable, .transfer, .snapshot, .reversionAllowed, .reversionRejected:
       break
     }
   }
 
-  private static func text(_ refusal: MembershipRefusal) -> String {
-    switch refusal {
+  private static func text(_ rejection: MembershipRejection) -> String {
+    switch rejection {
     case .notLeader: CallText.notLeader
     case .noQuorum: CallText.noQuorum
     case .transferring(let id): CallText.transferring(to: id)
@@ -46,8 +46,8 @@ extension EngineTranscriptCluster {
     }
   }
 
-  private static func text(_ refusal: TransferRefusal) -> String {
-    switch refusal {
+  private static func text(_ rejection: TransferRejection) -> String {
+    switch rejection {
     case .notLeader: CallText.notLeader
     case .alreadyLeads: CallText.Handover.alreadyLeads
     case .unknown(let id): CallText.Handover.noMember(id)

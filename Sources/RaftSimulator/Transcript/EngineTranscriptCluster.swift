@@ -11,8 +11,8 @@ final class EngineTranscriptCluster: TranscriptCluster {
   var asked: [Ticket: Int] = [:]
   /// Which call of the transcript is which of the world's.
   var calls: [Int: Int] = [:]
-  /// Why reads were refused, by the world's call.
-  var refusals: [Int: ReadRefusal] = [:]
+  /// Why reads were rejected, by the world's call.
+  var rejections: [Int: ReadRejection] = [:]
 
   init(_ opening: TranscriptSetup) {
     let scenario = Scenario(seed: 1, profile: .calm, nodeCount: opening.play.nodeCount)
@@ -138,21 +138,21 @@ final class EngineTranscriptCluster: TranscriptCluster {
     case .mismatched: "found another value"
     case .found(let found): CallText.value(found.value, of: call.register)
     case .unknown: CallText.unknown
-    case .refused where call.kind == .read:
-      if case .noQuorum = self.refusals[call.number] {
+    case .rejected where call.kind == .read:
+      if case .noQuorum = self.rejections[call.number] {
         CallText.noQuorum
       } else {
         CallText.notLeader
       }
-    case .refused: self.refusal(by: call.node)
+    case .rejected: self.rejection(by: call.node)
     }
   }
 
-  private func refusal(by id: NodeID) -> String {
+  private func rejection(by id: NodeID) -> String {
     let node = self.node(id)
     guard node.isUp else { return CallText.down }
     if let target = node.engine.transferTarget { return CallText.transferring(to: target) }
-    return node.leads ? CallText.noQuorum : CallText.refused(node.engine.leader)
+    return node.leads ? CallText.noQuorum : CallText.rejected(node.engine.leader)
   }
 
   // MARK: Seeing

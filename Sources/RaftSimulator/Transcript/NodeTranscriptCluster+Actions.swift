@@ -45,11 +45,11 @@ extension NodeTranscriptCluster {
       // The response of a dead process is lost.
       guard !life.isDead else { return (.unknown, CallText.unknown) }
       return switch error {
-      case .notLeader(let hint): (.refused(error), CallText.refused(hint?.id))
-      case .noQuorum: (.refused(error), CallText.noQuorum)
-      case .transferring(let hint): (.refused(error), CallText.transferring(to: hint.id))
+      case .notLeader(let hint): (.rejected(error), CallText.rejected(hint?.id))
+      case .noQuorum: (.rejected(error), CallText.noQuorum)
+      case .transferring(let hint): (.rejected(error), CallText.transferring(to: hint.id))
       case .outcomeUnknown: (.unknown, CallText.unknown)
-      default: (.refused(error), "refused: \(error)")
+      default: (.rejected(error), "refused: \(error)")
       }
     }
   }
@@ -195,7 +195,7 @@ extension NodeTranscriptCluster {
     switch error {
     case .malformed: "refused: malformed"
     case .busy: "refused: busy"
-    case .refused(let refusal): "refused: \(refusal)"
+    case .refused(let rejection): "refused: \(rejection)"
     default: "refused: \(error)"
     }
   }

@@ -35,8 +35,8 @@ extension World {
     case .noteCommitted(let logID):
       try self.committed(through: logID.index, on: node)
       self.write(.committed(logID), nil, on: node)
-    case .refuseProposed:
-      try self.refuseOpenBatch(of: node)
+    case .rejectProposed:
+      try self.rejectOpenBatch(of: node)
     case .abandonWrites(let last):
       self.abandonWrites(after: last, on: node)
     case .sendAppend(let peer, let through, let message, let header, let isSized):
@@ -289,7 +289,7 @@ extension World {
         try self.checkers.voteSafety.sentMessage(
           node.id, under: request.vote, durable: node.disk.durable.vote)
       } else {
-        self.checkers.campaignValidity.refused(request.vote.term, by: node.id)
+        self.checkers.campaignValidity.rejected(request.vote.term, by: node.id)
       }
       self.respond(
         .voteResponse(node.stating(reply), under: request.vote), from: node, to: peer, life)
@@ -302,26 +302,26 @@ extension World {
       let logID = snapshot.meta.lastLogID
       if vote == asked, vote == node.engine.vote { try self.confirms(logID, of: node) }
       self.respond(.snapshotResponse(vote, through: logID, sent), from: node, to: peer, life)
-    case (.append(let peer, let life, let sent), .refused),
-      (.snapshot(let peer, let life, _, _, let sent), .refused):
+    case (.append(let peer, let life, let sent), .rejected),
+      (.snapshot(let peer, let life, _, _, let sent), .rejected):
       self.reportFailure(to: peer, life: life, sent, .always)
     case (.read(let call, let floor), .readable(let logID, let end)):
       try self.checkers.clientOracle.admitted(from: logID, floor: floor, node: node.id)
       self.admitRead(call, from: logID, while: end, on: self.node(self.calls[call].node))
-    case (.read(let call, _), .readRefused):
-      self.respond(call, .refused)
+    case (.read(let call, _), .readRejected):
+      self.respond(call, .rejected)
     case (.membership(let expected), .membershipChanged(let logID, let membership)):
       try self.changed(membership, at: logID, insteadOf: expected, by: node)
-    case (.membership, .membershipRefused(let refusal)):
-      try self.checkers.clientOracle.refused(
-        refusal, isJoint: node.engine.effective?.isJoint ?? false, node: node.id)
+    case (.membership, .membershipRejected(let rejection)):
+      try self.checkers.clientOracle.rejected(
+        rejection, isJoint: node.engine.effective?.isJoint ?? false, node: node.id)
     case (.transfer(let peer, let life, let request), .transfer(let reply)):
       self.respond(.transferResponse(reply, under: request.from), from: node, to: peer, life)
     case (.handover, .leadershipTransferred): self.coverage.transfersFinished += 1
-    case (.handover, .transferRefused(.givenUp)): self.coverage.transfersGivenUp += 1
-    case (.handover, .transferRefused(.replaced)): self.coverage.transfersReplaced += 1
-    case (.vote, .refused), (.preVote, .refused), (.transfer, .refused),
-      (.handover, .transferRefused), (.bootstrap, _), (.membership, _), (.byHand, _):
+    case (.handover, .transferRejected(.givenUp)): self.coverage.transfersGivenUp += 1
+    case (.handover, .transferRejected(.replaced)): self.coverage.transfersReplaced += 1
+    case (.vote, .rejected), (.preVote, .rejected), (.transfer, .rejected),
+      (.handover, .transferRejected), (.bootstrap, _), (.membership, _), (.byHand, _):
       break
     default:
       throw Finding(

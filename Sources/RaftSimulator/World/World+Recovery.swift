@@ -142,7 +142,7 @@ extension World {
       guard call.commitCount == 1 else {
         throw Finding(.clientOracle, "call \(call.number) was acknowledged and is not there")
       }
-    case .refused:
+    case .rejected:
       guard call.commitCount == 0 else {
         throw Finding(.clientOracle, "call \(call.number) was rejected and took effect")
       }

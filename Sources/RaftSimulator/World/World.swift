@@ -12,7 +12,7 @@ final class World {
     case delivered(Packet)
     case failed(NodeID, life: Int, PeerFailure, SentRequest)
     case sized(NodeID, life: Int, through: LogIndex, byteCount: Int, SentRequest)
-    case refused(NodeID, life: Int, by: NodeID, Incarnation)
+    case rejected(NodeID, life: Int, by: NodeID, Incarnation)
     case transferFailed(NodeID, life: Int, by: NodeID, under: Vote)
     case connectionEnded(NodeID, life: Int, with: NodeID)
     case flush(NodeID, life: Int)
@@ -181,9 +181,9 @@ final class World {
     case .sized(let id, let life, let last, let byteCount, let sent):
       guard let node = self.runnableNode(id, life, event) else { return }
       try self.step(node, .appendSent(through: last, byteCount: byteCount, sent))
-    case .refused(let id, let life, let peer, let reached):
+    case .rejected(let id, let life, let peer, let reached):
       guard let node = self.runnableNode(id, life, event) else { return }
-      try self.step(node, .contactRefused(by: peer, reached: reached))
+      try self.step(node, .contactRejected(by: peer, reached: reached))
     case .transferFailed(let id, let life, let peer, let vote):
       guard let node = self.runnableNode(id, life, event) else { return }
       try self.step(node, .transferResponded(nil, from: peer, under: vote))

@@ -32,7 +32,7 @@ extension SimulatedDisk {
         .wrote(handle.path.description, offset..<offset + count), file: handle.node)
     }
     if let code = fault ?? (count < bytes.count ? .noSpace : nil) {
-      throw self.refusal(.write, handle.path, code, file: handle.node)
+      throw self.rejection(.write, handle.path, code, file: handle.node)
     }
   }
 
@@ -43,7 +43,7 @@ extension SimulatedDisk {
     try self.admit(.reads, .read, handle.path, file: handle.node)
     self.reads += 1
     let fault = self.faults.reads.removeValue(forKey: self.reads)
-    if fault == .failed { throw self.refusal(.read, handle.path, .ioError, file: handle.node) }
+    if fault == .failed { throw self.rejection(.read, handle.path, .ioError, file: handle.node) }
     let bytes = self.files[handle.node]!.cached
     let whole = max(0, min(buffer.count, bytes.count - offset))
     let count = fault == .short ? whole / 2 : whole
@@ -84,7 +84,7 @@ extension SimulatedDisk {
         self.journal.record(.wrote(handle.path.description, present..<end), file: handle.node)
       }
       guard end == size else {
-        throw self.refusal(.preallocate, handle.path, .noSpace, file: handle.node)
+        throw self.rejection(.preallocate, handle.path, .noSpace, file: handle.node)
       }
     }
   }
@@ -92,7 +92,7 @@ extension SimulatedDisk {
   mutating func sync(_ handle: Handle) throws(FileError) {
     if let fault = try self.fault(.mutates, .sync, handle.path) {
       self.files[handle.node]!.failSync()
-      throw self.refusal(.sync, handle.path, fault, file: handle.node)
+      throw self.rejection(.sync, handle.path, fault, file: handle.node)
     }
     self.files[handle.node]!.sync()
     self.journal.record(.synced(handle.path.description), file: handle.node)
@@ -119,7 +119,7 @@ extension SimulatedDisk {
   ) throws(FileError) {
     let present = self.files[handle.node]!.cached.count
     guard size <= max(present, self.sizeLimit(of: handle.node)) else {
-      throw self.refusal(operation, handle.path, .noSpace, file: handle.node)
+      throw self.rejection(operation, handle.path, .noSpace, file: handle.node)
     }
     self.files[handle.node]!.make(.resize(to: size))
     self.journal.record(

@@ -131,7 +131,7 @@ extension SimulatedDisk {
     let node = try self.findDirectory(.syncDirectory, path)
     if let fault {
       self.directories[node]!.failSync()
-      throw self.refusal(.syncDirectory, path, fault)
+      throw self.rejection(.syncDirectory, path, fault)
     }
     self.directories[node]!.sync()
     self.journal.record(.directorySynced(path.description))
@@ -151,7 +151,7 @@ extension SimulatedDisk {
     return self.availableBytes
   }
 
-  /// Locks a file; the error of a refusal names the present run as the process.
+  /// Locks a file; the error of a rejection names the present run as the process.
   mutating func lock(_ path: DiskPath) throws(FileError) -> Int {
     try self.checkRunning(.lock, path)
     let creates = self.lookUp(path) == nil

@@ -171,11 +171,11 @@ extension SimulatedDisk {
     _ effect: Effect, _ operation: FileOperation, _ path: DiskPath, file: Int? = nil
   ) throws(FileError) {
     guard let code = try self.fault(effect, operation, path) else { return }
-    throw self.refusal(operation, path, code, file: file)
+    throw self.rejection(operation, path, code, file: file)
   }
 
   /// Records a failed operation in the journal and returns its error.
-  mutating func refusal(
+  mutating func rejection(
     _ operation: FileOperation, _ path: DiskPath, _ code: FileError.Code, file: Int? = nil
   ) -> FileError {
     self.journal.record(.failed(operation, path.description, code), file: file)

@@ -110,8 +110,8 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
   }
 }
 
-/// Refuses all bytes.
-final class RefusingWriter: SnapshotWriter {
+/// Rejects all bytes.
+final class RejectingWriter: SnapshotWriter {
   private let thrown = Guarded(false)
 
   /// Whether the error was thrown.

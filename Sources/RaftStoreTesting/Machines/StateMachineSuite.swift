@@ -177,7 +177,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
       ) {
         var machine = try await bench.machine(after: 50)
         let frozen = try await machine.freeze()
-        let writer = RefusingWriter()
+        let writer = RejectingWriter()
         do {
           try await frozen.write(to: SnapshotSink(writer))
         } catch {

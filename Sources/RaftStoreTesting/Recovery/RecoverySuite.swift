@@ -167,7 +167,7 @@ public enum RecoverySuite {
     ) { bench in
       bench.append(count: 10)
       bench.purge(through: 4)
-      try await bench.expectRefusal()
+      try await bench.expectRejection()
     },
     rule(
       "A log that is purged beyond the newest snapshot is refused",
@@ -176,7 +176,7 @@ public enum RecoverySuite {
       bench.append(count: 10)
       try await bench.storeSnapshot(at: bench.model.entry(4).logID)
       bench.purge(through: 5)
-      try await bench.expectRefusal()
+      try await bench.expectRejection()
     },
   ]
 }

@@ -27,7 +27,7 @@ extension StoreBench {
   }
 
   /// Runs a node's recovery on the stores, and expects a corruption error.
-  func expectRefusal() async throws {
+  func expectRejection() async throws {
     let expected = "the error \"corrupted\" when a node starts over the stores"
     do {
       _ = try await self.recover()

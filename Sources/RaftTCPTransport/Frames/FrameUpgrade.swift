@@ -5,7 +5,7 @@ internal import RaftSockets
 
 /// The HTTP/1.1 upgrade to binary frames (RFC 9110 §7.8).
 ///
-/// A server that does not support frames refuses the request like any unknown one, and gets
+/// A server that does not support frames rejects the request like any unknown one, and gets
 /// messages as JSON.
 enum FrameUpgrade {
   /// The protocol's name in the field `Upgrade`.
@@ -23,7 +23,7 @@ enum FrameUpgrade {
     /// The server does not support frames.
     case unknown
     /// The response is invalid.
-    case refused(String)
+    case rejected(String)
   }
 
   /// The bytes of the request.
@@ -49,22 +49,22 @@ enum FrameUpgrade {
         if self.head.suffix(4).elementsEqual("\r\n\r\n".utf8) { return self.outcome }
       }
       return self.head.count < Self.bytesMax
-        ? nil : .refused(Self.noHTTP)
+        ? nil : .rejected(Self.noHTTP)
     }
 
     private var outcome: Outcome {
       let lines = String(decoding: self.head, as: UTF8.self).split(separator: "\r\n")
       let words = lines.first?.split(separator: " ") ?? []
       guard words.count >= 2, words[0].hasPrefix("HTTP/1."), let status = Int(words[1]) else {
-        return .refused(Self.noHTTP)
+        return .rejected(Self.noHTTP)
       }
       guard status != 403 else {
-        return .refused("it does not accept this server's certificate: its log says why")
+        return .rejected("it does not accept this server's certificate: its log says why")
       }
-      guard status != 426 else { return .refused("it accepts only encrypted connections") }
+      guard status != 426 else { return .rejected("it accepts only encrypted connections") }
       guard status == 101 else {
         return status < 500 || status == 501
-          ? .unknown : .refused("it responded to the request for frames with HTTP \(status)")
+          ? .unknown : .rejected("it responded to the request for frames with HTTP \(status)")
       }
       for line in lines.dropFirst() {
         let parts = line.split(separator: ":", maxSplits: 1)
@@ -73,7 +73,7 @@ enum FrameUpgrade {
         else { continue }
         return .accepted(frameBytesMax: count)
       }
-      return .refused("its response does not state the longest frame")
+      return .rejected("its response does not state the longest frame")
     }
   }
 }
@@ -82,17 +82,17 @@ extension FrameUpgrade {
   /// The upgrade that a raft port offers.
   static func offer(at port: PortFacts) -> Upgrade {
     Upgrade(to: self.name) { request, connection in
-      guard request.path == self.path else { return .refused(.text("not found", .notFound)) }
+      guard request.path == self.path else { return .rejected(.text("not found", .notFound)) }
       let contact: Contact
       do throws(MessageFault) {
         contact = try Contact(request.headers)
       } catch {
         port.report(connection.peer, "a client", error.reason)
-        return .refused(.text("\(error.reason)\n", .badRequest))
+        return .rejected(.text("\(error.reason)\n", .badRequest))
       }
       if let objection = contact.rejectionReason(to: request.identity) {
         port.report(connection.peer, "a client", objection)
-        return .refused(.text("\(objection)\n", .forbidden))
+        return .rejected(.text("\(objection)\n", .forbidden))
       }
       let fields = HTTPHeaders([.init(name: self.bytesMaxField, value: "\(port.frameBytesMax)")])
       let service = FrameService(connection, from: contact, at: port)

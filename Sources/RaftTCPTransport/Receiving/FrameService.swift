@@ -28,12 +28,12 @@ final class FrameService: UpgradedConnection {
   private var isDraining = false
   /// Whether the connection is closed or closing: further input is ignored.
   private var isOver = false
-  private var hasRefused = false
+  private var hasRejected = false
   private var silence: ResettableDeadline?
 
   /// From this load on, the connection stops reading.
   private static let inFlightMax = (count: 1024, bytes: 64 << 20)
-  /// Among groups, only the slow one is refused from that number of messages on.
+  /// Among groups, only the slow one is rejected from that number of messages on.
   private var countMax: Int { self.network == nil ? Self.inFlightMax.count : 1 << 17 }
   private static let linger = Duration.seconds(1)
 
@@ -62,7 +62,7 @@ final class FrameService: UpgradedConnection {
           self.take(try Frame(header, body: body))
         } catch {
           guard error.isFromNewerFormat else { throw error }
-          self.refuse(header, try Frame.contact(header, body: body), error)
+          self.reject(header, try Frame.contact(header, body: body), error)
         }
       }
     } catch {
@@ -70,16 +70,16 @@ final class FrameService: UpgradedConnection {
     }
   }
 
-  /// Refuses a message of a newer version; other messages of the same peer may be understood.
-  private func refuse(_ header: FrameHeader, _ contact: Contact, _ error: CodecError) {
-    if !self.hasRefused { self.report("it sent an unknown message: \(error)") }
-    self.hasRefused = true
+  /// Rejects a message of a newer version; other messages of the same peer may be understood.
+  private func reject(_ header: FrameHeader, _ contact: Contact, _ error: CodecError) {
+    if !self.hasRejected { self.report("it sent an unknown message: \(error)") }
+    self.hasRejected = true
     let newest = Contact.currentProtocolVersion
-    let refusal: Refusal =
+    let rejection: Refusal =
       contact.protocolVersion > newest
       ? .contact(.unknownProtocol(version: contact.protocolVersion, newestKnown: newest))
       : .unsupported(String(describing: error))
-    self.send(header.exchange, .refusal(refusal))
+    self.send(header.exchange, .refusal(rejection))
   }
 
   private func take(_ frame: Frame) {
@@ -167,7 +167,7 @@ final class FrameService: UpgradedConnection {
       case .success(var response):
         if !sendsStatus { response.status = nil }
         message = .appendReply(AppendReplyMessage(session: session, response: response))
-      case .failure(let error): message = .refusal(error.refusal)
+      case .failure(let error): message = .refusal(error.rejection)
       }
       service.run { $0.respond(exchange, message, of: group, releasing: byteCount) }
     }
@@ -184,7 +184,7 @@ final class FrameService: UpgradedConnection {
       do throws(RequestError) {
         message = try await question()
       } catch {
-        message = .refusal(error.refusal)
+        message = .refusal(error.rejection)
       }
       service.run { $0.respond(exchange, message, of: group, releasing: byteCount) }
     }

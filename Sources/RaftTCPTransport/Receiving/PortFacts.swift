@@ -26,7 +26,7 @@ final class PortFacts: Sendable {
     self.log = log
   }
 
-  /// Counts and logs why a connection was refused or ended.
+  /// Counts and logs why a connection was rejected or ended.
   func report(_ address: SocketAddress, _ peer: String, _ reason: String) {
     self.log.note("\(peer) at \(address)", reason)
   }

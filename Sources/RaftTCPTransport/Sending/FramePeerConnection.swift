@@ -158,9 +158,9 @@ final class FramePeerConnection: AppendStreaming {
 extension WireMessage {
   /// The error for a message that is not the expected response.
   fileprivate var failure: TransportError {
-    guard case .refusal(let refusal) = self else {
+    guard case .refusal(let rejection) = self else {
       return .malformed("an unexpected response of the kind \(self.kind)")
     }
-    return TransportError(refusal)
+    return TransportError(rejection)
   }
 }

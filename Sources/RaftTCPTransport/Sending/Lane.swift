@@ -179,7 +179,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
       self.stage = .closed
       connection.close()
       self.respondToWaiting(.speaksJSON)
-    case .refused(let reason):
+    case .rejected(let reason):
       connection.close()
       self.failed(reason)
     }

@@ -11,7 +11,7 @@ final class PeerFacts {
   let connectTimeout = Duration.seconds(3)
   /// The longest body of a frame that the peer accepts.
   private(set) var frameBytesMax = 1 << 20
-  /// Whether the peer refused frames at the last request.
+  /// Whether the peer rejected frames at the last request.
   private(set) var speaksJSON: Bool
   private let shared: LoopConfined<SharedState>
   private let offersFrames: Bool
@@ -53,7 +53,7 @@ final class PeerFacts {
 
   func encode(_ entries: [EntrySlice]) -> [UInt8] { self.shared.onLoop.encoder.encode(entries) }
 
-  /// Counts and logs why a connection was refused or ended.
+  /// Counts and logs why a connection was rejected or ended.
   ///
   /// - Parameter isSupportChanged: Whether to log it; otherwise it is only counted.
   func report(_ reason: String, isNews: Bool = true) {

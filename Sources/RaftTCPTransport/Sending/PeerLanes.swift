@@ -49,7 +49,7 @@ final class PeerLanes {
         self.hold(-size, of: request.contact.group)
         switch result {
         case .success(.appendReply(let response)): reply(.success(response.response))
-        case .success(.refusal(let refusal)): reply(.failure(TransportError(refusal)))
+        case .success(.refusal(let rejection)): reply(.failure(TransportError(rejection)))
         case .success(let other):
           reply(.failure(.malformed("an unexpected response of the kind \(other.kind)")))
         case .failure(.failed(let error)): reply(.failure(error))

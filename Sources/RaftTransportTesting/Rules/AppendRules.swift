@@ -106,7 +106,7 @@ enum AppendRules {
         throw ExpectationFailure(expected: "the error tooLarge", error: error)
       }
       if let connection = connection as? any AppendStreaming {
-        try await Self.expectStreamRefuses(tooLarge, over: connection, on: bench)
+        try await Self.expectStreamRejects(tooLarge, over: connection, on: bench)
       }
       for kind in [MessageKind.append, .heartbeat, .vote] {
         _ = try await bench.call(kind, over: connection).response()
@@ -114,7 +114,7 @@ enum AppendRules {
     }
   }
 
-  private static func expectStreamRefuses(
+  private static func expectStreamRejects(
     _ tooLarge: AppendRequest, over connection: any AppendStreaming, on bench: TransportBench
   ) async throws {
     let replies = Inbox<Result<AppendResponse, TransportError>>()

@@ -3,9 +3,9 @@ internal import RaftStoreTesting
 
 /// What the sender learns when a message fails.
 enum ErrorRules {
-  static let cases = [Self.refusals, Self.failures, Self.down]
+  static let cases = [Self.rejections, Self.failures, Self.down]
 
-  /// A refusal of each kind.
+  /// A rejection of each kind.
   private static let all: [ContactRefusal] = [
     .unknownProtocol(version: 9, newestKnown: 1),
     .wrongNode(meant: 2, reached: 18_446_744_073_709_551_615),
@@ -16,17 +16,17 @@ enum ErrorRules {
     .ownMessage(2),
   ]
 
-  private static let refusals = TransportCase(
+  private static let rejections = TransportCase(
     "The refusal of a message reaches the sender as the node gave it",
     contract: "rejected: pass on the ContactRefusal unchanged"
   ) { bench in
     let (connection, peer) = try await bench.pair()
     for kind in try await bench.kinds(over: connection, to: peer) {
-      for refusal in Self.all {
+      for rejection in Self.all {
         let call = bench.call(kind, over: connection)
-        try await peer.next(of: call).fail(.refused(refusal))
+        try await peer.next(of: call).fail(.refused(rejection))
         let error = try await call.failure(because: "the node rejected it")
-        try expect(error, is: .refused(refusal), "error of \(kind.name)")
+        try expect(error, is: .refused(rejection), "error of \(kind.name)")
       }
     }
   }

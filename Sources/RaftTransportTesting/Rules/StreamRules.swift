@@ -4,7 +4,7 @@ internal import RaftStoreTesting
 /// Appends that are sent without waiting for earlier responses, for connections that can.
 enum StreamRules {
   static let cases = [
-    Self.order, Self.ownResponses, Self.failures, Self.refusals, Self.heartbeats, Self.closing,
+    Self.order, Self.ownResponses, Self.failures, Self.rejections, Self.heartbeats, Self.closing,
   ]
 
   private static let orderly = "Appends arrive in the order of the calls"
@@ -98,17 +98,17 @@ enum StreamRules {
     try expect(replies.count, is: 0, "further replies")
   }
 
-  private static let refusals = Self.rule(
+  private static let rejections = Self.rule(
     "The refusal of a streamed append reaches the sender as the node gave it",
     contract: "rejected: pass on the ContactRefusal unchanged"
   ) { bench, connection, peer, replies in
-    let refusal = ContactRefusal.wrongNode(meant: 2, reached: 9)
+    let rejection = ContactRefusal.wrongNode(meant: 2, reached: 9)
     try await Self.stream(0..<1, over: connection, replies, on: bench)
-    try await peer.next("an append").fail(.refused(refusal))
+    try await peer.next("an append").fail(.refused(rejection))
     guard case .failure(let error)? = await replies.next(within: bench.patience)?.result else {
       throw ExpectationFailure(expected: "the rejection", found: "no failure")
     }
-    try expect(error, is: .refused(refusal), "error of the append")
+    try expect(error, is: .refused(rejection), "error of the append")
   }
 
   private static let heartbeats = Self.rule(

@@ -36,45 +36,45 @@ struct ByteReaderTests {
     try reader.expectEnd(of: "")
   }
 
-  @Test("Too few bytes are refused with what is missing and where")
+  @Test("Too few bytes are rejected with what is missing and where")
   func truncated() {
     var reader = ByteReader([1, 2, 3, 4, 5, 6], in: 1..<6, origin: 100)
-    #expect(refusal { try reader.readUInt16("a width") } == nil)
+    #expect(rejection { try reader.readUInt16("a width") } == nil)
     #expect(
-      refusal { try reader.readUInt32("a height") }
+      rejection { try reader.readUInt32("a height") }
         == CodecError(.truncated(needed: 4, available: 3), in: "a height", at: 102))
   }
 
-  @Test("Bytes left over are refused")
+  @Test("Bytes left over are rejected")
   func trailing() {
     let reader = ByteReader([1, 2])
     #expect(
-      refusal { try reader.expectEnd(of: "a thing") }
+      rejection { try reader.expectEnd(of: "a thing") }
         == CodecError(.trailingBytes(2), in: "a thing", at: 0))
   }
 
-  @Test("A number of elements that cannot be there is refused before room is made for it")
+  @Test("A number of elements that cannot be there is rejected before room is made for it")
   func count() {
     var reader = ByteReader([0xFF, 0xFF, 0xFF, 0xFF, 0])
     #expect(
-      refusal { try reader.readCount("things", ofSize: 8) }
+      rejection { try reader.readCount("things", ofSize: 8) }
         == CodecError(
           .truncated(needed: 8 * 0xFFFF_FFFF, available: 1), in: "things", at: 0))
   }
 
-  @Test("Text that is not UTF-8, flags other than 0 and 1, and reserved bytes are refused")
+  @Test("Text that is not UTF-8, flags other than 0 and 1, and reserved bytes are rejected")
   func values() {
     var text = ByteReader([2, 0, 0, 0, 0xC3, 0x28])
     #expect(
-      refusal { try text.readText("a name") }
+      rejection { try text.readText("a name") }
         == CodecError(.invalid("the text is not UTF-8"), in: "a name", at: 4))
     var flag = ByteReader([2])
     #expect(
-      refusal { try flag.readFlag("a mark") }
+      rejection { try flag.readFlag("a mark") }
         == CodecError(.invalid("0 or 1 is expected, not 2"), in: "a mark", at: 0))
     var reserved = ByteReader([0, 0, 4])
     #expect(
-      refusal { try reserved.readReserved(3, "flags") }
+      rejection { try reserved.readReserved(3, "flags") }
         == CodecError(.reservedBits(4), in: "flags", at: 2))
   }
 

@@ -135,8 +135,8 @@ struct LogRecordTests {
   func damage() {
     for record in Self.all {
       let bytes = self.encode(record)
-      expectEveryFlipRefused(of: bytes) { _ = try self.decode($0) }
-      expectEveryPrefixRefused(of: bytes) { _ = try self.decode($0) }
+      expectEveryFlipRejected(of: bytes) { _ = try self.decode($0) }
+      expectEveryPrefixRejected(of: bytes) { _ = try self.decode($0) }
     }
   }
 
@@ -161,7 +161,7 @@ struct LogRecordTests {
     let seal = try ScannedRecord(
       of: self.encode(.seal), offset: SegmentHeader.size, salt: salt)
     #expect(
-      refusal { try seal.entryRun() }
+      rejection { try seal.entryRun() }
         == CodecError(.invalid("a record of entries is expected"), in: "a record", at: 128))
   }
 
@@ -170,9 +170,9 @@ struct LogRecordTests {
     let bytes = self.encode(.seal)
     let salt = SegmentFixture().header.salt
     #expect(
-      refusal { try ScannedRecord(of: bytes, offset: 136, salt: salt) }
+      rejection { try ScannedRecord(of: bytes, offset: 136, salt: salt) }
         == CodecError(.invalid("it belongs to byte 128"), in: "a record header", at: 136))
-    let other = refusal { try ScannedRecord(of: bytes, offset: 128, salt: salt + 1) }
+    let other = rejection { try ScannedRecord(of: bytes, offset: 128, salt: salt + 1) }
     guard case .wrongChecksum = other?.reason else {
       Issue.record("another salt gives \(String(describing: other))")
       return

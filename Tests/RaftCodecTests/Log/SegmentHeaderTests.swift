@@ -53,8 +53,8 @@ struct SegmentHeaderTests {
   @Test("No bit of a header may change, and no byte may miss")
   func damage() {
     for header in [Self.header, Self.first] {
-      expectEveryFlipRefused(of: header.encoded) { _ = try SegmentHeader(decoding: $0) }
-      expectEveryPrefixRefused(of: header.encoded) { _ = try SegmentHeader(decoding: $0) }
+      expectEveryFlipRejected(of: header.encoded) { _ = try SegmentHeader(decoding: $0) }
+      expectEveryPrefixRejected(of: header.encoded) { _ = try SegmentHeader(decoding: $0) }
     }
   }
 
@@ -73,14 +73,14 @@ struct SegmentHeaderTests {
     var other = Self.header.encoded
     other.replaceSubrange(0..<4, with: Array("NOPE".utf8))
     #expect(
-      refusal { try SegmentHeader(decoding: other) }
+      rejection { try SegmentHeader(decoding: other) }
         == CodecError(.wrongMagic(0x4550_4F4E), in: "a segment header", at: 0))
     var newer = Self.header.encoded
     newer[4] = 3
     let checksum = CRC32C.checksum(of: newer, in: 0..<124)
     newer.replaceSubrange(124..., with: withUnsafeBytes(of: checksum.littleEndian) { Array($0) })
     #expect(
-      refusal { try SegmentHeader(decoding: newer) }
+      rejection { try SegmentHeader(decoding: newer) }
         == CodecError(
           .unsupportedVersion(3, newestKnown: 2), in: "a segment header", at: 4))
   }

@@ -56,7 +56,7 @@ struct FrameTests {
       let frame = Frame(
         contact: vocabulary.contact(), exchange: 1, message: vocabulary.message(of: kind))
       let body = Array(Self.encode(frame)[FrameHeader.size...])
-      expectEveryPrefixRefused(of: body) { _ = try Self.decode(Self.frame(kind, around: $0)) }
+      expectEveryPrefixRejected(of: body) { _ = try Self.decode(Self.frame(kind, around: $0)) }
       disturb(body, seed: UInt64(round), rounds: 60) { body in
         let frame = try Self.decode(Self.frame(kind, around: body))
         // What is read at all can be written again.
@@ -64,23 +64,23 @@ struct FrameTests {
       }
       let longer = body + [0]
       #expect(
-        refusal { try Self.decode(Self.frame(kind, around: longer)) }
+        rejection { try Self.decode(Self.frame(kind, around: longer)) }
           == CodecError(.trailingBytes(1), in: "a message", at: body.count))
     }
   }
 
-  @Test("Random bytes are refused")
+  @Test("Random bytes are rejected")
   func noise() {
     disturb(Self.encode(Self.seal), seed: 5, rounds: 2000) { _ = try Self.decode($0) }
   }
 
-  @Test("A body longer than the reader admits is refused before room is made for it")
+  @Test("A body longer than the reader admits is rejected before room is made for it")
   func tooLong() {
     let bytes = Self.encode(Self.seal)
     let length = bytes.count - FrameHeader.size
-    #expect(refusal { try FrameHeader(decoding: bytes, maximumBodyLength: length) } == nil)
+    #expect(rejection { try FrameHeader(decoding: bytes, maximumBodyLength: length) } == nil)
     #expect(
-      refusal { try FrameHeader(decoding: bytes, maximumBodyLength: length - 1) }
+      rejection { try FrameHeader(decoding: bytes, maximumBodyLength: length - 1) }
         == CodecError(
           .tooLong(length: UInt64(length), maximum: UInt64(length - 1)), in: "a frame", at: 16))
   }
@@ -89,7 +89,7 @@ struct FrameTests {
   func otherProtocol() {
     let request = Array("GET / HTTP/1.1\r\nHost: example.org\r\n\r\n".utf8)
     #expect(
-      refusal { try FrameHeader(decoding: request, maximumBodyLength: 100) }
+      rejection { try FrameHeader(decoding: request, maximumBodyLength: 100) }
         == CodecError(.wrongMagic(0x2054_4547), in: "a frame", at: 0))
   }
 
@@ -99,7 +99,7 @@ struct FrameTests {
     frame.contact.protocolVersion = 2
     var bytes = Self.encode(frame)
     #expect(
-      refusal { try Self.decode(bytes) }
+      rejection { try Self.decode(bytes) }
         == CodecError(.unsupportedVersion(2, newestKnown: 1), in: "a message", at: 0))
 
     bytes[5] = 200
@@ -107,13 +107,13 @@ struct FrameTests {
     bytes.replaceSubrange(28..<32, with: withUnsafeBytes(of: checksum.littleEndian) { Array($0) })
     let header = try FrameHeader(decoding: bytes, maximumBodyLength: 100)
     #expect(
-      refusal { try header.kind() }
+      rejection { try header.kind() }
         == CodecError(.unknownValue(200), in: "a frame", at: 5))
     let contact = try Frame.contact(header, body: Array(bytes[FrameHeader.size...]))
     #expect(contact == frame.contact)
   }
 
-  @Test("Entries that do not follow each other are refused")
+  @Test("Entries that do not follow each other are rejected")
   func gaps() {
     var vocabulary = RandomVocabulary(seed: 6)
     var append = vocabulary.append()
@@ -121,9 +121,9 @@ struct FrameTests {
     let first = append.blocks[0].run.first
     append.header.previous = LogID(term: 1, node: 1, index: first)
     let frame = Frame(contact: Self.seal.contact, exchange: 0, message: .append(append))
-    let refused = refusal { try Self.decode(Self.encode(frame)) }
+    let rejected = rejection { try Self.decode(Self.encode(frame)) }
     #expect(
-      refused?.reason == .invalid("entries from \(first) on where \(first.next) is next"))
+      rejected?.reason == .invalid("entries from \(first) on where \(first.next) is next"))
   }
 
   @Test("Frames in a row are read one after the other")

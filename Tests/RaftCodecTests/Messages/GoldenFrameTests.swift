@@ -86,8 +86,8 @@ struct GoldenFrameTests {
   @Test("No bit of a frame may change, and no byte may miss")
   func damage() throws {
     for fixture in Self.fixtures {
-      expectEveryFlipRefused(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
-      expectEveryPrefixRefused(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
+      expectEveryFlipRejected(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
+      expectEveryPrefixRejected(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
     }
   }
 

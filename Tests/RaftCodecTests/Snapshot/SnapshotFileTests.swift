@@ -101,11 +101,11 @@ struct SnapshotFileTests {
   @Test("No bit of a file may change, and no byte may miss")
   func damage() throws {
     let (file, _) = self.encode(try Self.description(), [[1, 2, 3], [4, 5]])
-    expectEveryFlipRefused(of: file) { _ = try self.decode($0) }
-    expectEveryPrefixRefused(of: file) { _ = try self.decode($0) }
+    expectEveryFlipRejected(of: file) { _ = try self.decode($0) }
+    expectEveryPrefixRejected(of: file) { _ = try self.decode($0) }
   }
 
-  @Test("Pieces that are missing, repeated, swapped or from another file are refused")
+  @Test("Pieces that are missing, repeated, swapped or from another file are rejected")
   func pieces() throws {
     let (file, _) = self.encode(try Self.description(), [[1, 2], [3, 4]])
     let (other, _) = self.encode(
@@ -124,7 +124,7 @@ struct SnapshotFileTests {
       head + second + first + end, head + foreign + second + end, first + second + end,
       head + head[8...] + first + second + end,
     ] {
-      #expect(refusal { try self.decode(wrong) } != nil)
+      #expect(rejection { try self.decode(wrong) } != nil)
     }
   }
 
@@ -140,7 +140,7 @@ struct SnapshotFileTests {
     let end = Array(file.suffix(SnapshotFileDecoder.endSize))
     let offset = file.count - end.count
     #expect(try decoder.meta(fromEnd: end, at: offset) == meta)
-    expectEveryFlipRefused(of: end) { _ = try decoder.meta(fromEnd: $0, at: offset) }
+    expectEveryFlipRejected(of: end) { _ = try decoder.meta(fromEnd: $0, at: offset) }
   }
 
   @Test("Only the end of a file states the length and the hash of its content")
@@ -152,12 +152,12 @@ struct SnapshotFileTests {
       var writer = ByteWriter()
       writer.write(description)
       var reader = ByteReader(writer.bytes)
-      let refused = refusal { try reader.readSnapshotDescription() }
-      #expect((refused == nil) == (byteCount == 0 && contentHash == 0))
+      let rejected = rejection { try reader.readSnapshotDescription() }
+      #expect((rejected == nil) == (byteCount == 0 && contentHash == 0))
     }
   }
 
-  @Test("Changed and random files are read or refused")
+  @Test("Changed and random files are read or rejected")
   func disturbed() throws {
     let (file, _) = self.encode(try Self.description(), [[1, 2, 3], [4, 5]])
     disturb(file, seed: 41, rounds: 1000) { _ = try self.decode($0) }

@@ -63,7 +63,7 @@ struct EntryBlockTests {
       var reader = ByteReader(bytes)
       #expect(try reader.readEntryRun() == block.run)
       #expect(reader.remaining == 0)
-      expectEveryPrefixRefused(of: bytes) { _ = try self.decode($0) }
+      expectEveryPrefixRejected(of: bytes) { _ = try self.decode($0) }
       disturb(bytes, seed: UInt64(round), rounds: 60) { _ = try self.decode($0) }
     }
   }
@@ -82,37 +82,39 @@ struct EntryBlockTests {
   }
 
   /// The golden block with some bytes replaced.
-  private func refused(_ changes: [Int: UInt8]) -> CodecError? {
+  private func rejected(_ changes: [Int: UInt8]) -> CodecError? {
     var bytes = self.encode(Self.commands)
     for (index, byte) in changes { bytes[index] = byte }
-    return refusal { try self.decode(bytes) }
+    return rejection { try self.decode(bytes) }
   }
 
-  @Test("What cannot be a block is refused")
+  @Test("What cannot be a block is rejected")
   func impossible() {
     #expect(
-      self.refused([40: 6])
+      self.rejected([40: 6])
         == CodecError(.unknownValue(6), in: "the kind of entries", at: 40))
     #expect(
-      self.refused([41: 1]) == CodecError(.reservedBits(1), in: "the entries' flags", at: 41))
+      self.rejected([41: 1]) == CodecError(.reservedBits(1), in: "the entries' flags", at: 41))
     #expect(
-      self.refused([40: 2])
+      self.rejected([40: 2])
         == CodecError(.invalid("3 membership entries in one block"), in: "an entry block", at: 48))
     #expect(
-      self.refused([32: 0])
+      self.rejected([32: 0])
         == CodecError(.invalid("0 command entries in one block"), in: "an entry block", at: 48))
     #expect(
-      self.refused([35: 0xFF])
+      self.rejected([35: 0xFF])
         == CodecError(
           .truncated(needed: 4 * 0xFF00_0003 + 5, available: 17), in: "an entry block", at: 48))
     #expect(
-      self.refused([48: 6])
+      self.rejected([48: 6])
         == CodecError(.invalid("they do not ascend"), in: "the payloads' ends", at: 48))
     #expect(
-      self.refused([56: 4])
+      self.rejected([56: 4])
         == CodecError(.invalid("the last is 4, for 5 bytes"), in: "the payloads' ends", at: 48))
     #expect(
-      self.refused([16: 0xFE, 17: 0xFF, 18: 0xFF, 19: 0xFF, 20: 0xFF, 21: 0xFF, 22: 0xFF, 23: 0x7F])
+      self.rejected([
+        16: 0xFE, 17: 0xFF, 18: 0xFF, 19: 0xFF, 20: 0xFF, 21: 0xFF, 22: 0xFF, 23: 0x7F,
+      ])
         == CodecError(
           .invalid("3 entries from 9223372036854775806 on"), in: "an entry block", at: 48))
   }

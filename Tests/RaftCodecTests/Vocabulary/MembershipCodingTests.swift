@@ -70,10 +70,10 @@ struct MembershipCodingTests {
   ) -> CodecError? {
     var bytes = Self.encode(membership)
     bytes[index] = byte
-    return refusal { try Self.decode(bytes) }
+    return rejection { try Self.decode(bytes) }
   }
 
-  @Test("An unknown version, flag, rule or role is refused, never skipped")
+  @Test("An unknown version, flag, rule or role is rejected, never skipped")
   func unknown() throws {
     let membership = try Membership(voters: [Member(id: 7, address: "")])
     let bytes = Self.encode(membership)
@@ -95,17 +95,17 @@ struct MembershipCodingTests {
         == CodecError(.unknownValue(2), in: "a member's role", at: bytes.count - 1))
   }
 
-  @Test("Bytes behind the known fields are refused")
+  @Test("Bytes behind the known fields are rejected")
   func trailing() throws {
     var bytes = Self.encode(try Membership(voters: [Member(id: 7, address: "")]))
     bytes.append(0)
     bytes[0] += 1
     #expect(
-      refusal { try Self.decode(bytes) }
+      rejection { try Self.decode(bytes) }
         == CodecError(.trailingBytes(1), in: "a membership", at: bytes.count - 1))
   }
 
-  @Test("What cannot be a membership is refused with the reason")
+  @Test("What cannot be a membership is rejected with the reason")
   func impossible() throws {
     let membership = try Membership(voters: [Member(id: 7, address: "")])
     // The only voter becomes node 6, which is no member.
@@ -116,7 +116,7 @@ struct MembershipCodingTests {
           in: "a membership", at: 4))
   }
 
-  @Test("Voters and members that do not ascend are refused: one membership has one encoding")
+  @Test("Voters and members that do not ascend are rejected: one membership has one encoding")
   func order() throws {
     let membership = try Membership(
       voters: [Member(id: 1, address: ""), Member(id: 2, address: "")])
@@ -125,11 +125,11 @@ struct MembershipCodingTests {
     bytes[24] = 2
     bytes[32] = 1
     #expect(
-      refusal { try Self.decode(bytes) }
+      rejection { try Self.decode(bytes) }
         == CodecError(.invalid("its nodes do not ascend"), in: "a membership", at: 4))
   }
 
-  @Test("Keys that Unicode takes for the same text are refused, not merged")
+  @Test("Keys that Unicode takes for the same text are rejected, not merged")
   func sameKey() {
     var writer = ByteWriter()
     writer.write(NodeID(1))
@@ -147,9 +147,9 @@ struct MembershipCodingTests {
     text([])
     writer.write(bytes: [0, 0, 0])
     var reader = ByteReader(writer.bytes)
-    let refused = refusal { try reader.readMember() }
+    let rejected = rejection { try reader.readMember() }
     #expect(
-      refused
+      rejected
         == CodecError(.invalid("the key \"é\" occurs twice"), in: "a member's metadata", at: 41))
   }
 }

@@ -24,7 +24,7 @@ struct VocabularyCodingTests {
       var reader = ByteReader(writer.bytes)
       #expect(try read(&reader) == value, sourceLocation: sourceLocation)
       #expect(reader.remaining == 0, sourceLocation: sourceLocation)
-      expectEveryPrefixRefused(of: writer.bytes, sourceLocation: sourceLocation, decode)
+      expectEveryPrefixRejected(of: writer.bytes, sourceLocation: sourceLocation, decode)
       disturb(writer.bytes, seed: UInt64(round), rounds: 40, decode)
     }
   }
@@ -63,18 +63,18 @@ struct VocabularyCodingTests {
     try self.check(seed: 12, { $0.snapshotMeta() }, { $0.write($1) }, { try $0.readSnapshotMeta() })
   }
 
-  @Test("A term or index that leaves no room to count on is refused")
+  @Test("A term or index that leaves no room to count on is rejected")
   func limits() {
     var writer = ByteWriter()
     writer.write(UInt64(1) << 63)
     var term = ByteReader(writer.bytes)
     let explanation = "9223372036854775808 is too large: it must be below 2^63"
     #expect(
-      refusal { try term.readTerm() }
+      rejection { try term.readTerm() }
         == CodecError(.invalid(explanation), in: "a term", at: 0))
     var index = ByteReader(writer.bytes)
     #expect(
-      refusal { try index.readLogIndex() }
+      rejection { try index.readLogIndex() }
         == CodecError(.invalid(explanation), in: "a log index", at: 0))
   }
 }

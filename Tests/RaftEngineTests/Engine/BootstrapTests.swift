@@ -35,19 +35,19 @@ struct BootstrapTests {
   }
 
   @Test("A node with a history founds nothing")
-  func refusesWithHistory() {
+  func rejectsWithHistory() {
     var follower = Fixture.follower(vote: LeaderID.led(3, by: 2).chosen)
-    let refusal = BootstrapRefusal.notAllowed(
+    let rejection = BootstrapRejection.notAllowed(
       last: Self.first.at(0), vote: LeaderID.led(3, by: 2).chosen)
     #expect(
       self.found(&follower, Self.membership) == [
-        .respond(Ticket(1), .bootstrapRefused(refusal))
+        .respond(Ticket(1), .bootstrapRejected(rejection))
       ])
     var voter = Fixture.fresh()
     _ = voter.askVote(.led(1, by: 2), last: nil)
     #expect(
       self.found(&voter, Self.membership).responses == [
-        .bootstrapRefused(.notAllowed(last: nil, vote: LeaderID.led(1, by: 2).standing))
+        .bootstrapRejected(.notAllowed(last: nil, vote: LeaderID.led(1, by: 2).standing))
       ])
   }
 
@@ -62,7 +62,7 @@ struct BootstrapTests {
     _ = node.flush()
     #expect(
       self.found(&node, Self.membership).responses == [
-        .bootstrapRefused(.notAllowed(last: nil, vote: leader.chosen))
+        .bootstrapRejected(.notAllowed(last: nil, vote: leader.chosen))
       ])
     node.time += 150
     _ = self.found(&node, Self.membership)
@@ -77,11 +77,11 @@ struct BootstrapTests {
   }
 
   @Test("A node founds no cluster in which it has no vote")
-  func refusesWithoutVote() {
+  func rejectsWithoutVote() {
     var node = Fixture.fresh(4)
-    #expect(self.found(&node, Self.membership).responses == [.bootstrapRefused(.notVoter)])
+    #expect(self.found(&node, Self.membership).responses == [.bootstrapRejected(.notVoter)])
     #expect(
-      self.found(&node, .voters(1, learners: [4])).responses == [.bootstrapRefused(.notVoter)])
+      self.found(&node, .voters(1, learners: [4])).responses == [.bootstrapRejected(.notVoter)])
     #expect(node.engine.vote == .initial)
   }
 
@@ -108,7 +108,7 @@ struct BootstrapTests {
     let stranger = Self.membership.with(.init(cluster: ClusterID(high: 8, low: 9)))
     #expect(
       self.found(&other, stranger).responses == [
-        .bootstrapRefused(.notAllowed(last: nil, vote: .initial))
+        .bootstrapRejected(.notAllowed(last: nil, vote: .initial))
       ])
   }
 }

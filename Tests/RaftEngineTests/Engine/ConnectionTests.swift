@@ -83,7 +83,7 @@ struct ConnectionTests {
     #expect(candidate.engine == campaigning)
   }
 
-  @Test("Refused, it asks again soon, then ever later; more hints change nothing")
+  @Test("Rejected, it asks again soon, then ever later; more hints change nothing")
   func asksAgain() {
     var follower = Self.follower()
     _ = follower.step(.connectionEnded(with: 2))
@@ -168,7 +168,7 @@ struct ConnectionTests {
   // MARK: Who is asked
 
   @Test("While it follows a leader that it does not miss, a voter consents to no other candidate")
-  func refuses() {
+  func rejects() {
     var follower = Self.follower()
     for (wait, isGranted) in [(299, false), (1, false), (1199, false), (1, true)]
       as [(Int64, Bool)]

@@ -6,14 +6,14 @@ struct ContactTests {
   private static let zero = LeaderID.led(0, by: 1)
   private static let own = LeaderID.led(1, by: 1)
 
-  @Test("A leader without contact to a quorum refuses writes and changes, and stays leader (S23)")
-  func refusesWrites() {
+  @Test("A leader without contact to a quorum rejects writes and changes, and stays leader (S23)")
+  func rejectsWrites() {
     var leader = Fixture.leader()
     leader.time += 299
     #expect(leader.propose().count == 3)
     leader.time += 1
-    #expect(leader.propose() == [.refuseProposed(.noQuorum)])
-    #expect(leader.change(.removeVoters([3])).responses == [.membershipRefused(.noQuorum)])
+    #expect(leader.propose() == [.rejectProposed(.noQuorum)])
+    #expect(leader.change(.removeVoters([3])).responses == [.membershipRejected(.noQuorum)])
     #expect(leader.engine.isLeader && !leader.engine.hasQuorumContact)
   }
 
@@ -41,7 +41,7 @@ struct ContactTests {
     leader.time += 49
     #expect(leader.propose().count == 3)
     leader.time += 1
-    #expect(leader.propose() == [.refuseProposed(.noQuorum)])
+    #expect(leader.propose() == [.rejectProposed(.noQuorum)])
   }
 
   @Test("When a quorum responds to a probe, ordinary sending resumes at once")
@@ -59,15 +59,15 @@ struct ContactTests {
     leader.advance(by: 280)
     _ = leader.acknowledge(4)
     leader.time += 30
-    #expect(leader.propose() == [.refuseProposed(.noQuorum)])
+    #expect(leader.propose() == [.rejectProposed(.noQuorum)])
   }
 
-  @Test("A leader with contact refuses a later candidate and keeps its vote (S22)")
-  func refusesCandidate() {
+  @Test("A leader with contact rejects a later candidate and keeps its vote (S22)")
+  func rejectsCandidate() {
     var leader = Fixture.leader()
     let last = leader.engine.log.last
-    let refusal = VoteResponse(vote: Self.own.chosen, isGranted: false, lastLogID: last)
-    #expect(leader.askVote(.led(9, by: 3), last: last).responses == [.vote(refusal)])
+    let rejection = VoteResponse(vote: Self.own.chosen, isGranted: false, lastLogID: last)
+    #expect(leader.askVote(.led(9, by: 3), last: last).responses == [.vote(rejection)])
     #expect(leader.engine.isLeader)
   }
 
@@ -90,10 +90,10 @@ struct ContactTests {
     _ = follower.append([], after: Self.zero.at(0), under: .led(1, by: 2), promise: 90_000_000)
     _ = follower.flush()
     follower.time += 89
-    let refusal = VoteResponse(
+    let rejection = VoteResponse(
       vote: LeaderID.led(1, by: 2).chosen, isGranted: false, lastLogID: Self.zero.at(0))
     #expect(
-      follower.askVote(.led(9, by: 3), last: Self.zero.at(0)).responses == [.vote(refusal)])
+      follower.askVote(.led(9, by: 3), last: Self.zero.at(0)).responses == [.vote(rejection)])
     follower.time += 1
     _ = follower.askVote(.led(9, by: 3), last: Self.zero.at(0))
     #expect(follower.engine.vote == LeaderID.led(9, by: 3).standing)

@@ -104,18 +104,18 @@ struct ElectionTests {
     #expect(voter.askVote(vote.leader, last: last) == [.saveVote(vote, io)])
     let granted = Response.vote(VoteResponse(vote: vote, isGranted: true, lastLogID: last))
     #expect(voter.flush() == [.respond(Ticket(1), granted)])
-    let refused = Response.vote(VoteResponse(vote: vote, isGranted: false, lastLogID: last))
-    #expect(voter.askVote(.led(5, by: 3), last: last) == [.respond(Ticket(2), refused)])
+    let rejected = Response.vote(VoteResponse(vote: vote, isGranted: false, lastLogID: last))
+    #expect(voter.askVote(.led(5, by: 3), last: last) == [.respond(Ticket(2), rejected)])
     #expect(voter.askVote(vote.leader, last: last) == [.respond(Ticket(3), granted)])
   }
 
-  @Test("A restarted voter still refuses the second candidate of the round (S6)")
+  @Test("A restarted voter still rejects the second candidate of the round (S6)")
   func restartedVoter() {
     let last = LeaderID.led(0, by: 1).at(0)
     var voter = Fixture.follower(vote: LeaderID.led(5, by: 3).standing)
-    let refused = VoteResponse(
+    let rejected = VoteResponse(
       vote: LeaderID.led(5, by: 3).standing, isGranted: false, lastLogID: last)
-    #expect(voter.askVote(.led(5, by: 2), last: last).responses == [.vote(refused)])
+    #expect(voter.askVote(.led(5, by: 2), last: last).responses == [.vote(rejected)])
   }
 
   @Test("Under many leaders a round, the candidate with the higher number wins later in it")
@@ -149,7 +149,7 @@ struct ElectionTests {
     #expect(candidate.engine.leader == 2)
   }
 
-  @Test("An append of a lower round is refused with the own vote and changes nothing (S11)")
+  @Test("An append of a lower round is rejected with the own vote and changes nothing (S11)")
   func lowerRound() {
     var follower = Fixture.follower(vote: LeaderID.led(5, by: 2).chosen)
     let before = follower.engine
@@ -232,8 +232,8 @@ struct ElectionTests {
     #expect(leader.engine.serverState == .leader)
   }
 
-  @Test("A refusal with a later vote is taken over as standing, never as chosen")
-  func refusalWithLaterVote() {
+  @Test("A rejection with a later vote is taken over as standing, never as chosen")
+  func rejectionWithLaterVote() {
     var candidate = Fixture.candidate()
     let asked = candidate.engine.vote
     let later = LeaderID.led(8, by: 3)
@@ -246,8 +246,8 @@ struct ElectionTests {
     #expect(candidate.engine.serverState == .follower)
   }
 
-  @Test("Who refuses a shorter log stands above that candidate's round next time (S10, S24)")
-  func standsAboveWhatItRefused() {
+  @Test("Who rejects a shorter log stands above that candidate's round next time (S10, S24)")
+  func standsAboveWhatItRejected() {
     let log: [LeaderID] = [.led(0, by: 1), .led(1, by: 1)]
     var voter = Fixture.follower(log: log)
     _ = voter.askVote(.led(40, by: 3), last: LeaderID.led(0, by: 1).at(0))

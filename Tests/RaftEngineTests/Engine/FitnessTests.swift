@@ -36,7 +36,7 @@ struct FitnessTests {
     #expect(leader.advance(by: 1).contains(Self.request(to: 2)))
     let since = leader.now.advanced(byNanoseconds: -Self.limit * milliseconds)
     #expect(leader.engine.stalledSince == since)
-    #expect(leader.propose() == [.refuseProposed(.transferring(to: 2))])
+    #expect(leader.propose() == [.rejectProposed(.transferring(to: 2))])
   }
 
   @Test("If nobody can be asked, it steps down without a word to its disk")
@@ -80,7 +80,7 @@ struct FitnessTests {
       responses += leader.advance(by: 50).responses
       for peer in [2, 3] as [NodeID] { _ = leader.acknowledge(peer) }
     }
-    #expect(responses == [.transferRefused(.outcomeUnknown)])
+    #expect(responses == [.transferRejected(.outcomeUnknown)])
     #expect(leader.engine.transferTarget == 2)
   }
 
@@ -183,7 +183,7 @@ struct FitnessTests {
     _ = follower.step(.shortageChanged(isShort: true))
     let request = TransferRequest(
       from: leader.chosen, to: 1, lastLogID: LeaderID.led(0, by: 1).at(0))
-    #expect(follower.step(.transferRequested(request, Ticket(90))).responses == [.refused(.busy)])
+    #expect(follower.step(.transferRequested(request, Ticket(90))).responses == [.rejected(.busy)])
     #expect(follower.advance(by: 449) == [])
     follower.advance(by: 151)
     #expect(follower.engine.serverState == .candidate)

@@ -101,8 +101,8 @@ struct FlushTests {
     #expect(leader.advance(by: 60).count == 2)
   }
 
-  @Test("A leader's refused append promises to wait as well: it waits for the vote it came under")
-  func refusalWaitsForVote() {
+  @Test("A leader's rejected append promises to wait as well: it waits for the vote it came under")
+  func rejectionWaitsForVote() {
     var follower = Fixture.follower()
     let leader = LeaderID.led(5, by: 2)
     let commands = follower.append(

@@ -24,8 +24,8 @@ struct FollowingTests {
       follower.flush() == [.respond(Ticket(1), .append(.matched(through: Self.one.at(5))))])
   }
 
-  @Test("A gap is refused with the end of the log as hint, and changes nothing (S26, S38)")
-  func refusesGap() {
+  @Test("A gap is rejected with the end of the log as hint, and changes nothing (S26, S38)")
+  func rejectsGap() {
     var follower = self.follower()
     let before = follower.engine.log
     #expect(
@@ -36,8 +36,8 @@ struct FollowingTests {
     #expect(follower.engine.log == before)
   }
 
-  @Test("Another entry before the message is refused; the hint passes over its whole round (S41)")
-  func refusesOther() {
+  @Test("Another entry before the message is rejected; the hint passes over its whole round (S41)")
+  func rejectsOther() {
     var follower = Fixture.follower(
       log: [Self.zero, Self.zero] + Array(repeating: .led(3, by: 1), count: 5),
       committed: 0)
@@ -79,7 +79,7 @@ struct FollowingTests {
     var follower = self.follower(committed: 2)
     #expect(
       follower.append([Self.two.run(2...2)], after: Self.one.at(1), under: Self.two).suffix(2) == [
-        .respond(Ticket(1), .refused(.malformed)), .stop(.diverged(at: Self.two.at(2))),
+        .respond(Ticket(1), .rejected(.malformed)), .stop(.diverged(at: Self.two.at(2))),
       ])
     #expect(follower.engine.log.last == Self.one.at(3))
     var other = self.follower(committed: 2)

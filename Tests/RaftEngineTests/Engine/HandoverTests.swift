@@ -75,29 +75,29 @@ struct HandoverTests {
     #expect(self.wish(&leader, to: nil) == [])
     var silent = Fixture.leader()
     silent.time += Self.timeout
-    #expect(self.wish(&silent, to: nil).responses == [.transferRefused(.noneHeard)])
+    #expect(self.wish(&silent, to: nil).responses == [.transferRejected(.noneHeard)])
   }
 
-  @Test("Whoever cannot take over is refused (S87)")
-  func refusals() {
+  @Test("Whoever cannot take over is rejected (S87)")
+  func rejections() {
     var leader = Fixture.leader(of: .voters(1, 2, learners: [4]))
-    #expect(self.wish(&leader, to: 1).responses == [.transferRefused(.alreadyLeads)])
-    #expect(self.wish(&leader, to: 9).responses == [.transferRefused(.unknown(9))])
-    #expect(self.wish(&leader, to: 4).responses == [.transferRefused(.learner(4))])
+    #expect(self.wish(&leader, to: 1).responses == [.transferRejected(.alreadyLeads)])
+    #expect(self.wish(&leader, to: 9).responses == [.transferRejected(.unknown(9))])
+    #expect(self.wish(&leader, to: 4).responses == [.transferRejected(.learner(4))])
     #expect(leader.engine.transferTarget == nil)
     var alone = Fixture.leader(of: .voters(1, learners: [4]))
-    #expect(self.wish(&alone, to: nil).responses == [.transferRefused(.noOtherVoter)])
+    #expect(self.wish(&alone, to: nil).responses == [.transferRejected(.noOtherVoter)])
     var follower = Fixture.follower()
-    #expect(self.wish(&follower, to: 2).responses == [.transferRefused(.notLeader)])
+    #expect(self.wish(&follower, to: 2).responses == [.transferRejected(.notLeader)])
   }
 
-  @Test("Writes and changes are refused meanwhile, reads go on (S87)")
-  func refusesProposals() {
+  @Test("Writes and changes are rejected meanwhile, reads go on (S87)")
+  func rejectsProposals() {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
-    #expect(leader.propose() == [.refuseProposed(.transferring(to: 2))])
+    #expect(leader.propose() == [.rejectProposed(.transferring(to: 2))])
     #expect(
-      leader.change(.removeVoters([2])).responses == [.membershipRefused(.transferring(to: 2))])
+      leader.change(.removeVoters([2])).responses == [.membershipRejected(.transferring(to: 2))])
     _ = leader.step(.readRequested(.readIndex, Ticket(77)))
     #expect(leader.acknowledge(3).responses == [.readable(from: Self.own.at(1), while: nil)])
   }
@@ -125,7 +125,7 @@ struct HandoverTests {
     "A target behind a later vote ends the leadership; if it stands, it is the one that was meant")
   func voteChanged() {
     for (node, response) in [
-      (2, .leadershipTransferred(to: 2)), (3, .transferRefused(.outcomeUnknown)),
+      (2, .leadershipTransferred(to: 2)), (3, .transferRejected(.outcomeUnknown)),
     ] as [(UInt64, Response)] {
       var leader = Fixture.leader()
       _ = self.wish(&leader, to: 2)
@@ -148,7 +148,7 @@ struct HandoverTests {
       "a response to an earlier leadership means nothing")
     #expect(
       leader.step(.transferResponded(response, from: 2, under: Self.own.chosen)).responses == [
-        .transferRefused(.givenUp(2))
+        .transferRejected(.givenUp(2))
       ])
     #expect(leader.engine.isLeader && leader.propose().appends.count == 2)
   }
@@ -168,7 +168,7 @@ struct HandoverTests {
     var leader = Fixture.leader()
     _ = self.wish(&leader, to: 2)
     let commands = leader.append([], after: nil, under: .led(9, by: 3))
-    #expect(commands.responses.contains(.transferRefused(.outcomeUnknown)))
+    #expect(commands.responses.contains(.transferRejected(.outcomeUnknown)))
   }
 
   @Test("A transfer marks nobody for ever: past its time the leader serves again (S86)")
@@ -178,7 +178,7 @@ struct HandoverTests {
     leader.advance(by: 250)
     _ = leader.acknowledge(3)
     #expect(leader.engine.deadline == Instant(nanoseconds: 1300 * milliseconds))
-    #expect(leader.advance(by: 50).responses == [.transferRefused(.givenUp(2))])
+    #expect(leader.advance(by: 50).responses == [.transferRejected(.givenUp(2))])
     #expect(leader.engine.transferTarget == nil)
     #expect(leader.propose().appends.isEmpty == false)
     #expect(leader.change(.removeVoters([3])).responses == [])
@@ -195,7 +195,7 @@ struct HandoverTests {
     _ = leader.step(.elapsed)
     #expect(
       leader.advance(by: 100).responses == [
-        .transferRefused(.givenUp(2)), .transferRefused(.givenUp(2)),
+        .transferRejected(.givenUp(2)), .transferRejected(.givenUp(2)),
       ])
   }
 
@@ -206,10 +206,10 @@ struct HandoverTests {
     leader.time += 200
     #expect(
       self.wish(&leader, to: 3) == [
-        .respond(Ticket(1), .transferRefused(.replaced(by: 3))), Self.request(to: 3, last: 1),
+        .respond(Ticket(1), .transferRejected(.replaced(by: 3))), Self.request(to: 3, last: 1),
       ])
-    #expect(!leader.advance(by: 299).responses.contains(.transferRefused(.givenUp(3))))
-    #expect(leader.advance(by: 1).responses == [.transferRefused(.givenUp(3))])
+    #expect(!leader.advance(by: 299).responses.contains(.transferRejected(.givenUp(3))))
+    #expect(leader.advance(by: 1).responses == [.transferRejected(.givenUp(3))])
   }
 
   @Test("A joint membership is left by whoever leads next, or by this leader afterwards (S80)")

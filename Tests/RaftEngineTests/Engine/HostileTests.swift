@@ -8,9 +8,9 @@ struct HostileTests {
   private static let leader = LeaderID.led(9, by: 2)
   private static let end = LogIndex(UInt64.max)
 
-  private static let malformed = [Response.refused(.malformed)]
+  private static let malformed = [Response.rejected(.malformed)]
 
-  @Test("Positions and rounds at the end of all numbers are refused")
+  @Test("Positions and rounds at the end of all numbers are rejected")
   func endOfNumbers() {
     var follower = Fixture.follower()
     let last = LeaderID.led(UInt64.max, by: 2)
@@ -75,7 +75,7 @@ struct HostileTests {
     #expect(follower.engine.log.last == log[4].at(4))
   }
 
-  @Test("A snapshot whose membership lies behind its end is refused")
+  @Test("A snapshot whose membership lies behind its end is rejected")
   func snapshotMembership() {
     var follower = Fixture.follower()
     let meta = SnapshotMeta(

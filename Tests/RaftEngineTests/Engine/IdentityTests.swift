@@ -40,23 +40,23 @@ struct IdentityTests {
     #expect(leader.engine.committed == Self.own.at(1))
     #expect(leader.replaced == [2])
     leader.time += 50
-    #expect(leader.propose() == [.refuseProposed(.noQuorum)])
+    #expect(leader.propose() == [.rejectProposed(.noQuorum)])
   }
 
   @Test("The recorded incarnation counts again when its data comes back")
   func comesBack() {
     var leader = Fixture.livingLeader(of: Self.three)
-    _ = leader.step(.contactRefused(by: 2, reached: Self.other))
+    _ = leader.step(.contactRejected(by: 2, reached: Self.other))
     #expect(leader.replaced == [2])
     _ = leader.beat()
     _ = leader.acknowledge(2, as: .usual(of: 2))
     #expect(leader.replaced == [])
   }
 
-  @Test("A late refusal that names the recorded incarnation marks nobody")
-  func lateRefusal() {
+  @Test("A late rejection that names the recorded incarnation marks nobody")
+  func lateRejection() {
     var leader = Fixture.livingLeader(of: Self.three)
-    _ = leader.step(.contactRefused(by: 2, reached: .usual(of: 2)))
+    _ = leader.step(.contactRejected(by: 2, reached: .usual(of: 2)))
     #expect(leader.replaced == [])
   }
 
@@ -109,7 +109,7 @@ struct IdentityTests {
     #expect(leader.engine.contact(to: 2).receiverIncarnation == .usual(of: 2))
   }
 
-  @Test("A change that the leader makes of its own accord delays another one and refuses none")
+  @Test("A change that the leader makes of its own accord delays another one and rejects none")
   func bindingDelaysChanges() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3).naming(1))
     let learner = Member(id: 4, address: "node-4")
@@ -123,7 +123,7 @@ struct IdentityTests {
   @Test("A member that is removed and added again is another incarnation, known by what it states")
   func addedAgain() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3, learners: [4]).naming(1, 2, 3, 4))
-    _ = leader.step(.contactRefused(by: 4, reached: Self.other))
+    _ = leader.step(.contactRejected(by: 4, reached: Self.other))
     let again = Member(id: 4, address: "node-4")
     _ = leader.change(.batch([.removeMembers([4]), .addLearners([again])]))
     #expect(leader.engine.contact(to: 4).receiverIncarnation == nil)
@@ -138,10 +138,10 @@ struct IdentityTests {
   @Test("A member whose data is known to be replaced gets no vote")
   func replacedGetsNoVote() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3, learners: [4]).naming(1, 2, 3, 4))
-    _ = leader.step(.contactRefused(by: 4, reached: Self.other))
+    _ = leader.step(.contactRejected(by: 4, reached: Self.other))
     #expect(
       leader.change(.addVoters([4])).responses == [
-        .membershipRefused(.invalid(.replacedMember(4)))
+        .membershipRejected(.invalid(.replacedMember(4)))
       ])
   }
 
@@ -164,7 +164,7 @@ struct IdentityTests {
       let member = Member(id: id, address: "elsewhere", incarnation: Self.other)
       #expect(
         leader.change(.updateMembers([member])).responses == [
-          .membershipRefused(.invalid(.exchangedIncarnation(id)))
+          .membershipRejected(.invalid(.exchangedIncarnation(id)))
         ])
     }
   }
@@ -197,29 +197,29 @@ struct IdentityTests {
     #expect(latecomer.step(.electionRequested) == [])
   }
 
-  @Test("A message for another incarnation is refused, with what to do; a stranger's is not")
+  @Test("A message for another incarnation is rejected, with what to do; a stranger's is not")
   func contacts() {
     let node = Fixture.living(2, of: Self.three, life: Self.other).engine
     var contact = Contact(cluster: .test, sender: 1, receiver: 2)
     contact.receiverIncarnation = .usual(of: 2)
-    let refusal = node.refusal(of: contact)
-    #expect(refusal == .wrongIncarnation(meant: .usual(of: 2), reached: Self.other))
-    #expect("\(refusal!)".contains("remove the member and add it again"))
+    let rejection = node.rejection(of: contact)
+    #expect(rejection == .wrongIncarnation(meant: .usual(of: 2), reached: Self.other))
+    #expect("\(rejection!)".contains("remove the member and add it again"))
     contact.receiverIncarnation = Self.other
     contact.senderIncarnation = Incarnation(77)
-    #expect(node.refusal(of: contact) == nil)
+    #expect(node.rejection(of: contact) == nil)
     contact.sender = 9
-    #expect(node.refusal(of: contact) == nil)
+    #expect(node.rejection(of: contact) == nil)
   }
 
-  @Test("A sender whose cluster elects by another rule is refused (S95)")
+  @Test("A sender whose cluster elects by another rule is rejected (S95)")
   func rules() {
     let node = Fixture.living(2, of: Self.three).engine
     var contact = Fixture.living(1, of: Self.three).engine.contact(to: 2)
-    #expect(contact.leadershipRule == .manyPerTerm && node.refusal(of: contact) == nil)
+    #expect(contact.leadershipRule == .manyPerTerm && node.rejection(of: contact) == nil)
     contact.leadershipRule = .onePerTerm
-    let refusal = node.refusal(of: contact)
-    #expect(refusal == .wrongLeadershipRule(theirs: .onePerTerm, ours: .manyPerTerm))
-    #expect(Fixture.fresh(2).engine.refusal(of: contact) == nil)
+    let rejection = node.rejection(of: contact)
+    #expect(rejection == .wrongLeadershipRule(theirs: .onePerTerm, ours: .manyPerTerm))
+    #expect(Fixture.fresh(2).engine.rejection(of: contact) == nil)
   }
 }

@@ -95,8 +95,8 @@ struct LeaseTests {
       _ = leader.acknowledge(2)
       _ = leader.beat()
       #expect(leader.engine.holdsLease(at: leader.now))
-      let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-      _ = leader.step(.appendResponded(refusal, leader.sent[2]!))
+      let rejection = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
+      _ = leader.step(.appendResponded(rejection, leader.sent[2]!))
       #expect(!leader.engine.holdsLease(at: leader.now))
       // Nor does anything count that it promises before its log is what it was.
       _ = leader.beat()
@@ -112,8 +112,8 @@ struct LeaseTests {
     var leader = self.idleLeader()
     _ = leader.acknowledge(2)
     _ = leader.beat()
-    let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-    _ = leader.step(.appendResponded(refusal, leader.sent[2]!))
+    let rejection = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
+    _ = leader.step(.appendResponded(rejection, leader.sent[2]!))
     let ticket = leader.ticket()
     #expect(leader.step(.reversionAllowed(2, ticket)).responses == [.reversionAllowed])
     #expect(!leader.engine.holdsLease(at: leader.now))
@@ -171,7 +171,7 @@ struct LeaseTests {
     let end = leader.now.advanced(byNanoseconds: 10 * milliseconds)
     #expect(self.ask(&leader, young).responses == [.readable(from: Self.own.at(1), while: end)])
     leader.time += 10
-    #expect(self.ask(&leader, young).responses == [.readRefused(.noQuorum(heard: [1]))])
+    #expect(self.ask(&leader, young).responses == [.readRejected(.noQuorum(heard: [1]))])
     let patient = ReadWish(
       ageMax: 30 * milliseconds, isAsking: false, timeout: 100 * milliseconds)
     #expect(self.ask(&leader, patient) == [])
@@ -236,7 +236,7 @@ struct LeaseTests {
     #expect(!leader.engine.holdsLease(at: leader.now))
     // The quorum responds to a message that was sent after the read request.
     #expect(leader.acknowledge(3).responses == [.readable(from: Self.own.at(1), while: nil)])
-    #expect(leader.advance(by: 300).responses == [.transferRefused(.givenUp(2))])
+    #expect(leader.advance(by: 300).responses == [.transferRejected(.givenUp(2))])
     _ = leader.acknowledge(2)
     #expect(!leader.engine.holdsLease(at: leader.now))
   }
@@ -248,7 +248,7 @@ struct LeaseTests {
     _ = leader.step(.transferWanted(to: 3, within: nil, leader.ticket()))
     _ = leader.acknowledge(2)
     #expect(leader.engine.committed == Self.own.at(1) && leader.engine.log.last == Self.own.at(1))
-    #expect(leader.advance(by: 300).responses == [.transferRefused(.givenUp(3))])
+    #expect(leader.advance(by: 300).responses == [.transferRejected(.givenUp(3))])
     _ = leader.acknowledge(2)
     _ = leader.beat()
     #expect(leader.engine.effective == Self.voters(1, 2, 3))

@@ -21,7 +21,7 @@ struct MaintenanceTests {
 
   // MARK: Preconditions
 
-  @Test("A change meant for another membership is refused, and one for this membership is not")
+  @Test("A change meant for another membership is rejected, and one for this membership is not")
   func preconditions() {
     var leader = Fixture.leader()
     let ticket = leader.ticket()
@@ -34,7 +34,7 @@ struct MaintenanceTests {
       leader.step(wish(Self.own.at(1))) == [
         .respond(
           ticket,
-          .membershipRefused(
+          .membershipRejected(
             .preconditionFailed(expected: Self.own.at(1), actual: Self.zero.at(0))))
       ])
     #expect(leader.step(wish(Self.zero.at(0))).appends.count == 3)
@@ -51,7 +51,7 @@ struct MaintenanceTests {
     _ = leader.step(wish(.removeMembers([4]), leader.ticket()))
     #expect(
       leader.step(wish(.removeVoters([3]), leader.ticket())).responses == [
-        .membershipRefused(
+        .membershipRejected(
           .preconditionFailed(expected: Self.own.at(2), actual: Self.own.at(3)))
       ])
   }
@@ -135,7 +135,7 @@ struct MaintenanceTests {
   @Test("A member whose data was replaced comes back with a vote as soon as it was removed")
   func comesBack() {
     var leader = Fixture.livingLeader(of: .voters(1, 2, 3).naming(1, 2, 3))
-    _ = leader.step(.contactRefused(by: 3, reached: Incarnation(99)))
+    _ = leader.step(.contactRejected(by: 3, reached: Incarnation(99)))
     #expect(leader.replaced == [3])
     _ = leader.change(.batch([.removeVoters([3]), .removeMembers([3])]))
     for _ in 1...2 {
@@ -192,7 +192,7 @@ struct MaintenanceTests {
   // MARK: Removal
 
   @Test("A refusal to a node that is no member says which membership leaves it out")
-  func refusalNamesMembership() throws {
+  func rejectionNamesMembership() throws {
     var voter = Fixture.follower(of: .voters(1, 2))
     let response = try #require(voter.askVote(.led(1, by: 3), last: nil).responses.firstVote)
     #expect(!response.isGranted && response.excludedBy == Self.zero.at(0))
@@ -204,9 +204,9 @@ struct MaintenanceTests {
   func removedStopsStanding() {
     var node = Fixture.candidate()
     let entry = Self.zero.at(7)
-    let refusal = VoteResponse(
+    let rejection = VoteResponse(
       vote: node.engine.vote, isGranted: false, lastLogID: nil, excludedBy: entry)
-    _ = node.step(.voteResponded(refusal, from: 2, under: node.engine.vote))
+    _ = node.step(.voteResponded(rejection, from: 2, under: node.engine.vote))
     #expect(node.engine.removedAt == entry && node.engine.serverState == .follower)
     #expect(node.advance(by: 100_000) == [])
     #expect(node.engine.deadline == .distantFuture)
@@ -221,9 +221,9 @@ struct MaintenanceTests {
   @Test("A membership that the node has itself already says nothing of its removal")
   func oldExclusion() {
     var node = Fixture.candidate()
-    let refusal = VoteResponse(
+    let rejection = VoteResponse(
       vote: node.engine.vote, isGranted: false, lastLogID: nil, excludedBy: Self.zero.at(0))
-    _ = node.step(.voteResponded(refusal, from: 2, under: node.engine.vote))
+    _ = node.step(.voteResponded(rejection, from: 2, under: node.engine.vote))
     #expect(node.engine.removedAt == nil && node.engine.serverState == .candidate)
   }
 
@@ -254,12 +254,12 @@ struct MaintenanceTests {
     }
   }
 
-  @Test("Promoting an absent learner is refused, and later changes work (S83)")
+  @Test("Promoting an absent learner is rejected, and later changes work (S83)")
   func absentLearner() {
     var leader = Fixture.leader()
     #expect(
       leader.change(.addVoters([9])).responses == [
-        .membershipRefused(.invalid(.unknownVoter(9)))
+        .membershipRejected(.invalid(.unknownVoter(9)))
       ])
     #expect(leader.change(.removeVoters([3])).appends.count == 2)
   }

@@ -21,11 +21,11 @@ struct NeededLearnerTests {
   func stands() {
     var learner = self.learner()
     #expect(learner.engine.deadline == .distantFuture)
-    let refused = learner.askVote(.led(3, by: 2), last: LeaderID.led(1, by: 1).at(1))
-    #expect(refused.count == 1)
+    let rejected = learner.askVote(.led(3, by: 2), last: LeaderID.led(1, by: 1).at(1))
+    #expect(rejected.count == 1)
     #expect(learner.engine.deadline < .distantFuture)
     learner.time += 1000
-    // Above the round that it refused.
+    // Above the round that it rejected.
     let vote = LeaderID.led(4, by: 4).standing
     #expect(learner.step(.elapsed) == [.saveVote(vote, learner.io(0, vote, Self.later.at(1)))])
     let request = VoteRequest(vote: vote, lastLogID: Self.later.at(1))

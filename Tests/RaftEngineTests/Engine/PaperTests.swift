@@ -84,7 +84,7 @@ struct PaperTests {
     var restarted = Fixture(1, recovered)
     #expect(restarted.engine.vote == LeaderID.led(1, by: 1).chosen)
     #expect(restarted.engine.serverState == .follower && restarted.engine.leader == nil)
-    #expect(restarted.propose() == [.refuseProposed(.notLeader)])
+    #expect(restarted.propose() == [.rejectProposed(.notLeader)])
     restarted.advance(by: 1000)
     #expect(restarted.engine.vote == LeaderID.led(2, by: 1).standing)
   }

@@ -118,7 +118,7 @@ struct PreVoteTests {
     }
   }
 
-  @Test("A refusal behind a later vote is adopted, so that the next pre-vote is above it (#1796)")
+  @Test("A rejection behind a later vote is adopted, so that the next pre-vote is above it (#1796)")
   func adoptsLaterVote() {
     var voter = Self.follower()
     _ = voter.step(.elapsed)
@@ -135,16 +135,16 @@ struct PreVoteTests {
       ])
   }
 
-  @Test("Whoever has the longer log goes first: the refused one waits one timeout longer")
+  @Test("Whoever has the longer log goes first: the rejected one waits one timeout longer")
   func waitsForLongerLog() {
     var voter = Self.follower()
     _ = voter.step(.elapsed)
     let due = voter.engine.deadline
-    let refusal = Self.respond(.initial, false, last: LeaderID.led(0, by: 1).at(1))
+    let rejection = Self.respond(.initial, false, last: LeaderID.led(0, by: 1).at(1))
     let asked = LeaderID.led(1, by: 1).standing
-    _ = voter.step(.preVoteResponded(refusal, from: 3, under: asked))
+    _ = voter.step(.preVoteResponded(rejection, from: 3, under: asked))
     #expect(voter.engine.deadline == due.advanced(byNanoseconds: 300 * milliseconds))
-    _ = voter.step(.preVoteResponded(refusal, from: 2, under: asked))
+    _ = voter.step(.preVoteResponded(rejection, from: 2, under: asked))
     #expect(voter.engine.deadline == due.advanced(byNanoseconds: 300 * milliseconds))
   }
 

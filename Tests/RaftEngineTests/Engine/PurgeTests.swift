@@ -162,8 +162,8 @@ struct PurgeTests {
     _ = leader.flush()
     var commands: [Instruction] = []
     for peer in [2, 3, 4, 5] as [NodeID] {
-      let refusal = AppendOutcome.conflict(rejected: Self.own.at(7), hint: nil)
-      commands += leader.step(.appendResponded(refusal, leader.sentAppends[peer]!))
+      let rejection = AppendOutcome.conflict(rejected: Self.own.at(7), hint: nil)
+      commands += leader.step(.appendResponded(rejection, leader.sentAppends[peer]!))
     }
     return (leader, commands)
   }

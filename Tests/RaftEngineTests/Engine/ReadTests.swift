@@ -29,13 +29,13 @@ struct ReadTests {
     #expect(leader.engine.committed == LeaderID.led(0, by: 1).at(0))
   }
 
-  @Test("A read is refused when the leadership ends before it is confirmed (S52)")
-  func refusedWhenDeposed() {
+  @Test("A read is rejected when the leadership ends before it is confirmed (S52)")
+  func rejectedWhenDeposed() {
     var leader = Fixture.leader()
     _ = self.ask(&leader)
     #expect(
       leader.append([], after: nil, under: .led(4, by: 2)).responses == [
-        .readRefused(.notLeader)
+        .readRejected(.notLeader)
       ])
   }
 
@@ -100,14 +100,14 @@ struct ReadTests {
     #expect(leader.acknowledge(3).responses.count == 1)
   }
 
-  @Test("A read that no quorum confirms in time is refused with those who did (S50)")
+  @Test("A read that no quorum confirms in time is rejected with those who did (S50)")
   func timesOut() {
     var leader = Fixture.leader(of: .voters(1, 2, 3, 4, 5))
     _ = self.ask(&leader)
     _ = leader.acknowledge(4)
     #expect(leader.advance(by: 299).responses == [])
     #expect(leader.engine.deadline <= leader.now.advanced(byNanoseconds: milliseconds))
-    #expect(leader.advance(by: 1).responses == [.readRefused(.noQuorum(heard: [1, 4]))])
+    #expect(leader.advance(by: 1).responses == [.readRejected(.noQuorum(heard: [1, 4]))])
   }
 
   @Test("A read that comes late finds those gone whose time ran out while the node stood still")
@@ -115,13 +115,13 @@ struct ReadTests {
     var leader = Fixture.leader(of: .voters(1, 2, 3))
     _ = self.ask(&leader)
     leader.time += 300
-    #expect(self.ask(&leader).responses == [.readRefused(.noQuorum(heard: [1]))])
+    #expect(self.ask(&leader).responses == [.readRejected(.noQuorum(heard: [1]))])
     #expect(leader.engine.load.readCount == 1)
   }
 
-  @Test("A follower refuses")
+  @Test("A follower rejects")
   func follower() {
     var follower = Fixture.follower()
-    #expect(self.ask(&follower) == [.respond(Ticket(1), .readRefused(.notLeader))])
+    #expect(self.ask(&follower) == [.respond(Ticket(1), .readRejected(.notLeader))])
   }
 }

@@ -64,17 +64,17 @@ struct ReconfigurationTests {
     #expect(leader.engine.committed == Self.own.at(2))
   }
 
-  @Test("A second change is refused until the first is finished (S72)")
+  @Test("A second change is rejected until the first is finished (S72)")
   func oneAtATime() {
     var leader = Fixture.leader()
     _ = leader.change(.removeVoters([3]))
-    let refusal = MembershipRefusal.inProgress(
+    let rejection = MembershipRejection.inProgress(
       committed: LeaderID.led(0, by: 1).at(0), effective: Self.own.at(2))
-    #expect(leader.change(.removeVoters([2])).responses == [.membershipRefused(refusal)])
+    #expect(leader.change(.removeVoters([2])).responses == [.membershipRejected(rejection)])
     leader.replicate(to: 2)
     #expect(
       leader.change(.removeVoters([2])).responses == [
-        .membershipRefused(.inProgress(committed: Self.own.at(2), effective: Self.own.at(3)))
+        .membershipRejected(.inProgress(committed: Self.own.at(2), effective: Self.own.at(3)))
       ])
     leader.replicate(to: 2)
     #expect(leader.change(.addLearners([Self.member(7)])).responses == [])
@@ -104,28 +104,28 @@ struct ReconfigurationTests {
     }
   }
 
-  @Test("A change that gives no valid membership is refused, and later ones work (S75, S83)")
-  func refusesNonsense() {
+  @Test("A change that gives no valid membership is rejected, and later ones work (S75, S83)")
+  func rejectsNonsense() {
     var leader = Fixture.leader()
     #expect(
-      leader.change(.addVoters([9])).responses == [.membershipRefused(.invalid(.unknownVoter(9)))])
+      leader.change(.addVoters([9])).responses == [.membershipRejected(.invalid(.unknownVoter(9)))])
     #expect(
       leader.change(.removeVoters([1, 2, 3])).responses == [
-        .membershipRefused(.invalid(.emptyConfiguration))
+        .membershipRejected(.invalid(.emptyConfiguration))
       ])
     #expect(
       leader.change(.removeMembers([2])).responses == [
-        .membershipRefused(.invalid(.removedVoter(2)))
+        .membershipRejected(.invalid(.removedVoter(2)))
       ])
     #expect(leader.engine.effective == .voters(1, 2, 3))
     #expect(leader.change(.removeVoters([3])).responses == [])
   }
 
-  @Test("A follower refuses a change")
+  @Test("A follower rejects a change")
   func follower() {
     var follower = Fixture.follower()
     #expect(
-      follower.change(.removeVoters([3])) == [.respond(Ticket(1), .membershipRefused(.notLeader))])
+      follower.change(.removeVoters([3])) == [.respond(Ticket(1), .membershipRejected(.notLeader))])
   }
 
   @Test("A leader that is removed leads until the removal is committed, then gives up (S77, S78)")
@@ -145,7 +145,7 @@ struct ReconfigurationTests {
     #expect(commands.responses == [.membershipChanged(removal, .voters(2, 3))])
     #expect(leader.engine.isLeader && leader.engine.transferTarget == 2)
     // It takes no more proposals, and is gone when its time is up, come what may.
-    #expect(leader.propose() == [.refuseProposed(.transferring(to: 2))])
+    #expect(leader.propose() == [.rejectProposed(.transferring(to: 2))])
     #expect(leader.advance(by: 300).last == .abandonWrites(after: removal))
     #expect(!leader.engine.isLeader && leader.engine.deadline == .distantFuture)
   }
@@ -188,7 +188,7 @@ struct ReconfigurationTests {
     _ = leader.acknowledge(3)
     leader.time += 200
     _ = leader.step(.transferWanted(to: 3, within: 9_000_000_000, leader.ticket()))
-    #expect(leader.advance(by: 100).responses == [.transferRefused(.outcomeUnknown)])
+    #expect(leader.advance(by: 100).responses == [.transferRejected(.outcomeUnknown)])
     #expect(!leader.engine.isLeader)
   }
 
@@ -235,7 +235,7 @@ struct ReconfigurationTests {
     _ = leader.change(.removeVoters([3]))
     #expect(
       leader.append([], after: nil, under: .led(9, by: 2)).responses == [
-        .membershipRefused(.outcomeUnknown)
+        .membershipRejected(.outcomeUnknown)
       ])
   }
 

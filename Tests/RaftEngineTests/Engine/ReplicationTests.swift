@@ -214,10 +214,10 @@ struct ReplicationTests {
     _ = leader.propose()
     let second = leader.sent[2]!
     #expect(leader.step(.appendResponded(.matched(through: Self.own.at(2)), first)).appends == [])
-    // The second one was refused on arrival: the first was not there yet.
-    let refusal = AppendOutcome.conflict(rejected: Self.own.at(2), hint: Self.own.at(1))
+    // The second one was rejected on arrival: the first was not there yet.
+    let rejection = AppendOutcome.conflict(rejected: Self.own.at(2), hint: Self.own.at(1))
     #expect(
-      leader.step(.appendResponded(refusal, second)).appends == ["2: after T1-N1.2 through 3"])
+      leader.step(.appendResponded(rejection, second)).appends == ["2: after T1-N1.2 through 3"])
   }
 
   @Test("A later vote from a peer ends the leadership, and its writers are notified (S24, S47)")
@@ -231,7 +231,7 @@ struct ReplicationTests {
         .abandonWrites(after: Self.own.at(1)), .saveVote(later.standing, io),
       ])
     #expect(leader.engine.serverState == .follower && leader.engine.leader == nil)
-    #expect(leader.propose() == [.refuseProposed(.notLeader)])
+    #expect(leader.propose() == [.rejectProposed(.notLeader)])
   }
 
   @Test("Responses of an earlier leadership or session mean nothing")

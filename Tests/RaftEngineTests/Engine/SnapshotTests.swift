@@ -127,7 +127,7 @@ struct SnapshotTests {
     #expect(follower.flush().responses.contains(.snapshot(Self.leader.chosen)))
   }
 
-  @Test("A snapshot of a lower round is refused with the own vote")
+  @Test("A snapshot of a lower round is rejected with the own vote")
   func lowerRound() {
     var follower = Fixture.follower(vote: LeaderID.led(9, by: 3).chosen)
     #expect(
@@ -141,9 +141,9 @@ struct SnapshotTests {
     var follower = Fixture.follower()
     let meta = Self.meta(Self.one.at(9))
     _ = self.offer(meta, to: &follower)
-    #expect(self.offer(meta, to: &follower) == [.respond(Ticket(2), .refused(.busy))])
+    #expect(self.offer(meta, to: &follower) == [.respond(Ticket(2), .rejected(.busy))])
     #expect(follower.step(.snapshotReceptionFailed(Ticket(2))) == [])
-    #expect(self.offer(meta, to: &follower) == [.respond(Ticket(3), .refused(.busy))])
+    #expect(self.offer(meta, to: &follower) == [.respond(Ticket(3), .rejected(.busy))])
     _ = follower.step(.snapshotReceptionFailed(Ticket(1)))
     #expect(self.offer(meta, to: &follower) == [.receiveSnapshot(meta, Ticket(4))])
   }
@@ -243,8 +243,8 @@ struct SnapshotTests {
       ])
   }
 
-  @Test("A refused snapshot with a later vote ends the leadership")
-  func refused() {
+  @Test("A rejected snapshot with a later vote ends the leadership")
+  func rejected() {
     var leader = self.sending()
     let later = LeaderID.led(9, by: 2)
     let last = LeaderID.led(1, by: 1).at(4)

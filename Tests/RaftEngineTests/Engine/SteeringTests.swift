@@ -201,11 +201,11 @@ struct SteeringTests {
   }
 
   @Test("Who does not lead, or leads without a quorum, takes no barrier")
-  func barrierRefused() {
+  func barrierRejected() {
     var follower = Fixture.follower()
-    #expect(follower.step(.barrierProposed(timestamp: .epoch)) == [.refuseProposed(.notLeader)])
+    #expect(follower.step(.barrierProposed(timestamp: .epoch)) == [.rejectProposed(.notLeader)])
     var leader = Fixture.leader()
     leader.time += 300
-    #expect(leader.step(.barrierProposed(timestamp: .epoch)) == [.refuseProposed(.noQuorum)])
+    #expect(leader.step(.barrierProposed(timestamp: .epoch)) == [.rejectProposed(.noQuorum)])
   }
 }

@@ -39,9 +39,9 @@ struct TransferTests {
   @Test("Others set their promise aside for exactly that leader's transfer, and so does it (S85)")
   func setsPromiseAside() {
     var follower = self.follower()
-    let refused = follower.askVote(
+    let rejected = follower.askVote(
       .led(2, by: 3), last: Self.leader.at(1), transferredFrom: LeaderID.led(0, by: 2).chosen)
-    #expect(refused.responses.count == 1 && follower.engine.vote == Self.leader.chosen)
+    #expect(rejected.responses.count == 1 && follower.engine.vote == Self.leader.chosen)
     _ = follower.askVote(
       .led(2, by: 3), last: Self.leader.at(1), transferredFrom: Self.leader.chosen)
     #expect(follower.engine.vote == LeaderID.led(2, by: 3).standing)
@@ -60,7 +60,7 @@ struct TransferTests {
     #expect(voter.engine.vote == LeaderID.led(3, by: 2).standing)
   }
 
-  @Test("A transfer of an earlier leader is refused with the own vote")
+  @Test("A transfer of an earlier leader is rejected with the own vote")
   func otherLeader() {
     var follower = self.follower()
     let other = LeaderID.led(0, by: 3).chosen
@@ -97,6 +97,6 @@ struct TransferTests {
     _ = learner.flush()
     #expect(
       self.transfer(&learner, from: Self.leader.chosen, to: 4, last: Self.zero.at(0)).responses
-        == [.refused(.malformed)])
+        == [.rejected(.malformed)])
   }
 }

@@ -91,7 +91,7 @@ struct TroubleTests {
     #expect(self.trouble(leader) == nil)
   }
 
-  private func refuseSize(_ leader: inout Fixture) -> [String] {
+  private func rejectSize(_ leader: inout Fixture) -> [String] {
     leader.step(.peerFailed(.tooLarge, leader.sentAppends[2]!)).appends
   }
 
@@ -99,12 +99,12 @@ struct TroubleTests {
   func tooLarge() {
     var leader = Fixture.leader()
     #expect(leader.propose(5).appends.first == "2: after T1-N1.1 through 6")
-    let half = self.refuseSize(&leader)
+    let half = self.rejectSize(&leader)
     #expect(half == ["2: after T1-N1.1 through 3"])
-    let one = self.refuseSize(&leader)
+    let one = self.rejectSize(&leader)
     #expect(one == ["2: after T1-N1.1 through 2"])
     #expect(self.trouble(leader) == .failing(.tooLarge))
-    let none = self.refuseSize(&leader)
+    let none = self.rejectSize(&leader)
     #expect(none == [])
     #expect(self.trouble(leader) == .entryTooLarge(2))
     // Heartbeats get through all the time, and do not hurry it.
@@ -125,8 +125,8 @@ struct TroubleTests {
   /// A heartbeat reaches peer 2, which has nothing any more.
   private func forget(_ leader: inout Fixture) -> [Instruction] {
     leader.advance(by: 50)
-    let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-    return leader.step(.appendResponded(refusal, leader.sent[2]!))
+    let rejection = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
+    return leader.step(.appendResponded(rejection, leader.sent[2]!))
   }
 
   @Test("A peer that lost what it had confirmed gets nothing and counts for nothing")
@@ -155,9 +155,9 @@ struct TroubleTests {
     #expect(forgotten.appends == ["2: after T0-N1.0 through 1"])
     #expect(leader.engine.committed == Self.own.at(1))
     #expect(leader.step(.appendResponded(.matched(through: Self.own.at(1)), before)) == [])
-    let refusal = AppendOutcome.conflict(rejected: LeaderID.led(0, by: 1).at(0), hint: nil)
+    let rejection = AppendOutcome.conflict(rejected: LeaderID.led(0, by: 1).at(0), hint: nil)
     #expect(
-      leader.step(.appendResponded(refusal, leader.sent[2]!)).appends == [
+      leader.step(.appendResponded(rejection, leader.sent[2]!)).appends == [
         "2: after start through 1"
       ])
     #expect(leader.acknowledge(2).appends == [])
@@ -170,7 +170,7 @@ struct TroubleTests {
     let early = leader.ticket()
     #expect(
       leader.step(.reversionAllowed(2, early)) == [
-        .respond(early, .reversionRefused(.nothingLost(2)))
+        .respond(early, .reversionRejected(.nothingLost(2)))
       ])
     _ = self.forget(&leader)
     let ticket = leader.ticket()
@@ -182,21 +182,21 @@ struct TroubleTests {
     let asked = follower.ticket()
     #expect(
       follower.step(.reversionAllowed(2, asked)) == [
-        .respond(asked, .reversionRefused(.notLeader))
+        .respond(asked, .reversionRejected(.notLeader))
       ])
   }
 
-  @Test("A refusal that is older than the confirmation is no loss (openraft#1500)")
+  @Test("A rejection that is older than the confirmation is no loss (openraft#1500)")
   func delayedConflict() {
     var leader = Fixture.elected()
     leader.replicate(to: 3)
     let append = leader.sentAppends[2]!
     leader.advance(by: 50)
-    // A heartbeat that was sent before peer 2 confirmed anything is refused late.
+    // A heartbeat that was sent before peer 2 confirmed anything is rejected late.
     let heartbeat = leader.sent[2]!
     _ = leader.step(.appendResponded(.matched(through: Self.own.at(1)), append))
-    let refusal = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
-    _ = leader.step(.appendResponded(refusal, heartbeat))
+    let rejection = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
+    _ = leader.step(.appendResponded(rejection, heartbeat))
     #expect(self.trouble(leader) == nil)
     #expect(leader.propose().appends.contains("2: after T1-N1.1 through 2"))
   }

@@ -16,8 +16,8 @@ struct WitnessMeetingTests {
   /// A heartbeat reaches the witness, which has nothing any more.
   private func forget(_ leader: inout Fixture, as life: Incarnation? = nil) -> [Instruction] {
     leader.advance(by: 50)
-    let refusal = AppendOutcome.conflict(rejected: leader.engine.committed, hint: nil)
-    return leader.step(.appendResponded(refusal, leader.sent[3]!, by: life))
+    let rejection = AppendOutcome.conflict(rejected: leader.engine.committed, hint: nil)
+    return leader.step(.appendResponded(rejection, leader.sent[3]!, by: life))
   }
 
   @Test("A witness that lost data and may start over is a witness still")
@@ -136,7 +136,7 @@ struct WitnessMeetingTests {
     #expect(leader.engine.effective?.isWitness(3) == true)
   }
 
-  @Test("A change meant for this membership that makes a majority of witnesses is refused")
+  @Test("A change meant for this membership that makes a majority of witnesses is rejected")
   func tooMany() {
     var leader = Fixture.leader(of: .withWitness(2, voters: [1, 2]))
     _ = leader.change(.addLearners([Self.witness(3)]))
@@ -147,7 +147,7 @@ struct WitnessMeetingTests {
       leader.step(
         .membershipChangeRequested(
           .addVoters([3]), retainingRemoved: false, expected: expected, timestamp: .epoch, ticket)
-      ) == [.respond(ticket, .membershipRefused(.invalid(.witnessMajority([2, 3]))))])
+      ) == [.respond(ticket, .membershipRejected(.invalid(.witnessMajority([2, 3]))))])
   }
 
   // MARK: Transfers
@@ -177,7 +177,7 @@ struct WitnessMeetingTests {
       let ticket = witness.ticket()
       #expect(
         witness.step(.transferRequested(request, ticket)) == [
-          .respond(ticket, .refused(.malformed))
+          .respond(ticket, .rejected(.malformed))
         ])
       #expect(witness.advance(by: 100_000) == [])
     }

@@ -38,8 +38,8 @@ struct WitnessTests {
   func votes() throws {
     let log: [LeaderID] = [.led(0, by: 1), .led(1, by: 1)]
     var witness = Self.witness(log: log)
-    let refused = witness.askVote(.led(2, by: 2), last: LeaderID.led(0, by: 1).at(0)).responses
-    let no = try #require(refused.firstVote)
+    let rejected = witness.askVote(.led(2, by: 2), last: LeaderID.led(0, by: 1).at(0)).responses
+    let no = try #require(rejected.firstVote)
     #expect(!no.isGranted)
     #expect(witness.askVote(.led(3, by: 2), last: LeaderID.led(1, by: 1).at(1)).responses == [])
     let yes = try #require(witness.flush().responses.firstVote)
@@ -52,11 +52,11 @@ struct WitnessTests {
     let ticket = witness.ticket()
     #expect(
       witness.step(.bootstrapRequested(Self.members, timestamp: .epoch, ticket))
-        == [.respond(ticket, .bootstrapRefused(.witness))])
+        == [.respond(ticket, .bootstrapRejected(.witness))])
     var replica = Fixture.fresh(3)
     #expect(
       replica.step(.bootstrapRequested(Self.members, timestamp: .epoch, ticket))
-        == [.respond(ticket, .bootstrapRefused(.witness))])
+        == [.respond(ticket, .bootstrapRejected(.witness))])
   }
 
   // MARK: Transfers
@@ -67,7 +67,7 @@ struct WitnessTests {
     let ticket = leader.ticket()
     #expect(
       leader.step(.transferWanted(to: 3, within: nil, ticket))
-        == [.respond(ticket, .transferRefused(.witness(3)))])
+        == [.respond(ticket, .transferRejected(.witness(3)))])
   }
 
   @Test("The best successor is a replica, although the witness has the longer log")
@@ -85,7 +85,7 @@ struct WitnessTests {
     let ticket = leader.ticket()
     #expect(
       leader.step(.transferWanted(to: nil, within: nil, ticket))
-        == [.respond(ticket, .transferRefused(.noOtherVoter))])
+        == [.respond(ticket, .transferRejected(.noOtherVoter))])
   }
 
   // MARK: Replication
@@ -145,7 +145,7 @@ struct WitnessTests {
       [LeaderID.led(1, by: 1).run(1...2, kind: .withheld)], after: last, under: .led(1, by: 1))
     #expect(
       commands.suffix(2) == [
-        .respond(Ticket(1), .refused(.malformed)), .stop(.otherRole(than: .replica)),
+        .respond(Ticket(1), .rejected(.malformed)), .stop(.otherRole(than: .replica)),
       ])
     #expect(replica.engine.log.last == last)
   }
@@ -162,7 +162,7 @@ struct WitnessTests {
       under: .led(1, by: 1))
     #expect(
       commands == [
-        .respond(Ticket(2), .refused(.malformed)), .stop(.otherRole(than: .witness)),
+        .respond(Ticket(2), .rejected(.malformed)), .stop(.otherRole(than: .witness)),
       ])
   }
 
@@ -173,7 +173,7 @@ struct WitnessTests {
       leader: .led(1, by: 1), first: 1, count: 1, byteCount: 1, kind: .withheld, timestamp: .epoch)
     #expect(
       witness.append([run], after: LeaderID.led(0, by: 1).at(0), under: .led(1, by: 1))
-        == [.respond(Ticket(1), .refused(.malformed))])
+        == [.respond(Ticket(1), .rejected(.malformed))])
   }
 
   @Test("A snapshot without state goes to a witness, one with state to a replica")
@@ -189,7 +189,7 @@ struct WitnessTests {
         .snapshotOffered(leader.chosen, meta, from: Sender(node: 1, cluster: .test), ticket))
       #expect(
         commands.suffix(2) == [
-          .respond(ticket, .refused(.malformed)), .stop(.otherRole(than: role)),
+          .respond(ticket, .rejected(.malformed)), .stop(.otherRole(than: role)),
         ])
     }
   }

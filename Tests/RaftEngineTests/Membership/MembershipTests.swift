@@ -3,8 +3,8 @@ import Testing
 
 @Suite("Memberships")
 struct MembershipTests {
-  @Test("What could not decide anything, or names somebody twice or nobody, is refused")
-  func refusals() {
+  @Test("What could not decide anything, or names somebody twice or nobody, is rejected")
+  func rejections() {
     func error(_ configurations: [[NodeID]], members: [NodeID]) -> MembershipError? {
       do throws(MembershipError) {
         _ = try Membership(configurations: configurations, members: members.map { server($0) })

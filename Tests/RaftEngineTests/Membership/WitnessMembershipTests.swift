@@ -44,8 +44,8 @@ struct WitnessMembershipTests {
     }
   }
 
-  @Test("Witnesses alone, and a majority of them, are refused with their names")
-  func refusals() {
+  @Test("Witnesses alone, and a majority of them, are rejected with their names")
+  func rejections() {
     #expect(throws: MembershipError.witnessMajority([2])) {
       try Self.membership([[2]], witnesses: [2])
     }

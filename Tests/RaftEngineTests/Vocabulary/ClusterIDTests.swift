@@ -35,7 +35,7 @@ struct ClusterIDTests {
       "00000000000000010000000000000 ab", "00000000000000010000000000000äb",
       "000000000000000100000000000000ab ", "000000000000000100000000000000xy",
     ])
-  func refusals(text: String) {
+  func rejections(text: String) {
     #expect(ClusterID(text) == nil)
   }
 }

@@ -13,7 +13,7 @@ final class Copies: Sendable {
   }
 }
 
-/// How a device refuses an operation.
+/// How a device rejects an operation.
 enum FileFault: CaseIterable {
   case broken
   case full

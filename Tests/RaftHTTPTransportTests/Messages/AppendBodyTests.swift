@@ -133,7 +133,7 @@ struct AppendBodyTests {
   }
 
   @Test(
-    "Entries that make no sense are refused",
+    "Entries that make no sense are rejected",
     arguments: [
       #"{"log_id":LOGID,"payload":{"Session":{}}}"#,
       #"{"log_id":LOGID,"payload":{"Normal":1,"x":2}}"#,

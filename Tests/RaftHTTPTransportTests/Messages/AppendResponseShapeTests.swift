@@ -90,7 +90,7 @@ struct AppendResponseShapeTests {
   }
 
   @Test(
-    "Responses that make no sense are refused",
+    "Responses that make no sense are rejected",
     arguments: [
       (#""Conflict""#, ["Raft-Rejected": "null"]),
       (#""Conflict""#, ["Raft-Rejected": "null", "Raft-Hint": "7"]), (#""Maybe""#, [:]),

@@ -60,7 +60,7 @@ struct ContactHeaderTests {
     ) { try Contact(headers) }
   }
 
-  @Test("A header that is there twice is refused", arguments: Self.headers.map(\.name))
+  @Test("A header that is there twice is rejected", arguments: Self.headers.map(\.name))
   func twice(name: String) throws {
     var headers = Self.headers
     headers.append(name, try #require(headers[name]))
@@ -68,7 +68,7 @@ struct ContactHeaderTests {
   }
 
   @Test(
-    "Values in another form are refused",
+    "Values in another form are rejected",
     arguments: [
       ("Raft-Protocol", "4294967296"), ("Raft-Protocol", "+1"), ("Raft-From", "01"),
       ("Raft-To", "-1"), ("Raft-To", ""), ("Raft-Cluster", "None"), ("Raft-Cluster", "1"),

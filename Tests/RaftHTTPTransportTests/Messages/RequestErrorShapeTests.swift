@@ -3,10 +3,10 @@ import Testing
 
 @testable import RaftHTTPTransport
 
-@Suite("Refused messages in JSON")
+@Suite("Rejected messages in JSON")
 struct RequestErrorShapeTests {
   @Test("The response to a misdirected message names the intended receiver")
-  func refusals() throws {
+  func rejections() throws {
     try expect(
       ContactRefusal.unknownProtocol(version: 2, newestKnown: 1),
       is: #"{"UnknownProtocol":{"version":2,"newest_known":1}}"#)

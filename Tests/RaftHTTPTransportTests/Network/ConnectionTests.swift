@@ -116,7 +116,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A server of openraft, which sends no headers of ours, can refuse a position")
+  @Test("A server of openraft, which sends no headers of ours, can reject a position")
   func foreignConflict() async throws {
     try await CannedServer.with(.json(#"{"Ok":"Conflict"}"#)) { canned in
       let request = Sample.append([Sample.slice(from: 5, ["5", "6"])])
@@ -131,8 +131,8 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A refusal comes back as what it is")
-  func refused() async throws {
+  @Test("A rejection comes back as what it is")
+  func rejected() async throws {
     let text = #"{"Err":{"Refused":{"WrongNode":{"meant":2,"reached":3}}}}"#
     #expect(
       try await Self.error(.json(text, .misdirectedRequest))

@@ -53,7 +53,7 @@ struct HandlerTests {
     }
   }
 
-  @Test("A message of millions of values is refused with 413, which asks for a shorter one")
+  @Test("A message of millions of values is rejected with 413, which asks for a shorter one")
   func manyValues() async throws {
     try await Self.withNode { _, handler in
       let values = String(repeating: "0,", count: MessageFault.entriesMax)
@@ -64,33 +64,33 @@ struct HandlerTests {
     }
   }
 
-  @Test("Messages for another cluster, node or incarnation are refused with 421")
-  func refused() async throws {
+  @Test("Messages for another cluster, node or incarnation are rejected with 421")
+  func rejected() async throws {
     try await Self.withNode { _, handler in
-      func refusal(_ change: (inout Contact) -> Void) async throws -> String {
+      func rejection(_ change: (inout Contact) -> Void) async throws -> String {
         var contact = Self.contact
         change(&contact)
         let response = await handler.respond(to: Self.request(.vote, Self.voteBody, contact))
         #expect(response.status == .misdirectedRequest)
         return response.text
       }
-      let cluster = try await refusal { $0.cluster = ClusterID(high: 0, low: 8) }
+      let cluster = try await rejection { $0.cluster = ClusterID(high: 0, low: 8) }
       #expect(
         cluster == """
           {"Err":{"Refused":{"WrongCluster":{"theirs":"00000000000000000000000000000008",\
           "ours":"00000000000000000000000000000007"}}}}
           """)
-      let node = try await refusal { $0.receiver = 3 }
+      let node = try await rejection { $0.receiver = 3 }
       #expect(node == #"{"Err":{"Refused":{"WrongNode":{"meant":3,"reached":1}}}}"#)
-      let sender = try await refusal { $0.sender = 1 }
+      let sender = try await rejection { $0.sender = 1 }
       #expect(sender == #"{"Err":{"Refused":{"OwnMessage":{"node_id":1}}}}"#)
-      let life = try await refusal { $0.receiverIncarnation = Incarnation(0) }
+      let life = try await rejection { $0.receiverIncarnation = Incarnation(0) }
       #expect(
         life.hasPrefix(#"{"Err":{"Refused":{"WrongIncarnation":{"meant":"0000000000000000""#))
     }
   }
 
-  @Test("A newer protocol is refused before its body is looked at")
+  @Test("A newer protocol is rejected before its body is looked at")
   func newerProtocol() async throws {
     try await Self.withNode { _, handler in
       var contact = Self.contact
@@ -181,10 +181,10 @@ struct HandlerTests {
     }
   }
 
-  @Test("Mutilated messages are refused and never do harm")
+  @Test("Mutilated messages are rejected and never do harm")
   func mutilated() async throws {
     try await Self.withNode { node, handler in
-      // For another node: whatever is still a message is refused as such, and changes nothing.
+      // For another node: whatever is still a message is rejected as such, and changes nothing.
       let contact = Contact(cluster: Self.cluster, sender: 2, receiver: 3)
       var values = RandomVocabulary(seed: 1, forJSON: true)
       var statuses: [HTTPStatus: Int] = [:]

@@ -113,7 +113,7 @@ struct ErrorShapeTests {
     try expect(Failure.stopped(.shutdown), is: #"{"Fatal":"Stopped"}"#)
   }
 
-  @Test("What witnesses refuse, and what is refused of them")
+  @Test("What witnesses reject, and what is rejected of them")
   func witnesses() throws {
     try expect(
       ReadError.witness,
@@ -138,8 +138,8 @@ struct ErrorShapeTests {
     #expect(throws: JSONError.self) { try read(WriteError.self, nobody) }
   }
 
-  @Test("Why a leader refuses is read as servers of the first release say it, too")
-  func formerRefusals() throws {
+  @Test("Why a leader rejects is read as servers of the first release say it, too")
+  func formerRejections() throws {
     let successor = Self.forward.replacing("ForwardToLeader", with: "Transferring")
     #expect(try read(WriteError.self, successor) == .transferring(to: Self.hint))
     #expect(try read(MembershipChangeError.self, successor) == .transferring(to: Self.hint))
@@ -236,7 +236,7 @@ struct ErrorShapeTests {
     }
   }
 
-  @Test("Names without a meaning are refused")
+  @Test("Names without a meaning are rejected")
   func unknownNames() {
     let text = #"{"Surprise":{"message":""}}"#
     #expect(throws: JSONError.self) { try read(WriteError.self, text) }

@@ -41,7 +41,7 @@ struct MembershipShapeTests {
   }
 
   @Test(
-    "Descriptions that contradict themselves are refused",
+    "Descriptions that contradict themselves are rejected",
     arguments: [
       #"{"raft_addr":"a","data":"b","metadata":{"api":"c"}}"#,
       #"{"raft_addr":"a","metadata":{"\u00e9":"1","e\u0301":"2"}}"#,
@@ -91,7 +91,7 @@ struct MembershipShapeTests {
   }
 
   @Test(
-    "Memberships that make no sense are refused",
+    "Memberships that make no sense are rejected",
     arguments: [
       #"{"configs":[],"nodes":{}}"#, #"{"configs":[[]],"nodes":{}}"#,
       #"{"configs":[[1]],"nodes":{}}"#, #"{"configs":[[1,1]],"nodes":{"1":{"raft_addr":"a"}}}"#,
@@ -115,7 +115,7 @@ struct MembershipShapeTests {
   @Test("The reason why a membership is impossible stands in the error")
   func reason() {
     #expect(
-      refusal(Membership.self, #"{"configs":[[1]],"nodes":{}}"#)
+      rejection(Membership.self, #"{"configs":[[1]],"nodes":{}}"#)
         == """
         at $ (byte 0): expected a possible membership (node 1 is no member: add it as a learner \
         before it becomes a voter), found an object

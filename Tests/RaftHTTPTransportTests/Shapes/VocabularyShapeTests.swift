@@ -28,13 +28,13 @@ struct VocabularyShapeTests {
     try expect(Incarnation(0xFEED), is: #""000000000000feed""#)
   }
 
-  @Test("A term or index near the end of the numbers is refused, as nothing could follow it")
+  @Test("A term or index near the end of the numbers is rejected, as nothing could follow it")
   func ordinals() throws {
     #expect(throws: JSONError.self) {
       try read(LeaderID.self, #"{"term":18446744073709551615,"node_id":1}"#)
     }
     #expect(
-      refusal(LogID.self, #"{"leader_id":{"term":1,"node_id":1},"index":4611686018427387904}"#)
+      rejection(LogID.self, #"{"leader_id":{"term":1,"node_id":1},"index":4611686018427387904}"#)
         == """
         at $.index (byte 44): expected an integer from 0 to 4611686018427387903, \
         found number 4611686018427387904
@@ -48,7 +48,7 @@ struct VocabularyShapeTests {
   }
 
   @Test(
-    "Texts in another form than ours are refused",
+    "Texts in another form than ours are rejected",
     arguments: [#""feed""#, #""000000000000FEED""#, #""+00000000000feed""#, "7", "null"])
   func incarnationForms(text: String) {
     #expect(throws: JSONError.self) { try read(Incarnation.self, text) }

@@ -16,8 +16,8 @@ func read<Value: JSONShape>(_ type: Value.Type, _ text: String) throws(JSONError
   try Value(json: try JSONDocument(text).root)
 }
 
-/// The sentence of the error with which a text is refused; nil if it is not.
-func refusal<Value: JSONShape>(_ type: Value.Type, _ text: String) -> String? {
+/// The sentence of the error with which a text is rejected; nil if it is not.
+func rejection<Value: JSONShape>(_ type: Value.Type, _ text: String) -> String? {
   do throws(JSONError) {
     _ = try read(type, text)
     return nil

@@ -69,14 +69,14 @@ struct CheckerTests {
     let checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
     let leadership = Vote(leader: vote(3, 1).leader, isCommitted: true)
     let barring = Vote(leader: vote(3, 2).leader, isCommitted: false)
-    expectFinding(.candidacies) { try checker.goesOn(leadership, refusedBehind: barring) }
+    expectFinding(.candidacies) { try checker.goesOn(leadership, rejectedBehind: barring) }
     expectFinding(nil) {
       try checker.goesOn(
-        leadership, refusedBehind: Vote(leader: vote(4, 2).leader, isCommitted: false))
+        leadership, rejectedBehind: Vote(leader: vote(4, 2).leader, isCommitted: false))
       try checker.goesOn(
-        leadership, refusedBehind: Vote(leader: vote(3, 2).leader, isCommitted: true))
+        leadership, rejectedBehind: Vote(leader: vote(3, 2).leader, isCommitted: true))
       try checker.goesOn(
-        leadership, refusedBehind: Vote(leader: vote(3, 1).leader, isCommitted: false))
+        leadership, rejectedBehind: Vote(leader: vote(3, 1).leader, isCommitted: false))
     }
   }
 
@@ -245,7 +245,7 @@ struct CheckerTests {
     #expect(try propose([[1, 2, 3], [3]], id(2, 2, 2), history([])) == .configurationOverlap)
   }
 
-  @Test("Client oracle: no phantom, nothing twice, nothing that was refused, no lost write")
+  @Test("Client oracle: no phantom, nothing twice, nothing that was rejected, no lost write")
   func clientOracle() throws {
     var checker = ClientOracle()
     var call = ClientCall(
@@ -256,11 +256,11 @@ struct CheckerTests {
     expectFinding(.clientOracle) { try checker.acknowledged(call, as: entry, node: 1) }
     call.commitCount = 1
     expectFinding(.clientOracle) { try checker.committed(call, at: id(1, 1, 1)) }
-    expectFinding(.clientOracle) { try checker.refused(call) }
+    expectFinding(.clientOracle) { try checker.rejected(call) }
     expectFinding(nil) { try checker.acknowledged(call, as: entry, node: 1) }
     expectFinding(.clientOracle) { try checker.admitted(from: id(1, 1, 4), floor: 5, node: 1) }
     call.commitCount = 0
-    call.outcome = .refused
+    call.outcome = .rejected
     expectFinding(.clientOracle) { try checker.committed(call, at: id(1, 1, 0)) }
     let changed = try membership([[1]])
     expectFinding(.clientOracle) { try checker.changed(changed, at: id(1, 1, 0), nil, node: 1) }
@@ -270,24 +270,24 @@ struct CheckerTests {
     expectFinding(nil) { try checker.changed(id(1, 1, 0), expected: id(1, 1, 0), node: 1) }
   }
 
-  @Test("A change of the membership is refused for a reason that holds")
-  func refusedChanges() {
+  @Test("A change of the membership is rejected for a reason that holds")
+  func rejectedChanges() {
     let checker = ClientOracle()
     let (old, new) = (id(1, 1, 0), id(1, 1, 4))
-    let unfounded: [MembershipRefusal] = [
+    let unfounded: [MembershipRejection] = [
       .preconditionFailed(expected: old, actual: old),
       .inProgress(committed: new, effective: new),
     ]
-    for refusal in unfounded {
-      expectFinding(.clientOracle) { try checker.refused(refusal, isJoint: false, node: 1) }
+    for rejection in unfounded {
+      expectFinding(.clientOracle) { try checker.rejected(rejection, isJoint: false, node: 1) }
     }
-    let founded: [(MembershipRefusal, isJoint: Bool)] = [
+    let founded: [(MembershipRejection, isJoint: Bool)] = [
       (.preconditionFailed(expected: old, actual: new), false),
       (.inProgress(committed: old, effective: new), false),
       (.inProgress(committed: new, effective: new), true), (.notLeader, false),
     ]
-    for (refusal, isJoint) in founded {
-      expectFinding(nil) { try checker.refused(refusal, isJoint: isJoint, node: 1) }
+    for (rejection, isJoint) in founded {
+      expectFinding(nil) { try checker.rejected(rejection, isJoint: isJoint, node: 1) }
     }
   }
 }

@@ -25,7 +25,7 @@ struct ConductCheckerTests {
     #expect(stands([], for: vote(2, 1), asked: three) == .candidacies)
     #expect(stands([], for: vote(2, 1), asked: nil) == nil)
     #expect(stands([], for: vote(2, 1), asked: try membership([[1]])) == nil)
-    // It refused others meanwhile, so it stands above them.
+    // It rejected others meanwhile, so it stands above them.
     #expect(stands([(vote(2, 1), 3)], question: vote(2, 1), for: vote(3, 1), asked: three) == nil)
     // Consent to an earlier request, from a learner, or to somebody else.
     #expect(stands([(vote(2, 1), 3)], for: vote(3, 1), asked: three) == .candidacies)
@@ -37,13 +37,13 @@ struct ConductCheckerTests {
     #expect(stands(twice, for: vote(2, 1), asked: five) == .candidacies)
   }
 
-  @Test("Candidacies: a node stands above all rounds that it refused since its start")
-  func refusedRounds() {
+  @Test("Candidacies: a node stands above all rounds that it rejected since its start")
+  func rejectedRounds() {
     func stands(in term: UInt64, restarted: Bool) -> Property? {
       finding {
         var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
-        checker.refused(4, by: 1)
-        checker.refused(2, by: 1)
+        checker.rejected(4, by: 1)
+        checker.rejected(2, by: 1)
         if restarted { checker.started(1) }
         try checker.campaigned(1, for: vote(term, 1), asked: nil)
       }

@@ -40,7 +40,7 @@ struct CoordinationCheckTests {
     }
   }
 
-  @Test("A resource refuses an earlier holder, and is never to refuse the present one")
+  @Test("A resource rejects an earlier holder, and is never to reject the present one")
   func resource() throws {
     var log = Log()
     let first = try log.acquire()

@@ -51,11 +51,11 @@ struct NodeChecksTests {
     #expect(checks.violation()?.evidence.hasPrefix("acknowledged and lost") == true)
   }
 
-  @Test("A write that was refused and took effect is found")
-  func refused() {
+  @Test("A write that was rejected and took effect is found")
+  func rejected() {
     let checks = NodeChecks(
       lines: Self.lines(Self.first),
-      calls: [Self.call(.write([Self.first]), .refused(.noQuorum), from: 0, to: 1)])
+      calls: [Self.call(.write([Self.first]), .rejected(.noQuorum), from: 0, to: 1)])
     #expect(checks.violation()?.evidence.hasPrefix("promised not to take effect") == true)
   }
 

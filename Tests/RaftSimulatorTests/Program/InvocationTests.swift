@@ -53,7 +53,7 @@ struct InvocationTests {
       ("soak 7", "'7' is one word too many"),
       ("soak --first -7", "--first must be a seed to go on from, not '-7'"),
     ])
-  func refusals(line: String, problem: String) {
+  func rejections(line: String, problem: String) {
     let verb = line == "walk" ? nil : Self.words(line)[0]
     #expect(throws: UsageError(problem, verb: verb)) { try Invocation(Self.words(line)) }
   }

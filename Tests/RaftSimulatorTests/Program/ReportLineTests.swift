@@ -30,7 +30,7 @@ struct ReportLineTests {
   }
 
   @Test("Anything else is none", arguments: ["", "hello", "1\t2\t3\t4\t5", "1\t2\t3\tx\t\t"])
-  func refusals(line: String) {
+  func rejections(line: String) {
     #expect(ReportLine.report(line, of: Scenario(seed: 1)) == nil)
   }
 }

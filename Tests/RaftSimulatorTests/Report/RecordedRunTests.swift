@@ -120,7 +120,7 @@ struct RecordedRunTests {
     #expect(timeline.steps.map(\.moment.step) == Array(4...9))
   }
 
-  @Test("Bytes that are no recording are refused with the reason")
+  @Test("Bytes that are no recording are rejected with the reason")
   func unreadable() {
     let error = #expect(throws: UnreadableRecording.self) { try Recording([1, 2, 3]) }
     #expect(

@@ -17,7 +17,7 @@ struct NumberSetTests {
     arguments: [
       "", ",", "0", "-3", "3-", "7-3", "3,3", "9,2", "1-2-3", "x", "3, 4", "9223372036854775807",
     ])
-  func refusals(text: String) {
+  func rejections(text: String) {
     #expect(NumberSet(text) == nil)
   }
 

@@ -18,7 +18,7 @@ struct PlainWordsTests {
         .hasPrefix("save vote (T2-N1, #3 T2-N1"))
     #expect(ValueFormatter.of(Instruction.truncate(after: nil)) == "truncate (after nothing)")
     #expect(
-      ValueFormatter.of(Instruction.refuseProposed(.noQuorum)) == "refuse proposed (no quorum)")
+      ValueFormatter.of(Instruction.rejectProposed(.noQuorum)) == "reject proposed (no quorum)")
   }
 
   @Test(

@@ -85,7 +85,7 @@ struct ClusterTests {
   }
 
   @Test(
-    "A message that reaches the wrong server or cluster is refused as such",
+    "A message that reaches the wrong server or cluster is rejected as such",
     arguments: RaftServer.Kind.allCases)
   func wrongServer(kind: RaftServer.Kind) async throws {
     try await withServers(2, using: kind) { servers in
@@ -117,8 +117,8 @@ struct ClusterTests {
     }
   }
 
-  @Test("A leader's report has what a peer says that refuses its messages")
-  func refused() async throws {
+  @Test("A leader's report has what a peer says that rejects its messages")
+  func rejected() async throws {
     try await withServers(2, using: .http) { servers in
       let leader = try await found(servers)
       let other = try #require(servers.first { $0.node.id != leader.id }?.member)

@@ -131,7 +131,7 @@ struct PeerTests {
     }
   }
 
-  @Test("A server from before reads of followers refuses the request, and stays connected")
+  @Test("A server from before reads of followers rejects the request, and stays connected")
   func readsOfFollowers() async throws {
     try await ScriptedPeer.with { connection in
       _ = try await connection.read()

@@ -95,7 +95,7 @@ struct PortTests {
     }
   }
 
-  @Test("A newer protocol and unknown messages are refused, and the connection goes on")
+  @Test("A newer protocol and unknown messages are rejected, and the connection goes on")
   func newer() async throws {
     try await Self.besideCluster { server, loop in
       let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)

@@ -56,7 +56,7 @@ struct FrameReaderTests {
     }
   }
 
-  @Test("A frame that announces more than is taken is refused by its header")
+  @Test("A frame that announces more than is taken is rejected by its header")
   func tooLong() throws {
     #expect(throws: CodecError.self) {
       try Self.read([Self.stream[..<FrameHeader.size]], bodyBytesMax: 10)

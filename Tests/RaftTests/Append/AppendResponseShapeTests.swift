@@ -94,7 +94,7 @@ struct AppendResponseShapeTests {
     }
   }
 
-  @Test("In a stream a gap is a conflict, and an earlier leader's append is refused by the vote")
+  @Test("In a stream a gap is a conflict, and an earlier leader's append is rejected by the vote")
   func brokenStream() async throws {
     try await withSoloFollower(SoloNode()) { solo, _ in
       let outcomes = await Self.stream(

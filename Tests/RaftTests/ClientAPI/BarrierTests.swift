@@ -20,7 +20,7 @@ struct BarrierTests {
   }
 
   @Test("A follower takes no barrier and says who leads; a node that stopped says so")
-  func refused() async throws {
+  func rejected() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let follower = cluster.node(others(than: leader.id)[0])
       try await follower.until(.leader(leader.id))

@@ -6,7 +6,7 @@ import Testing
 struct BoundWriteTests {
   private static let first = LeaderID(term: 1, node: 1)
 
-  @Test("Under the named leadership they are taken, under any other one refused with the leader")
+  @Test("Under the named leadership they are taken, under any other one rejected with the leader")
   func bound() async throws {
     try await withSoloLeader(SoloNode()) { (solo, _) throws in
       #expect(try await solo.node.write([1], as: Self.first) == 2)
@@ -19,7 +19,7 @@ struct BoundWriteTests {
     }
   }
 
-  @Test("Among many, those bound to another leadership are refused; the rest keep their order")
+  @Test("Among many, those bound to another leadership are rejected; the rest keep their order")
   func mixed() async throws {
     try await withSoloLeader(SoloNode()) { solo, _ in
       let ear = ResponseRecorder<GatedLedger>()
@@ -31,8 +31,8 @@ struct BoundWriteTests {
           responder: ear.responder("\(number)"), boundTo: leadership)
       }
       let words = await ear.words(atLeast: 10)
-      let refused = words.filter { $0.result?.failure != nil }.map(\.name)
-      #expect(refused == ["1", "4"])
+      let rejected = words.filter { $0.result?.failure != nil }.map(\.name)
+      #expect(rejected == ["1", "4"])
       #expect(
         try await solo.lines().map(\.command)
           == [0, 2, 3, 5].map { [UInt8](repeating: $0, count: Int($0) + 1) })

@@ -90,7 +90,7 @@ struct SubmittingTests {
     #expect(ear.words.count == 1)
   }
 
-  @Test("A command that is too long is refused at the call, and the responder is not called")
+  @Test("A command that is too long is rejected at the call, and the responder is not called")
   func tooLarge() async throws {
     var configuration = SoloNode.configuration
     configuration.writeBytesMax = 10

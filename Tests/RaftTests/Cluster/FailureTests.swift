@@ -121,7 +121,7 @@ struct FailureTests {
     }
   }
 
-  @Test("A stopped node refuses everything with the reason")
+  @Test("A stopped node rejects everything with the reason")
   func stopped() async throws {
     try await withLeader(of: [1]) { _, node in
       await node.shutdown()

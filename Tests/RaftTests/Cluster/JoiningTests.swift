@@ -116,7 +116,7 @@ struct JoiningTests {
     }
   }
 
-  @Test("A server that lost entries, was refused and comes back empty is brought back by one call")
+  @Test("A server that lost entries, was rejected and comes back empty is brought back by one call")
   func rebuildAfterReversion() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       try await leader.until(.allMembersRecorded)
@@ -138,7 +138,7 @@ struct JoiningTests {
     }
   }
 
-  @Test("A server that lost its data is refused, shown, and brought back by one call (S95)")
+  @Test("A server that lost its data is rejected, shown, and brought back by one call (S95)")
   func rebuild() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       try await leader.until(.allMembersRecorded)
@@ -180,7 +180,7 @@ struct JoiningTests {
     }
   }
 
-  @Test("A change meant for another membership is refused with both entries")
+  @Test("A change meant for another membership is rejected with both entries")
   func precondition() async throws {
     try await withLeader(of: [1]) { _, leader in
       let entry = try #require(leader.metrics.effectiveMembership.logID)

@@ -61,8 +61,8 @@ struct MembershipTests {
     }
   }
 
-  @Test("Changes that give no valid membership are refused with the reason")
-  func refusals() async throws {
+  @Test("Changes that give no valid membership are rejected with the reason")
+  func rejections() async throws {
     try await withLeader(of: [1]) { _, leader in
       await #expect(throws: MembershipChangeError.invalid(.unknownVoter(9))) {
         try await leader.changeMembership(.addVoters([9]))
@@ -149,7 +149,7 @@ struct MembershipTests {
     }
   }
 
-  @Test("Nodes of different clusters refuse each other")
+  @Test("Nodes of different clusters reject each other")
   func otherCluster() async throws {
     try await withLeader(of: [1]) { cluster, one in
       let two = try await cluster.form([2])

@@ -143,7 +143,7 @@ struct RelocationTests {
   }
 
   @Test("A non-member and a node without a cluster get different errors")
-  func refused() async throws {
+  func rejected() async throws {
     try await withLeader(of: [1]) { cluster, leader in
       let membership = try #require(leader.metrics.effectiveMembership.membership)
       await cluster.stop(1)

@@ -58,7 +58,7 @@ struct ReplicationTests {
   }
 
   @Test("A follower names the leader to those who ask it")
-  func followersRefuse() async throws {
+  func followersReject() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let follower = others(than: leader.id)[0]
       let node = cluster.node(follower)
@@ -90,7 +90,7 @@ struct ReplicationTests {
     }
   }
 
-  @Test("A command beyond the limit is refused and takes nothing with it")
+  @Test("A command beyond the limit is rejected and takes nothing with it")
   func tooLarge() async throws {
     var configuration = TestCluster.configuration
     configuration.writeBytesMax = 10

@@ -45,8 +45,8 @@ struct TransferTests {
     return acknowledged
   }
 
-  @Test("Whoever cannot take over is refused with the reason (S87)")
-  func refusals() async throws {
+  @Test("Whoever cannot take over is rejected with the reason (S87)")
+  func rejections() async throws {
     try await withLeader(of: [1]) { cluster, leader in
       await #expect(throws: TransferError.alreadyLeads) {
         try await leader.transferLeadership(to: 1)
@@ -78,7 +78,7 @@ struct TransferTests {
     }
   }
 
-  @Test("Meanwhile writes and changes are refused, until another target replaces it (S87, S88)")
+  @Test("Meanwhile writes and changes are rejected, until another target replaces it (S87, S88)")
   func replaced() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, leader in
       let (first, second) = (others(than: leader.id)[0], others(than: leader.id)[1])

@@ -68,7 +68,7 @@ struct UnsafeRecoveryTests {
     }
   }
 
-  @Test("Those who were left behind go on among themselves, refused, and disturb nobody")
+  @Test("Those who were left behind go on among themselves, rejected, and disturb nobody")
   func leftBehind() async throws {
     try await withLeader(of: [1, 2, 3]) { cluster, first in
       if first.id == 1 { try await first.transferLeadership(to: 2) }
@@ -84,14 +84,14 @@ struct UnsafeRecoveryTests {
       try await Self.recover(1, in: cluster)
       let alone = try await cluster.leader(among: [1])
       let vote = alone.metrics.vote
-      let refusal = ContactRefusal.wrongCluster(
+      let rejection = ContactRefusal.wrongCluster(
         theirs: former, ours: try #require(alone.metrics.cluster))
-      let refused = WaitCondition("rejected by node 1, which says why") { metrics in
+      let rejected = WaitCondition("rejected by node 1, which says why") { metrics in
         metrics.replication.first { $0.id == 1 }?.trouble == .failing(.refused)
-          && metrics.refusals == [1: refusal]
+          && metrics.refusals == [1: rejection]
       }
       try await old.write(each: 105..<110)
-      try await old.until(refused)
+      try await old.until(rejected)
       try await alone.write(each: 5..<10)
       #expect(alone.metrics.vote == vote)
       #expect(try await alone.lines().map(\.command) == (0..<10).map { [$0] })
@@ -101,10 +101,10 @@ struct UnsafeRecoveryTests {
       let candidate = VoteRequest(
         vote: Vote(leader: LeaderID(term: 900, node: old.id), isCommitted: false),
         lastLogID: LogID(term: 900, node: old.id, index: 900))
-      await #expect(throws: RequestError.refused(refusal)) {
+      await #expect(throws: RequestError.refused(rejection)) {
         _ = try await alone.respond(to: candidate, contact: contact)
       }
-      #expect(refusal.description.contains("empty its directory and add it again"))
+      #expect(rejection.description.contains("empty its directory and add it again"))
 
       // Nor does one come back with its data by being added.
       try await alone.addLearner(TestCluster.member(old.id), admission: .atOnce)
@@ -172,8 +172,8 @@ struct UnsafeRecoveryTests {
     }
   }
 
-  @Test("Data that is unfit for a recovery is refused with the reason")
-  func refusals() async throws {
+  @Test("Data that is unfit for a recovery is rejected with the reason")
+  func rejections() async throws {
     await #expect(throws: UnsafeRecoveryError.noMembership(1)) {
       try await UnsafeRecovery.examine(
         1, logStore: MemoryLogStore(), snapshotStore: MemorySnapshotStore())

@@ -60,8 +60,8 @@ struct WitnessJoiningTests {
     }
   }
 
-  @Test("A member that runs keeps its role, and one witness too many is refused at once")
-  func refusals() async throws {
+  @Test("A member that runs keeps its role, and one witness too many is rejected at once")
+  func rejections() async throws {
     try await withLeader(of: [1, 2]) { cluster, leader in
       let other: NodeID = leader.id == 1 ? 2 : 1
       await #expect(throws: MembershipChangeError.invalid(.exchangedRole(other))) {

@@ -72,8 +72,8 @@ struct WitnessTests {
     }
   }
 
-  @Test("A witness refuses reads and writes with the reason, and takes no leadership")
-  func refusals() async throws {
+  @Test("A witness rejects reads and writes with the reason, and takes no leadership")
+  func rejections() async throws {
     try await withCluster { cluster in
       let (leader, other) = try await Self.form(cluster)
       _ = try await leader.write([1])
@@ -131,7 +131,7 @@ struct WitnessTests {
     }
   }
 
-  @Test("The stores of a witness are refused by a replica, and the other way round")
+  @Test("The stores of a witness are rejected by a replica, and the other way round")
   func otherStores() async throws {
     try await withCluster { cluster in
       let (leader, other) = try await Self.form(cluster)

@@ -100,9 +100,9 @@ struct ChangedFieldsTests {
     }
     var writer = PayloadWriter()
     writer.encode([], of: Mismatched.self)
-    #expect(writer.refusal == nil)
+    #expect(writer.rejection == nil)
     writer.encode([Order()], of: Mismatched.self)
-    #expect(writer.refusal?.contains("coupon") == true)
+    #expect(writer.rejection?.contains("coupon") == true)
   }
 
   @Test("A higher version adds properties with their initial values, and can be rolled back")
@@ -135,9 +135,9 @@ struct ChangedFieldsTests {
     }
     var writer = PayloadWriter()
     writer.encode(Tagged(tag: 0), of: Machine.self)
-    #expect(writer.refusal == nil)
+    #expect(writer.rejection == nil)
     writer.encode(Tagged(tag: 1), of: Machine.self)
-    #expect(writer.refusal?.contains("\"tag\"") == true)
+    #expect(writer.rejection?.contains("\"tag\"") == true)
   }
 
   @Test("Arrays know their length, and numbers are read as bytes")

@@ -97,8 +97,8 @@ struct CodableMachineTests {
     }
   }
 
-  @Test("A command that cannot be encoded is refused, alone and among others")
-  func refusals() async throws {
+  @Test("A command that cannot be encoded is rejected, alone and among others")
+  func rejections() async throws {
     struct Picky: StateMachine, Codable {
       struct Odd: Codable {
         struct Even: Error {}

@@ -153,7 +153,7 @@ struct CodableValueTests {
     #expect(throws: DecodingError.self) { try self.decoded([UInt].self, self.encoded([-1])) }
   }
 
-  @Test("Bytes that are cut or changed are refused or read, and never end the process")
+  @Test("Bytes that are cut or changed are rejected or read, and never end the process")
   func damage() throws {
     let bytes = self.encoded(Self.order)
     for length in bytes.indices {

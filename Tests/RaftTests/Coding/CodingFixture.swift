@@ -52,7 +52,7 @@ enum CodingFixture {
   static func rejection<Value: Codable & Sendable>(of command: Value) -> String {
     var writer = PayloadWriter()
     Register<Value>.encode(command, into: &writer)
-    return writer.refusal ?? ""
+    return writer.rejection ?? ""
   }
 
   static func snapshot(

@@ -40,7 +40,7 @@ struct PayloadTests {
     #expect(reader.count == 1)
   }
 
-  @Test("A payload that is cut anywhere is refused")
+  @Test("A payload that is cut anywhere is rejected")
   func cuts() {
     for length in 0..<Self.payload.bytes.count {
       var reader = PayloadReader(Self.payload.bytes.prefix(length))
@@ -54,7 +54,7 @@ struct PayloadTests {
     }
   }
 
-  @Test("A negative count, and text that is not UTF-8, are refused")
+  @Test("A negative count, and text that is not UTF-8, are rejected")
   func wrongContent() {
     var reader = PayloadReader([1, 0, 0, 0, 0xFF])
     #expect(throws: DecodingError.self) { try reader.read(count: -1) }

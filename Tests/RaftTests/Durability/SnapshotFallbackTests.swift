@@ -69,7 +69,7 @@ struct SnapshotFallbackTests {
   }
 
   @Test("Without them it does not start, and says which file is corrupt")
-  func refusesGap() async throws {
+  func rejectsGap() async throws {
     let disk = try await Self.damagedDisk(entriesKept: 0)
     let newest = try #require(try disk.names(in: Self.snapshots).last)
     let ending = try await Self.withNode(on: disk, entriesKept: 0) { node in

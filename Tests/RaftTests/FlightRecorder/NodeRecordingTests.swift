@@ -153,7 +153,7 @@ struct NodeRecordingTests {
     }
   }
 
-  @Test("A bad size or path of a recording is refused by its field's name")
+  @Test("A bad size or path of a recording is rejected by its field's name")
   func validation() {
     var configuration = Configuration()
     configuration.flightRecords = -1

@@ -185,7 +185,7 @@ struct RecordingTests {
       var changed = bytes
       changed[place] ^= 1 << UInt8(place % 8)
       let recording = try FlightRecording(changed)
-      // Either half of one record is refused: the whole record, or its outcome.
+      // Either half of one record is rejected: the whole record, or its outcome.
       let strangers = recording.entries.filter { !known.contains($0.record) }
       #expect(strangers.allSatisfy { $0.record.state == nil })
       #expect(recording.tornCount + strangers.count == 1)
@@ -193,7 +193,7 @@ struct RecordingTests {
     }
   }
 
-  @Test("One damaged header is made good by its copy; what is no recording is refused")
+  @Test("One damaged header is made good by its copy; what is no recording is rejected")
   func headers() throws {
     let bytes = try RecordedEngine(capacity: 3).bytes
     let header = try FlightRecording(bytes).header

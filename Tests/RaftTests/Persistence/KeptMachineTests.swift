@@ -120,7 +120,7 @@ struct KeptMachineTests {
     #expect(text == "recover threw: Unreadable()")
   }
 
-  @Test("Ahead of its log, it waits until the entries came again, and refuses other ones")
+  @Test("Ahead of its log, it waits until the entries came again, and rejects other ones")
   func news() throws {
     let kept = Stores.logID(5)
     var position = MachineWorker.Position(applied: nil, membership: .none, persisted: kept)
@@ -137,8 +137,8 @@ struct KeptMachineTests {
     #expect(news?.first == 6)
     #expect(news?.count == 2)
     let later = LeaderID(term: 2, node: 1)
-    for refused in [slice(later, 3, count: 1), slice(later, 4, count: 4)] {
-      #expect(throws: NodeFailure.self) { try position.unappliedEntries(in: refused) }
+    for rejected in [slice(later, 3, count: 1), slice(later, 4, count: 4)] {
+      #expect(throws: NodeFailure.self) { try position.unappliedEntries(in: rejected) }
     }
     let earlier = LeaderID(term: 0, node: 1)
     #expect(try position.unappliedEntries(in: slice(earlier, 3, count: 1)) == nil)

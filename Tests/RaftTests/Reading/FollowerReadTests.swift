@@ -209,8 +209,8 @@ struct FollowerReadTests {
             == .notLeader(leader.metrics.vote))
       }
       let theirs = ClusterID(high: 1, low: 1)
-      let refusal = ContactRefusal.wrongCluster(theirs: theirs, ours: try #require(ours))
-      await #expect(throws: RequestError.refused(refusal)) {
+      let rejection = ContactRefusal.wrongCluster(theirs: theirs, ours: try #require(ours))
+      await #expect(throws: RequestError.refused(rejection)) {
         try await leader.respond(to: ReadBarrierRequest(), contact: contact(leader.id, theirs))
       }
     }

@@ -46,7 +46,7 @@ struct StateTests {
     await cluster.stopAll()
   }
 
-  /// Makes the machine of one server refuse a command, when the gate opens.
+  /// Makes the machine of one server reject a command, when the gate opens.
   private static func poison(_ node: RaftNode<Ledger>, behind gate: Gate) async throws -> Int {
     try await node.withStateMachine { ledger in
       await gate.pass()

@@ -184,12 +184,12 @@ struct GuestTurnTests {
       await Task(executorPreference: writers) {
         for _ in 0..<50 { _ = try? await leader.write(0) }
         async let stop: Void = leader.shutdown()
-        var refused = false
-        while !refused {
+        var rejected = false
+        while !rejected {
           do {
             _ = try await leader.write(1)
           } catch {
-            refused = true
+            rejected = true
           }
         }
         await stop

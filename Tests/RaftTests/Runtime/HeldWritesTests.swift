@@ -70,10 +70,10 @@ struct HeldWritesTests {
   }
 
   private static func write(_ node: RaftNode<GatedLedger>) {
-    let refusal = node.core.propose(count: 1, form: .unheard, token: .none) { writer, _ in
+    let rejection = node.core.propose(count: 1, form: .unheard, token: .none) { writer, _ in
       writer.write([1])
     }
-    #expect(refusal == nil)
+    #expect(rejection == nil)
   }
 
   @Test("They leave in one append as soon as one peer can take it, and none is left behind")
@@ -120,10 +120,10 @@ struct HeldWritesTests {
   func mailbox() {
     let mailbox = Mailbox(pendingBytesMax: 1 << 30, writeBytesMax: 1 << 20)
     func write(_ byteCount: Int) {
-      let refusal = mailbox.propose(count: 1, form: .unheard, token: .none) { writer, _ in
+      let rejection = mailbox.propose(count: 1, form: .unheard, token: .none) { writer, _ in
         writer.write([UInt8](repeating: 0, count: byteCount))
       }
-      #expect(refusal == nil)
+      #expect(rejection == nil)
     }
     var batch = Mailbox.Batch()
     write(10)

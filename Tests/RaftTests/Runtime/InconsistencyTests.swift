@@ -77,7 +77,7 @@ struct InconsistencyTests {
   ]
 
   @Test("It says what it found and what to do", arguments: cases)
-  func refuses(_ state: Case) async throws {
+  func rejects(_ state: Case) async throws {
     let membership = try Membership(voters: [TestCluster.member(1)])
     let slices = state.entries.enumerated().map { offset, leader in
       let index = state.first + offset

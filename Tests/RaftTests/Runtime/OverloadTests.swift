@@ -13,7 +13,7 @@ struct OverloadTests {
 
   private static let command = [UInt8](repeating: 1, count: 300)
 
-  @Test("A stuck disk refuses writes beyond the limit, and takes them again afterwards")
+  @Test("A stuck disk rejects writes beyond the limit, and takes them again afterwards")
   func disk() async throws {
     try await withSoloLeader(SoloNode(Self.configuration)) { solo, _ in
       solo.log.hold()
@@ -26,7 +26,7 @@ struct OverloadTests {
     }
   }
 
-  @Test("A stuck machine refuses writes beyond the limit, and takes them again afterwards")
+  @Test("A stuck machine rejects writes beyond the limit, and takes them again afterwards")
   func machine() async throws {
     try await withSoloLeader(SoloNode(Self.configuration)) { solo, _ in
       solo.gate.close()
@@ -39,7 +39,7 @@ struct OverloadTests {
     }
   }
 
-  @Test("A leader whose disk is nearly full refuses writes, goes on leading, and takes them again")
+  @Test("A leader whose disk is nearly full rejects writes, goes on leading, and takes them again")
   func leaderWithFullDisk() async throws {
     try await withSoloLeader(SoloNode(Self.configuration)) { (solo, _) throws in
       #expect(try await solo.node.write(Self.command) == 2)
@@ -113,12 +113,12 @@ struct OverloadTests {
   /// Proposes commands of these lengths; nobody waits for the end.
   private static func propose(_ lengths: [Int], to mailbox: Mailbox) async -> WriteError? {
     let result: Result<Int, WriteError> = await withUnsafeContinuation { continuation in
-      let refusal = mailbox.propose(
+      let rejection = mailbox.propose(
         count: lengths.count, form: .several, token: ReplyToken(continuation)
       ) { writer, number in
         writer.write([UInt8](repeating: 0, count: lengths[number]))
       }
-      continuation.resume(returning: refusal.map { .failure($0) } ?? .success(lengths.count))
+      continuation.resume(returning: rejection.map { .failure($0) } ?? .success(lengths.count))
     }
     return result.failure
   }

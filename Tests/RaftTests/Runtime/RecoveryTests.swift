@@ -65,7 +65,7 @@ struct RecoveryTests {
     #expect(recovered.applied == snapshot)
   }
 
-  @Test("A log purged through another entry than the snapshot's last one is refused")
+  @Test("A log purged through another entry than the snapshot's last one is rejected")
   func contradictingPurge() async throws {
     let stores = Stores()
     stores.append(LeaderID(term: 2, node: 1), at: 0)

@@ -116,13 +116,13 @@ struct StopTests {
     let solo = try SoloNode()
     let error = StorageError(.corrupted, "unreadable")
     solo.log.failLoading(with: error)
-    let isRefused = Promise<Bool>()
+    let isRejected = Promise<Bool>()
     let loan = MachineWorker.MachineAccess(
-      lend: { isRefused.keep(false) }, refuse: { isRefused.keep(true) })
+      lend: { isRejected.keep(false) }, reject: { isRejected.keep(true) })
     #expect(solo.node.core.worker.add(.lend(loan)))
     let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
     #expect(await solo.run().value.failure == .storage(error))
-    #expect(await isRefused.wait())
+    #expect(await isRejected.wait())
     #expect(await write.value == .failure(.stopped(.storage(error))))
     #expect(solo.log.closeCount == 1)
     await solo.node.shutdown()

@@ -36,14 +36,14 @@ struct MachineTests {
       await solo.gate.reached()
       let next = outcome { () async throws(WriteError) in try await solo.node.write([3]) }
       try await solo.node.until(.committed(atLeast: 4))
-      let isRefused = Promise<Bool>()
+      let isRejected = Promise<Bool>()
       solo.node.core.worker.add(
-        .lend(.init(lend: { isRefused.keep(false) }, refuse: { isRefused.keep(true) })))
+        .lend(.init(lend: { isRejected.keep(false) }, reject: { isRejected.keep(true) })))
       await solo.node.shutdown()
       #expect(await run.value.failure == nil)
       #expect(await write.value == .failure(.outcomeUnknown))
       #expect(await next.value == .failure(.outcomeUnknown))
-      #expect(await isRefused.wait())
+      #expect(await isRejected.wait())
       #expect(solo.log.closeCount == 1)
     }
   }

@@ -79,8 +79,8 @@ struct ConfigurationTests {
     Breach("flightRecording") { $0.flightRecording = "" },
   ]
 
-  @Test("Each bad value is refused with the name of its field and the rule", arguments: breaches)
-  func refused(_ breach: Breach) {
+  @Test("Each bad value is rejected with the name of its field and the rule", arguments: breaches)
+  func rejected(_ breach: Breach) {
     let error = Self.rule(breach.change)
     #expect(error?.field == breach.field && error?.rule.isEmpty == false)
     #expect(error?.description.hasPrefix("Configuration.\(breach.field) must be ") == true)

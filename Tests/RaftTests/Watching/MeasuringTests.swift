@@ -59,8 +59,8 @@ struct MeasuringTests {
     }
   }
 
-  @Test("A leader whose disk is nearly full counts what it refuses")
-  func refusals() async throws {
+  @Test("A leader whose disk is nearly full counts what it rejects")
+  func rejections() async throws {
     try await withSoloNode(SoloNode()) { solo, _ in
       let notebook = Notebook()
       solo.node.setMetricsRecorder(notebook)

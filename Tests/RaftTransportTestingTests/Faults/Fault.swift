@@ -19,7 +19,7 @@ enum Fault: String, CaseIterable, Sendable {
   case letsHeartbeatsWaitBehindAppends
   case letsHeartbeatsWaitBehindSnapshots
   case sendsAllToOneMember
-  case hidesWhyAMessageWasRefused
+  case hidesWhyAMessageWasRejected
   case takesABusyNodeForUnreachable
   case takesADownPeerForAnOldOne
   case ignoresTheTimeLimit
@@ -32,7 +32,7 @@ enum Fault: String, CaseIterable, Sendable {
   case neverConnectsAgain
   case losesAPlaceWithEachConnection
   case keepsTheEndOfConnectionsToItself
-  case hidesWhyAStreamedAppendWasRefused
+  case hidesWhyAStreamedAppendWasRejected
   case streamsHeartbeatsBehindAppends
   case forgetsAppendsWhenItCloses
   case waitsWhileItStreams
@@ -57,7 +57,7 @@ enum Fault: String, CaseIterable, Sendable {
       "A snapshot whose content cannot be read to its end is not answered as installed"
     case .keepsTheEndOfConnectionsToItself:
       "A node learns that the connection of a peer ended, after the peer's last message"
-    case .hidesWhyAStreamedAppendWasRefused:
+    case .hidesWhyAStreamedAppendWasRejected:
       "The refusal of a streamed append reaches the sender as the node gave it"
     case .streamsHeartbeatsBehindAppends:
       "Streamed heartbeats do not wait for a streamed append that the peer is still storing"
@@ -74,7 +74,7 @@ enum Fault: String, CaseIterable, Sendable {
     case .letsHeartbeatsWaitBehindSnapshots:
       "Heartbeats, votes and appends do not wait for a snapshot that is under way"
     case .sendsAllToOneMember: "Each member gets its own messages"
-    case .hidesWhyAMessageWasRefused:
+    case .hidesWhyAMessageWasRejected:
       "The refusal of a message reaches the sender as the node gave it"
     case .takesABusyNodeForUnreachable:
       "Another error of the node reaches the sender as one of the peer"

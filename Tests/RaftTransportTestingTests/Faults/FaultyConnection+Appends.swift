@@ -35,7 +35,7 @@ extension FaultyConnection {
           reply(result)
           if case .failure = result { reply(result) }
         })
-    case .hidesWhyAStreamedAppendWasRefused:
+    case .hidesWhyAStreamedAppendWasRejected:
       self.base.stream(
         request, reply: AppendReply { reply($0.mapError { .remote("\($0)") }) })
     case .forgetsAppendsWhenItCloses:

@@ -58,7 +58,7 @@ final class FaultyConnection: AppendStreaming {
 
   private func changed(_ error: TransportError) -> TransportError {
     switch (self.fault, error) {
-    case (.hidesWhyAMessageWasRefused, .refused(let refusal)): .remote("\(refusal)")
+    case (.hidesWhyAMessageWasRejected, .refused(let rejection)): .remote("\(rejection)")
     case (.takesABusyNodeForUnreachable, .remote(let reason)): .unreachable(reason)
     case (.takesADownPeerForAnOldOne, .unreachable(let reason)): .unsupported(reason)
     case (.saysThatAnPendingMessageWasNotSent, .timedOut): .unreachable("no response came")

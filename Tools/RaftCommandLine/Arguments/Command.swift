@@ -96,7 +96,7 @@ extension Command {
     let run = ProgramRun(self.program)
     // The runtime on Linux then reports no arguments, which would mean help and success.
     if CommandLine.arguments.isEmpty {
-      run.refuse(UsageError("the arguments cannot be read: is /proc mounted?", code: .unusable))
+      run.reject(UsageError("the arguments cannot be read: is /proc mounted?", code: .unusable))
     }
     let variables = OptionVariables(of: self.program, in: OptionVariables.environment)
     for warning in variables.warnings(for: self.subcommands.flatMap(\.guide.options)) {
@@ -110,7 +110,7 @@ extension Command {
     } catch is VersionRequest {
       text = self.versionText
     } catch {
-      run.refuse(error as? UsageError ?? UsageError("\(error)"))
+      run.reject(error as? UsageError ?? UsageError("\(error)"))
     }
     signal(SIGPIPE, SIG_IGN)
     Output.write(text)

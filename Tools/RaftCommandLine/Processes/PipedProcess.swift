@@ -36,7 +36,7 @@ package struct PipedProcess: Sendable {
 
   /// Starts a program.
   ///
-  /// - Throws: ``Failure`` if the system refuses.
+  /// - Throws: ``Failure`` if the system rejects.
   package init(
     _ program: String, _ arguments: [String], _ bond: Isolation
   ) throws(Failure) {

@@ -40,7 +40,7 @@ package struct ProgramRun: Sendable {
   }
 
   /// Ends the process because of an invalid command line.
-  package func refuse(_ error: UsageError) -> Never {
+  package func reject(_ error: UsageError) -> Never {
     self.printError(error.text(of: self.program))
     exit(error.code.rawValue)
   }

@@ -10,8 +10,8 @@ package func systemMessage(_ code: Int32) -> String {
 ///
 /// For blocking system calls, since the cooperative pool has only one thread per core.
 package func startThread(_ body: @escaping @Sendable () -> Void) throws(Failure) {
-  do throws(ThreadRefusal) {
-    try withSignalsBlocked { () throws(ThreadRefusal) in
+  do throws(ThreadCreationError) {
+    try withSignalsBlocked { () throws(ThreadCreationError) in
       try SystemThread.start(named: "raft-blocking", body)
     }.detach()
   } catch {

@@ -2,7 +2,7 @@ import RaftCommandLine
 import RaftFiles
 package import RaftHTTP
 
-/// Refuses the requests of clients that lack the right for them.
+/// Rejects the requests of clients that lack the right for them.
 package struct AccessControl: Sendable {
   /// The list; without one, every certificate of the authority has all rights.
   private let list: ReloadingFiles<AccessList, AccessListError>?
@@ -30,12 +30,12 @@ package struct AccessControl: Sendable {
     needing right: @escaping @Sendable (HTTPRequest) -> Permission
   ) -> @Sendable (HTTPRequest) -> HTTPServer.Screening {
     { request in
-      self.refusal(of: request, needing: right(request)).map { .reject($0) } ?? .accept
+      self.rejection(of: request, needing: right(request)).map { .reject($0) } ?? .accept
     }
   }
 
   /// The response to a request that is not permitted; `nil` if it is.
-  package func refusal(of request: HTTPRequest, needing needed: Permission) -> HTTPResponse? {
+  package func rejection(of request: HTTPRequest, needing needed: Permission) -> HTTPResponse? {
     let list = self.list?.value
     let right =
       if let list {

@@ -34,8 +34,8 @@ final class ClientLoad {
   struct Outcome: Sendable {
     /// Requests that succeeded.
     var operations = 0
-    /// Requests that a busy server refused.
-    var refusals = 0
+    /// Requests that a busy server rejected.
+    var rejections = 0
     /// All others, and connections that broke.
     var errors = 0
     var latencies = LatencyHistogram()
@@ -159,7 +159,7 @@ final class ClientLoad {
     if self.plan.isFilling {
       guard self.nextKey < self.plan.keys else {
         let outcome = self.outcome
-        if outcome.operations + outcome.refusals + outcome.errors >= self.plan.keys {
+        if outcome.operations + outcome.rejections + outcome.errors >= self.plan.keys {
           self.finish()
         }
         return
@@ -188,7 +188,7 @@ final class ClientLoad {
     case .good:
       self.outcome.operations += 1
       self.outcome.latencies.add(now - client.sent)
-    case .refused: self.outcome.refusals += 1
+    case .rejected: self.outcome.rejections += 1
     case .bad, .unfinished: self.outcome.errors += 1
     }
     guard self.plan.pause > 0 else { return self.proceed(client, at: now) }

@@ -63,7 +63,7 @@ struct ClusterReport: Sendable {
     let figures =
       [outcome.operationsPerSecond] + latencies + [
         Double(processorTime) / 1e3 / count, Double(outcome.processorTime) / 1e3 / count,
-        Double(outcome.refusals + outcome.errors),
+        Double(outcome.rejections + outcome.errors),
       ]
     let place =
       self.rows.firstIndex {

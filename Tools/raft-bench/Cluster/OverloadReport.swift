@@ -48,7 +48,7 @@ struct OverloadReport: Sendable {
     for row in self.rows where row.outcome.errors > 0 {
       complaints.append("\(row.name): requests failed without a proper rejection")
     }
-    for row in [self.best, self.reader, self.afterwards] where row.outcome.refusals > 0 {
+    for row in [self.best, self.reader, self.afterwards] where row.outcome.rejections > 0 {
       complaints.append("\(row.name): requests were rejected")
     }
     for row in [self.reader, self.writer] where row.outcome.operations == 0 {
@@ -75,7 +75,7 @@ struct OverloadReport: Sendable {
   private static func figures(of outcome: ClientLoad.Outcome) -> [Double] {
     let seconds = Double(outcome.nanoseconds) / 1e9
     return [
-      outcome.operationsPerSecond, Double(outcome.refusals) / seconds, Double(outcome.errors),
+      outcome.operationsPerSecond, Double(outcome.rejections) / seconds, Double(outcome.errors),
       Double(outcome.latencies.latency(0.5)) / 1e3, Double(outcome.latencies.latency(0.99)) / 1e3,
       Double(outcome.processorTime) / Double(outcome.nanoseconds),
     ]
@@ -119,7 +119,7 @@ extension ClusterBench {
   /// After this time all is as before.
   private static let recovery = Duration.seconds(2)
 
-  /// Lets too many clients write, each of which asks again at once when it is refused.
+  /// Lets too many clients write, each of which asks again at once when it is rejected.
   func overload(
     _ group: ServerGroup, for seconds: Int, on loop: EventLoop
   ) async throws(Failure) -> Report {

@@ -9,7 +9,7 @@ struct ResponseView {
     case unfinished
     case good
     /// The server has too much to do, and has done nothing.
-    case refused
+    case rejected
     case bad
   }
 
@@ -19,8 +19,8 @@ struct ResponseView {
   private static let lengthName = "content-length:"
   private static let lastChunk = Array("\r\n0\r\n\r\n".utf8)
   private static let status = Array("HTTP/1.1 200".utf8)
-  private static let refusalStatus = Array("HTTP/1.1 503".utf8)
-  private static let refusal = Array(#"{"Err":{"Overloaded":"#.utf8)
+  private static let rejectionStatus = Array("HTTP/1.1 503".utf8)
+  private static let rejection = Array(#"{"Err":{"Overloaded":"#.utf8)
 
   /// Judges a response.
   ///
@@ -40,8 +40,8 @@ struct ResponseView {
     let isGood =
       bytes.starts(with: Self.status) && body.count >= least && body.starts(with: self.success)
     if isGood { return .good }
-    return bytes.starts(with: Self.refusalStatus) && body.starts(with: Self.refusal)
-      ? .refused : .bad
+    return bytes.starts(with: Self.rejectionStatus) && body.starts(with: Self.rejection)
+      ? .rejected : .bad
   }
 
   /// Where the body begins, and its length, or `nil` if it comes in chunks; `nil` while the head is

@@ -49,7 +49,7 @@ extension EngineCluster {
     case .noteCommitted, .truncate, .abandonWrites:
       // Nothing is stored here, and nobody waits.
       break
-    case .refuseProposed, .stop:
+    case .rejectProposed, .stop:
       throw BenchFailure("node \(place + 1), told \(input): \(command)")
     }
   }

@@ -25,7 +25,7 @@ enum EngineEvent {
     case .voteResponded: commands.hasVote ? "vote answer, that elects" : "vote answer"
     case .preVoteResponded: commands.hasVote ? "pre-vote answer, that suffices" : "pre-vote answer"
     case .snapshotResponded: "snapshot answer"
-    case .contactRefused: "refused contact"
+    case .contactRejected: "refused contact"
     case .appendSent: "append left"
     case .peerFailed: "failed request"
     case .connectionEnded: "ended connection"

@@ -31,7 +31,7 @@ enum CoreLatency {
   }
 
   /// In nanoseconds, the shortest mean of several stretches of a millisecond.
-  static func measure() throws(ThreadRefusal) -> Double {
+  static func measure() throws(ThreadCreationError) -> Double {
     let thread = try WorkerThread(named: "raft-bench")
     let ball = SharedCounter()
     _ = thread.submit { ball.respond() }

@@ -105,7 +105,7 @@ final class RocksDBAlone: Sendable {
   }
 }
 #else
-/// A stub: this program was built without RocksDB, and refuses the options that ask for it.
+/// A stub: this program was built without RocksDB, and rejects the options that ask for it.
 struct RocksDBAlone: Sendable {
   init(in directory: String, _ options: LogOptions) throws {
     throw BenchFailure("there is no RocksDB in this raft-bench")

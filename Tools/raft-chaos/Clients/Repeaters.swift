@@ -132,14 +132,14 @@ final class Repeaters: Sendable {
         """
       let text = self.owner.forgetsSession ? command : placed
       guard let response = await self.repeat(text) else { return nil }
-      if let refusal = response.refusal {
+      if let rejection = response.rejection {
         // Where the clocks of servers jump, its time may be over.
         self.session = nil
-        if refusal != "unknownSession" { self.owner.find("a session is rejected: \(refusal)") }
+        if rejection != "unknownSession" { self.owner.find("a session is rejected: \(rejection)") }
         return nil
       }
       self.owner.state.withLock { $0.commands += 1 }
-      if self.chance.next() % 4 == 0, let again = await self.repeat(text), again.refusal == nil {
+      if self.chance.next() % 4 == 0, let again = await self.repeat(text), again.rejection == nil {
         self.owner.state.withLock { $0.repetitions += 1 }
         if again != response {
           self.owner.find("a command got the response \(response), and then \(again)")

@@ -12,7 +12,7 @@ extension ServerClient {
     /// Whether the conditions of the transaction held.
     let isMet: Bool?
     let session: UInt64?
-    let refusal: String?
+    let rejection: String?
   }
 
   /// Writes a command that has this JSON text.
@@ -51,7 +51,7 @@ extension ServerClient {
     return nil
   }
 
-  /// The changes after a revision, as a server has them; refused if it has forgotten some.
+  /// The changes after a revision, as a server has them; rejected if it has forgotten some.
   func watch(since revision: UInt64, at address: SocketAddress) async -> Outcome<KeyPage> {
     let body = JSON.object([
       "since": .number(JSONNumber(revision)), "wait_ms": .number(JSONNumber(500 as UInt64)),
@@ -72,7 +72,7 @@ struct WriteResponseBody: JSONShape, Sendable {
       version: try json["log_id"]["index"].uint64(),
       isMet: try data.optional("succeeded")?.bool(),
       session: try data.optional("session")?.uint64(),
-      refusal: try data.optional("refused")?.string())
+      rejection: try data.optional("refused")?.string())
   }
 
   func write(to writer: inout JSONWriter) { writer.null() }

@@ -11,7 +11,7 @@ final class ServerClient: Sendable {
   enum Outcome<Value: Sendable>: Sendable {
     case done(Value)
     /// It certainly had no effect.
-    case refused(String)
+    case rejected(String)
     /// It may have had its effect, and may still.
     case unknown(String)
   }
@@ -199,9 +199,9 @@ final class ServerClient: Sendable {
 
   // MARK: Attempts
 
-  func ask<Value: JSONShape & Sendable, Refusal: JSONShape>(
+  func ask<Value: JSONShape & Sendable, Rejection: JSONShape>(
     _ path: String, _ body: String, at address: SocketAddress, within limit: Duration,
-    _ meaning: (Refusal) -> (text: String, hasEffect: Bool, hint: LeaderHint?)
+    _ meaning: (Rejection) -> (text: String, hasEffect: Bool, hint: LeaderHint?)
   ) async -> Outcome<Value> {
     let request = HTTPRequest(
       .post, path, headers: Self.headers, body: Array(body.utf8), repetition: .harmful)
@@ -211,20 +211,20 @@ final class ServerClient: Sendable {
     } catch {
       self.leave(address)
       return error.delivery == .unknown
-        ? .unknown(error.description) : .refused(error.description)
+        ? .unknown(error.description) : .rejected(error.description)
     }
     guard response.status == .ok else {
       self.leave(address)
       return .unknown("\(response.status): \(response.text)")
     }
     do throws(JSONError) {
-      switch try Envelope<Value, Refusal>(json: JSONDocument(response.body).root) {
+      switch try Envelope<Value, Rejection>(json: JSONDocument(response.body).root) {
       case .success(let value):
         return .done(value)
-      case .failure(let refusal):
-        let (text, hasEffect, hint) = meaning(refusal)
+      case .failure(let rejection):
+        let (text, hasEffect, hint) = meaning(rejection)
         self.follow(hint, from: address)
-        return hasEffect ? .unknown(text) : .refused(text)
+        return hasEffect ? .unknown(text) : .rejected(text)
       }
     } catch {
       return .unknown("the response cannot be parsed: \(error)")
@@ -253,7 +253,7 @@ extension ServerClient.Outcome {
   ) -> ServerClient.Outcome<Other> {
     switch self {
     case .done(let value): .done(body(value))
-    case .refused(let reason): .refused(reason)
+    case .rejected(let reason): .rejected(reason)
     case .unknown(let reason): .unknown(reason)
     }
   }

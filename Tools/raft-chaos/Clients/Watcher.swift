@@ -37,7 +37,7 @@ final class Watcher: Sendable {
     let revision = self.state.withLock { $0.revision }
     switch await self.client.watch(since: revision, at: self.client.anybody) {
     case .done(let page): self.state.withLock { Self.take(page, into: &$0) }
-    case .refused(let reason) where reason.contains("TooFarBehind"):
+    case .rejected(let reason) where reason.contains("TooFarBehind"):
       if let (revision, keys) = await self.client.listAll() {
         self.state.withLock { state in
           (state.revision, state.keys) = (revision, keys)

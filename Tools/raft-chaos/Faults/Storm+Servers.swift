@@ -106,7 +106,7 @@ extension Storm {
     self.tally.withLock { $0.count("bytes lost by power cuts", lost) }
   }
 
-  /// Has the disk of a server refuse, fail or hang.
+  /// Has the disk of a server reject, fail or hang.
   private func trouble(
     _ server: ChaosServer, _ kind: FaultKind, _ chance: inout SeededGenerator
   ) async throws(Failure) {

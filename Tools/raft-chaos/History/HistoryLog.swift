@@ -85,7 +85,7 @@ final class HistoryLog: Sendable {
         } else {
           state.history.fail(id, at: self.now)
         }
-      case .refused: state.history.fail(id, at: self.now)
+      case .rejected: state.history.fail(id, at: self.now)
       case .unknown: state.history.giveUp(on: id, at: self.now)
       }
     }

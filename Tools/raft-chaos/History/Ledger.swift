@@ -27,7 +27,7 @@ final class Ledger: Sendable {
     var begun: [Line] = []
     var acknowledged: [(line: Line, version: UInt64)] = []
     var unknown = 0
-    var refused: [(line: Line, reason: String)] = []
+    var rejected: [(line: Line, reason: String)] = []
   }
 
   private let state = Guarded(State())
@@ -46,7 +46,7 @@ final class Ledger: Sendable {
       switch outcome {
       case .done(let version): state.acknowledged.append((line, version))
       case .unknown: state.unknown += 1
-      case .refused(let reason): state.refused.append((line, reason))
+      case .rejected(let reason): state.rejected.append((line, reason))
       }
     }
   }
@@ -73,7 +73,7 @@ final class Ledger: Sendable {
         keys[line.key].map { "has '\($0.value)' with version \($0.version)" } ?? "is missing"
       found.append("\(line.key) was acknowledged with version \(version), and \(there)")
     }
-    for (line, reason) in state.refused where keys[line.key] != nil {
+    for (line, reason) in state.rejected where keys[line.key] != nil {
       found.append("\(line.key) took effect, although the response was: \(reason)")
     }
     for line in state.begun[to.begun...] where keys[line.key] != nil {

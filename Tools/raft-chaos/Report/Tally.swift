@@ -2,7 +2,7 @@
 struct Tally: Sendable {
   /// How often each fault was done.
   var faults: [FaultKind: Int] = [:]
-  /// What came of them, by name: writes refused, bytes lost, servers rebuilt.
+  /// What came of them, by name: writes rejected, bytes lost, servers rebuilt.
   var effects: [String: Int] = [:]
   var rounds = 0
   /// Calls on registers, by how they ended.

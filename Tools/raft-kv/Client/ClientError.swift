@@ -6,8 +6,8 @@ enum ClientError: Error, Sendable {
   case outOfTime(last: String)
   /// A write may or may not have taken effect.
   case outcomeUnknown(last: String)
-  /// A server refused the request for this reason.
-  case refused(String)
+  /// A server rejected the request for this reason.
+  case rejected(String)
   /// The task was cancelled before anything was changed.
   case cancelled
 }
@@ -20,7 +20,7 @@ extension ClientError: CustomStringConvertible {
       "no leader did this in time, nothing was changed; last response: \(last)"
     case .outcomeUnknown(let last):
       "the write may or may not have taken effect: check before you retry; last response: \(last)"
-    case .refused(let reason): reason
+    case .rejected(let reason): reason
     case .cancelled: "cancelled"
     }
   }
@@ -31,7 +31,7 @@ extension ClientError: ExitCodeError {
     switch self {
     case .outcomeUnknown: .outcomeUnknown
     case .cancelled: .interrupted
-    case .outOfTime, .refused: .failed
+    case .outOfTime, .rejected: .failed
     }
   }
 }

@@ -59,7 +59,7 @@ extension KVClient {
       ) { (error: WatchError) in
         switch error {
         case .tooFarBehind:
-          forgetful.insert(self.route.current).inserted ? .retry(lost) : .refuse(lost)
+          forgetful.insert(self.route.current).inserted ? .retry(lost) : .reject(lost)
         case .unavailable(let reason): .retry(reason)
         }
       }
@@ -68,9 +68,9 @@ extension KVClient {
       if Task.isCancelled { throw .cancelled }
       switch error {
       case .outOfTime(let last), .outcomeUnknown(let last):
-        throw .refused(
+        throw .rejected(
           forgetful.isEmpty ? "no server sends the changes\(since); last response: \(last)" : lost)
-      case .refused, .cancelled: throw error
+      case .rejected, .cancelled: throw error
       }
     }
   }

@@ -60,12 +60,12 @@ final class KVClient: Sendable {
     ) { (failure: WriteFailure) in
       let error = failure.error
       return switch error {
-      case .storageFull where failure.quota != nil: .refuse(failure.message ?? error.description)
+      case .storageFull where failure.quota != nil: .reject(failure.message ?? error.description)
       case .notLeader(let hint): .askLeader(hint)
       case .outcomeUnknown: .unknown(error.description)
       case .overloaded: .wait(error.description)
       case .noQuorum, .transferring, .storageFull, .stopped: .retry(error.description)
-      default: .refuse(error.description)
+      default: .reject(error.description)
       }
     }
     return Receipt(
@@ -131,7 +131,7 @@ final class KVClient: Sendable {
       case .notLeader(let hint): .askLeader(hint)
       case .outcomeUnknown: .unknown(error.description)
       case .noneHeard, .stopped: .retry(error.description)
-      default: .refuse(error.description)
+      default: .reject(error.description)
       }
     }
     return response.value
@@ -147,7 +147,7 @@ final class KVClient: Sendable {
       switch error {
       case .notLeader(let hint): .askLeader(hint)
       case .stopped: .retry(error.description)
-      default: .refuse(error.description)
+      default: .reject(error.description)
       }
     }
   }
@@ -162,9 +162,9 @@ final class KVClient: Sendable {
       body.map { HTTPRequest(.post, path, headers: Self.headers, body: $0) }
       ?? HTTPRequest(.get, path)
     let reply = await self.send(request, to: address, within: self.patience.total)
-    guard case .success(let response) = reply else { throw .refused(Self.text(of: reply)) }
+    guard case .success(let response) = reply else { throw .rejected(Self.text(of: reply)) }
     guard response.status == .ok else {
-      throw .refused("\(address): \(response.status): \(response.text)")
+      throw .rejected("\(address): \(response.status): \(response.text)")
     }
     return response.text
   }
@@ -182,7 +182,7 @@ final class KVClient: Sendable {
         {
           return list.members
         }
-        last = .refused("\(address) knows no members")
+        last = .rejected("\(address) knows no members")
       } catch {
         last = error
       }
@@ -195,11 +195,11 @@ final class KVClient: Sendable {
   func metrics(of address: SocketAddress) async throws(ClientError) -> MetricsReport {
     let reply = await self.send(
       HTTPRequest(.get, "/metrics"), to: address, within: self.patience.attempt)
-    guard case .success(let response) = reply else { throw .refused(Self.text(of: reply)) }
+    guard case .success(let response) = reply else { throw .rejected(Self.text(of: reply)) }
     guard response.status == .ok,
       let document = try? JSONDocument(response.body),
       let report = try? MetricsReport(json: document.root["Ok"])
-    else { throw .refused("\(address) sent no metrics: \(response.status)") }
+    else { throw .rejected("\(address) sent no metrics: \(response.status)") }
     return report
   }
 
@@ -209,12 +209,12 @@ final class KVClient: Sendable {
       path, body, isRepeatable: true, attempt: self.patience.total
     ) { (error: AdmissionError) in
       switch error.error {
-      case _ where error.reason != nil: .refuse(error.description)
+      case _ where error.reason != nil: .reject(error.description)
       case .notLeader(let hint): .askLeader(hint)
       case .outcomeUnknown: .unknown(error.description)
       case .noQuorum, .transferring, .inProgress, .stopped, .notCaughtUp:
         .retry(error.description)
-      default: .refuse(error.description)
+      default: .reject(error.description)
       }
     }
   }
@@ -228,7 +228,7 @@ final class KVClient: Sendable {
     /// The leader has too much to do.
     case wait(String)
     case unknown(String)
-    case refuse(String)
+    case reject(String)
   }
 
   private static let headers: HTTPHeaders = ["Content-Type": "application/json"]
@@ -240,10 +240,10 @@ final class KVClient: Sendable {
   /// Sends a request until a server executes it, or the time is over.
   ///
   /// A server may hold the request for `wait`. The time limit then begins with the first failure.
-  func ask<Value: JSONShape, Refusal: JSONShape>(
+  func ask<Value: JSONShape, Rejection: JSONShape>(
     _ path: String, _ body: [UInt8], isRepeatable: Bool, attempt: Duration? = nil,
     wait: Duration = .zero,
-    advice: (Refusal) -> RetryAction
+    advice: (Rejection) -> RetryAction
   ) async throws(ClientError) -> Reply<Value> {
     // The HTTP client must not repeat the request: the caller must learn of each repetition.
     var request = HTTPRequest(
@@ -273,8 +273,8 @@ final class KVClient: Sendable {
       var isBusy = false
       switch Self.outcome(of: response, advice: advice) as Outcome<Value> {
       case .done(let value): return Reply(value: value, isRepeated: isUnknown)
-      case .advised(.refuse(let reason)):
-        throw isUnknown ? .outcomeUnknown(last: reason) : .refused(reason)
+      case .advised(.reject(let reason)):
+        throw isUnknown ? .outcomeUnknown(last: reason) : .rejected(reason)
       case .advised(.askLeader(let hint)):
         last = "\(address) does not lead"
         if hints < Self.hintsInARow, let leader = hint.flatMap(Self.apiAddress) {
@@ -297,7 +297,7 @@ final class KVClient: Sendable {
       }
       hints = 0
       // Several servers may share one address, and a new connection may reach another one. A busy
-      // server prefers connections that it has refused before.
+      // server prefers connections that it has rejected before.
       request.headers["Connection"] = isBusy ? nil : "close"
       try? await clock.sleep(for: backoff.next())
     }
@@ -308,8 +308,8 @@ final class KVClient: Sendable {
     case advised(RetryAction)
   }
 
-  private static func outcome<Value: JSONShape, Refusal: JSONShape>(
-    of reply: Result<HTTPResponse, HTTPClientError>, advice: (Refusal) -> RetryAction
+  private static func outcome<Value: JSONShape, Rejection: JSONShape>(
+    of reply: Result<HTTPResponse, HTTPClientError>, advice: (Rejection) -> RetryAction
   ) -> Outcome<Value> {
     switch reply {
     case .failure(let error):
@@ -317,9 +317,9 @@ final class KVClient: Sendable {
         error.delivery == .unknown ? .unknown(error.description) : .retry(error.description))
     case .success(let response) where response.status == .ok:
       do {
-        switch try Envelope<Value, Refusal>(json: JSONDocument(response.body).root) {
+        switch try Envelope<Value, Rejection>(json: JSONDocument(response.body).root) {
         case .success(let value): return .done(value)
-        case .failure(let refusal): return .advised(advice(refusal))
+        case .failure(let rejection): return .advised(advice(rejection))
         }
       } catch {
         return .advised(.unknown("the response cannot be parsed: \(error)"))
@@ -329,7 +329,7 @@ final class KVClient: Sendable {
     case .success(let response) where response.status.code >= 500:
       return .advised(.unknown("\(response.status): \(response.text)"))
     case .success(let response):
-      return .advised(.refuse("\(response.status): \(response.text)"))
+      return .advised(.reject("\(response.status): \(response.text)"))
     }
   }
 

@@ -4,7 +4,7 @@ import RaftJSON
 
 /// A frozen copy of the map; shares its memory with the current map until that changes.
 struct FrozenMap: FrozenState {
-  /// What stands before the map of an extended machine, and makes earlier versions refuse it.
+  /// What stands before the map of an extended machine, and makes earlier versions reject it.
   static let mark = "[2,"
   /// A write ends with the entry that reaches this count or size.
   private static let (pieceCount, pieceBytes) = (32, 1 << 20)

@@ -13,7 +13,7 @@ struct KVResponse: Equatable, Sendable {
     /// The session that was opened.
     case session(SessionID)
     /// Why a command of a session has no response.
-    case refusal(SessionRefusal)
+    case rejection(SessionRefusal)
   }
 
   /// The current value of the key; `nil` if there is none, or if a compare-and-set met another version.
@@ -51,11 +51,11 @@ extension KVResponse: JSONShape {
       self.addition = .transaction(isMet: try json["succeeded"].bool(), results: values)
     } else if let session = try json.optional("session") {
       self.addition = .session(SessionID(try session.uint64()))
-    } else if let refusal = try json.optional("refused") {
-      guard let known = SessionRefusal(rawValue: try refusal.string()) else {
-        throw refusal.mismatch(expected: "the reason for a rejection")
+    } else if let rejection = try json.optional("refused") {
+      guard let known = SessionRefusal(rawValue: try rejection.string()) else {
+        throw rejection.mismatch(expected: "the reason for a rejection")
       }
-      self.addition = .refusal(known)
+      self.addition = .rejection(known)
     } else {
       self.addition = nil
     }
@@ -74,7 +74,7 @@ extension KVResponse: JSONShape {
           }
         }
       case .session(let session): writer.member("session", session.rawValue)
-      case .refusal(let refusal): writer.member("refused", refusal.rawValue)
+      case .rejection(let rejection): writer.member("refused", rejection.rawValue)
       }
     }
   }
@@ -111,7 +111,7 @@ extension KVReceipt: SizedResponse {
       return min(32 + (self.response.value?.escapedByteCount ?? 0), Self.oversize)
     }
     let values = self.response.values
-    guard addition != .refusal(.responseDiscarded),
+    guard addition != .rejection(.responseDiscarded),
       values.reduce(0, { $0 + ($1?.value.utf8.count ?? 0) }) < Self.oversize
     else { return Self.oversize }
     return min(values.reduce(0) { $0 + 32 + ($1?.escapedByteCount ?? 0) }, Self.oversize)
@@ -130,7 +130,7 @@ extension KVReceipt: Codable {
     self.init(
       logID: response.logID,
       response: isDiscarded
-        ? KVResponse(value: nil, addition: .refusal(.responseDiscarded)) : response.data)
+        ? KVResponse(value: nil, addition: .rejection(.responseDiscarded)) : response.data)
   }
 
   func encode(to encoder: any Encoder) throws {

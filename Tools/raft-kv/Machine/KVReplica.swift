@@ -80,7 +80,7 @@ struct KVReplica: SynchronousStateMachine, PartlyDurableMachine {
     case .done(let receipt): return receipt
     case .opened(let session): addition = .session(session)
     case .closed: addition = nil
-    case .refused(let refusal): addition = .refusal(refusal)
+    case .refused(let rejection): addition = .rejection(rejection)
     }
     return KVReceipt(logID: logID, response: KVResponse(value: nil, addition: addition))
   }

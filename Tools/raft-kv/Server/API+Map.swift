@@ -60,7 +60,7 @@ extension API {
         ReadError.stopped(.storage($0 as? StorageError ?? StorageError(.io, "\($0)")))
       }.get()
     } catch {
-      throw self.refusal(error)
+      throw self.rejection(error)
     }
   }
 

@@ -9,7 +9,7 @@ import RaftServing
 /// Responds to the requests of clients and operators.
 ///
 /// The outcome of a known request is `{"Ok":…}` or `{"Err":…}` with status 200. A body that is not
-/// a valid request is refused with 400, an unknown route with 404.
+/// a valid request is rejected with 400, an unknown route with 404.
 struct API: Sendable {
   /// The longest time for a request to the leader on behalf of a follower read.
   private static let leaderTimeout: Duration = .seconds(3)
@@ -259,7 +259,7 @@ struct API: Sendable {
       try await self.node.linearizableRead(policy)
       return try await self.read(key)
     } catch {
-      throw self.refusal(error)
+      throw self.rejection(error)
     }
   }
 
@@ -268,7 +268,7 @@ struct API: Sendable {
       let barrier = try await self.node.readBarrier()
       return Linearizer(node: self.node.id, barrier: barrier, applied: self.node.metrics.applied)
     } catch {
-      throw self.refusal(error)
+      throw self.rejection(error)
     }
   }
 
@@ -282,7 +282,7 @@ struct API: Sendable {
     return Self.response(envelope)
   }
 
-  func refusal(_ error: ReadError) -> LinearizableReadError {
+  func rejection(_ error: ReadError) -> LinearizableReadError {
     LinearizableReadError(error, in: self.node.metrics.effectiveMembership.membership)
   }
 
@@ -333,8 +333,8 @@ struct API: Sendable {
       let root = try JSONDocument(response.body).root
       switch try Envelope<Linearizer, LinearizableReadError>(json: root) {
       case .success(let linearizer): return linearizer
-      case .failure(let refusal):
-        throw FollowerReadError("leader \(leader) at \(address) rejected it: \(refusal.error)")
+      case .failure(let rejection):
+        throw FollowerReadError("leader \(leader) at \(address) rejected it: \(rejection.error)")
       }
     } catch let error as FollowerReadError {
       throw error
@@ -353,8 +353,8 @@ struct API: Sendable {
   /// Decodes the request, runs `body`, and puts the outcome into an envelope.
   ///
   /// `size` estimates the text of a value: a buffer that has to grow takes up to three times as much.
-  static func reply<Request: JSONShape, Value: JSONShape, Refusal: JSONShape & Error>(
-    to request: HTTPRequest, _ body: (Request) async throws(Refusal) -> Value,
+  static func reply<Request: JSONShape, Value: JSONShape, Rejection: JSONShape & Error>(
+    to request: HTTPRequest, _ body: (Request) async throws(Rejection) -> Value,
     size: (Value) -> Int = { _ in 0 }
   ) async -> HTTPResponse {
     if let name = request.query.flatMap(RequestNames.parameter(inQuery:)) {
@@ -370,11 +370,11 @@ struct API: Sendable {
     } catch {
       return .text("the body is not a valid request: \(error)\n", .badRequest)
     }
-    do throws(Refusal) {
+    do throws(Rejection) {
       let value = try await body(input)
-      return Self.response(Envelope<Value, Refusal>.success(value), size: size(value))
+      return Self.response(Envelope<Value, Rejection>.success(value), size: size(value))
     } catch {
-      return Self.response(Envelope<Value, Refusal>.failure(error))
+      return Self.response(Envelope<Value, Rejection>.failure(error))
     }
   }
 

@@ -91,7 +91,7 @@ struct SteeringVerb: Equatable, Sendable {
   private static func text(ofSwitches response: String) throws(ClientError) -> String {
     guard let document = try? JSONDocument(Array(response.utf8)),
       let report = try? SwitchesReport(json: document.root["Ok"])
-    else { throw .refused("the response cannot be parsed: \(response)") }
+    else { throw .rejected("the response cannot be parsed: \(response)") }
     return SwitchesReport.all.map { name in
       "\(name == "pre_vote" ? "pre-vote" : name) \(report.values[name] == true ? "on" : "off")\n"
     }.joined()

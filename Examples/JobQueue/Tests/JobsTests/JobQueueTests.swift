@@ -84,7 +84,7 @@ struct JobQueueTests {
     #expect(trial.queue.jobs.allSatisfy { $0.lease == nil })
   }
 
-  @Test("A full queue refuses jobs")
+  @Test("A full queue rejects jobs")
   func fills() {
     let jobs = (0..<JobQueue.jobsMax).map { JobQueue.Job(name: "\($0)", work: "") }
     var trial = Trial(queue: JobQueue(jobs: jobs))

@@ -8,9 +8,9 @@ import Testing
 @Suite("The requests of clients")
 struct ServerTests {
   @Test(
-    "Names that are no file names are refused before they get into the log",
+    "Names that are no file names are rejected before they get into the log",
     arguments: ["", "..", "a/b", "A", "é", String(repeating: "a", count: 65)])
-  func refuses(_ name: String) throws {
+  func rejects(_ name: String) throws {
     let commands: [JobQueue.Command] = [
       .add(name: name, work: ""), .take(worker: name, milliseconds: 1),
       .add(name: "a", work: .init(repeating: " ", count: 1025)),

@@ -18,7 +18,7 @@ extension Change {
   }
 
   /// Makes a few preferred replicas primaries.
-  mutating func balance() throws(FleetRefusal) {
+  mutating func balance() throws(FleetRejection) {
     guard !self.configuration.shards.isEmpty else { throw .notFounded }
     var rest = self.configuration.parameters.shardsInMotion
     for (place, servers) in self.configuration.placement.servers.enumerated() {

@@ -45,7 +45,7 @@ struct Change {
 
   // MARK: Commands
 
-  mutating func found(_ count: Int, _ parameters: PlacementParameters) throws(FleetRefusal) {
+  mutating func found(_ count: Int, _ parameters: PlacementParameters) throws(FleetRejection) {
     guard self.configuration.shards.isEmpty else { throw .alreadyFounded }
     guard (1...FleetConfiguration.shardsMax).contains(count) else {
       throw .badParameters("shards must be 1 to \(FleetConfiguration.shardsMax), not \(count)")
@@ -65,7 +65,7 @@ struct Change {
 
   mutating func register(
     _ id: ServerID, zone: String, address: String, store: String
-  ) throws(FleetRefusal) {
+  ) throws(FleetRejection) {
     guard let place = self.place(of: id) else {
       if self.configuration.name.isEmpty { self.configuration.name = store }
       self.configuration.servers.append(
@@ -79,7 +79,7 @@ struct Change {
     self.configuration.servers[place].address = address
   }
 
-  mutating func started(_ id: ServerID, store: String) throws(FleetRefusal) {
+  mutating func started(_ id: ServerID, store: String) throws(FleetRejection) {
     guard let place = self.place(of: id) else { throw .unknownServer(id) }
     let known = self.configuration.servers[place].store
     guard known == store else { throw .otherStore(id, expected: known) }
@@ -102,7 +102,7 @@ struct Change {
     }
   }
 
-  mutating func lost(_ id: ServerID, starts: UInt64) throws(FleetRefusal) {
+  mutating func lost(_ id: ServerID, starts: UInt64) throws(FleetRejection) {
     guard let place = self.place(of: id) else { throw .unknownServer(id) }
     let server = self.configuration.servers[place]
     guard server.starts == starts else { throw .startedSince(id) }
@@ -114,7 +114,7 @@ struct Change {
     }
   }
 
-  mutating func leave(_ id: ServerID) throws(FleetRefusal) {
+  mutating func leave(_ id: ServerID) throws(FleetRejection) {
     guard let place = self.place(of: id) else { throw .unknownServer(id) }
     switch self.configuration.servers[place].state {
     case .leaving: return
@@ -130,7 +130,7 @@ struct Change {
 
   mutating func shrink(
     _ id: ShardID, _ epoch: Epoch, by primary: ServerID, without server: ServerID
-  ) throws(FleetRefusal) {
+  ) throws(FleetRejection) {
     let shard = try self.current(id, epoch, primary)
     guard shard.members.contains(server) else { throw .notInSync(id, server) }
     guard server != primary else { throw .lastInSync(id, server) }
@@ -142,7 +142,7 @@ struct Change {
 
   mutating func filled(
     _ id: ShardID, _ epoch: Epoch, by primary: ServerID, _ server: ServerID
-  ) throws(FleetRefusal) {
+  ) throws(FleetRejection) {
     let shard = try self.current(id, epoch, primary)
     guard shard.isFilling(server) else { throw .notFilling(id, server) }
     guard self.configuration.server(server)?.isServing == true else {
@@ -153,12 +153,12 @@ struct Change {
     self.causes[id] = "server \(server) is filled"
   }
 
-  mutating func setParameters(_ parameters: PlacementParameters) throws(FleetRefusal) {
+  mutating func setParameters(_ parameters: PlacementParameters) throws(FleetRejection) {
     if let fault = parameters.fault { throw .badParameters(fault) }
     self.configuration.parameters = parameters
   }
 
-  mutating func keep(days: Int?) throws(FleetRefusal) {
+  mutating func keep(days: Int?) throws(FleetRejection) {
     let range = FleetConfiguration.retentionRange
     if let days, !range.contains(days) {
       throw .badParameters(
@@ -167,7 +167,7 @@ struct Change {
     self.configuration.retentionDays = days
   }
 
-  mutating func abandon(_ id: ServerID) throws(FleetRefusal) {
+  mutating func abandon(_ id: ServerID) throws(FleetRejection) {
     let lost = self.configuration.shards(lostWith: id)
     guard !lost.isEmpty else { throw .badParameters("no shard is lost with server \(id)") }
     guard self.configuration.servers.contains(where: { $0.state == .inService }) else {
@@ -195,7 +195,7 @@ struct Change {
   /// The index of the shard, if this is its epoch and its primary.
   private func current(
     _ id: ShardID, _ epoch: Epoch, _ primary: ServerID
-  ) throws(FleetRefusal) -> ShardAssignment {
+  ) throws(FleetRejection) -> ShardAssignment {
     guard !self.configuration.shards.isEmpty else { throw .notFounded }
     guard let shard = self.configuration.shard(id) else { throw .unknownShard(id) }
     guard shard.epoch == epoch else { throw .staleEpoch(id, current: shard.epoch) }

@@ -81,10 +81,10 @@ package struct FleetConfiguration: Equatable, Sendable {
   /// - Parameters:
   ///   - command: The command.
   ///   - index: The command's index in the log.
-  /// - Throws: ``FleetRefusal``; the configuration is unchanged then.
+  /// - Throws: ``FleetRejection``; the configuration is unchanged then.
   package mutating func apply(
     _ command: FleetCommand, at index: UInt64
-  ) throws(FleetRefusal) {
+  ) throws(FleetRejection) {
     var change = Change(self, index: index)
     switch command {
     case .found(let count, let parameters): try change.found(count, parameters)

@@ -2,7 +2,7 @@
 package enum AppendDecision: Equatable, Sendable {
   /// The sender is no longer the primary, or may not be; this is the latest epoch that the replica
   /// knows.
-  case refuse(known: Epoch)
+  case reject(known: Epoch)
   /// The record before the first one is missing or differs; the logs may agree through this number.
   case mismatch(agreesThrough: UInt64)
   /// Remove all records after `keep`, then store all new records but the first `known` ones.
@@ -32,7 +32,7 @@ package enum AppendDecision: Equatable, Sendable {
   ) {
     let latest = max(known ?? .zero, shape.last.epoch)
     guard known != nil, epoch >= latest else {
-      self = .refuse(known: latest)
+      self = .reject(known: latest)
       return
     }
     guard let here = shape.point(at: previous.sequence) else {

@@ -12,7 +12,7 @@ package enum Departure {
   ///   - voters: The servers with a vote in the log's cluster.
   package static func obstacle(
     to id: ServerID, in fleet: FleetConfiguration, voters: [ServerID]
-  ) -> FleetRefusal? {
+  ) -> FleetRejection? {
     guard fleet.servers.contains(where: { $0.id != id && $0.state == .inService }) else {
       return .cannotLeave(
         "server \(id) cannot leave: no other server is in service, and its shards would have no "

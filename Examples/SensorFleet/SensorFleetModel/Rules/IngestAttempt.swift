@@ -4,8 +4,8 @@
 /// the network or a paused process can hold it up. If it were stored after a later attempt was
 /// acknowledged, it would undo a correction that came in between.
 ///
-/// So an owner refuses an attempt when it has seen a later one. And an attempt is good for one tenure
-/// only, since owners do not know which requests others have seen.
+/// So an owner rejects an attempt when it has seen a later one. And an attempt is good for one
+/// tenure only, since owners do not know which requests others have seen.
 package struct IngestAttempt: Equatable, Sendable {
   /// The owner's tenure.
   package let tenure: Epoch

@@ -6,14 +6,14 @@ enum ClientError: ExitCodeError, CustomStringConvertible {
   case outOfTime(last: String)
   /// The requested data does not exist.
   case notFound(String)
-  /// A server refused the content of the request.
-  case refused(String)
+  /// A server rejected the content of the request.
+  case rejected(String)
 
   /// The error as text.
   var description: String {
     switch self {
     case .outOfTime(let last): "no server succeeded in time; last response: \(last.trimmed)"
-    case .notFound(let reason), .refused(let reason): reason.trimmed
+    case .notFound(let reason), .rejected(let reason): reason.trimmed
     }
   }
 

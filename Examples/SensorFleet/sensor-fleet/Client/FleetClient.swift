@@ -34,12 +34,12 @@ final class FleetClient: Sendable {
       do throws(JSONError) {
         outcome = try Self.outcome(JSONDocument(response.body).root)
       } catch {
-        throw .refused("the response cannot be parsed: \(error): \(response.text)")
+        throw .rejected("the response cannot be parsed: \(error): \(response.text)")
       }
       // All other causes are checked before readings are sent.
       let tooOld = MomentReader.Fault.expired.problem
       if let problem = outcome.rejected.first(where: { !$0.hasSuffix(tooOld) }) {
-        throw .refused(problem)
+        throw .rejected(problem)
       }
       expired += outcome.rejectedCount ?? outcome.rejected.count
       acceptances.formUnion(outcome.acceptances)
@@ -108,7 +108,7 @@ final class FleetClient: Sendable {
         }
         if response.status.code < 500 {
           throw response.status == .notFound
-            ? ClientError.notFound(response.text) : ClientError.refused(response.text)
+            ? ClientError.notFound(response.text) : ClientError.rejected(response.text)
         }
       } catch let error as ClientError {
         throw error

@@ -45,7 +45,7 @@ extension FleetClient {
     do throws(JSONError) {
       return try SeriesPiece(response.body)
     } catch {
-      throw .refused("the response cannot be parsed: \(error)")
+      throw .rejected("the response cannot be parsed: \(error)")
     }
   }
 }

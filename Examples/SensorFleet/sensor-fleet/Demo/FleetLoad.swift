@@ -29,7 +29,7 @@ struct FleetLoad: Sendable {
       } catch {
         switch error {
         case .outOfTime: self.ledger.noteUnknown(batch)
-        case .notFound, .refused: return error
+        case .notFound, .rejected: return error
         }
       }
       if self.pause > .zero { try? await ContinuousClock().sleep(for: self.pause) }

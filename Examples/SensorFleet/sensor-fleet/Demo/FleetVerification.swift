@@ -55,7 +55,7 @@ struct FleetVerification: Sendable {
         }
       }
     } catch {
-      throw .refused("the response cannot be parsed: \(error)")
+      throw .rejected("the response cannot be parsed: \(error)")
     }
     for (time, values) in self.ledger.readings(of: device) {
       for value in values where found[value.name]?[time] != value.value {

@@ -70,10 +70,10 @@ final class LocalFleet: Sendable {
       try await self.client.ask(
         .post, "/found",
         FoundVerb.request(shards: shards, replicas: replicas, inMotion: inMotion)
-      ).checkForRefusal()
+      ).checkForRejection()
     } catch {
       // On a busy host, the client may have repeated a request that took effect.
-      guard error.description == FleetRefusal.alreadyFounded.description else {
+      guard error.description == FleetRejection.alreadyFounded.description else {
         throw Failure(.failed, "the shards could not be made: \(error)")
       }
     }
@@ -88,7 +88,7 @@ final class LocalFleet: Sendable {
   func leave(_ server: FleetProcess) async throws(Failure) {
     server.expectEnd()
     do throws(ClientError) {
-      try await self.client.ask(.post, "/leave?server=\(server.id)").checkForRefusal()
+      try await self.client.ask(.post, "/leave?server=\(server.id)").checkForRejection()
     } catch {
       throw Failure(.failed, "server \(server.id) may not leave: \(error)")
     }

@@ -78,8 +78,8 @@ extension FleetAPI {
     do {
       let receipt = try await self.fleet.propose(.leave(server))
       // A lost server is gone at once, or it went earlier and only kept its vote.
-      let wasGone = receipt.refusal?.code == FleetRefusal.unknownServer(server).code
-      guard isMember, wasGone || (receipt.refusal == nil && !isServing) else {
+      let wasGone = receipt.rejection?.code == FleetRejection.unknownServer(server).code
+      guard isMember, wasGone || (receipt.rejection == nil && !isServing) else {
         return Self.response(to: receipt)
       }
       return await self.forwardToLeader(
@@ -96,7 +96,7 @@ extension FleetAPI {
     }
     let (node, command) = (self.fleet.node, FleetCommand.abandon(ServerID(id)))
     do {
-      // A command that is refused must not raise the version.
+      // A command that is rejected must not raise the version.
       var trial = self.fleet.host.configuration
       try trial.apply(command, at: 0)
       do throws(WriteError) {
@@ -111,8 +111,8 @@ extension FleetAPI {
       }
       try await self.server.release(NodeID(id), within: Self.joinTimeout)
       return Self.response(to: try await node.write(command))
-    } catch let refusal as FleetRefusal {
-      return Self.response(to: self.fleet.receipt(refusal))
+    } catch let rejection as FleetRejection {
+      return Self.response(to: self.fleet.receipt(rejection))
     } catch {
       return .text("\(error)\n", .serviceUnavailable)
     }

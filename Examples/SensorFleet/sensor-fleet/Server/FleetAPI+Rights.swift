@@ -5,15 +5,15 @@ extension FleetAPI {
   /// Checks the right for a request, and limits its body, before that is read.
   static func authorize(_ request: HTTPRequest, by access: AccessControl?) -> HTTPServer.Screening {
     let influx = InfluxRoute(request)
-    let refusals = (influx == nil ? [request] : InfluxRoute.withBearerTokens(request)).map {
-      access?.refusal(of: $0, needing: Self.right(for: request))
+    let rejections = (influx == nil ? [request] : InfluxRoute.withBearerTokens(request)).map {
+      access?.rejection(of: $0, needing: Self.right(for: request))
     }
-    var refusal = refusals.compactMap(\.self).max { $0.status.code < $1.status.code }
-    if request.path == "/ping" || refusals.contains(where: { $0 == nil }) { refusal = nil }
+    var rejection = rejections.compactMap(\.self).max { $0.status.code < $1.status.code }
+    if request.path == "/ping" || rejections.contains(where: { $0 == nil }) { rejection = nil }
     if influx != nil, Int(request.headers["Content-Length"] ?? "") ?? 0 > Self.batchBytesMax {
-      refusal = refusal ?? Self.tooLong
+      rejection = rejection ?? Self.tooLong
     }
-    if let refusal { return .reject(influx?.translated(refusal) ?? refusal) }
+    if let rejection { return .reject(influx?.translated(rejection) ?? rejection) }
     return switch String(request.path) {
     case _ where Self.right(for: request) == .write: .limit(bodyBytes: Self.batchBytesMax)
     case "/shard/ingest": .limit(bodyBytes: 16 << 20)

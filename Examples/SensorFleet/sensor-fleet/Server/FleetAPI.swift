@@ -216,7 +216,7 @@ struct FleetAPI: Sendable {
       writer.object { writer in
         writer.member("index", receipt.index)
         if let starts = receipt.starts { writer.member("starts", starts) }
-        if let refusal = receipt.refusal { writer.member("refusal", refusal) }
+        if let rejection = receipt.rejection { writer.member("refusal", rejection) }
       }
     }
   }

@@ -92,7 +92,7 @@ extension FleetHost {
           let below = part.previous.sequence > 0 ? part.previous.sequence - 1 : 0
           state.shards[part.shard]?.next[peer] = min(agreesThrough, below)
           isProgress = true
-        case .refused:
+        case .rejected:
           // The log will name the new primary; until then nothing is acknowledged without this
           // server.
           continue
@@ -131,10 +131,10 @@ extension FleetHost {
       records: part.records.map(\.point), in: log.shape)
     let isStored: Bool
     switch judgement {
-    case .refuse(let known): return .refused(known: known)
+    case .reject(let known): return .rejected(known: known)
     case .mismatch(let through): return .mismatch(agreesThrough: through)
     // The shard was given up; this copy is dropped when the configuration says so here, too.
-    case .store(0, _) where log.acknowledged > 0: return .refused(known: part.epoch)
+    case .store(0, _) where log.acknowledged > 0: return .rejected(known: part.epoch)
     case .store(let keep, let present):
       try store.truncate(part.shard, after: keep)
       let new = part.records.dropFirst(present).map { $0.after(keep) }

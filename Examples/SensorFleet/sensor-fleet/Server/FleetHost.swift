@@ -72,7 +72,7 @@ final class FleetHost: Sendable {
   /// The index of the log entry that made it.
   var index: UInt64 { self.state.withLock { $0.index } }
 
-  /// The time before which readings are refused; none while a start replays the log.
+  /// The time before which readings are rejected; none while a start replays the log.
   var expiry: Int64 { self.state.withLock { $0.hasBegun(self.id) ? $0.expiry : .min } }
   /// How many milliseconds this server's clock is ahead of the fleet's time.
   var clockSkew: Int64 { self.state.withLock { $0.time }?.skew ?? 0 }

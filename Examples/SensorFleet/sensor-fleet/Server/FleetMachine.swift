@@ -40,12 +40,12 @@ struct FleetMachine: StateMachine {
 
   mutating func apply(_ command: FleetCommand, in context: ApplyContext) -> FleetReceipt {
     let index = context.logID.index.rawValue
-    do throws(FleetRefusal) {
+    do throws(FleetRejection) {
       try self.configuration.apply(command, at: index)
       self.tell(self.configuration, index)
-      return FleetReceipt(index: index, starts: self.starts(of: command), refusal: nil)
+      return FleetReceipt(index: index, starts: self.starts(of: command), rejection: nil)
     } catch {
-      return FleetReceipt(index: index, starts: nil, refusal: error)
+      return FleetReceipt(index: index, starts: nil, rejection: error)
     }
   }
 
@@ -84,5 +84,5 @@ struct FleetReceipt: Sendable {
   /// How often the server has started; set if the command reported a start.
   let starts: UInt64?
   /// Why nothing was changed.
-  let refusal: FleetRefusal?
+  let rejection: FleetRejection?
 }

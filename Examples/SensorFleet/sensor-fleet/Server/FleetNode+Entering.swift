@@ -40,7 +40,7 @@ extension FleetNode {
 
   private func found() async throws(Failure) {
     if let claim = await self.claim.value(within: Self.claimTime) {
-      throw self.refusal(of: claim, hasFounded: false)
+      throw self.rejection(of: claim, hasFounded: false)
     }
     if Task.isCancelled { return }
     do throws(BootstrapError) {
@@ -50,7 +50,7 @@ extension FleetNode {
     }
   }
 
-  private func refusal(of claim: Claim, hasFounded: Bool) -> Failure {
+  private func rejection(of claim: Claim, hasFounded: Bool) -> Failure {
     Failure(
       .unusable,
       "server \(self.id) is a member of the fleet '\(claim.fleet)', whose data is not in "
@@ -68,7 +68,7 @@ extension FleetNode {
     guard !own.name.isEmpty, own.name != claim.fleet, own.shards.isEmpty,
       own.servers.allSatisfy({ $0.id == self.id })
     else { return }
-    self.end.keep(.failure(self.refusal(of: claim, hasFounded: true)))
+    self.end.keep(.failure(self.rejection(of: claim, hasFounded: true)))
   }
 
   // MARK: Joining
@@ -141,7 +141,7 @@ extension FleetNode {
           last = response.text.trimmed
           continue
         }
-        try response.checkForRefusal()
+        try response.checkForRejection()
         guard await self.getsLog() else {
           throw LeaderError("this server does not get the log yet")
         }

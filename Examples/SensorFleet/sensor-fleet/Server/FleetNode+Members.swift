@@ -22,7 +22,7 @@ extension FleetNode {
   private static let departureTime: Duration = .seconds(3)
 
   /// Why this server cannot leave now; `nil` if it can.
-  func obstacle(toLeaving id: ServerID) -> FleetRefusal? {
+  func obstacle(toLeaving id: ServerID) -> FleetRejection? {
     Departure.obstacle(
       to: id, in: self.host.configuration,
       voters: self.node.voterIDs.map { ServerID($0.rawValue) })
@@ -135,7 +135,7 @@ extension FleetNode {
         == nil,
       !Task.isCancelled, self.node.metrics.failure == nil
     else { return false }
-    self.depart(told: FleetRefusal.hasLeft(self.id).description)
+    self.depart(told: FleetRejection.hasLeft(self.id).description)
     return true
   }
 

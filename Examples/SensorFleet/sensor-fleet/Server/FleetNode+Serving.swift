@@ -70,10 +70,10 @@ extension FleetNode {
       let receipt = try await self.propose(
         .register(
           self.id, zone: self.zone, address: self.apiAddress, store: self.identity.store))
-      if let refusal = receipt.refusal { throw LeaderError("command rejected: \(refusal)") }
+      if let rejection = receipt.rejection { throw LeaderError("command rejected: \(rejection)") }
     }
     let receipt = try await self.propose(.started(self.id, store: self.identity.store))
-    if let refusal = receipt.refusal { throw LeaderError("command rejected: \(refusal)") }
+    if let rejection = receipt.rejection { throw LeaderError("command rejected: \(rejection)") }
     guard let starts = receipt.starts else { throw LeaderError("the response lacks starts") }
     self.host.started(starts)
     logger.log(.notice, starts == 1 ? "in service" : "in service again", ["start": starts])
@@ -103,14 +103,14 @@ extension FleetNode {
 
   /// Has the log forget what this server held in a former folder, so that others fill it anew.
   ///
-  /// The log refuses that if nobody else has all readings of a shard.
+  /// The log rejects that if nobody else has all readings of a shard.
   private func replace(_ former: FleetServer) async throws(LeaderError) {
     // The process with the former folder may still run, as long as the leader has contact with it.
     guard former.state == .failed || former.state == .joining else {
       throw LeaderError("new directory: waiting until the server with the former one is lost")
     }
     let receipt = try await self.propose(.leave(self.id))
-    if let refusal = receipt.refusal { throw LeaderError("new directory: \(refusal)") }
+    if let rejection = receipt.rejection { throw LeaderError("new directory: \(rejection)") }
   }
 
   /// Stores the name of the fleet in the folder, as soon as it is known.

@@ -91,7 +91,7 @@ final class FleetNode: Sendable {
     do throws(JSONError) {
       return FleetReceipt(
         index: try root["index"].uint64(), starts: try root.optional("starts")?.uint64(),
-        refusal: try root.optional("refusal").map(FleetRefusal.told))
+        rejection: try root.optional("refusal").map(FleetRejection.told))
     } catch {
       throw LeaderError("the leader's response cannot be parsed: \(error)")
     }
@@ -99,7 +99,7 @@ final class FleetNode: Sendable {
 
   /// Writes a command to the log, if this server leads.
   ///
-  /// A server that has left is refused, also one of an older version that tries to come back.
+  /// A server that has left is rejected, also one of an older version that tries to come back.
   func proposeHere(_ command: FleetCommand) async throws(LeaderError) -> FleetReceipt {
     if let id = command.startingServer, self.node.isLeader,
       self.node.member(NodeID(id.rawValue)) == nil
@@ -113,9 +113,9 @@ final class FleetNode: Sendable {
     }
   }
 
-  /// The response to a command that is refused before it gets into the log.
-  func receipt(_ refusal: FleetRefusal) -> FleetReceipt {
-    FleetReceipt(index: self.host.index, starts: nil, refusal: refusal)
+  /// The response to a command that is rejected before it gets into the log.
+  func receipt(_ rejection: FleetRejection) -> FleetReceipt {
+    FleetReceipt(index: self.host.index, starts: nil, rejection: rejection)
   }
 
   /// The address of this server's number while another process responds for it there.
@@ -182,7 +182,7 @@ final class FleetNode: Sendable {
   }
 }
 
-/// The leader refused a request, or its outcome is unknown.
+/// The leader rejected a request, or its outcome is unknown.
 struct LeaderError: Error, CustomStringConvertible {
   let description: String
 

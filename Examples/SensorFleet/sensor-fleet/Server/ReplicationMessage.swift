@@ -14,7 +14,7 @@ struct ReplicationMessage: Sendable {
     let records: [ShardRecord]
   }
 
-  /// The name of the fleet; servers refuse records of other fleets.
+  /// The name of the fleet; servers reject records of other fleets.
   let fleet: String
   let parts: [Part]
 
@@ -101,7 +101,7 @@ struct ReplicationResponse: Equatable, Sendable {
     /// The record before the first one is missing or differs; the logs may agree through this one.
     case mismatch(agreesThrough: UInt64)
     /// The replica knows a later epoch.
-    case refused(known: Epoch)
+    case rejected(known: Epoch)
   }
 
   var parts: [Part]
@@ -120,7 +120,7 @@ struct ReplicationResponse: Equatable, Sendable {
       case .mismatch(let sequence):
         writer.write(UInt8(1))
         writer.write(sequence)
-      case .refused(let epoch):
+      case .rejected(let epoch):
         writer.write(UInt8(2))
         writer.write(epoch.rawValue)
       }
@@ -137,7 +137,7 @@ struct ReplicationResponse: Equatable, Sendable {
       switch kind {
       case 0: self.parts.append(.stored(through: value))
       case 1: self.parts.append(.mismatch(agreesThrough: value))
-      case 2: self.parts.append(.refused(known: Epoch(value)))
+      case 2: self.parts.append(.rejected(known: Epoch(value)))
       default: throw .invalid("a response of kind \(kind)")
       }
     }

@@ -45,7 +45,7 @@ final class Workload: Sendable {
   let listed = Budget(2 * DeviceList.limitMax)
   let listedForPeers = Budget(2 * DeviceList.limitMax)
 
-  init() throws(ThreadRefusal) {
+  init() throws(ThreadCreationError) {
     self.short = (Budget(Self.bodyBytes / 6), try WorkerThread(named: "fleet-short"))
     self.long = (Budget(Self.bodyBytes / 3), try WorkerThread(named: "fleet-long"))
   }

@@ -6,7 +6,7 @@ import SensorFleetModel
 enum LegacyShards {
   private static let headBytes = 28
   /// A name that the first version takes for a file whose predecessors are missing, so that it
-  /// refuses a folder of this version instead of finding it empty.
+  /// rejects a folder of this version instead of finding it empty.
   private static let guardName = "a newer version wrote this folder.segment"
 
   /// The shards in a folder that were not taken over yet.

@@ -89,7 +89,7 @@ extension ShardStore {
   func install(
     _ blocks: [StoredBlock]?, of round: MergingRound, durable: UInt64
   ) throws(StoreError) {
-    guard let blocks else { return self.noteRefusal() }
+    guard let blocks else { return self.noteRejection() }
     for block in blocks { self.logs[block.shard]?.install(block) }
     self.purge(before: round.logEnd)
     // Until the disk knows that a copy was given up, a start needs its blocks.

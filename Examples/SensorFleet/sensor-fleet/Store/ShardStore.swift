@@ -23,8 +23,8 @@ final class ShardStore {
   /// How much room readings leave for the log of the cluster, and for the records that begin
   /// tenures, in bytes.
   private static let reserve = 16 << 20
-  /// How long the disk counts as full after it refused a write, as with a quota.
-  private static let refusalTime: Duration = .seconds(5)
+  /// How long the disk counts as full after it rejected a write, as with a quota.
+  private static let rejectionTime: Duration = .seconds(5)
   /// How often the store asks how much room there is.
   private static let lookInterval: Duration = .milliseconds(50)
 
@@ -35,7 +35,7 @@ final class ShardStore {
   let log: ServerLog
   private(set) var logs: [ShardID: ShardLog]
   var tally = Tally()
-  private var refusedAt: Duration?
+  private var rejectedAt: Duration?
   /// When the store last asked how much room there is.
   var lookedAt: Duration?
   /// The index after the last entry that gave up a copy.
@@ -85,17 +85,17 @@ final class ShardStore {
     let now = SteadyClock.now
     if let looked = self.lookedAt, now - looked < Self.lookInterval { return }
     self.lookedAt = now
-    if let refused = self.refusedAt, now - refused < Self.refusalTime { return }
+    if let rejected = self.rejectedAt, now - rejected < Self.rejectionTime { return }
     guard let free = try? self.files.availableBytes(at: self.blockFolder) else { return }
-    self.refusedAt = nil
+    self.rejectedAt = nil
     self.tally.isFull =
       self.isFilled() || self.log.isShort || free < (self.tally.isFull ? 2 : 1) * Self.reserve
   }
 
   /// Notes that the disk rejected a file.
-  func noteRefusal() {
-    self.refusedAt = SteadyClock.now
-    self.nextLook = SteadyClock.now + Self.refusalTime
+  func noteRejection() {
+    self.rejectedAt = SteadyClock.now
+    self.nextLook = SteadyClock.now + Self.rejectionTime
     self.tally.isFull = true
   }
 

@@ -79,12 +79,12 @@ extension FleetClient {
     } catch {
       // Only a server that does not know the path has nothing there.
       guard case .notFound = error else { throw error }
-      throw .refused("the server is of a version that does not list devices: upgrade it first")
+      throw .rejected("the server is of a version that does not list devices: upgrade it first")
     }
     do throws(JSONError) {
       return try DevicePage(response.body)
     } catch {
-      throw .refused("the response cannot be parsed: \(error)")
+      throw .rejected("the response cannot be parsed: \(error)")
     }
   }
 }

@@ -32,7 +32,7 @@ struct FoundVerb: Equatable, Sendable {
       let response = try await client.ask(
         .post, "/found",
         Self.request(shards: self.shards, replicas: self.replicas, inMotion: self.inMotion))
-      try response.checkForRefusal()
+      try response.checkForRejection()
       return Report(output: "\(counted(self.shards, "shard")) made\n")
     }
   }
@@ -53,7 +53,7 @@ struct LeaveVerb: Equatable, Sendable {
 
   func perform() async throws(Failure) -> Report {
     try await self.options.withClient { client in
-      try await client.ask(.post, "/leave?server=\(self.server)").checkForRefusal()
+      try await client.ask(.post, "/leave?server=\(self.server)").checkForRejection()
       return Report(output: "server \(self.server) leaves; others take over its shards\n")
     }
   }
@@ -73,19 +73,19 @@ struct LeaveVerb: Equatable, Sendable {
           "all readings of \(shards) will be removed for good, also from outdated copies and if "
             + "server \(self.server) returns; nothing is changed yet: add --yes if that is meant")
       }
-      try await client.ask(.post, "/abandon?server=\(self.server)").checkForRefusal()
+      try await client.ask(.post, "/abandon?server=\(self.server)").checkForRejection()
       return Report(output: "\(shards) given up; server \(self.server) can leave now\n")
     }
   }
 }
 
 extension HTTPResponse {
-  /// Throws the error if the log refused the command.
-  func checkForRefusal() throws(ClientError) {
+  /// Throws the error if the log rejected the command.
+  func checkForRejection() throws(ClientError) {
     guard let root = try? JSONDocument(self.body).root,
-      let refusal = try? root.optional("refusal"),
-      let message = try? refusal["message"].string()
+      let rejection = try? root.optional("refusal"),
+      let message = try? rejection["message"].string()
     else { return }
-    throw .refused(message)
+    throw .rejected(message)
   }
 }

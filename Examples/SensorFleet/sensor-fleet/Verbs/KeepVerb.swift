@@ -33,7 +33,7 @@ struct KeepVerb: Equatable, Sendable {
       if !self.isAgreed, let loss = self.loss(from: fleet.retentionDays) {
         throw Failure(.failed, "\(loss); nothing is changed yet: add --yes if that is meant")
       }
-      try await client.ask(.post, "/keep", Self.request(days: self.days)).checkForRefusal()
+      try await client.ask(.post, "/keep", Self.request(days: self.days)).checkForRejection()
       return Report(output: "readings are kept \(Self.time(self.days))\n")
     }
   }

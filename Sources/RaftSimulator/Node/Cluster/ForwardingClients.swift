@@ -114,7 +114,7 @@ final class ForwardingClients: @unchecked Sendable {
       }
     }
     self.play.history.end(
-      call, response.map { .written([$0]) } ?? (isUncertain ? .unknown : .refused(.noQuorum)))
+      call, response.map { .written([$0]) } ?? (isUncertain ? .unknown : .rejected(.noQuorum)))
   }
 
   /// Checks all calls against the commands that were applied.

@@ -54,7 +54,7 @@ final class ClientRoute: @unchecked Sendable {
       index = try await self.client.write(writer.bytes, at: life)
     } catch {
       await self.clock.untilAwake()
-      // Whoever is refused may still have a copy under way that is not.
+      // Whoever is rejected may still have a copy under way that is not.
       throw isDoubled ? .outcomeUnknown : error
     }
     guard !self.loses(), let response = self.record.response(at: index) else {

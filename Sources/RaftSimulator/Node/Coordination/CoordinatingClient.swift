@@ -168,7 +168,7 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
     _ = await leading.result
   }
 
-  /// Changes the resource behind a name now and then, until it is enough or the resource refuses.
+  /// Changes the resource behind a name now and then, until it is enough or the resource rejects.
   private func work(with token: UInt64, of name: String, _ dice: Dice) async {
     var dice = dice
     // One who does not notice that the lease is over.

@@ -4,8 +4,8 @@ import RaftCoordination
 /// Fencing tokens only grow.
 ///
 /// **Invariant:** each grant of a name has a greater fencing token than all grants before it, and
-/// keeps it. So a resource that refuses smaller tokens than it has seen takes the holders in their
-/// order, and never refuses one who still holds the name.
+/// keeps it. So a resource that rejects smaller tokens than it has seen takes the holders in their
+/// order, and never rejects one who still holds the name.
 struct FencingTokens {
   private struct Name {
     /// The token of each claim that ever held the name.

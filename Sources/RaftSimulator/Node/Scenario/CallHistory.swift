@@ -17,7 +17,7 @@ final class CallHistory: @unchecked Sendable {
     case written([SimulatedMachine.Response])
     /// The register's value, and the index of the last command that was applied.
     case read(UInt64, at: LogIndex?)
-    case refused(WriteError)
+    case rejected(WriteError)
     case notRead
     case unknown
     case done
@@ -74,7 +74,7 @@ final class CallHistory: @unchecked Sendable {
     switch outcome {
     case .written: self.world.coverage.writesAcknowledged += 1
     case .read: self.world.coverage.readsAnswered += 1
-    case .refused: self.world.coverage.writesRefused += 1
+    case .rejected: self.world.coverage.writesRefused += 1
     case .unknown: self.world.coverage.writesUnknown += 1
     case .notRead, .done: break
     case .pending: self.world.fail(.clientOracle, "a call ended as pending: \(call)")
@@ -92,7 +92,7 @@ final class CallHistory: @unchecked Sendable {
         self.history.succeed(operation, with: responses[place].response, at: time)
       case .read(let value, _):
         self.history.succeed(operation, with: .read(RegisterState(simulated: value)), at: time)
-      case .refused, .notRead: self.history.fail(operation, at: time)
+      case .rejected, .notRead: self.history.fail(operation, at: time)
       case .written, .pending, .unknown, .done: self.history.giveUp(on: operation, at: time)
       }
     }
@@ -156,7 +156,7 @@ extension CallHistory.Outcome {
   fileprivate var end: TraceMark.CallEnd {
     switch self {
     case .written, .read, .done: .answered
-    case .refused, .notRead: .refused
+    case .rejected, .notRead: .refused
     case .pending, .unknown: .unknown
     }
   }
@@ -170,7 +170,7 @@ extension CallHistory.Outcome: CustomStringConvertible {
       responses.map { "\($0.isEffective ? "done" : "mismatch") at \($0.index)" }
         .joined(separator: ", ")
     case .read(let value, let index): "value \(value) as of \(index?.description ?? "-")"
-    case .refused(let error): "rejected, \(ValueFormatter.of(error))"
+    case .rejected(let error): "rejected, \(ValueFormatter.of(error))"
     case .notRead: "not read"
     case .unknown: "unknown"
     case .done: "done"

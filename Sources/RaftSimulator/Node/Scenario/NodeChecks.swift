@@ -38,7 +38,7 @@ struct NodeChecks {
       return "no response"
     case (.write(let commands), .written(let responses)):
       return self.lost(commands, responses)
-    case (.write(let commands), .refused):
+    case (.write(let commands), .rejected):
       let applied = commands.first { self.places[$0.value] != nil }
       return applied.map { "promised not to take effect, but \($0) did" }
     case (.write(let commands), .unknown):

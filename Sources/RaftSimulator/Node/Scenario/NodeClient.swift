@@ -100,7 +100,7 @@ struct NodeClient {
       guest: guest)
     switch await self.write([command], at: life) {
     case .written(let responses): return responses[0].index
-    case .refused(let error): throw error
+    case .rejected(let error): throw error
     default: throw .outcomeUnknown
     }
   }
@@ -119,7 +119,7 @@ struct NodeClient {
     } catch .outcomeUnknown {
       outcome = .unknown
     } catch {
-      outcome = .refused(error)
+      outcome = .rejected(error)
     }
     await life.station.untilAwake()
     self.history.end(call, outcome)

@@ -14,7 +14,7 @@ extension Input {
       true
     case .appendReceived, .voteRequested, .preVoteRequested, .transferRequested, .snapshotOffered,
       .appendResponded, .voteResponded, .preVoteResponded, .snapshotResponded, .appendSent,
-      .contactRefused, .supportLearned, .transferResponded, .flushed, .applied, .snapshotBuilt,
+      .contactRejected, .supportLearned, .transferResponded, .flushed, .applied, .snapshotBuilt,
       .snapshotReceived:
       false
     }

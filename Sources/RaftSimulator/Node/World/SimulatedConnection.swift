@@ -279,7 +279,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
 
   private static func seen(_ error: RequestError) -> TransportError {
     switch error {
-    case .refused(let refusal): .refused(refusal)
+    case .refused(let rejection): .refused(rejection)
     default: .remote(String(describing: error))
     }
   }

@@ -30,7 +30,7 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
     return Writer(base: try await self.base.begin(meta), store: self)
   }
 
-  /// Takes the time of a call, and refuses it if the power is gone.
+  /// Takes the time of a call, and rejects it if the power is gone.
   fileprivate func work() async throws(StorageError) {
     let world = self.station.world
     let latency = self.station.disk.latency

@@ -31,10 +31,10 @@ struct MomentReader: Equatable, Sendable {
   var order: DateOrder?
   /// The zone of times without an offset; `nil` for UTC.
   var zone: LocalZone?
-  /// Whether small numbers are milliseconds, as in the bounds of a query; else they are refused,
+  /// Whether small numbers are milliseconds, as in the bounds of a query; else they are rejected,
   /// since they are as likely seconds, days, or the time since a device was started.
   var allowsEarly = false
-  /// Times before this one are refused, since their readings would be forgotten at once.
+  /// Times before this one are rejected, since their readings would be forgotten at once.
   var expiry = Int64.min
 
   init() {}

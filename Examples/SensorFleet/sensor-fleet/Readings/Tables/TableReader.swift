@@ -223,7 +223,7 @@ final class TableReader: ReadingsFile {
     }
   }
 
-  /// Refuses a value in another unit than those before: its number means something else.
+  /// Rejects a value in another unit than those before: its number means something else.
   private func check(_ unit: String, of name: String, _ cell: String) throws(FieldError) {
     guard let first = self.units[name] else {
       self.units[name] = unit

@@ -1,7 +1,7 @@
 package import RaftJSON
 
 /// Why a command had no effect; each case has a code in messages.
-package enum FleetRefusal: Error, Hashable, Sendable {
+package enum FleetRejection: Error, Hashable, Sendable {
   /// The fleet already has its shards.
   case alreadyFounded
   /// The fleet has no shards yet.
@@ -32,11 +32,11 @@ package enum FleetRefusal: Error, Hashable, Sendable {
   case cannotLeave(String)
   /// The server has left the fleet, so it is not registered again.
   case hasLeft(ServerID)
-  /// A refusal by another server, with its code and text.
+  /// A rejection by another server, with its code and text.
   case told(code: String, String)
 }
 
-extension FleetRefusal: CustomStringConvertible {
+extension FleetRejection: CustomStringConvertible {
   /// The problem and, where there is one, the remedy.
   package var description: String {
     switch self {
@@ -87,9 +87,9 @@ extension FleetRefusal: CustomStringConvertible {
   }
 }
 
-extension FleetRefusal: JSONWritable {
-  /// Reads a refusal by another server.
-  package static func told(_ json: JSONNode) throws(JSONError) -> FleetRefusal {
+extension FleetRejection: JSONWritable {
+  /// Reads a rejection by another server.
+  package static func told(_ json: JSONNode) throws(JSONError) -> FleetRejection {
     .told(code: try json["code"].string(), try json["message"].string())
   }
 

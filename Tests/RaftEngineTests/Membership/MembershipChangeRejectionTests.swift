@@ -2,8 +2,8 @@ import RaftEngine
 import TestPace
 import Testing
 
-@Suite("Changes of the membership that are refused, and what they must not touch")
-struct MembershipChangeRefusalTests {
+@Suite("Changes of the membership that are rejected, and what they must not touch")
+struct MembershipChangeRejectionTests {
   private static func error(
     of change: MembershipChange, to membership: Membership
   ) -> MembershipError? {
@@ -42,7 +42,7 @@ struct MembershipChangeRefusalTests {
       Self.error(of: .batch([.removeMembers([3]), .addLearners([server(3)])]), to: before) == nil)
   }
 
-  @Test("A change that names a member twice is refused")
+  @Test("A change that names a member twice is rejected")
   func duplicates() throws {
     let before = try membership([1, 2])
     let twice = [server(3), server(3, address: "elsewhere")]

@@ -4,7 +4,7 @@ import TestNetwork
 import Testing
 
 /// The error that the closure throws; `nil` if it throws none.
-func refusal<Value>(_ body: () throws -> Value) -> CodecError? {
+func rejection<Value>(_ body: () throws -> Value) -> CodecError? {
   do {
     _ = try body()
     return nil
@@ -14,8 +14,8 @@ func refusal<Value>(_ body: () throws -> Value) -> CodecError? {
   }
 }
 
-/// Checks that the decoder refuses the bytes if any single bit is flipped.
-func expectEveryFlipRefused(
+/// Checks that the decoder rejects the bytes if any single bit is flipped.
+func expectEveryFlipRejected(
   of bytes: [UInt8], sourceLocation: SourceLocation = #_sourceLocation,
   _ decode: ([UInt8]) throws -> Void
 ) {
@@ -23,8 +23,8 @@ func expectEveryFlipRefused(
   for index in bytes.indices {
     for bit in 0..<8 {
       flipped[index] = bytes[index] ^ (1 << bit)
-      let refused = refusal { try decode(flipped) }
-      if refused == nil {
+      let rejected = rejection { try decode(flipped) }
+      if rejected == nil {
         Issue.record("bit \(bit) of byte \(index) may change", sourceLocation: sourceLocation)
       }
     }
@@ -32,14 +32,14 @@ func expectEveryFlipRefused(
   }
 }
 
-/// Checks that the decoder refuses every proper prefix of the bytes.
-func expectEveryPrefixRefused(
+/// Checks that the decoder rejects every proper prefix of the bytes.
+func expectEveryPrefixRejected(
   of bytes: [UInt8], sourceLocation: SourceLocation = #_sourceLocation,
   _ decode: ([UInt8]) throws -> Void
 ) {
   for count in bytes.indices {
     let prefix = Array(bytes[..<count])
-    if refusal({ try decode(prefix) }) == nil {
+    if rejection({ try decode(prefix) }) == nil {
       Issue.record("the first \(count) bytes are enough", sourceLocation: sourceLocation)
     }
   }
@@ -64,6 +64,6 @@ func disturb(
         changed.removeLast(Int.random(in: 0...changed.count, using: &random))
       }
     }
-    _ = refusal { try decode(changed) }
+    _ = rejection { try decode(changed) }
   }
 }

@@ -2,8 +2,8 @@ internal import Raft
 internal import RaftCodec
 
 extension RequestError {
-  /// The error as a refusal on the wire.
-  var refusal: Refusal {
+  /// The error as a rejection on the wire.
+  var rejection: Refusal {
     switch self {
     case .refused(let reason): .contact(reason)
     case .busy: .overloaded
@@ -13,10 +13,10 @@ extension RequestError {
 }
 
 extension TransportError {
-  /// The error for the sender of a refused message.
-  init(_ refusal: Refusal) {
+  /// The error for the sender of a rejected message.
+  init(_ rejection: Refusal) {
     self =
-      switch refusal {
+      switch rejection {
       case .contact(let reason): .refused(reason)
       case .notMember(let logID): .remote("this node was removed by the membership at \(logID)")
       case .unsupported(let what): .unsupported(what)

@@ -4,8 +4,8 @@ import Testing
 
 /// Invalid logs and operations on them are programming errors, which stop the process.
 @Suite("Impossible logs")
-struct LogIDListRefusalTests {
-  @Test("Runs that leave a gap after the purged entries are refused", .exitsProcess)
+struct LogIDListRejectionTests {
+  @Test("Runs that leave a gap after the purged entries are rejected", .exitsProcess)
   func gap() async {
     await #expect(processExitsWith: .failure) {
       _ = LogIDList(
@@ -14,7 +14,7 @@ struct LogIDListRefusalTests {
     }
   }
 
-  @Test("Runs of decreasing leaderships are refused", .exitsProcess)
+  @Test("Runs of decreasing leaderships are rejected", .exitsProcess)
   func decreasing() async {
     await #expect(processExitsWith: .failure) {
       _ = LogIDList(
@@ -26,7 +26,7 @@ struct LogIDListRefusalTests {
     }
   }
 
-  @Test("A last entry that no run contains is refused", .exitsProcess)
+  @Test("A last entry that no run contains is rejected", .exitsProcess)
   func lastOutside() async {
     await #expect(processExitsWith: .failure) {
       _ = LogIDList(last: LogID(term: 1, node: 1, index: 9))
