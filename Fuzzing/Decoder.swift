@@ -62,7 +62,8 @@ struct Decoder {
   }
 }
 
-/// Why a decoder of this folder rejects bytes that the product's decoder does not see as a whole.
+/// Why a decoder of this directory rejects bytes that the product's decoder does not see as a
+/// whole.
 struct Rejected: Error {}
 
 /// Numbers in bytes, to make checksums right: a fuzzer does not guess them.

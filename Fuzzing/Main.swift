@@ -6,9 +6,10 @@ import RaftPlatform
 
 /// Runs libFuzzer with one decoder.
 ///
-/// `fuzz DECODER PATH [OPTION…]` starts libFuzzer with these options. If the path is a folder, it gets
-/// what our own encoder makes, and what the fuzzer finds; a file is tried alone. With `planted` before
-/// the name, the codec believes the numbers of elements that it reads. `fuzz` alone names the decoders.
+/// `fuzz DECODER PATH [OPTION…]` starts libFuzzer with these options. If the path is a directory,
+/// it gets what our own encoder makes, and what the fuzzer finds; a file is tried alone. With
+/// `planted` before the name, the codec believes the numbers of elements that it reads. `fuzz`
+/// alone names the decoders.
 @main
 enum Main {
   nonisolated(unsafe) private static var decoder = Decoder.all[0]

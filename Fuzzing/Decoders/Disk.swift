@@ -26,8 +26,8 @@ extension Decoder {
       Decoder(
         "identities",
         [
-          FolderIdentity(node: 1, incarnation: Incarnation(2), cluster: nil, stage: .making),
-          FolderIdentity(
+          DirectoryIdentity(node: 1, incarnation: Incarnation(2), cluster: nil, stage: .making),
+          DirectoryIdentity(
             node: 1, incarnation: Incarnation(2), cluster: ClusterID(high: 3, low: 4),
             stage: .ready,
             newestSegment: 5),
@@ -35,7 +35,7 @@ extension Decoder {
         read: { bytes in
           var bytes = bytes
           if bytes.count == 64 { bytes.store(CRC32C.checksum(of: bytes, in: 0..<60), at: 60) }
-          return try FolderIdentity(decoding: bytes)
+          return try DirectoryIdentity(decoding: bytes)
         }),
       Decoder("stored-values", oneOf: storedValues),
       Decoder(

@@ -22,13 +22,15 @@ public final class FileStore: Sendable {
   /// The node's snapshots.
   public let snapshots: FileSnapshotStore
 
-  private init(_ folder: Folder, configuration: FileStoreConfiguration) throws(StorageError) {
-    self.directory = folder.layout.root
-    self.incarnation = folder.identity.incarnation
+  private init(_ directory: LockedDirectory, configuration: FileStoreConfiguration)
+    throws(StorageError)
+  {
+    self.directory = directory.layout.root
+    self.incarnation = directory.identity.incarnation
     let shelf = Monitor(SnapshotShelf())
-    self.log = try FileLogStore(folder, beside: shelf, configuration: configuration)
+    self.log = try FileLogStore(directory, beside: shelf, configuration: configuration)
     self.snapshots = FileSnapshotStore(
-      folder, shelf: shelf, snapshotCount: configuration.snapshotCount)
+      directory, shelf: shelf, snapshotCount: configuration.snapshotCount)
   }
 
   /// Opens a directory, or creates it and its parents.
@@ -48,10 +50,10 @@ public final class FileStore: Sendable {
     fileSystem: any FileSystem = SystemFileSystem(),
     configuration: FileStoreConfiguration = FileStoreConfiguration()
   ) async throws(StorageError) -> FileStore {
-    let folder = try await Folder.open(
+    let dir = try await LockedDirectory.open(
       directory, node: node, cluster: cluster, fileSystem: fileSystem,
       configuration: configuration)
-    let store = try FileStore(folder, configuration: configuration)
+    let store = try FileStore(dir, configuration: configuration)
     do throws(StorageError) {
       try await store.snapshots.prepare()
     } catch {

@@ -16,7 +16,7 @@ public final class CertificateAuthority {
 
   /// The cluster that all certificates name.
   public let cluster: String
-  private let folder: String
+  private let directory: String
   /// All of `ca.crt`, which lists further authorities while one replaces another.
   private let trusted: [OpaquePointer]
   private let certificate: OpaquePointer
@@ -28,10 +28,10 @@ public final class CertificateAuthority {
   /// Opens the authority in a directory, or makes a new one that is valid for ten years.
   ///
   /// - Parameters:
-  ///   - folder: The directory of `ca.crt` and `ca.key`.
+  ///   - directory: The directory of `ca.crt` and `ca.key`.
   ///   - cluster: The name of the cluster: letters, digits, `-`, `.` and `_`.
   /// - Throws: ``TLSError`` if the name has another character, or the files cannot be used.
-  public init(in folder: String, for cluster: String) throws(TLSError) {
+  public init(in directory: String, for cluster: String) throws(TLSError) {
     let isName = cluster.utf8.allSatisfy { byte in
       switch byte {
       case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
@@ -45,10 +45,10 @@ public final class CertificateAuthority {
       throw TLSError(
         "'\(cluster)' is no name of a cluster: use letters, digits, '-', '.' and '_'")
     }
-    guard mkdir(folder, 0o755) == 0 || errno == EEXIST else {
-      throw TLSError(errnoAt: folder)
+    guard mkdir(directory, 0o755) == 0 || errno == EEXIST else {
+      throw TLSError(errnoAt: directory)
     }
-    let paths = (certificate: "\(folder)/\(TLSContext.authorities)", key: "\(folder)/ca.key")
+    let paths = (certificate: "\(directory)/\(TLSContext.authorities)", key: "\(directory)/ca.key")
     if access(paths.key, F_OK) != 0 {
       guard access(paths.certificate, F_OK) != 0 else {
         throw TLSError("\(paths.certificate) is there, but its key \(paths.key) is not")
@@ -65,7 +65,7 @@ public final class CertificateAuthority {
       EVP_PKEY_free(key)
       throw error
     }
-    (self.cluster, self.folder, self.trusted, self.key) = (cluster, folder, trusted, key)
+    (self.cluster, self.directory, self.trusted, self.key) = (cluster, directory, trusted, key)
   }
 
   deinit {
@@ -114,10 +114,10 @@ public final class CertificateAuthority {
   /// - Parameters:
   ///   - subject: For whom it is.
   ///   - days: How long it is valid.
-  ///   - folder: The directory; made if it is missing.
+  ///   - directory: The directory; made if it is missing.
   /// - Throws: ``TLSError`` if a name is not valid, or a file cannot be written.
   public func issue(
-    for subject: Subject, validFor days: Int = 365, into folder: String
+    for subject: Subject, validFor days: Int = 365, into directory: String
   ) throws(TLSError) {
     let name: String
     var alternatives: [String]
@@ -150,16 +150,16 @@ public final class CertificateAuthority {
         (NID_authority_key_identifier, "keyid"),
       ])
     defer { X509_free(certificate) }
-    guard mkdir(folder, 0o755) == 0 || errno == EEXIST else {
-      throw TLSError(errnoAt: folder)
+    guard mkdir(directory, 0o755) == 0 || errno == EEXIST else {
+      throw TLSError(errnoAt: directory)
     }
-    try PEM.write("\(folder)/\(TLSContext.authorities)", mode: 0o644) { file in
+    try PEM.write("\(directory)/\(TLSContext.authorities)", mode: 0o644) { file in
       self.trusted.allSatisfy { PEM_write_bio_X509(file, $0) == 1 } ? 1 : 0
     }
-    try PEM.write("\(folder)/\(TLSContext.key)", mode: 0o600) {
+    try PEM.write("\(directory)/\(TLSContext.key)", mode: 0o600) {
       PEM_write_bio_PrivateKey($0, key, nil, nil, 0, nil, nil)
     }
-    try PEM.write("\(folder)/\(TLSContext.certificate)", mode: 0o644) {
+    try PEM.write("\(directory)/\(TLSContext.certificate)", mode: 0o644) {
       PEM_write_bio_X509($0, certificate)
     }
   }

@@ -101,7 +101,8 @@ struct CertificateRules {
     var faults: [Fault] = []
     func add(_ kind: Fault.Kind, _ text: String?) {
       guard let text else { return }
-      faults.append(Fault(kind: kind, text: "\(context.folder)/\(TLSContext.certificate) \(text)"))
+      faults.append(
+        Fault(kind: kind, text: "\(context.directory)/\(TLSContext.certificate) \(text)"))
     }
     guard let own = context.own else {
       add(.missing, self.servers.isEmpty ? nil : "is missing")
@@ -139,7 +140,7 @@ struct CertificateRules {
   /// authority of its own certificate.
   func rejectionReason(toReplacing old: TLSContext, by new: TLSContext) -> String? {
     guard let before = old.own else { return nil }
-    let path = "\(new.folder)/\(TLSContext.certificate)"
+    let path = "\(new.directory)/\(TLSContext.certificate)"
     guard let after = new.own else { return "\(path) is missing" }
     let known = self.faults(of: old).map(\.kind)
     if let fault = self.faults(of: new).first(where: { !known.contains($0.kind) }) {

@@ -16,24 +16,24 @@ extension ConnectionSecurity {
   /// tokens are used; one with the URI `raft://orders` accepts the members of that cluster under
   /// any address, and one without it the host that its address names.
   ///
-  /// An application's `HTTPServer` admits clients without a certificate, unless its configuration has
-  /// `clientCertificate = .required`.
+  /// An application's `HTTPServer` admits clients without a certificate, unless its configuration
+  /// has `clientCertificate = .required`.
   ///
   /// A raft port looks for replaced files every second, other users at their next connection. The
   /// earlier files stay in use if the new certificate is missing, not valid now, from an authority
   /// that is not trusted, or somebody else's.
   ///
   /// - Parameters:
-  ///   - folder: The directory of the certificates.
+  ///   - directory: The directory of the certificates.
   ///   - mode: Which connections are encrypted.
-  ///   - log: Called when certificates are replaced or rejected, and with the faults of those in use.
-  ///     A `RaftServer` writes the same to its own log.
+  ///   - log: Called when certificates are replaced or rejected, and with the faults of those in
+  ///     use. A `RaftServer` writes the same to its own log.
   /// - Throws: ``TLSError`` if the files are missing, do not fit together or need a passphrase.
   public static func tls(
-    certificates folder: String, mode: Mode = .require,
+    certificates directory: String, mode: Mode = .require,
     log: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(TLSError) -> ConnectionSecurity {
-    try .tls(certificates: folder, names: .raft, mode: mode, log: log)
+    try .tls(certificates: directory, names: .raft, mode: mode, log: log)
   }
 
   /// TLS 1.3 with the certificates in a directory, which identify members by these names.
@@ -42,15 +42,16 @@ extension ConnectionSecurity {
   ///
   /// - Throws: ``TLSError`` if a host in `names` is not valid, or the files cannot be used.
   public static func tls(
-    certificates folder: String, names: Names, mode: Mode = .require,
+    certificates directory: String, names: Names, mode: Mode = .require,
     log: @escaping @Sendable (String) -> Void = { _ in }
   ) throws(TLSError) -> ConnectionSecurity {
-    guard !folder.isEmpty else { throw TLSError("the name of the directory is empty") }
+    guard !directory.isEmpty else { throw TLSError("the name of the directory is empty") }
     var hosts: [HostPattern]?
     if case .dns(let members) = names {
       hosts = try members.map { host throws(TLSError) in try HostPattern(host) }
     }
-    return ConnectionSecurity(try CertificateFolder(folder, hosts: hosts, log: log), mode: mode)
+    return ConnectionSecurity(
+      try CertificateDirectory(directory, hosts: hosts, log: log), mode: mode)
   }
 }
 

@@ -21,22 +21,22 @@ final class TLSContext: @unchecked Sendable {
 
   /// Not changed after the initializer; OpenSSL counts its users by atomic operations.
   let pointer: OpaquePointer
-  let folder: String
+  let directory: String
   /// `nil` for a client without a certificate.
   let own: LocalCertificate?
 
-  init(_ folder: String) throws(TLSError) {
+  init(_ directory: String) throws(TLSError) {
     guard let pointer = SSL_CTX_new(TLS_method()) else {
       throw TLSError("OpenSSL makes no context: \(OpenSSLFailure.take())")
     }
     do throws(TLSError) {
-      try Self.configure(pointer, trusting: "\(folder)/\(Self.authorities)")
-      self.own = try Self.load(folder, into: pointer)
+      try Self.configure(pointer, trusting: "\(directory)/\(Self.authorities)")
+      self.own = try Self.load(directory, into: pointer)
     } catch {
       SSL_CTX_free(pointer)
       throw error
     }
-    (self.pointer, self.folder) = (pointer, folder)
+    (self.pointer, self.directory) = (pointer, directory)
   }
 
   deinit {
@@ -63,10 +63,10 @@ final class TLSContext: @unchecked Sendable {
     SSL_CTX_set_cert_verify_callback(pointer, { store, _ in TLSChannel.verify(store) }, nil)
   }
 
-  private static func load(_ folder: String, into pointer: OpaquePointer) throws(TLSError)
+  private static func load(_ directory: String, into pointer: OpaquePointer) throws(TLSError)
     -> LocalCertificate?
   {
-    let paths = (certificate: "\(folder)/\(Self.certificate)", key: "\(folder)/\(Self.key)")
+    let paths = (certificate: "\(directory)/\(Self.certificate)", key: "\(directory)/\(Self.key)")
     guard access(paths.certificate, F_OK) == 0 || access(paths.key, F_OK) == 0 else { return nil }
     let chain = try PEM.certificates(in: paths.certificate)
     defer { for certificate in chain { X509_free(certificate) } }

@@ -86,7 +86,7 @@ struct HistoryTests {
     #expect(FinalCheck.checkLinearizability(history).count == 1)
   }
 
-  @Test("A finding decides about the exit status and names its seed and the folder")
+  @Test("A finding decides about the exit status and names its seed and the directory")
   func report() {
     var tally = Tally()
     tally.rounds = 1

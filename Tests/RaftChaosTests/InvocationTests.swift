@@ -94,9 +94,9 @@ struct InvocationTests {
 
   @Test("A control file has no fault in it, and keeps what is written to it")
   func control() throws {
-    let folder = try TemporaryFolder(prefix: "raft-chaos-tests-")
-    defer { folder.remove() }
-    let control = try FaultControl(at: folder.path + "/faults")
+    let directory = try TemporaryDirectory(prefix: "raft-chaos-tests-")
+    defer { directory.remove() }
+    let control = try FaultControl(at: directory.path + "/faults")
     #expect(control[.freeBytes] == -1)
     for word in [FaultControl.Word.failWrites, .failSyncs, .stall, .clockOffset, .lyingSyncs] {
       #expect(control[word] == 0)

@@ -43,12 +43,12 @@ struct PowerCutTests {
     #expect(left == [1, 2, 3])
   }
 
-  /// A folder with a file of which the medium has an older content, and a file without a synced
+  /// A directory with a file of which the medium has an older content, and a file without a synced
   /// name; what a power cut leaves of both.
   private func strike(_ seed: UInt64) throws -> (synced: [UInt8], hasUnsynced: Bool) {
-    let folder = try TemporaryFolder(prefix: "raft-chaos-tests-")
-    defer { folder.remove() }
-    let (data, medium) = ("\(folder.path)/data", "\(folder.path)/medium")
+    let directory = try TemporaryDirectory(prefix: "raft-chaos-tests-")
+    defer { directory.remove() }
+    let (data, medium) = ("\(directory.path)/data", "\(directory.path)/medium")
     for name in ["\(data)/log", "\(medium)/objects", "\(medium)/live", "\(medium)/tree/log"] {
       try self.files.createDirectory(name)
     }
@@ -74,7 +74,7 @@ struct PowerCutTests {
   }
 
   @Test("Files keep what the medium has of them; names that were not synced may be gone")
-  func folders() throws {
+  func directories() throws {
     var contents: Set<[UInt8]> = []
     var names: Set<Bool> = []
     for seed in 0..<40 as Range<UInt64> {
@@ -89,17 +89,17 @@ struct PowerCutTests {
 
   @Test("Bits are flipped in complete files of the log, and nowhere behind their records")
   func flips() throws {
-    let folder = try TemporaryFolder(prefix: "raft-chaos-tests-")
-    defer { folder.remove() }
-    try self.files.createDirectory(folder.path + "/log")
-    let first = folder.path + "/log/00000000000000000001.log"
-    let last = folder.path + "/log/00000000000000000002.log"
+    let directory = try TemporaryDirectory(prefix: "raft-chaos-tests-")
+    defer { directory.remove() }
+    try self.files.createDirectory(directory.path + "/log")
+    let first = directory.path + "/log/00000000000000000001.log"
+    let last = directory.path + "/log/00000000000000000002.log"
     try self.write([UInt8](repeating: 0, count: 900), to: first)
     var header = [UInt8](repeating: 0, count: 128)
     header[48] = 0x2C
     header[49] = 0x01
     try self.write(header, to: last)
-    let sealed = SealedData(in: folder.path)
+    let sealed = SealedData(in: directory.path)
     #expect(try sealed.segments() == [SealedData.Extent(path: first, length: 300)])
     var chance = SeededGenerator(seed: 4)
     for _ in 0..<20 {

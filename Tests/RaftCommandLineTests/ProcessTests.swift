@@ -8,9 +8,9 @@ import Testing
 struct ProcessTests {
   @Test("A child's first line, its output and its ending are reported")
   func child() async throws {
-    let folder = try TemporaryFolder(prefix: "raft-command-line-tests-")
-    defer { folder.remove() }
-    let errors = "\(folder.path)/errors"
+    let directory = try TemporaryDirectory(prefix: "raft-command-line-tests-")
+    defer { directory.remove() }
+    let errors = "\(directory.path)/errors"
     let child = try await ChildProcess.start(
       "/bin/sh", ["-c", "echo one; echo two; echo three >&2; exit 7"], standardError: errors)
     #expect(await child.line(within: .seconds(20).patient) == "one")
@@ -77,14 +77,14 @@ struct ProcessTests {
     #expect(CurrentExecutable.sibling("raft-kv", of: program) == "/b/raft-kv")
   }
 
-  @Test("A temporary folder has its real path, however TMPDIR is written", .exitsProcess)
-  func temporaryFolder() async {
+  @Test("A temporary directory has its real path, however TMPDIR is written", .exitsProcess)
+  func temporaryDirectory() async {
     await #expect(processExitsWith: .success) {
-      let outer = try TemporaryFolder(prefix: "raft-command-line-tests-")
+      let outer = try TemporaryDirectory(prefix: "raft-command-line-tests-")
       defer { outer.remove() }
       symlink(".", "\(outer.path)/link")
       setenv("TMPDIR", "\(outer.path)/link/", 1)
-      #expect(try TemporaryFolder(prefix: "a").path.dropLast(6) == "\(outer.path)/a")
+      #expect(try TemporaryDirectory(prefix: "a").path.dropLast(6) == "\(outer.path)/a")
     }
   }
 

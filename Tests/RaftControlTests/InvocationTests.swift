@@ -6,15 +6,16 @@ import Testing
 
 @Suite("raftctl parses its arguments, or reports what is wrong with them")
 struct InvocationTests {
-  @Test("Each verb takes a folder, and a format")
-  func takesFolders() throws {
-    #expect(try Invocation(["log", "inspect", "n1"]) == .inspectLog(FolderOptions(folder: "n1")))
+  @Test("Each verb takes a directory, and a format")
+  func takesDirectories() throws {
+    #expect(
+      try Invocation(["log", "inspect", "n1"]) == .inspectLog(DirectoryOptions(directory: "n1")))
     #expect(
       try Invocation(["log", "verify", "n1", "--format", "json"])
-        == .verifyLog(FolderOptions(folder: "n1", format: .json)))
+        == .verifyLog(DirectoryOptions(directory: "n1", format: .json)))
     #expect(
       try Invocation(["snapshot", "inspect", "n1", "--content"])
-        == .inspectSnapshots(FolderOptions(folder: "n1"), content: .checked))
+        == .inspectSnapshots(DirectoryOptions(directory: "n1"), content: .checked))
   }
 
   @Test("A dump has bounds in a table, and none in JSON unless they are asked for")

@@ -13,10 +13,10 @@ struct OutputTests {
   ///
   /// - Returns: The exit status, and what was written to standard error.
   private static func run(_ line: String) async throws -> (status: Int32?, errors: String) {
-    let folder = try TemporaryFolder(prefix: "output-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "output-tests-")
+    defer { directory.remove() }
     let programs = try CurrentExecutable.sibling("")
-    let errors = "\(folder.path)/errors"
+    let errors = "\(directory.path)/errors"
     let shell = try await ChildProcess.start(
       "/bin/sh", ["-c", "PATH=\(programs):$PATH; \(line)"], standardError: errors)
     let ending = await shell.end(within: .seconds(60).patient)

@@ -45,7 +45,7 @@ struct ArgumentsTests {
     }
   }
 
-  @Test("A server takes a folder, timings, and how often it makes a snapshot")
+  @Test("A server takes a directory, timings, and how often it makes a snapshot")
   func serveOptions() throws {
     let options = try #require(
       try self.options(

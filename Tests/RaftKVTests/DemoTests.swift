@@ -28,8 +28,8 @@ struct DemoTests {
     "The demonstration loses its leader and no line, and leaves nothing behind",
     arguments: [nil, 600])
   func demo(lines: Int?) async throws {
-    try await Program.withFolder { folder in
-      let (count, file) = (lines ?? DemoVerb.lineCount, "\(folder)/lines.txt")
+    try await Program.withDirectory { directory in
+      let (count, file) = (lines ?? DemoVerb.lineCount, "\(directory)/lines.txt")
       try Self.writeLines(count, to: file)
       let outcome = try await Program.run(
         ["demo"] + (lines == nil ? [] : ["--load", file]), within: .seconds(60).patient)
@@ -55,11 +55,11 @@ struct DemoTests {
       SIGTERM, SIGINT, SIGKILL,
     ])
   func interrupted(signal: Int32) async throws {
-    try await Program.withFolder { folder in
+    try await Program.withDirectory { directory in
       // Enough that it is still under way when the signal comes.
-      try Self.writeLines(200_000, to: "\(folder)/lines.txt")
+      try Self.writeLines(200_000, to: "\(directory)/lines.txt")
       let demo = try await Program.start(
-        ["demo", "--load", "\(folder)/lines.txt"], in: folder)
+        ["demo", "--load", "\(directory)/lines.txt"], in: directory)
       defer { demo.signal(SIGKILL) }
       #expect(try await Program.await { demo.output.contains("form a cluster") })
       let pids = Self.pids(in: demo.output)
@@ -78,27 +78,27 @@ struct DemoTests {
       let data = try #require(demo.output.split(separator: "their data in ").dropFirst().first)
       let path = String(data.prefix { !$0.isNewline })
       #expect((access(path, F_OK) == 0) == (signal == SIGKILL))
-      if signal == SIGKILL { TemporaryFolder(existing: path).remove() }
+      if signal == SIGKILL { TemporaryDirectory(existing: path).remove() }
     }
   }
 
   @Test("What was acknowledged is there after all servers were killed at once")
   func killAll() async throws {
-    try await Program.withCluster { servers, folder in
-      try Self.writeLines(3000, to: "\(folder)/lines.txt")
-      try await HTTPClient.with { try await Self.killAll(servers, in: folder, http: $0) }
+    try await Program.withCluster { servers, directory in
+      try Self.writeLines(3000, to: "\(directory)/lines.txt")
+      try await HTTPClient.with { try await Self.killAll(servers, in: directory, http: $0) }
     }
   }
 
   private static func killAll(
-    _ servers: ServerList<NodeID>, in folder: String, http: HTTPClient
+    _ servers: ServerList<NodeID>, in directory: String, http: HTTPClient
   ) async throws {
     let patience = KVClient.Patience(
       total: .seconds(20).patient, attempt: .seconds(3).patient, pause: .milliseconds(100))
     let client = KVClient(servers.all.map(\.api), http: http, patience: patience)
     let ledger = Ledger()
     let loader = Loader(
-      client: client, source: try LineSource(path: "\(folder)/lines.txt"), concurrency: 32)
+      client: client, source: try LineSource(path: "\(directory)/lines.txt"), concurrency: 32)
     let loading = Task { try await loader.run { line, receipt in ledger.note(line, receipt) } }
     #expect(await ledger.reaching(1000).value(within: .seconds(60).patient) != nil)
     await servers.killAll()

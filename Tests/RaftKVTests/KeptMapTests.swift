@@ -10,7 +10,7 @@ import Testing
 struct KeptMapTests {
   @Test("It needs a fingerprint only once it has rows")
   func withoutFingerprint() async throws {
-    let directory = try TemporaryFolder(prefix: "raft-kv-tests-")
+    let directory = try TemporaryDirectory(prefix: "raft-kv-tests-")
     defer { directory.remove() }
     let store = try await RocksDBStore.open(directory: directory.path, node: 1)
     let position = LogID(term: 1, node: 1, index: 2)

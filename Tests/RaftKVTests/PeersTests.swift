@@ -145,7 +145,7 @@ struct PeersTests {
     try await Trio.with { trio in
       try await trio.start()
       #expect(await trio.set("a", at: trio.servers[1]).hasPrefix(#"{"Ok":"#))
-      let (file, first) = ("\(trio.folder)/backup", trio.servers[0])
+      let (file, first) = ("\(trio.directory)/backup", trio.servers[0])
       await first.kill()
       let cluster = trio.servers.map { "\($0.api)" }.joined(separator: ",")
       let taken = try await Program.run(["backup", file, "--cluster", cluster])
@@ -177,7 +177,7 @@ struct PeersTests {
   @Test("Probes need no credentials, and a backup does")
   func credentials() async throws {
     try await Trio.with { trio in
-      let (server, file) = (trio.servers[0], "\(trio.folder)/access")
+      let (server, file) = (trio.servers[0], "\(trio.directory)/access")
       #expect(Output.write("operate token rule\n", toFile: file))
       try await server.start(with: ["--access", file])
       #expect(await trio.ask(server, "/metrics").hasPrefix("say who you are"))

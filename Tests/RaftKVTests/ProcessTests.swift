@@ -33,32 +33,32 @@ struct ProcessTests {
   @Test("A server says where it listens, and shuts down gracefully on a signal")
   func serveAndStop() async throws {
     for signal in [SIGTERM, SIGINT] {
-      try await Program.withFolder { folder in
+      try await Program.withDirectory { directory in
         let child = try await Program.start(
-          Program.serve(3, "--data", "\(folder)/data"), in: folder)
+          Program.serve(3, "--data", "\(directory)/data"), in: directory)
         let line = try #require(await child.line(within: .seconds(20).patient))
         let ready = try JSONDocument(line).root["ready"]
         #expect(try ready["id"].uint64() == 3)
-        #expect(try ready["data"].string() == "\(folder)/data")
+        #expect(try ready["data"].string() == "\(directory)/data")
         #expect(try SocketAddress(parsing: ready["api_addr"].string()).port != 0)
         #expect(try SocketAddress(parsing: ready["raft_addr"].string()).port != 0)
         child.signal(signal)
         #expect(await child.end(within: .seconds(20).patient) == .exited(0))
-        #expect(Program.errors(in: folder).hasSuffix("Z info server stopped node=3\n"))
+        #expect(Program.errors(in: directory).hasSuffix("Z info server stopped node=3\n"))
       }
     }
   }
 
   @Test("With --log-format json, the reason for a failed start is JSON too")
   func jsonLog() async throws {
-    try await Program.withFolder { folder in
+    try await Program.withDirectory { directory in
       let words = Program.serve(
-        3, "--access", "\(folder)/none", "--log-format", "json", "--log-level", "error")
+        3, "--access", "\(directory)/none", "--log-format", "json", "--log-level", "error")
       let outcome = try await Program.run(words)
       #expect(outcome.ending == .exited(ExitCode.unusable.rawValue))
       let record = try JSONDocument(outcome.errors).root
       #expect(try record["message"].string() == "server failed")
-      #expect(try record["reason"].string().contains("\(folder)/none"))
+      #expect(try record["reason"].string().contains("\(directory)/none"))
     }
   }
 
@@ -76,11 +76,11 @@ struct ProcessTests {
 
   @Test("A flight recording survives SIGKILL, and the next process continues it")
   func recording() async throws {
-    try await Program.withFolder { folder in
-      let data = "\(folder)/data"
+    try await Program.withDirectory { directory in
+      let data = "\(directory)/data"
       var sizes: [Int] = []
       for _ in 0..<2 {
-        let child = try await Program.start(Program.serve(3, "--data", data), in: folder)
+        let child = try await Program.start(Program.serve(3, "--data", data), in: directory)
         _ = try #require(await child.line(within: .seconds(20).patient))
         child.signal(SIGKILL)
         #expect(await child.end(within: .seconds(20).patient) == .killed(signal: SIGKILL))
@@ -98,8 +98,8 @@ struct ProcessTests {
 
   @Test("A port that is in use is reported in one line, with status 2")
   func portInUse() async throws {
-    try await Program.withFolder { folder in
-      let first = try await Program.start(Program.serve(1), in: folder)
+    try await Program.withDirectory { directory in
+      let first = try await Program.start(Program.serve(1), in: directory)
       defer { first.signal(SIGKILL) }
       let line = try #require(await first.line(within: .seconds(20).patient))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
@@ -116,11 +116,12 @@ struct ProcessTests {
     }
   }
 
-  @Test("A data folder that belongs to another, is in use or is newer is reported, with status 2")
-  func badFolders() async throws {
-    try await Program.withFolder { folder in
-      let data = "\(folder)/data"
-      let first = try await Program.start(Program.serve(1, "--data", data), in: folder)
+  @Test(
+    "A data directory that belongs to another, is in use or is newer is reported, with status 2")
+  func badDirectories() async throws {
+    try await Program.withDirectory { directory in
+      let data = "\(directory)/data"
+      let first = try await Program.start(Program.serve(1, "--data", data), in: directory)
       defer { first.signal(SIGKILL) }
       _ = try #require(await first.line(within: .seconds(20).patient))
       let inUse = try await Program.run(Program.serve(1, "--data", data))
@@ -142,9 +143,9 @@ struct ProcessTests {
       #expect(newer.ending == .exited(2))
       #expect(newer.errors.contains("was written by a newer version"))
 
-      let noFolder = try await Program.run(Program.serve(1, "--data", "\(data)/IDENTITY/x"))
-      #expect(noFolder.ending == .exited(2))
-      for outcome in [inUse, foreign, newer, noFolder] {
+      let noDirectory = try await Program.run(Program.serve(1, "--data", "\(data)/IDENTITY/x"))
+      #expect(noDirectory.ending == .exited(2))
+      for outcome in [inUse, foreign, newer, noDirectory] {
         #expect(outcome.errors.split(separator: "\n").count == 1, "\(outcome.errors)")
       }
     }
@@ -152,8 +153,8 @@ struct ProcessTests {
 
   @Test("Clients without a server say so with status 1, and an unreadable path with 2")
   func clients() async throws {
-    try await Program.withFolder { folder in
-      let server = try await Program.start(Program.serve(1), in: folder)
+    try await Program.withDirectory { directory in
+      let server = try await Program.start(Program.serve(1), in: directory)
       let line = try #require(await server.line(within: .seconds(20).patient))
       let api = try JSONDocument(line).root["ready"]["api_addr"].string()
       func get(from address: String) async throws -> Program.Outcome {

@@ -21,20 +21,20 @@ enum Program {
   static let path = (try? CurrentExecutable.sibling("raft-kv")) ?? "raft-kv"
 
   /// Calls the body with a temporary directory for data and standard error.
-  static func withFolder(_ body: (String) async throws -> Void) async throws {
-    let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
-    defer { folder.remove() }
-    try await body(folder.path)
+  static func withDirectory(_ body: (String) async throws -> Void) async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-kv-tests-")
+    defer { directory.remove() }
+    try await body(directory.path)
   }
 
   /// Calls `body` with running servers that belong to no cluster yet, and kills them afterwards.
   static func withServers(
-    _ ids: [NodeID] = [1, 2, 3], in folder: String, _ options: [String] = [],
+    _ ids: [NodeID] = [1, 2, 3], in directory: String, _ options: [String] = [],
     _ body: (ServerList<NodeID>) async throws -> Void
   ) async throws {
     let servers = ServerList<NodeID>()
     let result = await outcome {
-      for id in ids { try await servers.start(id, program: self.path, in: folder, options) }
+      for id in ids { try await servers.start(id, program: self.path, in: directory, options) }
       try await body(servers)
     }
     await servers.killAll()
@@ -43,10 +43,10 @@ enum Program {
 
   /// Calls `body` with a running cluster of three servers, and with the directory of their data.
   static func withCluster(_ body: (ServerList<NodeID>, String) async throws -> Void) async throws {
-    try await self.withFolder { folder in
-      try await self.withServers(in: folder) { servers in
+    try await self.withDirectory { directory in
+      try await self.withServers(in: directory) { servers in
         try await servers.found()
-        try await body(servers, folder)
+        try await body(servers, directory)
       }
     }
   }
@@ -58,30 +58,30 @@ enum Program {
     ["serve", "--id", "\(id)", "--api-addr", api, "--raft-addr", raft] + options
   }
 
-  /// Starts the program; its standard error goes into the folder.
-  static func start(_ arguments: [String], in folder: String) async throws -> ChildProcess {
-    try await ChildProcess.start(self.path, arguments, standardError: self.errors(of: folder))
+  /// Starts the program; its standard error goes into the directory.
+  static func start(_ arguments: [String], in directory: String) async throws -> ChildProcess {
+    try await ChildProcess.start(self.path, arguments, standardError: self.errors(of: directory))
   }
 
   /// Runs a program to its end.
   static func run(
     _ arguments: [String], of program: String = path, within limit: Duration = .seconds(20).patient
   ) async throws -> Outcome {
-    let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "raft-kv-tests-")
+    defer { directory.remove() }
     let child = try await ChildProcess.start(
-      program, arguments, standardError: self.errors(of: folder.path))
+      program, arguments, standardError: self.errors(of: directory.path))
     let ending = await child.end(within: limit)
     if ending == nil { child.signal(SIGKILL) }
-    return Outcome(ending: ending, output: child.output, errors: self.errors(in: folder.path))
+    return Outcome(ending: ending, output: child.output, errors: self.errors(in: directory.path))
   }
 
-  /// What the processes of this folder wrote to standard error.
-  static func errors(in folder: String) -> String {
-    String(decoding: FileContent.bytes(of: self.errors(of: folder)) ?? [], as: UTF8.self)
+  /// What the processes of this directory wrote to standard error.
+  static func errors(in directory: String) -> String {
+    String(decoding: FileContent.bytes(of: self.errors(of: directory)) ?? [], as: UTF8.self)
   }
 
-  private static func errors(of folder: String) -> String { "\(folder)/errors" }
+  private static func errors(of directory: String) -> String { "\(directory)/errors" }
 
   /// Looks until the condition holds, for some seconds at most.
   static func await(

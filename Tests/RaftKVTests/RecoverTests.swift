@@ -30,11 +30,11 @@ struct RecoverTests {
     }
   }
 
-  @Test("One folder of three is gone on with; the others come back empty")
+  @Test("One directory of three is gone on with; the others come back empty")
   func twoOfThreeLost() async throws {
-    try await Program.withCluster { servers, folder in
+    try await Program.withCluster { servers, directory in
       let one = servers.all[0]
-      let data = "\(folder)/node-1"
+      let data = "\(directory)/node-1"
       let cluster = servers.clusterOption
       #expect(try await Program.run(["put", "k", "v"] + cluster).ending == .exited(0))
       #expect(try await Program.await { try await servers.lags() == [1: "0", 2: "0", 3: "0"] })
@@ -45,7 +45,7 @@ struct RecoverTests {
       #expect(locked.errors.contains("stop the server first"))
       await servers.killAll()
       for id in [2, 3] {
-        try await Program.command("/bin/rm", "-r", "\(folder)/node-\(id)")
+        try await Program.command("/bin/rm", "-r", "\(directory)/node-\(id)")
       }
 
       let look = try await Program.run(recover)
@@ -66,7 +66,7 @@ struct RecoverTests {
       #expect(done.ending == .exited(0))
       #expect(done.output.hasPrefix("unsafe recovery 1 at "))
       #expect(
-        try await Program.run(["recover", "--id", "1", "--data", "\(folder)/none"]).ending
+        try await Program.run(["recover", "--id", "1", "--data", "\(directory)/none"]).ending
           == .exited(2))
 
       try await one.start()

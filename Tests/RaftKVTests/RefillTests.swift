@@ -51,15 +51,16 @@ struct RefillTests {
     #expect(throws: UsageError.self) { try Invocation(["refill"]) }
   }
 
-  @Test("A server that comes back with an older folder is named, and gets what it lost on request")
-  func olderFolder() async throws {
-    try await Program.withCluster { servers, folder in
+  @Test(
+    "A server that comes back with an older directory is named, and gets what it lost on request")
+  func olderDirectory() async throws {
+    try await Program.withCluster { servers, directory in
       func run(_ words: String...) async throws -> Program.Outcome {
         try await Program.run(words + servers.clusterOption)
       }
       let id: NodeID = 2
       let server = try #require(servers.server(id))
-      let data = "\(folder)/node-\(id)"
+      let data = "\(directory)/node-\(id)"
       await server.kill()
       try await Program.command("/bin/cp", "-a", data, "\(data)-older")
       try await server.start()

@@ -23,11 +23,11 @@ struct RelocateTests {
 
   @Test("They form their cluster again, and lose nothing", .linuxOnly("the address 127.0.0.2"))
   func allMove() async throws {
-    try await Program.withCluster { servers, folder in
+    try await Program.withCluster { servers, directory in
       let put = ["put", "k", "v", "--cluster", "\(servers.all[0].api)"]
       #expect(try await Program.run(put).ending == .exited(0))
       var moved: [ChildProcess] = []
-      let result = await outcome { try await Self.move(servers, in: folder, &moved) }
+      let result = await outcome { try await Self.move(servers, in: directory, &moved) }
       for child in moved { await Self.kill(child) }
       try result.get()
     }
@@ -37,23 +37,23 @@ struct RelocateTests {
   private static func moved(_ address: SocketAddress) -> String { "127.0.0.2:\(address.port)" }
 
   private static func move(
-    _ servers: ServerList<NodeID>, in folder: String, _ moved: inout [ChildProcess]
+    _ servers: ServerList<NodeID>, in directory: String, _ moved: inout [ChildProcess]
   ) async throws {
     let members = servers.all.map { "\($0.id)=\(Self.moved($0.api))/\(Self.moved($0.raft))" }
       .joined(separator: ",")
-    func relocate(_ id: NodeID, _ folder: String) -> [String] {
-      ["relocate", "--id", "\(id)", "--data", folder, "--members", members]
+    func relocate(_ id: NodeID, _ directory: String) -> [String] {
+      ["relocate", "--id", "\(id)", "--data", directory, "--members", members]
     }
-    let running = try await Program.run(relocate(1, "\(folder)/node-1"))
+    let running = try await Program.run(relocate(1, "\(directory)/node-1"))
     #expect(running.ending == .exited(2))
     #expect(running.errors.contains("stop the server first"))
     await servers.killAll()
-    let nowhere = try await Program.run(relocate(1, "\(folder)/node-9"))
+    let nowhere = try await Program.run(relocate(1, "\(directory)/node-9"))
     #expect(nowhere.ending == .exited(2))
     #expect(nowhere.errors.contains("there is no server's data"))
 
     // A mistake is taken back with the addresses that hold.
-    let first = "\(folder)/node-1"
+    let first = "\(directory)/node-1"
     func relocateFirst(to members: String) -> [String] {
       ["relocate", "--id", "1", "--data", first, "--members", members]
     }
@@ -65,7 +65,7 @@ struct RelocateTests {
     #expect(FileContent.bytes(of: "\(first)/relocation") == nil)
 
     for server in servers.all {
-      let data = "\(folder)/node-\(server.id)"
+      let data = "\(directory)/node-\(server.id)"
       let told = try await Program.run(relocate(server.id, data))
       #expect(told.ending == .exited(0))
       #expect(told.output.contains("server 3: \(servers.all[2].raft) is now 127.0.0.2:"))
@@ -74,8 +74,8 @@ struct RelocateTests {
       let child = try await Program.start(
         [
           "serve", "--id", "\(server.id)", "--api-addr", Self.moved(server.api),
-          "--raft-addr", Self.moved(server.raft), "--data", "\(folder)/node-\(server.id)",
-        ], in: folder)
+          "--raft-addr", Self.moved(server.raft), "--data", "\(directory)/node-\(server.id)",
+        ], in: directory)
       moved.append(child)
       _ = try #require(await child.line(within: .seconds(20).patient))
     }
@@ -89,7 +89,9 @@ struct RelocateTests {
     }
     #expect(isSettled)
     let isForgotten = try await Program.await {
-      !servers.all.contains { FileContent.bytes(of: "\(folder)/node-\($0.id)/relocation") != nil }
+      !servers.all.contains {
+        FileContent.bytes(of: "\(directory)/node-\($0.id)/relocation") != nil
+      }
     }
     #expect(isForgotten)
   }

@@ -139,7 +139,7 @@ struct RemedyTests {
   @Test("A stale marker does not block a restore, nor a missing or cut backup a rejoin")
   func restore() async throws {
     try await Trio.withKeys { trio in
-      let (file, third) = ("\(trio.folder)/backup", trio.servers[2])
+      let (file, third) = ("\(trio.directory)/backup", trio.servers[2])
       try await trio.run("backup", file)
       try await trio.stop()
       for server in trio.servers {

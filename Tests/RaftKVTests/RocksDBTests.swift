@@ -27,13 +27,13 @@ struct RocksDBTests {
 
   @Test("What a server acknowledged is there after kill -9, with snapshots and purges on the way")
   func kill() async throws {
-    try await Program.withFolder { folder in
+    try await Program.withDirectory { directory in
       let loop = try EventLoop.start(named: "test-client")
       let http = HTTPClient(on: loop)
       var written = 0
       for life in 0..<3 {
         let child = try await Program.start(
-          Self.serve(1, ["--data", "\(folder)/data", "--store", "rocksdb"]), in: folder)
+          Self.serve(1, ["--data", "\(directory)/data", "--store", "rocksdb"]), in: directory)
         let line = try #require(await child.line(within: .seconds(60)))
         let api = try SocketAddress(
           parsing: try JSONDocument(line).root["ready"]["api_addr"].string())
@@ -53,10 +53,10 @@ struct RocksDBTests {
       }
       await http.close()
       await loop.shutdown()
-      let other = try await Program.run(Program.serve(1, "--data", "\(folder)/data"))
+      let other = try await Program.run(Program.serve(1, "--data", "\(directory)/data"))
       #expect(other.ending == .exited(2))
       #expect(other.errors.contains("holds a rocksdb store: serve it with --store rocksdb"))
-      let look = try await Program.run(["recover", "--id", "1", "--data", "\(folder)/data"])
+      let look = try await Program.run(["recover", "--id", "1", "--data", "\(directory)/data"])
       #expect(look.ending == .exited(1))
       #expect(look.errors.contains("node 1 is the only voter already"))
     }
@@ -65,20 +65,20 @@ struct RocksDBTests {
   @Test(
     "Servers with maps in memory and in RocksDB make one cluster, and send each other snapshots")
   func mixedCluster() async throws {
-    try await Program.withFolder { folder in
+    try await Program.withDirectory { directory in
       let loop = try EventLoop.start(named: "test-client")
       let http = HTTPClient(on: loop)
       func start(_ arguments: [String]) async throws -> (ChildProcess, JSONNode) {
-        let child = try await Program.start(arguments, in: folder)
+        let child = try await Program.start(arguments, in: directory)
         let line = try #require(await child.line(within: .seconds(60)))
         return (child, try JSONDocument(line).root["ready"])
       }
       func address(_ ready: JSONNode, _ name: String) throws -> SocketAddress {
         try SocketAddress(parsing: ready[name].string())
       }
-      let kept = ["--data", "\(folder)/three", "--store", "rocksdb"]
+      let kept = ["--data", "\(directory)/three", "--store", "rocksdb"]
       let (first, one) = try await start(
-        Self.serve(1, ["--data", "\(folder)/one", "--store", "rocksdb"]))
+        Self.serve(1, ["--data", "\(directory)/one", "--store", "rocksdb"]))
       let client = KVClient([try address(one, "api_addr")], http: http, patience: .ample)
       try await client.found(at: address(one, "api_addr"))
       for number in 0..<120 {
@@ -116,10 +116,10 @@ struct RocksDBTests {
 
   @Test("A directory keeps its ID when the peers are reordered")
   func reorderedPeers() async throws {
-    try await Program.withFolder { folder in
-      try await RocksDBStore.open(directory: "\(folder)/data", node: 3).close()
+    try await Program.withDirectory { directory in
+      try await RocksDBStore.open(directory: "\(directory)/data", node: 3).close()
       let line = "serve --api-addr a:1 --raft-addr a:2 --peers a:2,b:2,c:2 --store rocksdb --data"
-      let invocation = try Invocation(line.words + ["\(folder)/data"])
+      let invocation = try Invocation(line.words + ["\(directory)/data"])
       guard case .serve(let options) = invocation else {
         Issue.record("it is \(invocation)")
         return
@@ -130,9 +130,9 @@ struct RocksDBTests {
 
   @Test("Maps in memory and in RocksDB write the same snapshots, and restore each other's")
   func snapshots() async throws {
-    try await Program.withFolder { folder in
-      let store = try await RocksDBStore.open(directory: "\(folder)/one", node: 1)
-      let other = try await RocksDBStore.open(directory: "\(folder)/two", node: 1)
+    try await Program.withDirectory { directory in
+      let store = try await RocksDBStore.open(directory: "\(directory)/one", node: 1)
+      let other = try await RocksDBStore.open(directory: "\(directory)/two", node: 1)
       var kept = KVReplica(keptIn: store.machine)
       var memory = KVReplica()
       #expect(try await Self.content(kept) == Self.content(memory))
@@ -192,17 +192,17 @@ struct RocksDBTests {
 struct RocksDBTests {
   @Test("It says in one sentence how to build one that has it")
   func advice() async throws {
-    try await Program.withFolder { folder in
+    try await Program.withDirectory { directory in
       let outcome = try await Program.run(
-        Program.serve(1, "--data", "\(folder)/data", "--store", "rocksdb"))
+        Program.serve(1, "--data", "\(directory)/data", "--store", "rocksdb"))
       #expect(outcome.ending == .exited(2))
       let expected: Substring = """
-         error server failed node=1 reason="the data directory \(folder)/data cannot be used: this \
+         error server failed node=1 reason="the data directory \(directory)/data cannot be used: this \
         raft-kv was built without RocksDB: install librocksdb-dev, and build it with 'swift build \
         --traits RocksDB --product raft-kv'"\n
         """
       #expect(outcome.errors.drop { $0 != " " } == expected)
-      #expect(access("\(folder)/data", F_OK) != 0)
+      #expect(access("\(directory)/data", F_OK) != 0)
     }
   }
 }

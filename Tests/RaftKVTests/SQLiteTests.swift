@@ -43,9 +43,11 @@ struct SQLiteTests {
 
   @Test("It does what the map in memory does, through restarts and both kinds of snapshots")
   func sameAsMemory() async throws {
-    let folder = try TemporaryFolder(prefix: "raft-kv-sqlite-")
-    defer { folder.remove() }
-    var (dice, memory, stored) = (SeededGenerator(seed: 1), KVMachine(), SQLiteMap(in: folder.path))
+    let directory = try TemporaryDirectory(prefix: "raft-kv-sqlite-")
+    defer { directory.remove() }
+    var (dice, memory, stored) = (
+      SeededGenerator(seed: 1), KVMachine(), SQLiteMap(in: directory.path)
+    )
     #expect(try await stored.recover() == nil)
     for index in 1...600 as ClosedRange<UInt64> {
       let context = ApplyContext(at: index, milliseconds: index)
@@ -56,11 +58,11 @@ struct SQLiteTests {
       try stored.durableStore?.commit(through: position, notes: [])
       if index % 200 == 50 { try await Self.copy(memory.freeze(), at: position, to: &stored) }
       if index % 200 == 150 {
-        var other = SQLiteMap(in: folder.path + "/\(index)")
+        var other = SQLiteMap(in: directory.path + "/\(index)")
         _ = try await other.recover()
         try await Self.copy(stored.freeze(), at: position, to: &other)
         other.durableStore?.close()
-        stored = SQLiteMap(in: folder.path + "/\(index)")
+        stored = SQLiteMap(in: directory.path + "/\(index)")
         #expect(try await stored.recover() == position)
       }
       let lists = try [stored, memory as any KVMap].map {

@@ -14,16 +14,16 @@ struct ScriptTests {
     .enabled(if: access(Self.curl, X_OK) == 0))
   func script() async throws {
     let root = "/" + #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
-    try await Program.withFolder { folder in
+    try await Program.withDirectory { directory in
       let script = try await ChildProcess.start(
         "/usr/bin/env",
         [
-          "RAFT_KV=\(Program.path)", "API_BASE=0", "RAFT_BASE=0", "TMPDIR=\(folder)", "/bin/sh",
+          "RAFT_KV=\(Program.path)", "API_BASE=0", "RAFT_BASE=0", "TMPDIR=\(directory)", "/bin/sh",
           "\(root)/Examples/test-cluster.sh",
-        ], standardError: "\(folder)/errors")
+        ], standardError: "\(directory)/errors")
       let ending = await script.end(within: .seconds(50).patient)
       if ending == nil { script.signal(SIGTERM) }
-      #expect(ending == .exited(0), "\(Program.errors(in: folder))")
+      #expect(ending == .exited(0), "\(Program.errors(in: directory))")
       #expect(script.output.hasSuffix("Every response was right.\n"))
     }
   }

@@ -16,18 +16,18 @@ import RaftHTTPTransport
 struct SecurityTests {
   @Test("Tokens have the rights that the list gives them, and servers use one for each other")
   func tokens() async throws {
-    try await Program.withFolder { folder in
-      let access = "\(folder)/access"
+    try await Program.withDirectory { directory in
+      let access = "\(directory)/access"
       let list = "read token look\nwrite token change\noperate token rule\n"
       #expect(Output.write(list, toFile: access))
       for word in ["look", "change", "rule"] {
-        #expect(Output.write("\(word)\n", toFile: "\(folder)/\(word)"))
+        #expect(Output.write("\(word)\n", toFile: "\(directory)/\(word)"))
       }
-      try await Program.withServers([1, 2], in: folder, ["--access", access]) { servers in
+      try await Program.withServers([1, 2], in: directory, ["--access", access]) { servers in
         func run(_ words: String..., as who: String?) async throws -> Program.Outcome {
           try await Program.run(
             words + ["--cluster", "\(servers.all[0].api)"]
-              + (who.map { ["--token-file", "\(folder)/\($0)"] } ?? []))
+              + (who.map { ["--token-file", "\(directory)/\($0)"] } ?? []))
         }
         try await servers.found(token: "rule")
         #expect(try await run("put", "k", "v", as: "change").ending == .exited(0))
@@ -45,13 +45,13 @@ struct SecurityTests {
   #if TLS
   @Test("A join that fails names the certificate's fault")
   func join() async throws {
-    try await Program.withFolder { folder in
-      let certificates = IssuedCertificates(in: "\(folder)/tls", cluster: "test")
+    try await Program.withDirectory { directory in
+      let certificates = IssuedCertificates(in: "\(directory)/tls", cluster: "test")
       try certificates.issue(member: 1)
       var configuration = HTTPClient.Configuration()
       configuration.security = try certificates.issue(client: "admin")
-      let options = ["--tls", certificates.folder(ofMember: 1)]
-      try await Program.withServers([1, 2], in: folder, options) { servers in
+      let options = ["--tls", certificates.directory(ofMember: 1)]
+      try await Program.withServers([1, 2], in: directory, options) { servers in
         let (leader, new) = (servers.all[0], servers.all[1])
         try await HTTPClient.with(configuration) {
           try await KVClient([leader.api], http: $0, patience: .ample).found(at: leader.api)
@@ -59,7 +59,7 @@ struct SecurityTests {
         let outcome = try await Program.run(
           [
             "join", "2", "\(new.api)", "\(new.raft)", "--cluster", "\(leader.api)", "--tls",
-            certificates.folder(ofClient: "admin"),
+            certificates.directory(ofClient: "admin"),
           ])
         #expect(outcome.errors.contains("its certificate names member 1 of test, not member 2"))
       }
@@ -95,15 +95,15 @@ struct SecurityTests {
 
   @Test("A running cluster moves from plain text to TLS, and loses no write")
   func move() async throws {
-    try await Program.withCluster { servers, folder in
-      try await EventLoop.with { try await Self.move(servers, in: folder, on: $0) }
+    try await Program.withCluster { servers, directory in
+      try await EventLoop.with { try await Self.move(servers, in: directory, on: $0) }
     }
   }
 
   private static func move(
-    _ servers: ServerList<NodeID>, in folder: String, on loop: EventLoop
+    _ servers: ServerList<NodeID>, in directory: String, on loop: EventLoop
   ) async throws {
-    let certificates = IssuedCertificates(in: "\(folder)/tls", cluster: "test")
+    let certificates = IssuedCertificates(in: "\(directory)/tls", cluster: "test")
     var encrypted = HTTPClient.Configuration()
     encrypted.security = try certificates.issue(client: "writer")
     let addresses = servers.all.map(\.api)
@@ -119,7 +119,7 @@ struct SecurityTests {
         try certificates.issue(member: id)
         try await server.stop(within: .seconds(30).patient)
         try await server.start(with: [
-          "--tls", certificates.folder(ofMember: id), "--tls-mode", mode.rawValue,
+          "--tls", certificates.directory(ofMember: id), "--tls-mode", mode.rawValue,
         ])
         // The next one stops when this one has caught up.
         try await Self.await(server.api, safe)

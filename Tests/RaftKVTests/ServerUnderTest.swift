@@ -9,7 +9,7 @@ import Testing
 
 @testable import raft_kv
 
-/// A server in this process, on free ports, with its data in memory unless it is given a folder.
+/// A server in this process, on free ports, with its data in memory unless it is given a directory.
 struct ServerUnderTest: Sendable {
   let announcement: Announcement
   let http: HTTPClient

@@ -7,22 +7,22 @@ import Testing
 @Suite("Texts to load")
 struct TextTests {
   /// Calls the body with a temporary directory that has these files.
-  private func withFolder(
+  private func withDirectory(
     _ files: [(String, [UInt8])], _ body: (String) throws -> Void
   ) throws {
-    let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "raft-kv-tests-")
+    defer { directory.remove() }
     for (name, content) in files {
-      let path = "\(folder.path)/\(name)"
+      let path = "\(directory.path)/\(name)"
       let parts = name.split(separator: "/").dropLast()
       for count in 0..<parts.count {
-        mkdir("\(folder.path)/" + parts.prefix(count + 1).joined(separator: "/"), 0o700)
+        mkdir("\(directory.path)/" + parts.prefix(count + 1).joined(separator: "/"), 0o700)
       }
       let file = try #require(fopen(path, "w"))
       _ = content.withUnsafeBytes { fwrite($0.baseAddress, 1, $0.count, file) }
       fclose(file)
     }
-    try body(folder.path)
+    try body(directory.path)
   }
 
   private func lines(of source: LineSource) -> [Line] {
@@ -37,9 +37,9 @@ struct TextTests {
       ("b.txt", Array("one\n\n two\r\nend".utf8)), ("a/deep/x.md", Array("caf\u{E9}\n".utf8)),
       ("empty", []),
     ]
-    try self.withFolder(files) { folder in
-      let source = try LineSource(path: folder + "/")
-      let name = folder.split(separator: "/").last ?? ""
+    try self.withDirectory(files) { directory in
+      let source = try LineSource(path: directory + "/")
+      let name = directory.split(separator: "/").last ?? ""
       #expect(source.census == LineSource.Counts(files: 3, lines: 5))
       #expect(
         self.lines(of: source) == [
@@ -58,10 +58,10 @@ struct TextTests {
       ("binary", [0x61, 0, 0x62]), ("latin1", [0x63, 0xE9, 0x0A]),
       ("long", Array(repeating: 0x61, count: LineSource.lineMax + 1) + Array("\nshort".utf8)),
     ]
-    try self.withFolder(files) { folder in
-      #expect(symlink("\(folder)/long", "\(folder)/link") == 0)
-      #expect(symlink(folder, "\(folder)/circle") == 0)
-      let source = try LineSource(path: folder)
+    try self.withDirectory(files) { directory in
+      #expect(symlink("\(directory)/long", "\(directory)/link") == 0)
+      #expect(symlink(directory, "\(directory)/circle") == 0)
+      let source = try LineSource(path: directory)
       #expect(
         source.census == LineSource.Counts(files: 1, lines: 1, otherFiles: 2, longLines: 1))
       let lines = self.lines(of: source)
@@ -72,8 +72,8 @@ struct TextTests {
 
   @Test("A single file is loaded under its own name")
   func singleFile() throws {
-    try self.withFolder([("notes.txt", Array("only".utf8))]) { folder in
-      let source = try LineSource(path: "\(folder)/notes.txt")
+    try self.withDirectory([("notes.txt", Array("only".utf8))]) { directory in
+      let source = try LineSource(path: "\(directory)/notes.txt")
       #expect(self.lines(of: source) == [Line(key: "notes.txt:1", text: "only")])
     }
   }

@@ -9,14 +9,14 @@ import Testing
 struct Trio: Sendable {
   let servers: [ServerProcess<Int>]
   let http: HTTPClient
-  let folder: String
+  let directory: String
 
   /// Calls the body with servers that do not run yet; only if `isNumbered` are they given node IDs.
   static func with(
     _ options: [String] = [], isNumbered: Bool = false, _ body: (Trio) async throws -> Void
   ) async throws {
-    try await Program.withFolder { folder in
-      let places = try (1...3).map { try ServerPlace(data: "\(folder)/n\($0)") }
+    try await Program.withDirectory { directory in
+      let places = try (1...3).map { try ServerPlace(data: "\(directory)/n\($0)") }
       let peers = places.map { "\($0.raft)" }.joined(separator: ",")
       let servers = places.enumerated().map { number, place in
         ServerProcess(number + 1, at: place) { place in
@@ -27,7 +27,7 @@ struct Trio: Sendable {
       }
       let result = await outcome {
         try await HTTPClient.with { http in
-          try await body(Trio(servers: servers, http: http, folder: folder))
+          try await body(Trio(servers: servers, http: http, directory: directory))
         }
       }
       for server in servers { await server.kill() }

@@ -119,14 +119,14 @@ struct VerbTests {
 
   @Test("load puts every line, and reports how many")
   func load() async throws {
-    let folder = try TemporaryFolder(prefix: "raft-kv-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "raft-kv-tests-")
+    defer { directory.remove() }
     let lines = (1...200).map { "number \($0)\n" }
-    try #require(Output.write(lines.joined(), toFile: "\(folder.path)/numbers.txt"))
+    try #require(Output.write(lines.joined(), toFile: "\(directory.path)/numbers.txt"))
     try await ServerUnderTest.withLeader { server in
       let client = server.client()
       let verb = LoadVerb(client: client, format: .json, concurrency: 8)
-      let report = try await verb.load("\(folder.path)/numbers.txt")
+      let report = try await verb.load("\(directory.path)/numbers.txt")
       let json = try JSONDocument(report.output).root
       #expect(try json["lines"].int() == 200)
       #expect(try json["files"].int() == 1)

@@ -45,9 +45,9 @@ struct SystemCallTests {
       #expect(raft_sync_file(file) == 0)
       raft_drop_cache(file)
     }
-    let folder = open("/tmp", O_RDONLY | O_DIRECTORY)
-    #expect(raft_sync_directory(folder) == 0)
-    close(folder)
+    let directory = open("/tmp", O_RDONLY | O_DIRECTORY)
+    #expect(raft_sync_directory(directory) == 0)
+    close(directory)
     #expect(raft_sync_file(-1) == -1 && errno == EBADF)
     #expect(raft_sync_directory(-1) == -1 && errno == EBADF)
   }

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("A database that an earlier build wrote is read")
 struct FixtureTests {
-  private static let folder: String = {
+  private static let directory: String = {
     let own = #filePath.split(separator: "/").dropLast().joined(separator: "/")
     return "/\(own)/Fixtures/version-1"
   }()
@@ -20,7 +20,7 @@ struct FixtureTests {
   @Test("Version 1 of the rows")
   func version1() async throws {
     let directory = makeTemporaryDirectory()
-    try copyFiles(from: Self.folder, to: directory)
+    try copyFiles(from: Self.directory, to: directory)
     let store = try await RocksDBStore.open(directory: directory, node: 3)
     let stored = try await store.log.load()
     #expect(
@@ -55,7 +55,7 @@ struct FixtureTests {
     try SystemFileSystem().removeAll(directory)
   }
 
-  /// Writes the fixture into the folder that the variable names, for a new version of the rows.
+  /// Writes the fixture into the directory that the variable names, for a new version of the rows.
   @Test(
     "A fixture is written where one is asked for",
     .enabled(if: getenv("RAFT_ROCKSDB_FIXTURE") != nil))

@@ -266,7 +266,7 @@ struct CommandTests {
       }
     }
     let replica = try Replica()
-    let machine = SQLiteMachine<Sweep>(in: replica.folder.path + "/typed")
+    let machine = SQLiteMachine<Sweep>(in: replica.directory.path + "/typed")
     let context = ApplyContext(logID: replica.position, timestamp: .epoch)
     _ = try machine.recover()
     let schema: SQL = """
@@ -328,8 +328,8 @@ struct CommandTests {
         return sum
       }
     }
-    let folder = try Replica()
-    let machine = SQLiteMachine<Attempt>(in: folder.folder.path + "/typed")
+    let directory = try Replica()
+    let machine = SQLiteMachine<Attempt>(in: directory.directory.path + "/typed")
     _ = try machine.recover()
     let attempts = [
       Attempt(risky: "INSERT INTO t VALUES (0)"),
@@ -352,7 +352,7 @@ struct CommandTests {
     var writer = PayloadWriter()
     SQLMachine.encode(SQLCommand([]), into: &writer)
     _ = try SQLMachine.decode(PayloadReader([0xC0, 0xC6, 0x2D, 0] + writer.bytes.dropFirst(4)))
-    _ = try? SQLMachine(in: replica.folder.path, logger: logger)
+    _ = try? SQLMachine(in: replica.directory.path, logger: logger)
       .apply(SQLCommand([]), in: ApplyContext(logID: replica.position, timestamp: .epoch))
     #expect(records.withLock { $0["theirs"] } == "3.0.0")
   }

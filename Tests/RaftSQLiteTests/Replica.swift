@@ -16,20 +16,20 @@ final class Replica: @unchecked Sendable {
   /// 2001-09-09 01:46:40 UTC.
   static let time = Timestamp(nanoseconds: 1_000_000_000_000_000_000)
 
-  let folder: TemporaryFolder
+  let directory: TemporaryDirectory
   private(set) var machine: SQLMachine
   private(set) var index: UInt64 = 0
   var position: LogID { LogID(term: 1, node: 1, index: LogIndex(self.index)) }
 
   init() throws {
-    self.folder = try TemporaryFolder(prefix: "raft-sqlite-tests-")
-    self.machine = SQLMachine(in: self.folder.path)
+    self.directory = try TemporaryDirectory(prefix: "raft-sqlite-tests-")
+    self.machine = SQLMachine(in: self.directory.path)
     _ = try self.machine.recover()
   }
 
   deinit {
     self.machine.store.close()
-    self.folder.remove()
+    self.directory.remove()
   }
 
   func apply(_ command: SQLCommand) throws -> SQLiteResponse<[SQLResult]> {
@@ -66,7 +66,7 @@ final class Replica: @unchecked Sendable {
   func reopen(meanwhile: () throws -> Void = {}) throws -> LogID? {
     self.machine.store.close()
     try meanwhile()
-    self.machine = SQLMachine(in: self.folder.path)
+    self.machine = SQLMachine(in: self.directory.path)
     return try self.machine.recover()
   }
 

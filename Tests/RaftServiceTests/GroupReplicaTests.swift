@@ -26,7 +26,7 @@ struct GroupReplicaTests {
   private static func withGroup(
     _ body: @escaping @Sendable (RaftHost<Sum>, RaftServer<Sum>) async throws -> Void
   ) async throws {
-    let directory = try TemporaryFolder(prefix: "raft-replica-tests-")
+    let directory = try TemporaryDirectory(prefix: "raft-replica-tests-")
     defer { directory.remove() }
     let address = "\(try ServerPlace(data: "").raft)"
     let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in

@@ -77,7 +77,7 @@ struct HostFailureTests {
 
   @Test("Work that outlasts the drain timeout does not hold up the groups")
   func slowWork() async throws {
-    let directory = try TemporaryFolder(prefix: "raft-host-tests-")
+    let directory = try TemporaryDirectory(prefix: "raft-host-tests-")
     defer { directory.remove() }
     let address = "\(try ServerPlace(data: "").raft)"
     let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in

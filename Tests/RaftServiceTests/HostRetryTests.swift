@@ -125,7 +125,7 @@ struct HostRetryTests {
     log: @escaping @Sendable (NodeLogger.Record) -> Void = { _ in },
     body: @escaping @Sendable (RaftHost<Entries>) async throws -> Void
   ) async throws {
-    let directory = try TemporaryFolder(prefix: "raft-host-tests-")
+    let directory = try TemporaryDirectory(prefix: "raft-host-tests-")
     defer { directory.remove() }
     let address = "\(try ServerPlace(data: "").raft)"
     let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { replica in

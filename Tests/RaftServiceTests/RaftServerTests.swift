@@ -13,10 +13,10 @@ import Testing
 struct RaftServerTests {
   private static let limit = Duration.seconds(20).patient
 
-  private static func withFolder(_ body: (String) async throws -> Void) async throws {
-    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
-    defer { folder.remove() }
-    try await body(folder.path)
+  private static func withDirectory(_ body: (String) async throws -> Void) async throws {
+    let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
+    defer { directory.remove() }
+    try await body(directory.path)
   }
 
   /// Runs the body beside a server, and shuts it down.
@@ -37,9 +37,10 @@ struct RaftServerTests {
 
   @Test("It founds a cluster, and has what was written when it starts again")
   func restart() async throws {
-    try await Self.withFolder { folder in
+    try await Self.withDirectory { directory in
       let first = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder, metadata: ["api": "a"])
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory, metadata: ["api": "a"]
+      )
       #expect(first.member.metadata == ["api": "a"])
       #expect(!first.member.address.hasSuffix(":0"))
       try await Self.with(first) { node in
@@ -48,8 +49,8 @@ struct RaftServerTests {
         #expect(try await node.write([1]) == 1)
       }
       let second = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder, advertising: "server-1:7"
-      )
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory,
+        advertising: "server-1:7")
       #expect(second.member.address == "server-1:7")
       try await Self.with(second) { node in
         try await node.wait(for: .servingLeader, within: Self.limit)
@@ -93,7 +94,7 @@ struct RaftServerTests {
 
   @Test("Corruption is logged, and stops a server that the quorum does not need")
   func corruption() async throws {
-    try await Self.withFolder { folder in
+    try await Self.withDirectory { directory in
       func start(_ id: NodeID) async throws -> (
         server: RaftServer<RecordingMachine>, logged: Promise<String>
       ) {
@@ -101,7 +102,7 @@ struct RaftServerTests {
         var options = ServerOptions(address: "127.0.0.1:0")
         options.stopsOnCorruption = true
         options.logger = NodeLogger(level: .error) { logged.keep($0.message) }
-        let store = try await FileStore.open(directory: "\(folder)/\(id)", node: id)
+        let store = try await FileStore.open(directory: "\(directory)/\(id)", node: id)
         let server = try await RaftServer(
           id: id, machine: RecordingMachine(), logStore: store.log, snapshotStore: store.snapshots,
           options: options)
@@ -117,14 +118,14 @@ struct RaftServerTests {
           _ = await server.node.metricsUpdates.first { $0.applied != nil }
           server.node.triggers.buildSnapshot()
           _ = await server.node.metricsUpdates.first { $0.snapshot != nil }
-          let snapshots = "\(folder)/\(server.node.id)/snapshots"
+          let snapshots = "\(directory)/\(server.node.id)/snapshots"
           for name in try SystemFileSystem().names(in: snapshots) {
             #expect(Output.write("other", toFile: "\(snapshots)/\(name)"))
           }
           #expect(await logged.value(within: Self.limit) == "corruption found")
         }
         let failure = await #expect(throws: NodeFailure.self) { try await end.value }
-        #expect(failure?.description.contains("\(folder)/2/snapshots/") == true)
+        #expect(failure?.description.contains("\(directory)/2/snapshots/") == true)
         #expect(try await node.write([1]) == 1)
       }
     }
@@ -162,30 +163,30 @@ struct RaftServerTests {
     )
   }
 
-  @Test("If its port is in use, its folder is free again")
+  @Test("If its port is in use, its directory is free again")
   func rejected() async throws {
-    try await Self.withFolder { folder in
+    try await Self.withDirectory { directory in
       let first = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(folder)/1")
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(directory)/1")
       await #expect(throws: (any Error).self) {
         _ = try await RaftServer(
-          id: 2, machine: RecordingMachine(), at: first.member.address, in: "\(folder)/2")
+          id: 2, machine: RecordingMachine(), at: first.member.address, in: "\(directory)/2")
       }
       let second = try await RaftServer(
-        id: 2, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(folder)/2")
+        id: 2, machine: RecordingMachine(), at: "127.0.0.1:0", in: "\(directory)/2")
       for server in [first, second] { try await Self.with(server) { _ in } }
     }
   }
 
-  @Test("A server that never ran frees its folder and its port by shutdown()")
+  @Test("A server that never ran frees its directory and its port by shutdown()")
   func neverRan() async throws {
-    try await Self.withFolder { folder in
+    try await Self.withDirectory { directory in
       let first = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder)
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory)
       await first.shutdown()
       try await first.run()
       let second = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: first.member.address, in: folder)
+        id: 1, machine: RecordingMachine(), at: first.member.address, in: directory)
       #expect(second.member.address == first.member.address)
       await second.shutdown()
     }
@@ -193,19 +194,19 @@ struct RaftServerTests {
 
   @Test("A server advertises the host name that it was given, not the resolved address")
   func name() async throws {
-    try await Self.withFolder { folder in
+    try await Self.withDirectory { directory in
       let server = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "localhost:0", in: folder)
+        id: 1, machine: RecordingMachine(), at: "localhost:0", in: directory)
       await server.shutdown()
       #expect(server.member.address.hasPrefix("localhost:"))
       #expect(server.member.address != "localhost:0")
       let error = await #expect(throws: TCPTransportError.self) {
-        _ = try await RaftServer(id: 1, machine: RecordingMachine(), at: "0.0.0.0:0", in: folder)
+        _ = try await RaftServer(id: 1, machine: RecordingMachine(), at: "0.0.0.0:0", in: directory)
       }
       #expect(error?.description.contains("advertising") == true)
       let open = try await RaftServer(
-        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder, advertising: "server-1:0"
-      )
+        id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory,
+        advertising: "server-1:0")
       await open.shutdown()
       #expect(open.member.address.hasPrefix("server-1:"))
       #expect(open.member.address != "server-1:0")
@@ -215,9 +216,9 @@ struct RaftServerTests {
   @Test("SIGTERM ends it in order, and a second signal ends the process", .exitsProcess)
   func terminated() async {
     await #expect(processExitsWith: .exitCode(7)) {
-      try await Self.withFolder { folder in
+      try await Self.withDirectory { directory in
         let server = try await RaftServer(
-          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder)
+          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory)
         let signals = Task { await terminate() }
         try await server.runUntilTerminated()
         await signals.value
@@ -225,9 +226,9 @@ struct RaftServerTests {
       exit(7)
     }
     await #expect(processExitsWith: .signal(SIGTERM)) {
-      try await Self.withFolder { folder in
+      try await Self.withDirectory { directory in
         let server = try await RaftServer(
-          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: folder)
+          id: 1, machine: RecordingMachine(), at: "127.0.0.1:0", in: directory)
         let signals = Task { await terminate() }
         try await server.runUntilTerminated()
         await signals.value

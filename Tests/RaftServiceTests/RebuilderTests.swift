@@ -8,9 +8,9 @@ import Testing
 struct RebuilderTests {
   @Test("The directory is kept under another name, and a mark stays until the server has rejoined")
   func setAside() async throws {
-    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
-    defer { folder.remove() }
-    let data = folder.path + "/data"
+    let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
+    defer { directory.remove() }
+    let data = directory.path + "/data"
     // With a slash at its end it is the same directory.
     let rebuilder = Rebuilder(directory: data + "/", logger: NodeLogger { _ in })
     await #expect(throws: StorageError(.io, "other")) {
@@ -45,23 +45,23 @@ struct RebuilderTests {
 
   @Test("A server that is being rebuilt says so, and restores no backup")
   func prepare() throws {
-    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
+    defer { directory.remove() }
     var options = ServerOptions(address: "B:1")
     (options.peers, options.restore) = (["a:1,b:1", "c:1"], "backup")
-    let rebuilder = Rebuilder(directory: folder.path)
+    let rebuilder = Rebuilder(directory: directory.path)
     rebuilder.prepare(&options)
     #expect(options.stopsOnCorruption && !options.isRebuilding && options.restore != nil)
-    #expect(Output.write("", toFile: folder.path + "/rebuilding"))
+    #expect(Output.write("", toFile: directory.path + "/rebuilding"))
     rebuilder.prepare(&options)
     #expect(options.isRebuilding && options.restore == nil)
   }
 
-  @Test("A link goes on leading to a folder on the same disk")
+  @Test("A link goes on leading to a directory on the same disk")
   func link() throws {
-    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
-    defer { folder.remove() }
-    let (disk, link) = (folder.path + "/disk", folder.path + "/data")
+    let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
+    defer { directory.remove() }
+    let (disk, link) = (directory.path + "/disk", directory.path + "/data")
     #expect(mkdir(disk, 0o700) == 0)
     #expect(mkdir(disk + "/n1", 0o700) == 0)
     #expect(Output.write("1", toFile: disk + "/n1/IDENTITY"))
@@ -76,19 +76,19 @@ struct RebuilderTests {
 
   @Test("A mount point is emptied, in an order in which no rest of it passes for a store")
   func emptied() throws {
-    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
+    defer { directory.remove() }
     let names = ["IDENTITY", "LOCK", "RESERVE", "damaged-1", "log", "lost+found", "snapshots"]
     #expect(CorruptDirectory.order(names) == ["RESERVE", "snapshots", "log", "IDENTITY"])
     #expect(CorruptDirectory.order(["IDENTITY", "snapshots"]) == ["snapshots", "IDENTITY"])
-    for name in ["log", "snapshots"] { #expect(mkdir("\(folder.path)/\(name)", 0o700) == 0) }
-    #expect(Output.write("1", toFile: folder.path + "/IDENTITY"))
-    let damaged = CorruptDirectory(path: folder.path)
-    #expect(try damaged.moveContentsAside() == folder.path + "/damaged-1")
+    for name in ["log", "snapshots"] { #expect(mkdir("\(directory.path)/\(name)", 0o700) == 0) }
+    #expect(Output.write("1", toFile: directory.path + "/IDENTITY"))
+    let damaged = CorruptDirectory(path: directory.path)
+    #expect(try damaged.moveContentsAside() == directory.path + "/damaged-1")
     #expect(damaged.isBeingRebuilt)
     for name in ["log", "snapshots", "IDENTITY"] {
-      #expect(access("\(folder.path)/\(name)", F_OK) != 0)
-      #expect(access("\(folder.path)/damaged-1/\(name)", F_OK) == 0)
+      #expect(access("\(directory.path)/\(name)", F_OK) != 0)
+      #expect(access("\(directory.path)/damaged-1/\(name)", F_OK) == 0)
     }
     damaged.endRebuilding()
     #expect(!damaged.isBeingRebuilt)

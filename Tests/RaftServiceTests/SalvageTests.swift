@@ -96,9 +96,9 @@ struct SalvageTests {
   func keepsEntries(_ test: Case, end: UInt64) async throws {
     // In the header, and in the body. The longer log has several segments.
     for offset in [8, 64] {
-      let folder = try TemporaryFolder(prefix: "raft-salvage-tests-")
-      defer { folder.remove() }
-      let path = "\(folder.path)/data"
+      let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+      defer { directory.remove() }
+      let path = "\(directory.path)/data"
       try await self.write(to: path, snapshot: test.snapshot, through: end)
       try self.corrupt(test.records, at: offset, in: path)
       #expect(try await self.salvagedEnd(of: path) == test.last ?? "T2-N1.\(end)")
@@ -107,9 +107,9 @@ struct SalvageTests {
 
   @Test("Data that was set aside is compared by what can be salvaged", arguments: [1, 10])
   func setAside(record: Int) async throws {
-    let folder = try TemporaryFolder(prefix: "raft-salvage-tests-")
-    defer { folder.remove() }
-    let path = "\(folder.path)/data"
+    let directory = try TemporaryDirectory(prefix: "raft-salvage-tests-")
+    defer { directory.remove() }
+    let path = "\(directory.path)/data"
     try await self.write(to: path, snapshot: "T2-N1.4", through: 9)
     try self.corrupt([record], at: 64, in: path)
     _ = try CorruptDirectory(path: path).setAside()

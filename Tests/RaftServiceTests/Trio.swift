@@ -15,12 +15,12 @@ struct Trio: Sendable {
 
   /// Opens three servers, which do not run yet, for the body.
   static func with(_ body: (Trio) async throws -> Void) async throws {
-    let folder = try TemporaryFolder(prefix: "raft-service-tests-")
-    defer { folder.remove() }
-    try await body(Trio(in: folder.path))
+    let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
+    defer { directory.remove() }
+    try await body(Trio(in: directory.path))
   }
 
-  private init(in folder: String) async throws {
+  private init(in directory: String) async throws {
     self.logs = (1...3).map { _ in InMemoryLogHandler() }
     self.loggers = self.logs.enumerated().map { place, log in
       var logger = Logger(label: "server-\(place + 1)") { _ in log }
@@ -35,7 +35,7 @@ struct Trio: Sendable {
       servers.append(
         try await RaftServer(
           id: NodeID(UInt64(place + 1)), machine: RecordingMachine(), at: "127.0.0.1:0",
-          in: "\(folder)/\(place)", configuration: configuration, logger: logger))
+          in: "\(directory)/\(place)", configuration: configuration, logger: logger))
     }
     self.servers = servers
   }

@@ -55,7 +55,7 @@ struct AccessListTests {
 
   @Test("Rejections have the challenges of RFC 6750")
   func challenges() throws {
-    let directory = try TemporaryFolder(prefix: "raft-access-")
+    let directory = try TemporaryDirectory(prefix: "raft-access-")
     defer { directory.remove() }
     let file = "\(directory.path)/access"
     #expect(Output.write("read everyone # all\nread token a#b\nwrite token #c # d", toFile: file))
@@ -76,7 +76,7 @@ struct AccessListTests {
 
   @Test("A client whose certificate is not listed learns the name that is missing")
   func unlisted() throws {
-    let directory = try TemporaryFolder(prefix: "raft-access-")
+    let directory = try TemporaryDirectory(prefix: "raft-access-")
     defer { directory.remove() }
     let file = "\(directory.path)/access"
     #expect(Output.write("operate certificate admin", toFile: file))

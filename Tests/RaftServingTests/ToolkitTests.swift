@@ -9,7 +9,7 @@ struct ToolkitTests {
   @Test(
     "A taken port is retried, a restart keeps its ports, and only unexpected exits are failures")
   func process() async throws {
-    let directory = try TemporaryFolder(prefix: "server-process-")
+    let directory = try TemporaryDirectory(prefix: "server-process-")
     defer { directory.remove() }
     let place = try ServerPlace(data: "\(directory.path)/data")
     let server = ServerProcess(7, at: place) { _ in ["/bin/sh", "-c"] }

@@ -5,10 +5,10 @@ import Testing
 
 /// How many descriptors this process holds, those of the runtime's own timers left out.
 private func openDescriptors() -> Int {
-  guard let folder = opendir("/dev/fd") else { return -1 }
-  defer { closedir(folder) }
+  guard let directory = opendir("/dev/fd") else { return -1 }
+  defer { closedir(directory) }
   var count = 0
-  while let entry = readdir(folder) {
+  while let entry = readdir(directory) {
     let name = withUnsafeBytes(of: entry.pointee.d_name) { bytes in
       String(decoding: bytes.prefix(while: { $0 != 0 }), as: UTF8.self)
     }

@@ -67,7 +67,7 @@ struct CertificateNameTests {
             _ in
             .text("")
           }
-          let response = try await Curl(certificates: client, folder: client)
+          let response = try await Curl(certificates: client, directory: client)
             .send(HTTPRequest(.post, "/"), to: port.address, within: .seconds(30).patient)
           #expect(response.status == .unauthorized && response.text.contains("another cluster"))
         }

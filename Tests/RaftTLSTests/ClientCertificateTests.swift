@@ -15,14 +15,15 @@ struct ClientCertificateTests {
     _ configuration: HTTPServer.Configuration, _ mode: ConnectionSecurity.Mode = .require,
     _ body: (_ responses: [String: String], _ warnings: [String]) -> Void
   ) async throws {
-    try await withServer { folder, certificates, loop, _ in
+    try await withServer { directory, certificates, loop, _ in
       let files = SystemFileSystem()
-      try folder.makeFolder("bare")
+      try directory.makeDirectory("bare")
       try files.replaceFile(
-        at: "\(folder.path)/bare/ca.crt", with: files.readFile(at: "\(certificates.path)/ca.crt"))
+        at: "\(directory.path)/bare/ca.crt", with: files.readFile(at: "\(certificates.path)/ca.crt")
+      )
       let clients: [String: ConnectionSecurity?] = [
         "named": try certificates.client("billing"), "plain": nil,
-        "bare": try .tls(certificates: "\(folder.path)/bare"),
+        "bare": try .tls(certificates: "\(directory.path)/bare"),
         "allowing": try .tls(certificates: certificates.issue(.client("late")), mode: .allow),
       ]
       let warnings = Guarded<[String]>([])

@@ -13,19 +13,19 @@ import Testing
 /// Sends requests with the program curl, which has a TLS of its own.
 final class Curl: HTTPRequestSender {
   private let certificates: String
-  private let folder: String
+  private let directory: String
   private let count = Atomic(0)
 
-  init(certificates: String, folder: String) {
+  init(certificates: String, directory: String) {
     self.certificates = certificates
-    self.folder = folder
+    self.directory = directory
   }
 
   func send(
     _ request: HTTPRequest, to address: SocketAddress, within limit: Duration
   ) async throws(HTTPClientError) -> HTTPResponse {
     let number = self.count.add(1, ordering: .relaxed).newValue
-    let names = ["body", "head", "response"].map { "\(self.folder)/\(number).\($0)" }
+    let names = ["body", "head", "response"].map { "\(self.directory)/\(number).\($0)" }
     let files = SystemFileSystem()
     defer { for name in names { try? files.remove(name) } }
     do {
@@ -39,7 +39,7 @@ final class Curl: HTTPRequestSender {
           "\(self.certificates)/tls.key", "--request", "\(request.method)", "--data-binary",
           "@\(names[0])", "--dump-header", names[1], "--output", names[2],
           "https://\(address)\(request.target)",
-        ] + fields, standardError: "\(self.folder)/errors")
+        ] + fields, standardError: "\(self.directory)/errors")
       guard await child.end(within: limit + .seconds(5)) == .exited(0) else {
         throw HTTPClientError.connectionLost(address, reason: "curl failed")
       }
@@ -65,9 +65,9 @@ final class Curl: HTTPRequestSender {
 struct ForeignTLSTests {
   @Test("A cluster replicates over another TLS client, with certificates of both sides")
   func cluster() async throws {
-    let folder = try TemporaryFolder(prefix: "raft-tls-")
-    defer { folder.remove() }
-    let certificates = try Certificates(in: folder)
+    let directory = try TemporaryDirectory(prefix: "raft-tls-")
+    defer { directory.remove() }
+    let certificates = try Certificates(in: directory)
     let loop = try EventLoop.start(named: "test-tls")
     var configuration = Configuration()
     configuration.heartbeatInterval = .milliseconds(500).patient
@@ -79,8 +79,8 @@ struct ForeignTLSTests {
     var members: [Member] = []
     for id in [1, 2, 3] as [UInt64] {
       let own = try certificates.issue(.member(id), as: "\(id)")
-      try folder.makeFolder("curl-\(id)")
-      let curl = Curl(certificates: own, folder: "\(folder.path)/curl-\(id)")
+      try directory.makeDirectory("curl-\(id)")
+      let curl = Curl(certificates: own, directory: "\(directory.path)/curl-\(id)")
       let node = try RaftNode(
         id: NodeID(id), machine: Sum(), logStore: MemoryLogStore(),
         snapshotStore: MemorySnapshotStore(),

@@ -17,7 +17,7 @@ struct OpenSSLProgram {
 
   /// Calls `body` with the authority `root`.
   static func with(_ body: (OpenSSLProgram) async throws -> Void) async throws {
-    let directory = try TemporaryFolder(prefix: "raft-tls-")
+    let directory = try TemporaryDirectory(prefix: "raft-tls-")
     defer { directory.remove() }
     let program = OpenSSLProgram(path: directory.path)
     try await program.authority("root")

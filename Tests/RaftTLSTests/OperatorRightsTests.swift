@@ -18,7 +18,7 @@ struct OperatorRightsTests {
   private static func withCluster(
     _ body: ([RaftServer<Sum>], Certificates, EventLoop) async throws -> Void
   ) async throws {
-    let directory = try TemporaryFolder(prefix: "raft-tls-")
+    let directory = try TemporaryDirectory(prefix: "raft-tls-")
     defer { directory.remove() }
     let certificates = try Certificates(in: directory)
     let peers = try (0..<3).map { _ in "\(try ServerPlace(data: "").raft)" }
@@ -111,7 +111,7 @@ struct OperatorRightsTests {
       }
       #expect("\(rejection as Any)".contains("not a member of billing"))
       // It is the server's check that counts.
-      let curl = Curl(certificates: foreign, folder: foreign)
+      let curl = Curl(certificates: foreign, directory: foreign)
       let response = try await curl.send(
         HTTPRequest(.post, "/service/admin/status"),
         to: SocketAddress(parsing: servers[0].member.address), within: Self.limit)

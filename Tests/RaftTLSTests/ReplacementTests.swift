@@ -161,7 +161,7 @@ struct ReplacementTests {
 
   @Test("Rejected files are read again, and reported only when the result changes")
   func retry() async throws {
-    let directory = try TemporaryFolder(prefix: "raft-tls-")
+    let directory = try TemporaryDirectory(prefix: "raft-tls-")
     defer { directory.remove() }
     let (path, reads, reports) = ("\(directory.path)/file", Guarded(0), Guarded<[Bool]>([]))
     let files = try ReloadingFiles<Int, SocketError>([path]) { isInUse, _ in

@@ -20,12 +20,12 @@ struct Certificates {
   let path: String
   private let authority: CertificateAuthority
 
-  init(in folder: TemporaryFolder, cluster: String = "orders") throws {
-    self.path = "\(folder.path)/\(cluster)"
+  init(in directory: TemporaryDirectory, cluster: String = "orders") throws {
+    self.path = "\(directory.path)/\(cluster)"
     self.authority = try CertificateAuthority(in: self.path, for: cluster)
   }
 
-  /// Makes a certificate, or replaces it, and returns its folder.
+  /// Makes a certificate, or replaces it, and returns its directory.
   @discardableResult
   func issue(
     _ subject: CertificateAuthority.Subject, days: Int = 1, as name: String = "own"
@@ -43,8 +43,8 @@ struct Certificates {
   }
 }
 
-extension TemporaryFolder {
-  func makeFolder(_ name: String) throws {
+extension TemporaryDirectory {
+  func makeDirectory(_ name: String) throws {
     guard mkdir("\(self.path)/\(name)", 0o755) == 0 else { throw SocketError.closed }
   }
 }
@@ -52,13 +52,13 @@ extension TemporaryFolder {
 /// A loop with a server that returns the client's identity, and its cluster's certificates.
 func withServer(
   _ mode: ConnectionSecurity.Mode = .require,
-  _ body: (TemporaryFolder, Certificates, EventLoop, SocketAddress) async throws -> Void
+  _ body: (TemporaryDirectory, Certificates, EventLoop, SocketAddress) async throws -> Void
 ) async throws {
-  let folder = try TemporaryFolder(prefix: "raft-tls-")
-  defer { folder.remove() }
+  let directory = try TemporaryDirectory(prefix: "raft-tls-")
+  defer { directory.remove() }
   let loop = try EventLoop.start(named: "test-tls")
   try await withCleanup {
-    let certificates = try Certificates(in: folder)
+    let certificates = try Certificates(in: directory)
     var configuration = HTTPServer.Configuration()
     configuration.limits.bodyBytes = 32 << 20
     configuration.security = try certificates.member(1)
@@ -73,7 +73,7 @@ func withServer(
         "\(identity == nil ? "plain" : "encrypted") \(identity?.name ?? "-") "
           + (identity?.member.map(String.init) ?? "-"))
     }
-    try await body(folder, certificates, loop, server.address)
+    try await body(directory, certificates, loop, server.address)
   } cleanup: {
     await loop.shutdown()
   }

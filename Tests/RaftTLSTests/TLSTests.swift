@@ -25,9 +25,9 @@ struct TLSTests {
 
   @Test("A client without a certificate is told apart, and needs the host's name")
   func withoutCertificate() async throws {
-    try await withServer { folder, certificates, loop, address in
-      let bare = "\(folder.path)/bare"
-      try folder.makeFolder("bare")
+    try await withServer { directory, certificates, loop, address in
+      let bare = "\(directory.path)/bare"
+      try directory.makeDirectory("bare")
       let files = SystemFileSystem()
       try files.replaceFile(
         at: "\(bare)/ca.crt", with: files.readFile(at: "\(certificates.path)/ca.crt"))
@@ -61,7 +61,7 @@ struct TLSTests {
 
   @Test("A server that is not the member that shall be reached gets no request")
   func wrongMember() async throws {
-    try await withServer { folder, certificates, loop, address in
+    try await withServer { directory, certificates, loop, address in
       let client = HTTPClient(on: loop, try certificates.member(2))
       #expect(
         try await client.rejection(of: address, member: 3).contains(
@@ -70,7 +70,7 @@ struct TLSTests {
       #expect(try await client.get(address, member: 1) == "encrypted member 2 2")
       #expect(
         try await client.rejection(of: address, member: 3).contains("not member 3 of orders"))
-      let strangers = try Certificates(in: folder, cluster: "strangers")
+      let strangers = try Certificates(in: directory, cluster: "strangers")
       let stranger = HTTPClient(on: loop, try strangers.member(2))
       #expect(
         try await stranger.rejection(of: address, member: 1).contains(
@@ -133,9 +133,9 @@ struct TLSTests {
   @Test("Replaced certificates are used without a new start; broken ones are not")
   func replaced() async throws {
     try await withServer { _, certificates, loop, address in
-      let folder = try certificates.issue(.client("before"))
+      let directory = try certificates.issue(.client("before"))
       let rejection = Promise<String>()
-      let security = try ConnectionSecurity.tls(certificates: folder) { line in
+      let security = try ConnectionSecurity.tls(certificates: directory) { line in
         if line.contains("stay in use") { rejection.keep(line) }
       }
       let client = HTTPClient(on: loop, security)
@@ -147,7 +147,7 @@ struct TLSTests {
       }
       try certificates.issue(.client("after"))
       #expect(try await repeated(until: "encrypted after -", askAnew) == nil)
-      try SystemFileSystem().replaceFile(at: "\(folder)/tls.crt", with: Array("nonsense".utf8))
+      try SystemFileSystem().replaceFile(at: "\(directory)/tls.crt", with: Array("nonsense".utf8))
       let isRejected = try await repeated(until: "tls.crt") {
         let response = try await askAnew()
         #expect(response == "encrypted after -")
@@ -215,13 +215,13 @@ struct TLSTests {
 
   @Test("Files that are missing or do not fit together are named")
   func badFiles() throws {
-    let folder = try TemporaryFolder(prefix: "raft-tls-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "raft-tls-")
+    defer { directory.remove() }
     let missing = #expect(throws: TLSError.self) {
-      try ConnectionSecurity.tls(certificates: folder.path)
+      try ConnectionSecurity.tls(certificates: directory.path)
     }
     #expect("\(missing as Any)".contains("ca.crt"))
-    let certificates = try Certificates(in: folder)
+    let certificates = try Certificates(in: directory)
     let own = try certificates.issue(.client("a"))
     let other = try certificates.issue(.client("b"), as: "b")
     let files = SystemFileSystem()

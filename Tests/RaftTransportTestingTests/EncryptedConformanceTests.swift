@@ -10,14 +10,14 @@ import Testing
 final class EncryptedConformanceTests {
   private static let limit = Duration.seconds(60).patient
 
-  private let folder: TemporaryFolder
+  private let directory: TemporaryDirectory
 
   init() throws {
-    self.folder = try TemporaryFolder(prefix: "raft-tls-")
+    self.directory = try TemporaryDirectory(prefix: "raft-tls-")
   }
 
   deinit {
-    self.folder.remove()
+    self.directory.remove()
   }
 
   @Test("The transport over TLS keeps the rule", arguments: TransportSuite.cases)
@@ -31,7 +31,7 @@ final class EncryptedConformanceTests {
   }
 
   private func transports(usesFrames: Bool) -> TCPTransports {
-    TCPTransports(usesFrames: usesFrames) { [path = self.folder.path] id in
+    TCPTransports(usesFrames: usesFrames) { [path = self.directory.path] id in
       let own = "\(path)/\(id)"
       try CertificateAuthority(in: path, for: "test")
         .issue(for: .member(id.rawValue), into: own)

@@ -163,9 +163,9 @@ struct AccountingTests {
 
   @Test("Reports have no escape codes of the input, and merged series change the status")
   func report() async throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let path = "\(folder.path)/in.csv"
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
+    let path = "\(directory.path)/in.csv"
     let text = "device,time,t,n\u{1B}[1m\na\u{9B},2025-01-01,1,\u{1B}[H\na\u{9B},2025-01-01,2,b\n"
     #expect(Output.write(text, toFile: path))
     let child = try await RigFixture.run(["ingest", path, "--dry-run"])

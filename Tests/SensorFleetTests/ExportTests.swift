@@ -106,7 +106,7 @@ struct ExportTableTests {
 struct ExportTests {
   @Test("What one fleet exports, another one takes, and exports as the same table")
   func roundTrip() async throws {
-    try await RigFixture.withFleet(servers: 2, shards: 5, replicas: 2) { rig, folder in
+    try await RigFixture.withFleet(servers: 2, shards: 5, replicas: 2) { rig, directory in
       // One of two names that differ in the encoding of an accent alone is enough here.
       let names = ExportTableTests.names.filter { $0 != "Ku\u{308}che 1" } + ["K\u{FC}che 1"]
       var readings = names.map(\.withPlainSpaces).enumerated().map {
@@ -120,7 +120,7 @@ struct ExportTests {
         let batch = Array(readings[start..<min(start + 2000, readings.count)])
         #expect(try await rig.client.store(batch).missing.isEmpty)
       }
-      let (first, second) = ("\(folder)/first.csv", "\(folder)/second.csv")
+      let (first, second) = ("\(directory)/first.csv", "\(directory)/second.csv")
       let report = try await RigFixture.perform([
         "export", "--out", first, "--cluster", "\(rig.all[0].api)",
       ])
@@ -135,13 +135,13 @@ struct ExportTests {
       }
       #expect(RigFixture.text(of: first) == RigFixture.text(of: second))
       #expect(RigFixture.text(of: first).split(separator: "\n").count == 12_065)
-      try await Self.select(in: folder, "\(rig.all[1].api)")
+      try await Self.select(in: directory, "\(rig.all[1].api)")
     }
   }
 
   /// Exports a part of the devices and of the time.
-  private static func select(in folder: String, _ server: String) async throws {
-    let path = "\(folder)/part.csv"
+  private static func select(in directory: String, _ server: String) async throws {
+    let path = "\(directory)/part.csv"
     func rows(_ words: [String]) async throws -> [Substring] {
       let report = try await RigFixture.perform(
         ["export", "--out", path, "--cluster", server] + words)

@@ -78,10 +78,10 @@ struct InfluxTests {
       ("/write", "", 401), ("/ingest", "Token s3", 401),
     ])
   func tokens(target: String, field: String, status: Int) throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    #expect(Output.write("write token s3\nread token r3\n", toFile: "\(folder.path)/access"))
-    let access = try AccessControl(file: "\(folder.path)/access") { _ in }
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
+    #expect(Output.write("write token s3\nread token r3\n", toFile: "\(directory.path)/access"))
+    let access = try AccessControl(file: "\(directory.path)/access") { _ in }
     let request = HTTPRequest(.post, target, headers: ["Authorization": field])
     guard case .reject(let response) = FleetAPI.authorize(request, by: access) else {
       #expect(status == 0)

@@ -11,25 +11,26 @@ import Testing
 struct IngestTests {
   @Test("The last correction of a timestamp stays, and each device is found by its name")
   func corrections() async throws {
-    try await RigFixture.withFleet(servers: 2, shards: 4, replicas: 2) { rig, folder in
-      try await Self.correct(in: folder, "\(rig.all[0].api)")
+    try await RigFixture.withFleet(servers: 2, shards: 4, replicas: 2) { rig, directory in
+      try await Self.correct(in: directory, "\(rig.all[0].api)")
     }
   }
 
   @Test("Similar names are reported, all are exported, and an accent is found in either encoding")
   func similarNames() async throws {
-    try await RigFixture.withFleet(servers: 2, shards: 1, replicas: 2) { rig, folder in
+    try await RigFixture.withFleet(servers: 2, shards: 1, replicas: 2) { rig, directory in
       let names = ["K\u{FC}che", "Ku\u{308}che", "roof", "Roof.", "Bu\u{308}ro"]
       let rows = names.enumerated().map { "\($1),2025-01-01,\($0)\n" }
-      #expect(Output.write("device,time,v\n" + rows.joined(), toFile: "\(folder)/in.csv"))
+      #expect(Output.write("device,time,v\n" + rows.joined(), toFile: "\(directory)/in.csv"))
       let cluster = ["--cluster", "\(rig.all[0].api)"]
-      let report = try await RigFixture.perform(["ingest", "\(folder)/in.csv"] + cluster)
+      let report = try await RigFixture.perform(["ingest", "\(directory)/in.csv"] + cluster)
       #expect(
         report.output.split(separator: "\n").dropFirst() == [
           "warning: 'K\u{FC}che' and 'K\u{FC}che' are two devices: their accents are encoded differently",
           "warning: 'roof' and 'Roof.' are two devices with similar names",
         ])
-      let export = try await RigFixture.perform(["export", "--out", "\(folder)/out.csv"] + cluster)
+      let export = try await RigFixture.perform(
+        ["export", "--out", "\(directory)/out.csv"] + cluster)
       #expect(export.output.hasPrefix("5 numbers of 5 devices"))
       for server in rig.all {
         for (name, end) in [
@@ -43,7 +44,7 @@ struct IngestTests {
     }
   }
 
-  private static func correct(in folder: String, _ server: String) async throws {
+  private static func correct(in directory: String, _ server: String) async throws {
     let devices = ["K\u{FC}che 1", "a,b=c", "mote-7"]
     var text = "device;time;value\n"
     for round in 0..<6 {
@@ -51,7 +52,7 @@ struct IngestTests {
         text += "\(devices[number % 3]);\(1_700_000_000 + number / 3);\(round * 1000 + number),5\n"
       }
     }
-    let path = "\(folder)/corrections.csv"
+    let path = "\(directory)/corrections.csv"
     #expect(Output.write(text, toFile: path))
     let report = try await RigFixture.perform(
       ["ingest", path, "--cluster", server, "--batch", "20", "--concurrency", "8"])
@@ -72,9 +73,9 @@ struct IngestTests {
     "A time zone has its daylight saving time; skipped and repeated hours are rejected",
     .enabled(if: access("/usr/share/zoneinfo/Europe/Paris", R_OK) == 0))
   func places() async throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let path = "\(folder.path)/clocks.csv"
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
+    let path = "\(directory.path)/clocks.csv"
     let text = """
       device,time,t
       a,2025-07-01 12:00,1

@@ -112,7 +112,7 @@ struct KeepingFleetTests {
 
   @Test("Readings that would be forgotten at once are rejected, and the others are stored")
   func tooOld() async throws {
-    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1) { rig, folder in
+    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1) { rig, directory in
       let server = rig.all[0]
       _ = try await rig.send(.post, "/keep", #"{"days":30}"#, to: server)
       try await Self.wait(for: 30, rig)
@@ -125,7 +125,7 @@ struct KeepingFleetTests {
         #expect(response.status == .badRequest)
         #expect(response.text.hasPrefix(#"{"acknowledged":1,"rejected":[{"row":2,"field":"time""#))
       }
-      let path = "\(folder)/old.csv"
+      let path = "\(directory)/old.csv"
       #expect(Output.write("device,time,v\nb,\(old),1\nb,\(new),2\n", toFile: path))
       let report = try await RigFixture.perform(
         ["ingest", path, "--batch", "1", "--cluster", "\(server.api)"])
@@ -140,11 +140,11 @@ struct KeepingFleetTests {
     .linuxOnly("LD_PRELOAD"),
     arguments: [(1, 5), (2, -5), (3, -5)])
   func wrongClock(id: Int, years: Int) async throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let program = "\(folder.path)/start"
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
+    let program = "\(directory.path)/start"
     let path = try RigFixture.path()
-    let faults = try FakeDisk(in: folder.path)
+    let faults = try FakeDisk(in: directory.path)
     faults.set(.clockOffset, Int64(years) * 365 * 86_400_000_000_000)
     try FakeDisk.write(
       """

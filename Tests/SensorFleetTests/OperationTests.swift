@@ -21,13 +21,13 @@ struct OperationTests {
     return ledger
   }
 
-  @Test("A server that leaves takes its vote along, ends, and stays away with that folder")
+  @Test("A server that leaves takes its vote along, ends, and stays away with that directory")
   func leaving() async throws {
-    try await RigFixture.withFleet(servers: 4, shards: 4, replicas: 2) { rig, folder in
+    try await RigFixture.withFleet(servers: 4, shards: 4, replicas: 2) { rig, directory in
       let gone = rig.all[3]
       try await rig.leave(gone)
       #expect(await rig.voters() == [1, 2, 3].map { ServerID($0) })
-      let words = RigFixture.serve(4, "\(folder)/server-4", api: "\(gone.api)")
+      let words = RigFixture.serve(4, "\(directory)/server-4", api: "\(gone.api)")
       let (ending, _, text) = try await RigFixture.run(words + ["--join", "\(rig.all[0].api)"])
       #expect(ending == .exited(2))
       #expect(text.contains("server 4 has left the fleet"), "\(text)")
@@ -109,21 +109,21 @@ struct OperationTests {
     }
   }
 
-  @Test("A founder with an empty folder founds no second fleet, and is filled when it joins")
+  @Test("A founder with an empty directory founds no second fleet, and is filled when it joins")
   func emptyFounder() async throws {
-    try await RigFixture.withFleet(servers: 3, shards: 4, replicas: 2) { rig, folder in
+    try await RigFixture.withFleet(servers: 3, shards: 4, replicas: 2) { rig, directory in
       let ledger = try await Self.store(3, in: rig)
       let founder = rig.all[0]
       await founder.kill()
       rig.refreshClient()
       _ = try await rig.leader()
       let words = RigFixture.serve(
-        1, "\(folder)/empty", api: "\(founder.api)", raft: "\(founder.raft)")
+        1, "\(directory)/empty", api: "\(founder.api)", raft: "\(founder.raft)")
       let (ending, _, text) = try await RigFixture.run(words + ["--found"])
       #expect(ending == .exited(2))
       #expect(text.contains("server 1 is a member of the fleet"), "\(text)")
 
-      try await founder.restart(.folder(joining: rig.all[1].api))
+      try await founder.restart(.directory(joining: rig.all[1].api))
       rig.refreshClient()
       try await rig.settle("the empty directory to be filled") { fleet in
         fleet.server(founder.id)?.state == .inService
@@ -167,10 +167,10 @@ struct OperationTests {
     let program = try RigFixture.path()
     let library = program.dropLast("sensor-fleet".count) + "libraft-faults.so"
     try #require(access(String(library), R_OK) == 0, "build the product raft-faults")
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let disk = try FakeDisk(in: folder.path)
-    let start = "\(folder.path)/start"
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
+    let disk = try FakeDisk(in: directory.path)
+    let start = "\(directory.path)/start"
     try FakeDisk.write(
       """
       #!/bin/sh
@@ -238,8 +238,8 @@ final class FakeDisk: Sendable {
   let path: String
   private let descriptor: Int32
 
-  init(in folder: String) throws {
-    self.path = "\(folder)/faults"
+  init(in directory: String) throws {
+    self.path = "\(directory)/faults"
     self.descriptor = open(self.path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     try #require(self.descriptor >= 0 && ftruncate(self.descriptor, 4096) == 0)
     self.set(.freeBytes, -1)

@@ -16,14 +16,14 @@ struct PageTests {
 
   /// The elements of the page, after its scripts have run for a while.
   private static func elements(
-    of address: String, in folder: String
+    of address: String, in directory: String
   ) async throws -> String {
     let child = try await ChildProcess.start(
       try #require(Self.browser),
       [
         "--headless", "--no-sandbox", "--disable-gpu", "--virtual-time-budget=2500",
-        "--user-data-dir=\(folder)/browser", "--dump-dom", "http://\(address)",
-      ], standardError: "\(folder)/browser-errors")
+        "--user-data-dir=\(directory)/browser", "--dump-dom", "http://\(address)",
+      ], standardError: "\(directory)/browser-errors")
     let ending = await child.end(within: .seconds(40).patient)
     if ending == nil { child.signal(SIGKILL) }
     #expect(ending == .exited(0))
@@ -32,8 +32,8 @@ struct PageTests {
 
   @Test("It shows the servers, the shards and their changes", .enabled(if: browser != nil))
   func fleet() async throws {
-    try await RigFixture.withFleet(servers: 2, shards: 3, replicas: 2) { rig, folder in
-      let page = try await Self.elements(of: "\(rig.all[1].api)/", in: folder)
+    try await RigFixture.withFleet(servers: 2, shards: 3, replicas: 2) { rig, directory in
+      let page = try await Self.elements(of: "\(rig.all[1].api)/", in: directory)
       for server in rig.all { #expect(page.contains(">\(server.api)</td>")) }
       // With two votes, both are needed.
       #expect(
@@ -54,7 +54,7 @@ struct PageTests {
     "A link shows what a device measured, and no name becomes a part of the page",
     .enabled(if: browser != nil))
   func device() async throws {
-    try await RigFixture.withFleet(servers: 1, shards: 2, replicas: 1) { rig, folder in
+    try await RigFixture.withFleet(servers: 1, shards: 2, replicas: 1) { rig, directory in
       let device = "<img src=x> & K\u{FC}che"
       // More than are shown one by one, and a gap of a day.
       let readings = (0..<1500).map { (number: Int) -> Reading in
@@ -65,10 +65,10 @@ struct PageTests {
       }
       #expect(try await rig.client.store(readings).missing.isEmpty)
       let address = "\(rig.all[0].api)/"
-      let list = try await Self.elements(of: address, in: folder)
+      let list = try await Self.elements(of: address, in: directory)
       #expect(list.contains("<b>&lt;img src=x&gt; &amp; K\u{FC}che</b><small>"))
       let page = try await Self.elements(
-        of: "\(address)#device=\(device.percentEncoded)&span=all", in: folder)
+        of: "\(address)#device=\(device.percentEncoded)&span=all", in: directory)
       #expect(page.contains("<b>&lt;b&gt;t&lt;/b&gt;</b><span>latest 99</span>"))
       #expect(page.contains("<b>on</b><span>latest 1</span>"))
       #expect(page.contains(" Nov 2023"))
@@ -76,7 +76,7 @@ struct PageTests {
       // One line before the gap and one behind it, for each value.
       #expect(page.split(separator: "class=\"curve\"").count == 5)
       #expect(!page.contains("<img"))
-      let none = try await Self.elements(of: "\(address)#device=nobody", in: folder)
+      let none = try await Self.elements(of: "\(address)#device=nobody", in: directory)
       #expect(none.contains("There is no reading of 'nobody'."))
     }
   }

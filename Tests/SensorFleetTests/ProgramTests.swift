@@ -72,12 +72,13 @@ struct ProgramTests {
     }
   }
 
-  @Test("A folder of another server is rejected; so is a second process in one folder")
-  func folders() async throws {
-    try await RigFixture.withRig { rig, folder in
+  @Test("A directory of another server is rejected; so is a second process in one directory")
+  func directories() async throws {
+    try await RigFixture.withRig { rig, directory in
       let first = try await rig.start(1)
       for (id, problem) in [(2, "belongs to server 1, not 2"), (1, "cannot be used")] {
-        let (ending, _, text) = try await RigFixture.run(RigFixture.serve(id, "\(folder)/server-1"))
+        let (ending, _, text) = try await RigFixture.run(
+          RigFixture.serve(id, "\(directory)/server-1"))
         #expect(ending == .exited(2))
         #expect(text.contains(problem), "\(text)")
       }
@@ -85,19 +86,20 @@ struct ProgramTests {
     }
   }
 
-  @Test("A folder of another fleet is rejected by the one that it is sent to")
+  @Test("A directory of another fleet is rejected by the one that it is sent to")
   func otherFleet() async throws {
-    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { rig, folder in
+    try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) {
+      rig, directory in
       let own = rig.all[0]
       try await RigFixture.withFleet(servers: 1, shards: 1, replicas: 1, inMotion: 1) { other, _ in
-        let identity = "\(folder)/server-1/IDENTITY"
+        let identity = "\(directory)/server-1/IDENTITY"
         try await rig.wait(for: "the directory to name its fleet") {
           FileContent.bytes(of: identity).map { String(decoding: $0, as: UTF8.self) }?
             .contains("\"fleet\":\"\"") == false
         }
         try await own.stop()
         let (ending, _, text) = try await RigFixture.run(
-          RigFixture.serve(1, "\(folder)/server-1") + ["--join", "\(other.all[0].api)"])
+          RigFixture.serve(1, "\(directory)/server-1") + ["--join", "\(other.all[0].api)"])
         #expect(ending == .exited(2))
         #expect(text.contains("belongs to the fleet"), "\(text)")
       }

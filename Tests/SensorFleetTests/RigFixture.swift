@@ -17,13 +17,13 @@ enum RigFixture {
     arguments: [String] = [], program: String? = nil,
     _ body: (LocalFleet, String) async throws -> Void
   ) async throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
     try await HTTPClient.with { http in
       let rig = LocalFleet(
-        ServerList(), program: try program ?? Self.path(), folder: folder.path,
+        ServerList(), program: try program ?? Self.path(), directory: directory.path,
         arguments: arguments, http: http, timeline: Timeline { _ in })
-      let result = await outcome { try await body(rig, folder.path) }
+      let result = await outcome { try await body(rig, directory.path) }
       await rig.servers.killAll()
       try result.get()
     }
@@ -34,9 +34,9 @@ enum RigFixture {
     servers: Int, shards: Int, replicas: Int, inMotion: Int = 4, arguments: [String] = [],
     program: String? = nil, _ body: (LocalFleet, String) async throws -> Void
   ) async throws {
-    try await self.withRig(arguments: arguments, program: program) { rig, folder in
+    try await self.withRig(arguments: arguments, program: program) { rig, directory in
       try await rig.form(servers: servers, shards: shards, replicas: replicas, inMotion: inMotion)
-      try await body(rig, folder)
+      try await body(rig, directory)
     }
   }
 
@@ -64,9 +64,9 @@ enum RigFixture {
   static func run(
     _ words: [String], within limit: Duration = .seconds(20), or signal: Int32 = SIGKILL
   ) async throws -> (ending: ChildProcess.Termination?, output: String, errors: String) {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let errors = "\(folder.path)/errors"
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
+    let errors = "\(directory.path)/errors"
     let child = try await ChildProcess.start(try Self.path(), words, standardError: errors)
     let ending = await child.end(within: limit.patient)
     if ending == nil { child.signal(signal) }

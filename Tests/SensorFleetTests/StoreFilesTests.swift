@@ -193,8 +193,8 @@ struct StoreFilesTests {
   private static func writeFormer(
     _ numbers: [ClosedRange<Int>], _ files: SimulatedFileSystem
   ) throws {
-    let folder = "f/shard-7"
-    try files.createDirectoryDurably(folder)
+    let directory = "f/shard-7"
+    try files.createDirectoryDurably(directory)
     for numbers in numbers {
       var writer = PayloadWriter()
       for number in numbers {
@@ -208,11 +208,11 @@ struct StoreFilesTests {
       }
       let digits = String(numbers.lowerBound)
       let name = String(repeating: "0", count: 20 - digits.count) + digits
-      let file = try files.open("\(folder)/\(name).segment", .createNew)
+      let file = try files.open("\(directory)/\(name).segment", .createNew)
       try file.write(writer.bytes, at: 0)
       try file.sync()
     }
-    try files.syncDirectory(folder)
+    try files.syncDirectory(directory)
   }
 
   @Test("Shards of the first released version are taken over, also if the power fails meanwhile")
@@ -242,12 +242,12 @@ struct StoreFilesTests {
     }
   }
 
-  @Test("The first released version finds a folder of this one damaged, not empty")
+  @Test("The first released version finds a directory of this one damaged, not empty")
   func guarded() async throws {
     let files = SimulatedFileSystem()
     let store = try await Self.open(files)
     await store.close()
-    // It reads each folder with such a name, and expects the first file to be number 1.
+    // It reads each directory with such a name, and expects the first file to be number 1.
     let names = try files.names(in: "f/shard-0").filter { $0.hasSuffix(".segment") }
     #expect(names.count == 1)
     #expect(names.first?.hasPrefix("0000") == false)

@@ -357,9 +357,9 @@ struct TableTests {
 
   @Test("Files are read as they are, unpacked, or rejected with what to do")
   func files() async throws {
-    let folder = try TemporaryFolder(prefix: "sensor-fleet-tests-")
-    defer { folder.remove() }
-    let path = "\(folder.path)/it's a table.csv"
+    let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
+    defer { directory.remove() }
+    let path = "\(directory.path)/it's a table.csv"
     #expect(Output.write("device,time,t\na,2026-11-21 07:30,1\n", toFile: path))
     func devices(_ path: String) throws -> [String] {
       let table = try openReadings(ByteSource(path), ReadingOptions())
@@ -368,15 +368,16 @@ struct TableTests {
     #expect(try devices(path) == ["a"])
     let gzip = "/usr/bin/gzip"
     if access(gzip, X_OK) == 0 {
-      let child = try await ChildProcess.start(gzip, [path], standardError: "\(folder.path)/errors")
+      let child = try await ChildProcess.start(
+        gzip, [path], standardError: "\(directory.path)/errors")
       #expect(await child.end(within: .seconds(20)) == .exited(0))
       #expect(try devices("\(path).gz") == ["a"])
     }
     #expect(Output.write("PK\u{3}\u{4}", toFile: path))
     let workbook = #expect(throws: Failure.self) { try devices(path) }
     #expect(workbook?.message.contains("save its table as CSV") == true)
-    #expect(throws: Failure.self) { try devices("\(folder.path)/nothing") }
-    #expect(throws: Failure.self) { try devices(folder.path) }
+    #expect(throws: Failure.self) { try devices("\(directory.path)/nothing") }
+    #expect(throws: Failure.self) { try devices(directory.path) }
   }
 }
 

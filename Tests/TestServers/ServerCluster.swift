@@ -54,7 +54,7 @@ package final class ServerCluster<Server>: Sendable {
     configureHost: @escaping @Sendable (inout RaftHostOptions) -> Void = { _ in },
     body: (ServerCluster) async throws -> Void
   ) async throws {
-    let directory = try TemporaryFolder(prefix: "raft-service-tests-")
+    let directory = try TemporaryDirectory(prefix: "raft-service-tests-")
     defer { directory.remove() }
     let cluster = try ServerCluster(count, in: directory.path, configureHost)
     do { try await body(cluster) } catch {

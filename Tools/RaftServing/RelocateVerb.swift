@@ -6,7 +6,7 @@ import RaftSockets
 
 /// The verb that gives a stopped server the new addresses of its cluster's members.
 package struct RelocateVerb: Sendable {
-  /// The stores in a server's folder.
+  /// The stores in a server's directory.
   package typealias Stores = (log: any LogStore, snapshots: any SnapshotStore)
 
   private let id: NodeID
@@ -51,10 +51,10 @@ package struct RelocateVerb: Sendable {
     return Member(id: NodeID(id), address: found[1], metadata: [NodeInfo.apiKey: found[0]])
   }
 
-  /// Compares the given addresses with the membership in the server's folder, and stores the new
+  /// Compares the given addresses with the membership in the server's directory, and stores the new
   /// ones.
   ///
-  /// - Parameter open: Opens the stores in the server's folder.
+  /// - Parameter open: Opens the stores in the server's directory.
   package func relocate(
     opening open: (String, NodeID) async throws(StorageError) -> Stores
   ) async throws(Failure) -> Report {

@@ -4,7 +4,7 @@ import RaftFiles
 import RaftHTTPTransport
 import RaftJSON
 
-/// The file in a server's folder with the new addresses of its cluster's members.
+/// The file in a server's directory with the new addresses of its cluster's members.
 ///
 /// It exists from `relocate` until the membership has the new addresses. Its content is JSON with
 /// the former address of each member and its new description:
@@ -12,9 +12,9 @@ import RaftJSON
 package struct RelocationFile: Sendable {
   private let path: String
 
-  /// The file in this folder.
-  package init(in folder: String) {
-    self.path = FilePath.joining(folder, "relocation")
+  /// The file in this directory.
+  package init(in directory: String) {
+    self.path = FilePath.joining(directory, "relocation")
   }
 
   /// Reads the file; `nil` if it does not exist.

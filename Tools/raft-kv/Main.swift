@@ -79,9 +79,9 @@ enum Main {
     case .recover(let options):
       return try await RecoverVerb(options: options).recover()
     case .relocate(let verb):
-      return try await verb.relocate { folder, id throws(StorageError) in
+      return try await verb.relocate { directory, id throws(StorageError) in
         let stores = try await NodeStores.open(
-          folder, of: id, as: NodeStores.kind(of: folder) ?? .file)
+          directory, of: id, as: NodeStores.kind(of: directory) ?? .file)
         return (stores.log, stores.snapshots)
       }
     case .steer(let verb):

@@ -43,9 +43,9 @@ enum Main {
       return try await verb.abandon(isConfirmed: isConfirmed)
     case .keep(let verb): return try await verb.perform()
     case .relocate(let verb):
-      return try await verb.relocate { folder, id throws(StorageError) in
+      return try await verb.relocate { directory, id throws(StorageError) in
         let store = try await FileStore.open(
-          directory: FleetServing.raftFolder(in: folder), node: id)
+          directory: FleetServing.raftDirectory(in: directory), node: id)
         return (store.log, store.snapshots)
       }
     case .ingest(let options): return try await options.perform()

@@ -43,7 +43,7 @@ struct Hunt {
     }
   }
 
-  private func output(_ place: Int) -> String { "\(self.workshop.folder)/run-\(place).txt" }
+  private func output(_ place: Int) -> String { "\(self.workshop.directory)/run-\(place).txt" }
 
   private func start(_ series: Series, _ place: Int) throws(MutantError) -> pid_t {
     try Child.start(

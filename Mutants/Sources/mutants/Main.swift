@@ -24,7 +24,7 @@ enum Main {
     }
     let document = try Files.text(of: "\(options.root)/Mutants/results.txt")
     guard !options.isCheck else { return Self.check(workshop.known, document) }
-    Hunt.say("weaving and building in \(workshop.folder)")
+    Hunt.say("weaving and building in \(workshop.directory)")
     try workshop.build(mechanical: options.mechanical, seed: options.seed)
     let hunt = Hunt(options: options, workshop: workshop)
     Hunt.say("running without a mutant")

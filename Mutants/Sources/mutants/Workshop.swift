@@ -4,8 +4,8 @@ import Weaving
 struct Workshop {
   let root: String
   /// Where the copy lies.
-  var folder: String { "\(self.root)/.build/mutants" }
-  var runner: String { "\(self.folder)/.build/release/mutant-runner" }
+  var directory: String { "\(self.root)/.build/mutants" }
+  var runner: String { "\(self.directory)/.build/release/mutant-runner" }
 
   /// The known mutants, sorted by name; their numbers begin with 1.
   let known: [KnownMutant]
@@ -40,12 +40,12 @@ struct Workshop {
 
   init(root: String) throws(MutantError) {
     self.root = root
-    let folder = "\(root)/Mutants/Known"
+    let directory = "\(root)/Mutants/Known"
     var known: [KnownMutant] = []
-    for file in try Files.names(below: folder, ending: ".mutant") {
+    for file in try Files.names(below: directory, ending: ".mutant") {
       known.append(
         try KnownMutant(
-          name: String(file.dropLast(7)), text: try Files.text(of: "\(folder)/\(file)")))
+          name: String(file.dropLast(7)), text: try Files.text(of: "\(directory)/\(file)")))
     }
     self.known = known
     for (place, mutant) in known.enumerated() {
@@ -79,7 +79,8 @@ struct Workshop {
 
   // MARK: Building
 
-  /// Draws mechanical mutants, weaves, and builds; mutants that do not compile make room for others.
+  /// Draws mechanical mutants, weaves, and builds; mutants that do not compile make room for
+  /// others.
   mutating func build(mechanical count: Int, seed: UInt64) throws(MutantError) {
     var candidates: [MechanicalMutant] = []
     for path in Self.mechanicalFiles { candidates += MechanicalMutant.all(in: try self.text(path)) }
@@ -94,12 +95,12 @@ struct Workshop {
       guard let broken = try self.compile() else { return }
       let refused = Set(self.mechanical.indices.filter { broken.contains(self.number(of: $0)) })
       guard !refused.isEmpty else {
-        throw MutantError("the woven sources do not compile; see \(self.folder)/build.txt")
+        throw MutantError("the woven sources do not compile; see \(self.directory)/build.txt")
       }
       self.skippedCount += refused.count
       drawn = drawn.indices.filter { !refused.contains($0) }.map { drawn[$0] }
     }
-    throw MutantError("too many mutants do not compile; see \(self.folder)/build.txt")
+    throw MutantError("too many mutants do not compile; see \(self.directory)/build.txt")
   }
 
   /// The number of the mechanical mutant at this index.
@@ -108,7 +109,7 @@ struct Workshop {
   private func writeCopy() throws(MutantError) {
     try Files.write(
       Files.text(of: "\(self.root)/Package.swift") + Self.manifestEnd,
-      to: "\(self.folder)/Package.swift")
+      to: "\(self.directory)/Package.swift")
     var grafts = self.grafts
     var operations: [(Int, MechanicalMutant.Operation)] = []
     for (place, mutant) in self.mechanical.enumerated() {
@@ -120,38 +121,42 @@ struct Workshop {
     }
     for module in Self.modules {
       let names = try Self.sources(below: "\(self.root)/Sources/\(module)")
-      let copied = (try? Self.sources(below: "\(self.folder)/Sources/\(module)")) ?? []
+      let copied = (try? Self.sources(below: "\(self.directory)/Sources/\(module)")) ?? []
       for name in copied where !names.contains(name) && name != "Mutation.swift" {
-        Files.remove("\(self.folder)/Sources/\(module)/\(name)")
+        Files.remove("\(self.directory)/Sources/\(module)/\(name)")
       }
       for name in names {
         let path = "Sources/\(module)/\(name)"
         let text = SourceText(path: path, text: try Files.text(of: "\(self.root)/\(path)"))
         try Files.write(
-          try Loom.weave(grafts[path] ?? [], into: text), to: "\(self.folder)/\(path)")
+          try Loom.weave(grafts[path] ?? [], into: text), to: "\(self.directory)/\(path)")
       }
     }
     try Files.write(
       SwitchSource.text(operations: operations),
-      to: "\(self.folder)/Sources/RaftEngine/Mutation.swift")
+      to: "\(self.directory)/Sources/RaftEngine/Mutation.swift")
     for (number, path) in Self.runnerFiles.enumerated() {
       try Files.write(
         try Files.text(of: "\(self.root)/\(path)"),
-        to: "\(self.folder)/Sources/mutant-runner/\(number == 0 ? "Main" : "Part\(number)").swift")
+        to:
+          "\(self.directory)/Sources/mutant-runner/\(number == 0 ? "Main" : "Part\(number)").swift")
     }
   }
 
-  private static func sources(below folder: String) throws(MutantError) -> [String] {
+  private static func sources(below directory: String) throws(MutantError) -> [String] {
     var names: [String] = []
-    for ending in [".swift", ".c", ".h"] { names += try Files.names(below: folder, ending: ending) }
+    for ending in [".swift", ".c", ".h"] {
+      names += try Files.names(below: directory, ending: ending)
+    }
     return names
   }
 
   /// Builds; `nil` if that succeeds, else the mutants in whose lines the compiler found errors.
   private func compile() throws(MutantError) -> Set<Int>? {
-    let log = "\(self.folder)/build.txt"
+    let log = "\(self.directory)/build.txt"
     let words = [
-      "swift", "build", "--configuration", "release", "--package-path", self.folder, "--jobs", "2",
+      "swift", "build", "--configuration", "release", "--package-path", self.directory, "--jobs",
+      "2",
     ]
     guard try Child.await(try Child.start(words, outputTo: log)).end != .exited(0) else {
       return nil

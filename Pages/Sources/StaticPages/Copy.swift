@@ -43,10 +43,10 @@ package struct Copy {
     self.files["index.html"] = Self.index(of: sites)
   }
 
-  /// Writes all files below a folder.
-  package func write(to folder: String) throws {
+  /// Writes all files below a directory.
+  package func write(to directory: String) throws {
     for (file, text) in self.files {
-      let url = URL(filePath: "\(folder)/\(file)")
+      let url = URL(filePath: "\(directory)/\(file)")
       try FileManager.default.createDirectory(
         at: url.deletingLastPathComponent(), withIntermediateDirectories: true)
       try Data(text.utf8).write(to: url)

@@ -12,9 +12,9 @@ package struct Site {
     self.pages = pages
   }
 
-  /// All pages of a site in a folder, sorted by address.
-  package init(_ name: String, in folder: String) throws {
-    let root = folder + "/data"
+  /// All pages of a site in a directory, sorted by address.
+  package init(_ name: String, in directory: String) throws {
+    let root = directory + "/data"
     var pages: [Page] = []
     func look(in path: String) throws {
       for name in try FileManager.default.contentsOfDirectory(atPath: root + path).sorted() {
@@ -29,9 +29,9 @@ package struct Site {
     }
     try look(in: "/documentation")
     self.init(name, pages: pages)
-    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: folder + "/images")) ?? []
+    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: directory + "/images")) ?? []
     for path in paths where path.hasSuffix(".svg") {
-      let url = URL(filePath: "\(folder)/images/\(path)")
+      let url = URL(filePath: "\(directory)/images/\(path)")
       self.images[url.lastPathComponent] = String(
         decoding: try Data(contentsOf: url), as: UTF8.self)
     }

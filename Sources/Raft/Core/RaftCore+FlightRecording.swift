@@ -57,8 +57,8 @@ extension RaftCore {
       if let path = self.configuration.flightRecording {
         text += "\nThe last steps are recorded: raft-sim replay \(path)"
       } else {
-        let folder = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
-        let path = "\(folder)/raft-node-\(self.id)-\(getpid()).recording"
+        let directory = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
+        let path = "\(directory)/raft-node-\(self.id)-\(getpid()).recording"
         do throws(FlightRecorderError) {
           try self.writeFlightRecording(to: path)
           text += "\nThe last steps are recorded: raft-sim replay \(path)"

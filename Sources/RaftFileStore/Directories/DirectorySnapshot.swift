@@ -96,10 +96,10 @@ public struct DirectorySnapshot: Sendable {
   private func paths(in directory: String) throws(StorageError) -> [String] {
     var found: [String] = []
     var waiting = [""]
-    while let folder = waiting.popLast() {
-      let full = folder.isEmpty ? directory : FilePath.joining(directory, folder)
+    while let dir = waiting.popLast() {
+      let full = dir.isEmpty ? directory : FilePath.joining(directory, dir)
       for name in try onDisk({ () throws(FileError) in try self.fileSystem.names(in: full) }) {
-        let path = FilePath.joining(folder, name)
+        let path = FilePath.joining(dir, name)
         let status = try onDisk { () throws(FileError) in
           try self.fileSystem.status(of: FilePath.joining(directory, path))
         }

@@ -13,7 +13,7 @@ struct DirectoryUnpacking {
   /// How many bytes of the content have been read.
   private var offset = 0
   private var previous: String?
-  private var folders: Set<String> = []
+  private var directories: Set<String> = []
 
   init(_ content: any SnapshotReader, into directory: String, _ fileSystem: any FileSystem) {
     self.content = content
@@ -23,7 +23,7 @@ struct DirectoryUnpacking {
 
   /// Writes all files, and makes them and their names durable.
   mutating func run() async throws(StorageError) {
-    try self.makeFolder(self.directory)
+    try self.makeDirectory(self.directory)
     guard try await self.take(DirectoryFrame.markSize) == DirectoryFrame.mark else {
       throw self.damaged("it does not begin as the files of a directory do")
     }
@@ -31,8 +31,8 @@ struct DirectoryUnpacking {
     while try await self.unpackFile(after: count) { count += 1 }
     guard try await self.isAtEnd() else { throw self.damaged("bytes are left over behind its end") }
     // Deeper directories first: the content of a directory is durable before its name is.
-    for folder in self.folders.sorted(by: { $0.utf8.count > $1.utf8.count }) {
-      try onDisk { () throws(FileError) in try self.fileSystem.syncDirectory(folder) }
+    for directory in self.directories.sorted(by: { $0.utf8.count > $1.utf8.count }) {
+      try onDisk { () throws(FileError) in try self.fileSystem.syncDirectory(directory) }
     }
   }
 
@@ -68,7 +68,7 @@ struct DirectoryUnpacking {
 
   private mutating func write(_ path: String, byteCount: Int) async throws(StorageError) {
     let full = FilePath.joining(self.directory, path)
-    try self.makeFolder(FilePath.parent(of: full))
+    try self.makeDirectory(FilePath.parent(of: full))
     let file = try onDisk { () throws(FileError) in try self.fileSystem.open(full, .createNew) }
     defer { file.close() }
     var hash = ContentHash()
@@ -86,11 +86,11 @@ struct DirectoryUnpacking {
   }
 
   /// Makes a subdirectory and its parents.
-  private mutating func makeFolder(_ path: String) throws(StorageError) {
-    guard !self.folders.contains(path) else { return }
-    if path != self.directory { try self.makeFolder(FilePath.parent(of: path)) }
+  private mutating func makeDirectory(_ path: String) throws(StorageError) {
+    guard !self.directories.contains(path) else { return }
+    if path != self.directory { try self.makeDirectory(FilePath.parent(of: path)) }
     try onDisk { () throws(FileError) in try self.fileSystem.createDirectory(path) }
-    self.folders.insert(path)
+    self.directories.insert(path)
   }
 
   // MARK: The content

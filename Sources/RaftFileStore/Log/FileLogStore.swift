@@ -4,9 +4,9 @@ internal import RaftConcurrency
 
 /// The write-ahead log of a ``FileStore``: votes and entries in one order, in checksummed segments.
 ///
-/// Writes return at once. A thread writes everything that arrived while it was busy, syncs once, and
-/// reports the newest write. The newest entries stay in memory; older ones are read from the disk
-/// and checked on another thread.
+/// Writes return at once. A thread writes everything that arrived while it was busy, syncs once,
+/// and reports the newest write. The newest entries stay in memory; older ones are read from the
+/// disk and checked on another thread.
 ///
 /// A failed write or sync is final: it is reported, never retried, and every later write fails.
 /// Open the directory again to find out what is durable.
@@ -35,7 +35,7 @@ public final class FileLogStore: LogStore {
 
   private let shared = Guarded(Shared())
   private let writer: Monitor<LogWriter?>
-  private let folder: Folder
+  private let directory: LockedDirectory
   private let writing: WorkerThread
   private let reading: WorkerThread
   private let scrubber: Scrubber?
@@ -46,9 +46,10 @@ public final class FileLogStore: LogStore {
   /// Starts the threads of the log in an open directory; `shelf` holds the snapshots to be
   /// scrubbed.
   init(
-    _ folder: Folder, beside shelf: Monitor<SnapshotShelf>, configuration: FileStoreConfiguration
+    _ directory: LockedDirectory, beside shelf: Monitor<SnapshotShelf>,
+    configuration: FileStoreConfiguration
   ) throws(StorageError) {
-    self.folder = folder
+    self.directory = directory
     self.configuration = configuration
     let writer = Monitor<LogWriter?>(nil)
     let shared = self.shared
@@ -84,12 +85,12 @@ public final class FileLogStore: LogStore {
   ///   corrupt; the log then rejects all calls.
   public func load() async throws(StorageError) -> StoredLog {
     try self.shared.withLock { (shared) throws(StorageError) in try shared.queue.requireUnloaded() }
-    let (folder, configuration, room) = (self.folder, self.configuration, self.room)
+    let (directory, configuration, room) = (self.directory, self.configuration, self.room)
     let (recovered, writer) = try await self.writing.run { () throws(StorageError) in
-      let recovered = try folder.recoverLog(configuration)
+      let recovered = try directory.recoverLog(configuration)
       let writer = try LogWriter(
         recovered, segmentSize: configuration.segmentSize,
-        reserve: folder.reserve(configuration), room: room)
+        reserve: directory.reserve(configuration), room: room)
       return (recovered, writer)
     }
     self.writer.withLock { $0 = writer }
@@ -154,7 +155,7 @@ public final class FileLogStore: LogStore {
     }
     return StorageError(
       .full,
-      "the disk of \(self.folder.layout.root) is nearly full, and takes no entries: free some space, "
+      "the disk of \(self.directory.layout.root) is nearly full, and takes no entries: free some space, "
         + "and the log goes on by itself")
   }
 
@@ -267,7 +268,7 @@ public final class FileLogStore: LogStore {
     await self.scrubber?.stop()
     await self.writing.stop()
     await self.reading.stop()
-    await self.folder.close()
+    await self.directory.close()
   }
 
   // MARK: Writing
@@ -287,11 +288,13 @@ public final class FileLogStore: LogStore {
   }
 
   private func wakeWriter() {
-    let (shared, writer, tailSize, folder) = (self.shared, self.writer, self.tailSize, self.folder)
+    let (shared, writer, tailSize, directory) = (
+      self.shared, self.writer, self.tailSize, self.directory
+    )
     // The thread stops only after the queue is closed, and its last job drains the queue.
     _ = self.writing.submit {
       // Keep the directory locked while its files are written.
-      withExtendedLifetime(folder) { Self.drain(shared, writer, tailSize: tailSize) }
+      withExtendedLifetime(directory) { Self.drain(shared, writer, tailSize: tailSize) }
     }
   }
 

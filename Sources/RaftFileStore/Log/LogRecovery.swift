@@ -4,8 +4,8 @@ internal import RaftFiles
 
 /// The content of a log's files, and the state with which its writer continues.
 struct RecoveredLog: Sendable {
-  var identity: FolderIdentity
-  var folder: SegmentFolder
+  var identity: DirectoryIdentity
+  var directory: SegmentDirectory
   var state: LogState
   var index: DiskIndex
   var segments: [LogWriter.Segment]
@@ -25,35 +25,35 @@ struct RecoveredLog: Sendable {
 /// log, and each earlier segment ends with an index. Corruption in earlier segments is found when
 /// they are read.
 struct LogRecovery {
-  private let folder: SegmentFolder
-  private let identity: FolderIdentity
+  private let directory: SegmentDirectory
+  private let identity: DirectoryIdentity
   private let reserve: DiskReserve
 
-  init(folder: SegmentFolder, identity: FolderIdentity, reserve: DiskReserve) {
-    self.folder = folder
+  init(directory: SegmentDirectory, identity: DirectoryIdentity, reserve: DiskReserve) {
+    self.directory = directory
     self.identity = identity
     self.reserve = reserve
   }
 
   /// Reads the log, makes its end durable, and returns the state for the writer.
   func run() throws(StorageError) -> RecoveredLog {
-    let row = try SegmentChain(self.folder, self.identity)
+    let row = try SegmentChain(self.directory, self.identity)
     let last = row.segments[row.segments.count - 1]
     let (tail, verdict) = try self.readLast(last)
     let (parts, highest) = try self.parts(of: row, tail.index)
     let purged = tail.state.purged
     let base = row.segments[0].header.previousLogID
-    if let damage = Self.missing(before: base, behind: purged, in: self.folder.layout) {
+    if let damage = Self.missing(before: base, behind: purged, in: self.directory.layout) {
       throw StorageError(damage)
     }
     var disk = DiskIndex(parts, currentMarks: tail.index.marks)
     disk.purge(upTo: purged.nextIndex)
     try self.removePurgedSegments(row)
-    var folder = self.folder
-    folder.surplus = row.spares
+    var directory = self.directory
+    directory.surplus = row.spares
     let segments = zip(row.segments, highest).map { LogWriter.Segment(file: $0, highest: $1) }
     var recovered = RecoveredLog(
-      identity: self.identity, folder: folder, state: tail.state,
+      identity: self.identity, directory: directory, state: tail.state,
       index: disk, segments: segments,
       lastIndex: tail.index, encoder: SegmentEncoder(last.header),
       preludeEnd: tail.preludeEnd?.offset ?? 0, isSealed: tail.lastKind == .seal)
@@ -63,7 +63,7 @@ struct LogRecovery {
 
   /// The corruption error if unpurged entries are missing before the first segment.
   static func missing(
-    before base: LogID?, behind purged: LogID?, in layout: FolderLayout
+    before base: LogID?, behind purged: LogID?, in layout: DirectoryLayout
   ) -> StoreDamage? {
     guard let base, purged.nextIndex <= base.index else { return nil }
     return StoreDamage(
@@ -128,8 +128,8 @@ struct LogRecovery {
   private func removePurgedSegments(_ row: SegmentChain) throws(StorageError) {
     guard !row.forgotten.isEmpty else { return }
     try onDisk { () throws(FileError) in
-      for path in row.forgotten { try self.folder.fileSystem.remove(path) }
-      try self.folder.fileSystem.syncDirectory(self.folder.layout.log)
+      for path in row.forgotten { try self.directory.fileSystem.remove(path) }
+      try self.directory.fileSystem.syncDirectory(self.directory.layout.log)
     }
   }
 
@@ -173,7 +173,7 @@ struct LogRecovery {
       if case .torn(_, let leftoverEnd) = verdict {
         try file.writeZeros(end.offset..<max(end.offset, leftoverEnd))
       }
-      if self.folder.allocation == .asWritten { try file.truncate(to: end.offset) }
+      if self.directory.allocation == .asWritten { try file.truncate(to: end.offset) }
       let unsure = min(tail.syncedEnd, end.offset)..<end.offset
       let bytes = try file.read(exactly: unsure.count, at: unsure.lowerBound)
       try file.write(bytes, at: unsure.lowerBound)
@@ -186,18 +186,18 @@ struct LogRecovery {
     _ segment: SegmentFile, _ recovered: inout RecoveredLog
   ) throws(StorageError) {
     let header = segment.header
-    var folder = recovered.folder
+    var directory = recovered.directory
     var reserve = self.reserve
     let state = recovered.state
     let made = try onDisk { () throws(FileError) in
       try reserve.retryingIfFull { () throws(FileError) in
-        try folder.make(
+        try directory.make(
           header.number, state: state, previousEnd: header.previousEnd,
           previousIndexOffset: header.previousIndexOffset)
       }
     }
     segment.release()
-    recovered.folder = folder
+    recovered.directory = directory
     recovered.segments[recovered.segments.count - 1] = LogWriter.Segment(file: made.file)
     recovered.lastIndex = SegmentIndex(continuing: recovered.state.last)
     recovered.encoder = made.encoder

@@ -15,7 +15,7 @@ extension LogWriter {
   mutating func purgeAhead(of batch: inout LogBatch) throws(StorageError) {
     let purge = batch.independentPurge(after: self.state.last)
     guard self.freesSegment(purge ?? self.state.purged),
-      try self.lacksRoom(for: batch.estimatedSize + SegmentFolder.preparedSize + Self.margin)
+      try self.lacksRoom(for: batch.estimatedSize + SegmentDirectory.preparedSize + Self.margin)
     else { return }
     if let purge {
       batch.removePurges(through: purge)
@@ -25,7 +25,7 @@ extension LogWriter {
     }
     try self.sync()
     try self.reclaim()
-    try onDisk { () throws(FileError) in _ = try self.folder.removeSpares() }
+    try onDisk { () throws(FileError) in _ = try self.directory.removeSpares() }
   }
 
   private func lacksRoom(for byteCount: Int) throws(StorageError) -> Bool {
@@ -42,14 +42,14 @@ extension LogWriter {
     defer {
       if self.reserve.isHeld, !reserve.isHeld { self.room.isLow = true }
       self.reserve = reserve
-      self.folder = writer.folder
+      self.directory = writer.directory
     }
     return try onDisk { () throws(FileError) in
       try reserve.retryingIfFull { () throws(FileError) in
         do throws(FileError) {
           return try body(writer)
         } catch {
-          guard error.isLackOfSpace, try writer.folder.removeSpares() else { throw error }
+          guard error.isLackOfSpace, try writer.directory.removeSpares() else { throw error }
           return try body(writer)
         }
       }
@@ -59,8 +59,8 @@ extension LogWriter {
   /// Before a file grows by `byteCount`: notes a nearly full disk, and removes surplus files and
   /// the reserve if their space is needed.
   mutating func expectRoom(for byteCount: Int) throws(StorageError) {
-    if !self.folder.surplus.isEmpty, try self.lacksRoom(for: byteCount + self.reserve.size) {
-      try onDisk { () throws(FileError) in try self.folder.removeSurplus() }
+    if !self.directory.surplus.isEmpty, try self.lacksRoom(for: byteCount + self.reserve.size) {
+      try onDisk { () throws(FileError) in try self.directory.removeSurplus() }
     }
     guard try onDisk({ () throws(FileError) in try self.reserve.isDiskLow(before: byteCount) })
     else { return }
@@ -80,7 +80,7 @@ extension LogWriter {
     defer { self.room.endCheck() }
     self.room.isLow = try onDisk { () throws(FileError) in
       if try self.reserve.isDiskLow(before: self.reserve.size) {
-        _ = try self.folder.removeSpares()
+        _ = try self.directory.removeSpares()
       }
       guard try self.reserve.take() else { return true }
       return try self.reserve.isDiskLow(before: self.room.isLow ? self.reserve.size / 2 : 0)

@@ -47,11 +47,11 @@ struct LogWriter: Sendable {
   /// Space for the last record of a log: an index or a seal.
   static let margin = 1 << 14
 
-  var folder: SegmentFolder
+  var directory: SegmentDirectory
   var reserve: DiskReserve
   let room: LogRoom
   private let segmentSize: Int
-  private var identity: FolderIdentity
+  private var identity: DirectoryIdentity
   private(set) var state: LogState
   private(set) var encoder: SegmentEncoder
   /// All segments, in order; the last one is being written.
@@ -75,7 +75,7 @@ struct LogWriter: Sendable {
   init(
     _ recovered: RecoveredLog, segmentSize: Int, reserve: DiskReserve, room: LogRoom
   ) throws(StorageError) {
-    self.folder = recovered.folder
+    self.directory = recovered.directory
     self.reserve = reserve
     self.room = room
     self.segmentSize = segmentSize
@@ -152,8 +152,8 @@ struct LogWriter: Sendable {
 
   /// Removes surplus files while the log is idle.
   mutating func removeSurplus(while isIdle: () -> Bool) throws(StorageError) {
-    while !self.folder.surplus.isEmpty, isIdle() {
-      try onDisk { () throws(FileError) in try self.folder.removeSurplus(countMax: 1) }
+    while !self.directory.surplus.isEmpty, isIdle() {
+      try onDisk { () throws(FileError) in try self.directory.removeSurplus(countMax: 1) }
     }
   }
 
@@ -202,11 +202,11 @@ struct LogWriter: Sendable {
 
   private mutating func discard(_ gone: inout [SegmentFile]) throws(StorageError) {
     guard !gone.isEmpty else { return }
-    let folder = self.folder
-    self.folder = try onDisk { () throws(FileError) in
-      var folder = folder
-      try folder.reclaim(&gone)
-      return folder
+    let directory = self.directory
+    self.directory = try onDisk { () throws(FileError) in
+      var directory = directory
+      try directory.reclaim(&gone)
+      return directory
     }
   }
 
@@ -218,15 +218,15 @@ struct LogWriter: Sendable {
     let seal = CommitResult.Seal(segment: self.current, indexOffset: indexOffset)
     let number = self.current.header.number + 1
     // A log that is never idle also gets rid of surplus files.
-    try onDisk { () throws(FileError) in try self.folder.removeSurplus(countMax: 1) }
-    let (folder, made) = try self.withReserve { (writer) throws(FileError) in
-      var folder = writer.folder
-      let made = try folder.make(
+    try onDisk { () throws(FileError) in try self.directory.removeSurplus(countMax: 1) }
+    let (directory, made) = try self.withReserve { (writer) throws(FileError) in
+      var directory = writer.directory
+      let made = try directory.make(
         number, state: writer.state, previousEnd: writer.encoder.position,
         previousIndexOffset: indexOffset)
-      return (folder, made)
+      return (directory, made)
     }
-    self.folder = folder
+    self.directory = directory
     self.current.release()
     self.segments.append(Segment(file: made.file))
     self.encoder = made.encoder
@@ -256,7 +256,7 @@ struct LogWriter: Sendable {
     else { return }
     throw StorageError(
       .foreign,
-      "the data in \(self.folder.layout.root) belongs to cluster \(own): give the node a "
+      "the data in \(self.directory.layout.root) belongs to cluster \(own): give the node a "
         + "new directory to let it join cluster \(cluster)")
   }
 
@@ -317,12 +317,12 @@ struct LogWriter: Sendable {
   mutating func prepare(for size: Int) throws(StorageError) {
     let start = self.encoder.position.offset
     let end = start + size + min(Self.margin, self.segmentSize / 4)
-    guard self.folder.allocation == .prewritten else {
+    guard self.directory.allocation == .prewritten else {
       return try self.expectRoom(for: end - start)
     }
     guard end > self.preparedEnd else { return }
-    let goal = max(end, min(start + SegmentFolder.preparedSize, self.segmentSize))
-    let isLarge = size >= SegmentFolder.preparedSize / 2
+    let goal = max(end, min(start + SegmentDirectory.preparedSize, self.segmentSize))
+    let isLarge = size >= SegmentDirectory.preparedSize / 2
     try self.withReserve { (writer) throws(FileError) in
       let file = try writer.current.file()
       if isLarge {
@@ -343,8 +343,8 @@ struct LogWriter: Sendable {
     self.identity.cluster = self.state.cluster
     self.identity.newestSegment = newest
     try self.withReserve { (writer) throws(FileError) in
-      try writer.folder.fileSystem.replaceFile(
-        at: writer.folder.layout.identity, with: writer.identity.encoded)
+      try writer.directory.fileSystem.replaceFile(
+        at: writer.directory.layout.identity, with: writer.identity.encoded)
     }
   }
 }

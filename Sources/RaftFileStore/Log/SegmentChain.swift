@@ -15,28 +15,28 @@ struct SegmentChain {
   let spares: [String]
 
   /// Reads the directory, removes unfinished files, and checks that the segments fit together.
-  init(_ folder: SegmentFolder, _ identity: FolderIdentity) throws(StorageError) {
-    let directory = folder.layout.log
+  init(_ dir: SegmentDirectory, _ identity: DirectoryIdentity) throws(StorageError) {
+    let directory = dir.layout.log
     let names = try onDisk { () throws(FileError) in
       // Renames of an earlier process may not be durable yet.
-      try folder.fileSystem.syncDirectory(directory)
-      return SegmentNames(try folder.fileSystem.names(in: directory))
+      try dir.fileSystem.syncDirectory(directory)
+      return SegmentNames(try dir.fileSystem.names(in: directory))
     }
     try onDisk { () throws(FileError) in
       for name in names.unfinished {
-        try folder.fileSystem.remove(FilePath.joining(directory, name))
+        try dir.fileSystem.remove(FilePath.joining(directory, name))
       }
     }
     guard !names.consecutive.isEmpty else { throw .damaged(directory, Self.isEmpty) }
-    if let damage = Self.missing(behind: names.consecutive, identity, in: folder.layout) {
+    if let damage = Self.missing(behind: names.consecutive, identity, in: dir.layout) {
       throw StorageError(damage)
     }
-    self.forgotten = names.forgotten.map(folder.layout.segment)
+    self.forgotten = names.forgotten.map(dir.layout.segment)
     self.spares = names.spares.map { FilePath.joining(directory, $0) }
     var segments: [SegmentFile] = []
     for number in names.consecutive {
       segments.append(
-        try Self.open(number, .readWrite, in: folder.layout, folder.fileSystem, identity))
+        try Self.open(number, .readWrite, in: dir.layout, dir.fileSystem, identity))
     }
     for (segment, next) in zip(segments, segments.dropFirst()) {
       if let damage = try Self.damage(of: segment, before: next) { throw StorageError(damage) }
@@ -47,7 +47,7 @@ struct SegmentChain {
 
   /// The corruption error if the last segments of a log are missing.
   static func missing(
-    behind row: [UInt64], _ identity: FolderIdentity, in layout: FolderLayout
+    behind row: [UInt64], _ identity: DirectoryIdentity, in layout: DirectoryLayout
   ) -> StoreDamage? {
     guard let last = row.last, last < identity.newestSegment else { return nil }
     let files = last + 1 == identity.newestSegment ? "is" : "and what is between are"
@@ -65,8 +65,8 @@ struct SegmentChain {
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if the header is damaged, and
   ///   with kind `StorageError.Kind.foreign` if it names another node or incarnation.
   static func open(
-    _ number: UInt64, _ mode: FileMode, in layout: FolderLayout, _ fileSystem: any FileSystem,
-    _ owner: FolderIdentity?
+    _ number: UInt64, _ mode: FileMode, in layout: DirectoryLayout, _ fileSystem: any FileSystem,
+    _ owner: DirectoryIdentity?
   ) throws(StorageError) -> SegmentFile {
     let path = layout.segment(number)
     let file = try onDisk { () throws(FileError) in try fileSystem.open(path, mode) }

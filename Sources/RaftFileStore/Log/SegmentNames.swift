@@ -13,11 +13,11 @@ struct SegmentNames: Hashable, Sendable {
 
   /// Sorts the names in the directory.
   init(_ names: [String]) {
-    let numbers = names.compactMap(FolderLayout.segmentNumber).sorted()
+    let numbers = names.compactMap(DirectoryLayout.segmentNumber).sorted()
     let start = numbers.indices.last { $0 == 0 || numbers[$0 - 1] + 1 != numbers[$0] } ?? 0
     self.consecutive = Array(numbers[start...])
     self.forgotten = Array(numbers[..<start])
-    self.spares = names.filter(FolderLayout.isSpare)
-    self.unfinished = names.filter(FolderLayout.isUnfinished)
+    self.spares = names.filter(DirectoryLayout.isSpare)
+    self.unfinished = names.filter(DirectoryLayout.isUnfinished)
   }
 }

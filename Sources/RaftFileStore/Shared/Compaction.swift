@@ -133,7 +133,7 @@ struct Compaction: Sendable {
     // A full disk in the middle of the copies would stop all groups.
     let available = try onDisk { () throws(FileError) in try writer.reserve.available }
     let reserved = writer.reserve.isHeld ? writer.reserve.size : 0
-    guard users.isEmpty || neededOfOldest + 2 * SegmentFolder.preparedSize - reserved < available
+    guard users.isEmpty || neededOfOldest + 2 * SegmentDirectory.preparedSize - reserved < available
     else {
       return
     }

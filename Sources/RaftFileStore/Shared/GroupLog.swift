@@ -19,7 +19,7 @@ package final class GroupLog: LogStore, @unchecked Sendable {
   init(_ group: UInt64, _ index: GroupIndex, in log: SharedLog) {
     (self.group, self.index, self.log) = (group, index, log)
     self.snapshots = FileSnapshotStore(
-      log.folder, shelf: Monitor(SnapshotShelf()), snapshotCount: 1,
+      log.directory, shelf: Monitor(SnapshotShelf()), snapshotCount: 1,
       replica: Self.directoryName(group, index.identity?.incarnation))
   }
 
@@ -38,7 +38,7 @@ package final class GroupLog: LogStore, @unchecked Sendable {
   /// The directory of the replica's files, which may not exist yet; it is removed with the replica.
   package var directory: String {
     let name = Self.directoryName(self.group, self.identity?.incarnation)
-    return FolderLayout(root: self.log.folder.layout.root, replica: name).snapshots
+    return DirectoryLayout(root: self.log.directory.layout.root, replica: name).snapshots
   }
 
   package func load() async throws(StorageError) -> StoredLog {

@@ -46,7 +46,7 @@ final class SharedLog: Sendable {
     }
   }
 
-  let folder: Folder
+  let directory: LockedDirectory
   let state = Guarded(State())
   let reading: WorkerThread
   let room = LogRoom()
@@ -56,9 +56,9 @@ final class SharedLog: Sendable {
   let writer: Monitor<(log: LogWriter, compaction: Compaction)?>
   let writing: WorkerThread
 
-  init(_ folder: Folder, configuration: FileStoreConfiguration) throws(StorageError) {
+  init(_ directory: LockedDirectory, configuration: FileStoreConfiguration) throws(StorageError) {
     let writer = Monitor<(log: LogWriter, compaction: Compaction)?>(nil)
-    (self.folder, self.writer) = (folder, writer)
+    (self.directory, self.writer) = (directory, writer)
     let idle: WorkerThread.Job = { [failure] in
       _ = Self.attempt(writer, failure) { log, _ throws(StorageError) in try log.seal() }
     }
@@ -69,7 +69,7 @@ final class SharedLog: Sendable {
 
   var shortage: StorageError? {
     guard self.room.isLow else { return nil }
-    return StorageError(.full, "the disk of \(self.folder.layout.root) is nearly full")
+    return StorageError(.full, "the disk of \(self.directory.layout.root) is nearly full")
   }
 
   // MARK: Callers
@@ -219,8 +219,8 @@ final class SharedLog: Sendable {
 
   private func probe() throws(StorageError) {
     do throws(FileError) {
-      let path = FilePath.joining(self.folder.layout.root, "PROBE")
-      let file = try self.folder.fileSystem.open(path, .createIfMissing)
+      let path = FilePath.joining(self.directory.layout.root, "PROBE")
+      let file = try self.directory.fileSystem.open(path, .createIfMissing)
       defer { file.close() }
       try file.write([1], at: 0)
       try file.sync()

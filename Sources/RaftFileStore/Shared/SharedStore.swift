@@ -13,10 +13,12 @@ package final class SharedStore: Sendable {
   /// The directories of former replicas that could not be removed yet.
   private let leftovers = Guarded<[String]>([])
 
-  private var folder: Folder { self.log.folder }
+  private var directory: LockedDirectory { self.log.directory }
 
-  private init(_ folder: Folder, _ configuration: FileStoreConfiguration) throws(StorageError) {
-    self.log = try SharedLog(folder, configuration: configuration)
+  private init(_ directory: LockedDirectory, _ configuration: FileStoreConfiguration)
+    throws(StorageError)
+  {
+    self.log = try SharedLog(directory, configuration: configuration)
     let writer = self.log.writer
     self.scrubber = try configuration.scrubRate.map { (rate) throws(StorageError) in
       try Scrubber(
@@ -33,10 +35,10 @@ package final class SharedStore: Sendable {
     directory: String, node: NodeID, sizeMax: Int, configuration: FileStoreConfiguration,
     fileSystem: any FileSystem = SystemFileSystem()
   ) async throws(StorageError) -> SharedStore {
-    let folder = try await Folder.open(
+    let dir = try await LockedDirectory.open(
       directory, node: node, cluster: nil, fileSystem: fileSystem, configuration: configuration,
       isShared: true)
-    let store = try SharedStore(folder, configuration)
+    let store = try SharedStore(dir, configuration)
     do throws(StorageError) {
       let withFiles = try await store.log.writing.run { () throws(StorageError) in
         try store.recover(configuration, sizeMax: sizeMax)
@@ -51,7 +53,7 @@ package final class SharedStore: Sendable {
   }
 
   /// The incarnation of the directory.
-  package var incarnation: Incarnation { self.folder.identity.incarnation }
+  package var incarnation: Incarnation { self.directory.identity.incarnation }
 
   /// The logs of all groups.
   package var groups: [GroupLog] {
@@ -104,7 +106,7 @@ package final class SharedStore: Sendable {
 
   private func removeFiles(at path: String) async {
     do {
-      try await self.folder.thread.run { () throws(StorageError) in try self.removeAll(path) }
+      try await self.directory.thread.run { () throws(StorageError) in try self.removeAll(path) }
     } catch {
       self.leftovers.withLock { $0.append(path) }
     }
@@ -120,20 +122,20 @@ package final class SharedStore: Sendable {
     guard !self.isClosed.withLock({ exchange(&$0, with: true) }) else { return }
     await self.scrubber?.stop()
     await self.log.close()
-    await self.folder.close()
+    await self.directory.close()
   }
 
   // MARK: Starting
 
   private func recover(_ configuration: FileStoreConfiguration, sizeMax: Int) throws(StorageError) {
-    var recovered = try self.folder.recoverLog(configuration)
+    var recovered = try self.directory.recoverLog(configuration)
     // Unlike that of a single group, this log frees one segment for each that it needs.
-    recovered.folder.spareLimit = 2
+    recovered.directory.spareLimit = 2
     let files = recovered.segments.map(\.file)
     let first = recovered.state.committed?.index.rawValue ?? 1
     guard files[0].header.number <= first else {
       throw .damaged(
-        self.folder.layout.log, "its file \(self.folder.layout.segment(first)) is missing")
+        self.directory.layout.log, "its file \(self.directory.layout.segment(first)) is missing")
     }
     var indexes: [UInt64: GroupIndex] = [:]
     for (place, file) in files.enumerated() {
@@ -144,12 +146,12 @@ package final class SharedStore: Sendable {
     }
     let writer = try LogWriter(
       recovered, segmentSize: configuration.segmentSize,
-      reserve: self.folder.reserve(configuration),
+      reserve: self.directory.reserve(configuration),
       room: self.log.room)
     self.log.state.withLock { state in
       for file in files { state.segments[file.header.number] = file }
       for case (let group, var index) in indexes {
-        index.check(in: self.folder.layout.log)
+        index.check(in: self.directory.layout.log)
         state.groups[group] = GroupLog(group, index, in: self.log)
       }
     }
@@ -187,10 +189,11 @@ package final class SharedStore: Sendable {
 
   /// Removes the directories of former replicas; returns the groups that have one.
   private func removeStrayFiles() throws(StorageError) -> [GroupLog] {
-    let (root, logs) = (self.folder.layout.snapshots, self.groups)
+    let (root, logs) = (self.directory.layout.snapshots, self.groups)
     let owners = Dictionary(uniqueKeysWithValues: logs.map { ($0.directory, $0) })
     var withFiles: [GroupLog] = []
-    for name in try onDisk({ () throws(FileError) in try self.folder.fileSystem.names(in: root) }) {
+    for name in try onDisk({ () throws(FileError) in try self.directory.fileSystem.names(in: root) }
+    ) {
       let path = FilePath.joining(root, name)
       if let log = owners[path] {
         withFiles.append(log)
@@ -202,6 +205,6 @@ package final class SharedStore: Sendable {
   }
 
   private func removeAll(_ path: String) throws(StorageError) {
-    try onDisk { () throws(FileError) in try self.folder.fileSystem.removeAll(path) }
+    try onDisk { () throws(FileError) in try self.directory.fileSystem.removeAll(path) }
   }
 }

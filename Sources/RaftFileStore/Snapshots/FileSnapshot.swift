@@ -44,11 +44,11 @@ struct FileSnapshot: StoredSnapshot {
 
 extension FileSnapshot {
   /// Opens a snapshot and reads its description and its end; blocks.
-  init(openedAt path: String, in folder: Folder) throws(StorageError) {
+  init(openedAt path: String, in directory: LockedDirectory) throws(StorageError) {
     let file = try onDisk { () throws(FileError) in
-      try folder.fileSystem.open(path, .readOnly)
+      try directory.fileSystem.open(path, .readOnly)
     }
     var scan = SnapshotScan(file: file, path: path)
-    self.init(try scan.readMeta(), file: file, path: path, thread: folder.thread)
+    self.init(try scan.readMeta(), file: file, path: path, thread: directory.thread)
   }
 }

@@ -12,20 +12,22 @@ internal import RaftFiles
 /// All methods may be called from any thread. They suspend while a thread of the store uses the
 /// disk.
 public final class FileSnapshotStore: SnapshotStore {
-  private let folder: Folder
+  private let directory: LockedDirectory
   private let shelf: Monitor<SnapshotShelf>
   private let snapshotCount: Int
   /// In a shared store: the replica, whose directory is created with its first snapshot.
   private let replica: String?
 
-  private var layout: FolderLayout {
-    FolderLayout(root: self.folder.layout.root, replica: self.replica)
+  private var layout: DirectoryLayout {
+    DirectoryLayout(root: self.directory.layout.root, replica: self.replica)
   }
 
-  init(_ folder: Folder, shelf: Monitor<SnapshotShelf>, snapshotCount: Int, replica: String? = nil)
-  {
+  init(
+    _ directory: LockedDirectory, shelf: Monitor<SnapshotShelf>, snapshotCount: Int,
+    replica: String? = nil
+  ) {
     self.replica = replica
-    self.folder = folder
+    self.directory = directory
     self.shelf = shelf
     self.snapshotCount = snapshotCount
   }
@@ -37,9 +39,9 @@ public final class FileSnapshotStore: SnapshotStore {
   public func latest() async throws(StorageError) -> (any StoredSnapshot)? {
     guard self.replica != nil, try self.newest() != nil else { return try self.newest() }
     // Only this thread removes snapshots.
-    return try await self.folder.thread.run { () throws(StorageError) -> FileSnapshot? in
+    return try await self.directory.thread.run { () throws(StorageError) -> FileSnapshot? in
       guard let path = try self.newest()?.path else { return nil }
-      return try FileSnapshot(openedAt: path, in: self.folder)
+      return try FileSnapshot(openedAt: path, in: self.directory)
     }
   }
 
@@ -53,16 +55,16 @@ public final class FileSnapshotStore: SnapshotStore {
   /// Begins to write a snapshot.
   public func begin(_ meta: SnapshotMeta) async throws(StorageError) -> any SnapshotWriter {
     let path = self.layout.snapshot(self.shelf.withLock { $0.list.takeNumber() })
-    let folder = self.folder
-    let draft = try await folder.thread.run { () throws(StorageError) in
+    let directory = self.directory
+    let draft = try await directory.thread.run { () throws(StorageError) in
       if self.replica != nil, (try? self.newest()) == nil {
         try onDisk { () throws(FileError) in
-          try folder.fileSystem.createDirectoryDurably(self.layout.snapshots)
+          try directory.fileSystem.createDirectoryDurably(self.layout.snapshots)
         }
       }
-      return try SnapshotDraft(meta, path: path, fileSystem: folder.fileSystem)
+      return try SnapshotDraft(meta, path: path, fileSystem: directory.fileSystem)
     }
-    return DraftSnapshotWriter(draft, on: folder.thread) {
+    return DraftSnapshotWriter(draft, on: directory.thread) {
       (draft) throws(StorageError) in try self.keep(&draft)
     }
   }
@@ -76,33 +78,33 @@ public final class FileSnapshotStore: SnapshotStore {
 
   /// Finds the snapshots, and removes unfinished and superseded ones.
   func prepare() async throws(StorageError) {
-    let (folder, shelf, count) = (self.folder, self.shelf, self.snapshotCount)
-    try await folder.thread.run { () throws(StorageError) in
-      let found = try SnapshotShelf(in: folder, self.layout)
+    let (directory, shelf, count) = (self.directory, self.shelf, self.snapshotCount)
+    try await directory.thread.run { () throws(StorageError) in
+      let found = try SnapshotShelf(in: directory, self.layout)
       let superseded = shelf.withLock { shelf in
         shelf = found
         return shelf.retire(keeping: count)
       }
-      Self.remove(superseded, from: folder)
+      Self.remove(superseded, from: directory)
     }
   }
 
   /// Finishes a draft and adds the snapshot to the store; blocks.
   func keep(_ draft: inout SnapshotDraft) throws(StorageError) -> FileSnapshot {
-    let folder = self.folder
+    let directory = self.directory
     let meta = try draft.finish()
     let file = try draft.publish(in: self.layout.snapshots)
-    let snapshot = FileSnapshot(meta, file: file, path: draft.path, thread: folder.thread)
+    let snapshot = FileSnapshot(meta, file: file, path: draft.path, thread: directory.thread)
     let superseded = self.shelf.withLock { shelf in
       shelf.list.add(self.replica == nil ? snapshot : snapshot.closed)
       return shelf.retire(keeping: self.snapshotCount)
     }
-    Self.remove(superseded, from: folder)
+    Self.remove(superseded, from: directory)
     return snapshot
   }
 
   /// Removes superseded files; if that fails, the next opening removes them.
-  private static func remove(_ paths: [String], from folder: Folder) {
-    for path in paths { try? folder.fileSystem.remove(path) }
+  private static func remove(_ paths: [String], from directory: LockedDirectory) {
+    for path in paths { try? directory.fileSystem.remove(path) }
   }
 }

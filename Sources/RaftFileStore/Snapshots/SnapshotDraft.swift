@@ -26,7 +26,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
   /// Content that does not yet make a whole piece.
   private var content: [UInt8] = []
 
-  private var unfinished: String { FolderLayout.unfinished(self.path) }
+  private var unfinished: String { DirectoryLayout.unfinished(self.path) }
 
   /// Begins a snapshot.
   init(
@@ -38,7 +38,7 @@ struct SnapshotDraft: SnapshotDraftProtocol {
     self.buffer = ByteWriter(reserving: Self.pieceSize + 1024)
     self.encoder = SnapshotFileEncoder(SnapshotDescription(meta: meta), into: &self.buffer)
     self.file = try onDisk { () throws(FileError) in
-      let file = try fileSystem.open(FolderLayout.unfinished(path), .createIfMissing)
+      let file = try fileSystem.open(DirectoryLayout.unfinished(path), .createIfMissing)
       try file.truncate(to: 0)
       return file
     }

@@ -34,22 +34,22 @@ struct SnapshotShelf: Sendable {
 
 extension SnapshotShelf {
   /// Reads the snapshots in a directory, and removes unfinished ones; blocks.
-  init(in folder: Folder, _ layout: FolderLayout) throws(StorageError) {
+  init(in dir: LockedDirectory, _ layout: DirectoryLayout) throws(StorageError) {
     let directory = layout.snapshots
     let names = try onDisk { () throws(FileError) in
       // Renames of an earlier process may not be durable yet.
-      try folder.fileSystem.syncDirectory(directory)
-      let names = try folder.fileSystem.names(in: directory)
-      for name in names where FolderLayout.isUnfinished(name) {
-        try folder.fileSystem.remove(FilePath.joining(directory, name))
+      try dir.fileSystem.syncDirectory(directory)
+      let names = try dir.fileSystem.names(in: directory)
+      for name in names where DirectoryLayout.isUnfinished(name) {
+        try dir.fileSystem.remove(FilePath.joining(directory, name))
       }
       return names
     }
-    for number in names.compactMap(FolderLayout.snapshotNumber).sorted() {
+    for number in names.compactMap(DirectoryLayout.snapshotNumber).sorted() {
       self.list.markUsed(number)
       let path = layout.snapshot(number)
       do throws(StorageError) {
-        let snapshot = try FileSnapshot(openedAt: path, in: folder)
+        let snapshot = try FileSnapshot(openedAt: path, in: dir)
         self.list.add(layout.replica == nil ? snapshot : snapshot.closed)
       } catch {
         guard error.kind == .corrupted else { throw error }

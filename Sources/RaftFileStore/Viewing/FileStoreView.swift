@@ -19,14 +19,14 @@ public final class FileStoreView: Sendable {
   public let log: LogInspection
   /// The indexes from which entries may not continue those before them; see ``skippingCorruption()``.
   package let breaks: [LogIndex]
-  private let layout: FolderLayout
+  private let layout: DirectoryLayout
   private let fileSystem: any FileSystem
-  private let identity: Result<FolderIdentity?, StorageError>
+  private let identity: Result<DirectoryIdentity?, StorageError>
   private let disk: DiskIndex
   private let lock: (any FileLock)?
 
   private init(
-    _ layout: FolderLayout, _ fileSystem: any FileSystem, _ lock: (any FileLock)?,
+    _ layout: DirectoryLayout, _ fileSystem: any FileSystem, _ lock: (any FileLock)?,
     skipsCorruption: Bool = false
   ) throws(StorageError) {
     self.layout = layout
@@ -54,7 +54,7 @@ public final class FileStoreView: Sendable {
   public static func open(
     directory: String, fileSystem: any FileSystem = SystemFileSystem()
   ) throws(StorageError) -> FileStoreView {
-    let layout = FolderLayout(root: directory)
+    let layout = DirectoryLayout(root: directory)
     return try FileStoreView(layout, fileSystem, try self.claim(layout, fileSystem))
   }
 
@@ -111,7 +111,7 @@ public final class FileStoreView: Sendable {
 
   /// Locks the directory against nodes; a copy of a directory may have no lock file.
   private static func claim(
-    _ layout: FolderLayout, _ fileSystem: any FileSystem
+    _ layout: DirectoryLayout, _ fileSystem: any FileSystem
   ) throws(StorageError) -> (any FileLock)? {
     do throws(FileError) {
       return try fileSystem.lockShared(layout.lock)
@@ -131,11 +131,11 @@ public final class FileStoreView: Sendable {
 
   /// The store's identity; `nil` if its file is missing.
   private static func identity(
-    in layout: FolderLayout, _ fileSystem: any FileSystem
-  ) throws(StorageError) -> Result<FolderIdentity?, StorageError> {
-    let identity: Result<FolderIdentity?, StorageError>
+    in layout: DirectoryLayout, _ fileSystem: any FileSystem
+  ) throws(StorageError) -> Result<DirectoryIdentity?, StorageError> {
+    let identity: Result<DirectoryIdentity?, StorageError>
     do throws(StorageError) {
-      identity = .success(try FolderIdentity.read(in: layout, fileSystem))
+      identity = .success(try DirectoryIdentity.read(in: layout, fileSystem))
     } catch {
       guard error.kind == .corrupted else { throw error }
       identity = .failure(error)

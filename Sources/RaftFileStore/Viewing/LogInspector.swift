@@ -16,9 +16,9 @@ struct LogInspector {
 
   private static let stretch = 1 << 18
 
-  private let layout: FolderLayout
+  private let layout: DirectoryLayout
   private let fileSystem: any FileSystem
-  private let identity: Result<FolderIdentity?, StorageError>
+  private let identity: Result<DirectoryIdentity?, StorageError>
   private(set) var inspection: LogInspection
   /// Where the entries are.
   private(set) var disk = DiskIndex()
@@ -31,8 +31,8 @@ struct LogInspector {
   private var knowsState = false
 
   init(
-    _ layout: FolderLayout, _ fileSystem: any FileSystem,
-    _ identity: Result<FolderIdentity?, StorageError>, _ depth: InspectionDepth
+    _ layout: DirectoryLayout, _ fileSystem: any FileSystem,
+    _ identity: Result<DirectoryIdentity?, StorageError>, _ depth: InspectionDepth
   ) {
     self.layout = layout
     self.fileSystem = fileSystem
@@ -82,7 +82,7 @@ struct LogInspector {
 
   /// The node and incarnation that the segments must name; `nil` if the identity file cannot be
   /// read.
-  private mutating func takeIdentity() -> FolderIdentity? {
+  private mutating func takeIdentity() -> DirectoryIdentity? {
     switch self.identity {
     case .success(let found?):
       self.inspection.node = found.node
@@ -90,7 +90,7 @@ struct LogInspector {
       self.inspection.cluster = found.cluster
       return found
     case .success(nil):
-      self.note(StoreDamage(self.layout.identity, FolderOpening.isWithoutIdentity))
+      self.note(StoreDamage(self.layout.identity, DirectoryOpening.isWithoutIdentity))
     case .failure(let error):
       self.note(StoreDamage(error, self.layout.identity))
     }
@@ -98,7 +98,7 @@ struct LogInspector {
   }
 
   private mutating func open(
-    _ number: UInt64, _ owner: FolderIdentity?
+    _ number: UInt64, _ owner: DirectoryIdentity?
   ) throws(StorageError) -> SegmentFile? {
     do throws(StorageError) {
       return try SegmentChain.open(number, .readOnly, in: self.layout, self.fileSystem, owner)

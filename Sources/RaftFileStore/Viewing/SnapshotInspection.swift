@@ -17,7 +17,7 @@ public struct SnapshotInspection: Hashable, Sendable {
 extension SnapshotInspection {
   /// Inspects all files of snapshots, in the order they were made; blocks.
   static func all(
-    in layout: FolderLayout, _ fileSystem: any FileSystem, _ depth: InspectionDepth
+    in layout: DirectoryLayout, _ fileSystem: any FileSystem, _ depth: InspectionDepth
   ) throws(StorageError) -> [SnapshotInspection] {
     let names = try onDisk { () throws(FileError) in
       try fileSystem.status(of: layout.snapshots) == nil
@@ -26,10 +26,10 @@ extension SnapshotInspection {
     var found: [SnapshotInspection] = []
     for name in names {
       let path = FilePath.joining(layout.snapshots, name)
-      if FolderLayout.isUnfinished(name) {
+      if DirectoryLayout.isUnfinished(name) {
         let size = try onDisk { () throws(FileError) in try fileSystem.status(of: path)?.size }
         found.append(SnapshotInspection(path: path, byteCount: size ?? 0))
-      } else if FolderLayout.snapshotNumber(name) != nil {
+      } else if DirectoryLayout.snapshotNumber(name) != nil {
         found.append(try Self.look(path, fileSystem, depth))
       }
     }

@@ -56,7 +56,7 @@ struct SourceFile: CustomStringConvertible {
   }
 }
 
-/// The package's own folders, read from the disk.
+/// The package's own directories, read from the disk.
 enum SourceTree {
   /// Where the package lies, found from where this file was compiled.
   static let root: String = {
@@ -66,9 +66,9 @@ enum SourceTree {
 
   private static let parsed = Mutex<[String: SourceFile]>([:])
 
-  /// All files with these endings below a folder of the package, sorted by path.
-  static func files(in folder: String, endings: [String] = [".swift"]) throws -> [SourceFile] {
-    try self.paths(in: folder, endings: endings).map { path in
+  /// All files with these endings below a directory of the package, sorted by path.
+  static func files(in directory: String, endings: [String] = [".swift"]) throws -> [SourceFile] {
+    try self.paths(in: directory, endings: endings).map { path in
       try self.parsed.withLock { parsed in
         let file = try parsed[path] ?? SourceFile(path: path, text: self.text(of: path))
         parsed[path] = file
@@ -77,12 +77,12 @@ enum SourceTree {
     }
   }
 
-  /// The paths of all files with these endings below a folder of the package, sorted.
-  static func paths(in folder: String, endings: [String] = [".swift"]) throws -> [String] {
+  /// The paths of all files with these endings below a directory of the package, sorted.
+  static func paths(in directory: String, endings: [String] = [".swift"]) throws -> [String] {
     var paths: [String] = []
-    for name in try self.names(in: folder) {
-      let path = "\(folder)/\(name)"
-      if self.isFolder(path) {
+    for name in try self.names(in: directory) {
+      let path = "\(directory)/\(name)"
+      if self.isDirectory(path) {
         paths += try self.paths(in: path, endings: endings)
       } else if endings.contains(where: name.hasSuffix) {
         paths.append(path)
@@ -91,9 +91,11 @@ enum SourceTree {
     return paths
   }
 
-  /// The names in a folder of the package, sorted, hidden ones left out.
-  static func names(in folder: String) throws -> [String] {
-    guard let stream = opendir("\(self.root)/\(folder)") else { throw Unreadable(path: folder) }
+  /// The names in a directory of the package, sorted, hidden ones left out.
+  static func names(in directory: String) throws -> [String] {
+    guard let stream = opendir("\(self.root)/\(directory)") else {
+      throw Unreadable(path: directory)
+    }
     defer { closedir(stream) }
     var names: [String] = []
     while let entry = readdir(stream) {
@@ -117,17 +119,17 @@ enum SourceTree {
     return String(decoding: bytes, as: UTF8.self)
   }
 
-  /// Whether the package has a file or folder at this path.
+  /// Whether the package has a file or directory at this path.
   static func exists(_ path: String) -> Bool {
     access("\(self.root)/\(path)", F_OK) == 0
   }
 
-  private static func isFolder(_ path: String) -> Bool {
+  private static func isDirectory(_ path: String) -> Bool {
     var status = stat()
     return stat("\(self.root)/\(path)", &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
   }
 
-  /// A file or folder that could not be read.
+  /// A file or directory that could not be read.
   struct Unreadable: Error {
     let path: String
   }

@@ -62,9 +62,9 @@ struct TidyTests {
   @Test("A target imports only what the manifest gives it")
   func imports() throws {
     let (targets, manifest) = (try Self.targets(), try Self.manifest())
-    for (target, folder) in targets {
+    for (target, directory) in targets {
       let allowed = try #require(manifest[target], "\(target) is not in the manifest")
-      for file in try SourceTree.files(in: folder) {
+      for file in try SourceTree.files(in: directory) {
         for module in file.imports {
           #expect(
             targets[module] == nil || module == "RaftPlatform" || allowed.contains(module),
@@ -85,9 +85,9 @@ struct TidyTests {
       layer = Int(cells[0].filter(\.isNumber)) ?? layer
       for name in cells[1].split(separator: "`") { layers[String(name)] = layer }
     }
-    for (target, folder) in targets {
+    for (target, directory) in targets {
       #expect(page.contains("`\(target)`"), "\(target) is not described")
-      guard folder.hasPrefix("Sources/") else { continue }
+      guard directory.hasPrefix("Sources/") else { continue }
       let own = try #require(layers[target], "\(target) has no layer")
       for lower in manifest[target] ?? [] where targets[lower] != nil {
         #expect(layers[lower] ?? .max < own, "\(target) depends on \(lower)")
@@ -160,12 +160,12 @@ struct TidyTests {
     return nil
   }
 
-  /// The targets of the library, of the programs and of the large example, with their folders.
+  /// The targets of the library, of the programs and of the large example, with their directories.
   private static func targets() throws -> [String: String] {
     var targets: [String: String] = [:]
-    for folder in ["Sources", "Tools", "Examples/SensorFleet"] {
-      for name in try SourceTree.names(in: folder) where !name.hasSuffix(".md") {
-        targets[name] = "\(folder)/\(name)"
+    for directory in ["Sources", "Tools", "Examples/SensorFleet"] {
+      for name in try SourceTree.names(in: directory) where !name.hasSuffix(".md") {
+        targets[name] = "\(directory)/\(name)"
       }
     }
     return targets
@@ -185,14 +185,14 @@ struct TidyTests {
     return Dictionary(declarations.map { ($0.first ?? "", Array($0.dropFirst())) }) { $1 }
   }
 
-  private static let folders = ["Sources", "Tools", "Examples/SensorFleet", "Tests"]
+  private static let directories = ["Sources", "Tools", "Examples/SensorFleet", "Tests"]
 
   private static func swift() throws -> [SourceFile] {
-    try self.folders.flatMap { try SourceTree.files(in: $0) }
+    try self.directories.flatMap { try SourceTree.files(in: $0) }
   }
 
   private static func everything() throws -> [SourceFile] {
-    try self.folders.flatMap {
+    try self.directories.flatMap {
       try SourceTree.files(in: $0, endings: [".swift", ".c", ".h", ".md"])
     }
   }

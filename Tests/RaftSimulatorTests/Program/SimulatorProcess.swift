@@ -17,9 +17,9 @@ enum SimulatorProcess {
     }
     words +=
       [try CurrentExecutable.sibling("raft-sim")] + line.split(separator: " ").map(String.init)
-    let folder = try TemporaryFolder(prefix: "raft-sim-tests-")
-    defer { folder.remove() }
-    let errors = "\(folder.path)/errors"
+    let directory = try TemporaryDirectory(prefix: "raft-sim-tests-")
+    defer { directory.remove() }
+    let errors = "\(directory.path)/errors"
     let process = try PipedProcess("/usr/bin/env", words, .apart(standardError: errors))
     let output = String(decoding: process.readAll(), as: UTF8.self)
     let status =

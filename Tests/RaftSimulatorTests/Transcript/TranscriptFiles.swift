@@ -5,14 +5,14 @@ import RaftSimulator
 /// The transcripts beside the tests.
 enum TranscriptFiles {
   /// Where they lie.
-  static let folder =
+  static let directory =
     #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(2).joined(
       separator: "/")
     + "/Transcripts"
 
   /// The names of all transcripts, without their ending.
   static let names: [String] = {
-    guard let directory = opendir(Self.folder) else { return [] }
+    guard let directory = opendir(Self.directory) else { return [] }
     defer { closedir(directory) }
     var names: [String] = []
     while let entry = readdir(directory) {
@@ -24,7 +24,7 @@ enum TranscriptFiles {
     return names.sorted()
   }()
 
-  static func path(_ name: String) -> String { "\(Self.folder)/\(name).transcript" }
+  static func path(_ name: String) -> String { "\(Self.directory)/\(name).transcript" }
 
   static func text(_ path: String) -> String? {
     FileContent.bytes(of: path).map { String(decoding: $0, as: UTF8.self) }

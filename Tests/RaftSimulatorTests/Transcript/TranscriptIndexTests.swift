@@ -6,7 +6,7 @@ import Testing
 @Suite("The index of transcripts")
 struct TranscriptIndexTests {
   private static let index = ["README.md", "scenarios.txt"]
-    .compactMap { TranscriptFiles.text("\(TranscriptFiles.folder)/\($0)") }.joined()
+    .compactMap { TranscriptFiles.text("\(TranscriptFiles.directory)/\($0)") }.joined()
 
   /// The names in back quotes of the lines that begin like this.
   private static func names(inRow start: String) -> [String] {
@@ -45,7 +45,7 @@ struct TranscriptIndexTests {
     for name in Self.names(inRow: "| S") + Self.names(inRow: "Beyond these:") {
       let path =
         name.hasSuffix(".swift")
-        ? "\(TranscriptFiles.folder)/../../\(name)" : TranscriptFiles.path(name)
+        ? "\(TranscriptFiles.directory)/../../\(name)" : TranscriptFiles.path(name)
       #expect(TranscriptFiles.text(path) != nil, "\(name)")
     }
   }

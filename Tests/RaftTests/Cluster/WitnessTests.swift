@@ -220,12 +220,12 @@ struct WitnessTests {
   }
 
   private static func files(
-    in folder: String, of disk: SimulatedFileSystem
+    in directory: String, of disk: SimulatedFileSystem
   ) throws -> [String] {
-    try disk.names(in: folder).flatMap { name in
-      let path = "\(folder)/\(name)"
-      let isFolder = try disk.status(of: path)?.kind == .directory
-      return isFolder ? try Self.files(in: path, of: disk) : [path]
+    try disk.names(in: directory).flatMap { name in
+      let path = "\(directory)/\(name)"
+      let isDirectory = try disk.status(of: path)?.kind == .directory
+      return isDirectory ? try Self.files(in: path, of: disk) : [path]
     }
   }
 }

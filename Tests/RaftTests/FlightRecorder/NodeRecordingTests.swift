@@ -60,7 +60,7 @@ struct NodeRecordingTests {
     }
   }
 
-  @Test("A recording cannot be written where there is no folder, or over the node's own file")
+  @Test("A recording cannot be written where there is no directory, or over the node's own file")
   func unwritable() async throws {
     let file = TemporaryFile()
     try await withSoloFollower(SoloNode(Self.configuration(file: file))) { solo, _ in

@@ -1,6 +1,6 @@
 import RaftPlatform
 
-/// A path in the folder for temporary files; what is there is removed at the end.
+/// A path in the directory for temporary files; what is there is removed at the end.
 final class TemporaryFile: Sendable {
   let path: String
 

@@ -4,7 +4,7 @@ package enum ExitCode: Int32, Sendable {
   case done = 0
   /// Failure; standard error has the reason and the remedy.
   case failed = 1
-  /// An argument cannot be used: an address, a port, a folder or a file.
+  /// An argument cannot be used: an address, a port, a directory or a file.
   case unusable = 2
   /// The requested thing does not exist, or differs from what was expected.
   case noMatch = 3

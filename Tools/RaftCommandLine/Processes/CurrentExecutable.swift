@@ -23,12 +23,12 @@ package enum CurrentExecutable {
 
   /// The path of a file beside a program, or beside the bundle that holds the tests on macOS.
   package static func sibling(_ name: String, of program: String) -> String {
-    var folders = program.split(separator: "/").dropLast()
-    if folders.suffix(2) == ["Contents", "MacOS"],
-      folders.dropLast(2).last?.hasSuffix(".xctest") == true
+    var directories = program.split(separator: "/").dropLast()
+    if directories.suffix(2) == ["Contents", "MacOS"],
+      directories.dropLast(2).last?.hasSuffix(".xctest") == true
     {
-      folders = folders.dropLast(3)
+      directories = directories.dropLast(3)
     }
-    return folders.map { "/\($0)" }.joined() + "/\(name)"
+    return directories.map { "/\($0)" }.joined() + "/\(name)"
   }
 }

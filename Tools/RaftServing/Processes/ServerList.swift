@@ -70,7 +70,7 @@ package final class ServerList<ID: Equatable & Sendable>: Sendable {
     until stop: Promise<ExitCode>,
     _ scenario: @escaping @Sendable (String, HTTPClient) async throws -> Report
   ) async throws(Failure) -> Report {
-    let directory = try TemporaryFolder(prefix: prefix)
+    let directory = try TemporaryDirectory(prefix: prefix)
     defer {
       if isDataKept {
         timeline.tell("the data is in \(directory.path)")

@@ -2,22 +2,22 @@ package import RaftCommandLine
 package import RaftSockets
 import RaftTLS
 
-/// The certificates of a cluster, made by an authority of its own in a folder.
+/// The certificates of a cluster, made by an authority of its own in a directory.
 package struct IssuedCertificates: Equatable, Sendable {
-  private let folder: String
+  private let directory: String
   private let cluster: String
 
   /// Refers to an authority, which is made with the first certificate.
-  package init(in folder: String, cluster: String) {
-    self.folder = folder
+  package init(in directory: String, cluster: String) {
+    self.directory = directory
     self.cluster = cluster
   }
 
-  /// The folder of a server's certificate.
-  package func folder(ofMember id: UInt64) -> String { "\(self.folder)/member-\(id)" }
+  /// The directory of a server's certificate.
+  package func directory(ofMember id: UInt64) -> String { "\(self.directory)/member-\(id)" }
 
-  /// The folder of a client's certificate.
-  package func folder(ofClient name: String) -> String { "\(self.folder)/client-\(name)" }
+  /// The directory of a client's certificate.
+  package func directory(ofClient name: String) -> String { "\(self.directory)/client-\(name)" }
 
   #if TLS
   /// Whether this program was built with TLS.
@@ -27,23 +27,23 @@ package struct IssuedCertificates: Equatable, Sendable {
   package func issue(
     member id: UInt64, hosts: [String] = ["localhost", "127.0.0.1", "::1"], days: Int = 365
   ) throws(Failure) {
-    try self.issue(.member(id, hosts: hosts), days, into: self.folder(ofMember: id))
+    try self.issue(.member(id, hosts: hosts), days, into: self.directory(ofMember: id))
   }
 
   /// Makes a client's certificate, or replaces it, and returns the encryption with it.
   @discardableResult
   package func issue(client name: String, days: Int = 365) throws(Failure) -> ConnectionSecurity {
-    let folder = self.folder(ofClient: name)
-    try self.issue(.client(name), days, into: folder)
-    return try .opened(folder, .require)
+    let directory = self.directory(ofClient: name)
+    try self.issue(.client(name), days, into: directory)
+    return try .opened(directory, .require)
   }
 
   private func issue(
-    _ subject: CertificateAuthority.Subject, _ days: Int, into folder: String
+    _ subject: CertificateAuthority.Subject, _ days: Int, into directory: String
   ) throws(Failure) {
     do throws(TLSError) {
-      try CertificateAuthority(in: self.folder, for: self.cluster)
-        .issue(for: subject, validFor: days, into: folder)
+      try CertificateAuthority(in: self.directory, for: self.cluster)
+        .issue(for: subject, validFor: days, into: directory)
     } catch {
       throw Failure(.unusable, error.description)
     }
@@ -65,11 +65,11 @@ package struct IssuedCertificates: Equatable, Sendable {
 extension ConnectionSecurity {
   /// Reads certificates for this program's connections.
   package static func opened(
-    _ folder: String, _ mode: Mode, names: Names = .raft
+    _ directory: String, _ mode: Mode, names: Names = .raft
   ) throws(Failure) -> ConnectionSecurity {
     #if TLS
     do throws(TLSError) {
-      return try .tls(certificates: folder, names: names, mode: mode)
+      return try .tls(certificates: directory, names: names, mode: mode)
     } catch {
       throw Failure(.unusable, "--tls: \(error)")
     }

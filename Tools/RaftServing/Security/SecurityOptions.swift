@@ -3,7 +3,7 @@ package import RaftHTTP
 
 /// How a server protects its ports: the options `--tls…` and `--access`.
 package struct SecurityOptions: Equatable, Sendable {
-  /// The folder of the certificates; `nil` for plain connections.
+  /// The directory of the certificates; `nil` for plain connections.
   package var certificates: String?
   /// Which connections are encrypted.
   package var mode = ConnectionSecurity.Mode.require
@@ -54,8 +54,8 @@ package struct SecurityOptions: Equatable, Sendable {
 
   /// Reads the certificates and the list of rights, whose changes go to `log`.
   package func open(log: @escaping @Sendable (String) -> Void) throws(Failure) -> Parts {
-    var connections = try self.certificates.map { folder throws(Failure) in
-      try ConnectionSecurity.opened(folder, self.mode, names: self.names)
+    var connections = try self.certificates.map { directory throws(Failure) in
+      try ConnectionSecurity.opened(directory, self.mode, names: self.names)
     }
     guard self.access != nil || connections != nil else {
       return Parts(connections: nil, access: nil)

@@ -15,22 +15,22 @@ struct ClusterBench: Sendable {
 
   /// Measures, and reports; no process and no file is left, whatever happens.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    try await self.options.inFolder(until: stop, self.measure)
+    try await self.options.inDirectory(until: stop, self.measure)
   }
 
-  private func measure(in folder: String, on loop: EventLoop) async throws(Failure) -> Report {
+  private func measure(in directory: String, on loop: EventLoop) async throws(Failure) -> Report {
     let systems = self.options.systems.filter(\.isInstalled)
     if let seconds = self.options.overload {
-      return try await self.withClusters(systems, self.options.roundTrips.first, folder, loop) {
+      return try await self.withClusters(systems, self.options.roundTrips.first, directory, loop) {
         groups throws(Failure) in try await self.overload(groups[0], for: seconds, on: loop)
       }
     }
-    let grpc = systems.contains(.etcd) ? try self.grpcLoad(in: folder) : nil
+    let grpc = systems.contains(.etcd) ? try self.grpcLoad(in: directory) : nil
     var report = ClusterReport(options: self.options, systems: systems, usesGRPC: grpc != nil)
     report.versions["h2load"] = try await grpc?.version()
     let roundTrips: [Int?] = self.options.roundTrips.isEmpty ? [nil] : self.options.roundTrips
     for roundTrip in roundTrips {
-      try await self.withClusters(systems, roundTrip, folder, loop) { groups throws(Failure) in
+      try await self.withClusters(systems, roundTrip, directory, loop) { groups throws(Failure) in
         report.versions["etcd"] = try await groups.first { $0.system == .etcd }?.etcdStatus()
           .version
         try await self.measure(groups, at: roundTrip, grpc: grpc, into: &report, on: loop)
@@ -44,10 +44,10 @@ struct ClusterBench: Sendable {
   }
 
   /// The clients of etcd; `nil` if they use its JSON gateway.
-  private func grpcLoad(in folder: String) throws(Failure) -> GRPCLoad? {
+  private func grpcLoad(in directory: String) throws(Failure) -> GRPCLoad? {
     guard self.options.etcdAPI != .gateway else { return nil }
     if let program = ServerSystem.path(of: "h2load") {
-      return GRPCLoad(program: program, folder: folder)
+      return GRPCLoad(program: program, directory: directory)
     }
     guard self.options.etcdAPI == nil else {
       throw Failure(.unusable, "--etcd-api grpc needs h2load, which is part of nghttp2")
@@ -60,11 +60,11 @@ struct ClusterBench: Sendable {
     _ systems: [ServerSystem], _ roundTrip: Int?, _ parent: String, _ loop: EventLoop,
     _ body: ([ServerGroup]) async throws(Failure) -> Value
   ) async throws(Failure) -> Value {
-    let folder = TemporaryFolder(existing: "\(parent)/clusters")
-    guard mkdir(folder.path, 0o700) == 0 else {
-      throw Failure(.unusable, "\(folder.path) cannot be made: \(systemMessage(errno))")
+    let directory = TemporaryDirectory(existing: "\(parent)/clusters")
+    guard mkdir(directory.path, 0o700) == 0 else {
+      throw Failure(.unusable, "\(directory.path) cannot be made: \(systemMessage(errno))")
     }
-    defer { folder.remove() }
+    defer { directory.remove() }
     let relay = try roundTrip.map { roundTrip throws(Failure) in
       try Relay(delay: LinkDelay(roundTrip: roundTrip, jitter: self.options.jitter))
     }
@@ -73,7 +73,8 @@ struct ClusterBench: Sendable {
     let result: Result<Value, Failure>
     do throws(Failure) {
       for system in systems {
-        let group = try ServerGroup(system, self.options, through: relay, in: folder.path, on: loop)
+        let group = try ServerGroup(
+          system, self.options, through: relay, in: directory.path, on: loop)
         groups.append(group)
         try await group.start()
       }
@@ -140,19 +141,19 @@ struct ClusterBench: Sendable {
 
 extension ClusterOptions {
   /// Runs a measurement in a temporary directory, until it ends or `stop` is kept.
-  func inFolder(
+  func inDirectory(
     until stop: Promise<ExitCode>,
     _ measure: @escaping @Sendable (String, EventLoop) async throws(Failure) -> Report
   ) async throws(Failure) -> Report {
-    let folder: TemporaryFolder
+    let directory: TemporaryDirectory
     do {
-      folder = TemporaryFolder(existing: try BenchDirectory.make(in: self.directory))
+      directory = TemporaryDirectory(existing: try BenchDirectory.make(in: self.directory))
     } catch {
       throw Failure(.unusable, "\(error)")
     }
-    defer { folder.remove() }
+    defer { directory.remove() }
     let result = try await EventLoop.with { loop in
-      await stop.race { await outcome { try await measure(folder.path, loop) } }
+      await stop.race { await outcome { try await measure(directory.path, loop) } }
     }
     guard let result else {
       throw Failure(stop.current ?? .interrupted, "interrupted: all servers were stopped")

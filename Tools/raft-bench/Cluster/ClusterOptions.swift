@@ -32,9 +32,9 @@ struct ClusterOptions: Sendable {
   var systems: [ServerSystem] = [.raftKV, .followers, .encrypted, .etcd]
   /// The server program; `nil` for the one beside this program.
   var program: String?
-  /// The options of each raft-kv, besides its addresses and its folder.
+  /// The options of each raft-kv, besides its addresses and its directory.
   var serverOptions: [String] = []
-  /// Where the servers' folders are made; they are removed afterwards.
+  /// Where the servers' directories are made; they are removed afterwards.
   var directory = "."
   var format = OutputFormat.text
   /// For how many seconds ten times as many clients write; `nil` if that is not measured.

@@ -38,7 +38,7 @@ struct EmbeddedBench: Sendable {
   }
 
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    try await self.options.inFolder(until: stop) { directory, _ throws(Failure) in
+    try await self.options.inDirectory(until: stop) { directory, _ throws(Failure) in
       try await outcome {
         var rows: [(system: String, figures: Figures)] = []
         for clients in self.options.clients {

@@ -9,7 +9,7 @@ struct GRPCLoad: Sendable {
   /// The path of h2load.
   let program: String
   /// Where its files go.
-  let folder: String
+  let directory: String
 
   /// The tool's version, such as "nghttp2/1.52.0".
   func version() async throws(Failure) -> String {
@@ -21,7 +21,7 @@ struct GRPCLoad: Sendable {
 
   /// Runs the clients of a plan; ends early if the task is cancelled.
   func run(_ plan: ClientLoad.Plan) async throws(Failure) -> ClientLoad.Outcome {
-    let files = ["message", "headers", "times", "errors"].map { "\(self.folder)/h2load-\($0)" }
+    let files = ["message", "headers", "times", "errors"].map { "\(self.directory)/h2load-\($0)" }
     let (message, headers, times, errors) = (files[0], files[1], files[2], files[3])
     defer { for file in files { unlink(file) } }
     try Self.write(Self.message(valueBytes: plan.reads > 0 ? nil : plan.valueBytes), to: message)

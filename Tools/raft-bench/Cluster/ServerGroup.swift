@@ -18,12 +18,12 @@ struct ServerGroup: Sendable {
 
   /// A group whose servers are not started yet; with a relay, all their traffic goes through it.
   init(
-    _ system: ServerSystem, _ options: ClusterOptions, through relay: Relay?, in folder: String,
+    _ system: ServerSystem, _ options: ClusterOptions, through relay: Relay?, in directory: String,
     on loop: EventLoop
   ) throws(Failure) {
     self.system = system
     if system == .encrypted {
-      let certificates = ServerSystem.certificates(in: folder)
+      let certificates = ServerSystem.certificates(in: directory)
       for number in 1...options.servers { try certificates.issue(member: UInt64(number)) }
       self.security = try certificates.issue(client: "bench")
     } else {
@@ -33,7 +33,7 @@ struct ServerGroup: Sendable {
     configuration.security = self.security
     self.http = HTTPClient(on: loop, configuration)
     self.places = try (1...options.servers).map { id throws(Failure) in
-      try ServerPlace(data: "\(folder)/\(system.rawValue)-\(id)")
+      try ServerPlace(data: "\(directory)/\(system.rawValue)-\(id)")
     }
     self.peers = try self.places.enumerated().map { number, place throws(Failure) in
       // All senders share one port for each receiver.
@@ -42,7 +42,7 @@ struct ServerGroup: Sendable {
     }
     for (id, place) in zip(1..., self.places) {
       let command = try system.command(
-        of: id, at: place, peers: self.peers, folder: folder, options)
+        of: id, at: place, peers: self.peers, directory: directory, options)
       self.servers.add(ServerProcess(id, at: place) { _ in command })
     }
   }

@@ -19,7 +19,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   ///
   /// - Parameter peers: The addresses at which the servers reach each other.
   func command(
-    of id: Int, at place: ServerPlace, peers: [SocketAddress], folder: String,
+    of id: Int, at place: ServerPlace, peers: [SocketAddress], directory: String,
     _ options: ClusterOptions
   ) throws(Failure) -> [String] {
     let advertised = peers[id - 1]
@@ -27,7 +27,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
     case .raftKV, .encrypted, .sessions, .followers:
       let security =
         self == .encrypted
-        ? ["--tls", Self.certificates(in: folder).folder(ofMember: UInt64(id))] : []
+        ? ["--tls", Self.certificates(in: directory).directory(ofMember: UInt64(id))] : []
       let relayed = advertised == place.raft ? [] : ["--advertise-raft-addr", "\(advertised)"]
       return place.serve(try Self.program(options), id: id) + security + relayed
         + (self == .followers ? ["--forward-writes"] : []) + options.serverOptions
@@ -45,8 +45,8 @@ enum ServerSystem: String, CaseIterable, Sendable {
   }
 
   /// The certificates of the encrypted servers.
-  static func certificates(in folder: String) -> IssuedCertificates {
-    IssuedCertificates(in: "\(folder)/tls", cluster: "bench")
+  static func certificates(in directory: String) -> IssuedCertificates {
+    IssuedCertificates(in: "\(directory)/tls", cluster: "bench")
   }
 
   private static func program(_ options: ClusterOptions) throws(Failure) -> String {
@@ -69,8 +69,10 @@ enum ServerSystem: String, CaseIterable, Sendable {
 
   /// Where a program is on the search path.
   static func path(of program: String) -> String? {
-    let folders = getenv("PATH").map { String(cString: $0) } ?? ""
-    return folders.split(separator: ":").map { "\($0)/\(program)" }.first { access($0, X_OK) == 0 }
+    let directories = getenv("PATH").map { String(cString: $0) } ?? ""
+    return directories.split(separator: ":").map { "\($0)/\(program)" }.first {
+      access($0, X_OK) == 0
+    }
   }
 
   /// What makes a cluster of servers that belong to none: a path and a body; `nil` if they form it

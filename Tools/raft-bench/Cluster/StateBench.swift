@@ -29,21 +29,21 @@ struct StateBench: Sendable {
 
   /// Measures, and reports; no process and no file is left, whatever happens.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    try await self.options.inFolder(until: stop) { folder, loop throws(Failure) in
-      let group = try ServerGroup(.raftKV, self.options, through: nil, in: folder, on: loop)
-      let result = await outcome { try await self.measure(group, in: folder, on: loop) }
+    try await self.options.inDirectory(until: stop) { directory, loop throws(Failure) in
+      let group = try ServerGroup(.raftKV, self.options, through: nil, in: directory, on: loop)
+      let result = await outcome { try await self.measure(group, in: directory, on: loop) }
       await group.end()
       return self.report(try result.get())
     }
   }
 
-  private func measure(_ group: ServerGroup, in folder: String, on loop: EventLoop) async throws
+  private func measure(_ group: ServerGroup, in directory: String, on loop: EventLoop) async throws
     -> [Figures]
   {
     var peer: Figures = []
     // It rejects concurrent writes, and so is fastest with one writer.
     for writers in [1, Self.writers] {
-      let rate = try await Dqlite(in: "\(folder)/dqlite-\(writers)")?.insertsPerSecond(
+      let rate = try await Dqlite(in: "\(directory)/dqlite-\(writers)")?.insertsPerSecond(
         writers: writers, valueBytes: Self.rowBytes, seconds: self.options.seconds)
       if let rate { peer.append(("dqliteWith\(writers)", rate)) }
     }
@@ -69,7 +69,7 @@ struct StateBench: Sendable {
         ] + (try await self.interruptions(of: group, on: loop)))
     }
     progress.show("a new member")
-    return rows + [try await self.addMember(to: group, in: folder, on: loop)]
+    return rows + [try await self.addMember(to: group, in: directory, on: loop)]
   }
 
   /// Writes new rows under random keys.
@@ -108,13 +108,15 @@ struct StateBench: Sendable {
   }
 
   /// Adds a learner under load, and compares the rate until it has caught up with that before.
-  private func addMember(to group: ServerGroup, in folder: String, on loop: EventLoop) async throws
+  private func addMember(to group: ServerGroup, in directory: String, on loop: EventLoop)
+    async throws
     -> Figures
   {
     let before = try await self.insert(into: group, on: loop).operationsPerSecond
-    let place = try ServerPlace(data: "\(folder)/new")
+    let place = try ServerPlace(data: "\(directory)/new")
     let command = try ServerSystem.raftKV.command(
-      of: 4, at: place, peers: Array(repeating: place.raft, count: 4), folder: folder, self.options)
+      of: 4, at: place, peers: Array(repeating: place.raft, count: 4), directory: directory,
+      self.options)
     let server = ServerProcess(4, at: place) { _ in command }
     group.servers.add(server)
     try await server.start()
@@ -183,12 +185,12 @@ extension ServerGroup {
 /// Three servers of dqlite's own benchmark, whose writers are in the leader.
 private struct Dqlite {
   private let program: String
-  private let folder: String
+  private let directory: String
 
   /// `nil` if it is not installed.
-  init?(in folder: String) {
+  init?(in directory: String) {
     guard let program = ServerSystem.path(of: "dqlite-benchmark") else { return nil }
-    (self.program, self.folder) = (program, folder)
+    (self.program, self.directory) = (program, directory)
   }
 
   func insertsPerSecond(writers: Int, valueBytes: Int, seconds: Int) async throws -> Double {
@@ -200,7 +202,7 @@ private struct Dqlite {
     var children: [ChildProcess] = []
     defer { for child in children { child.signal(SIGKILL) } }
     for address in addresses {
-      let words = ["--pdeathsig", "KILL", self.program, "--dir", self.folder, "--db", address]
+      let words = ["--pdeathsig", "KILL", self.program, "--dir", self.directory, "--db", address]
       let role = children.isEmpty ? driver : ["--join", addresses[0]]
       children.append(
         try await ChildProcess.start("/usr/bin/setpriv", words + role, standardError: "/dev/null"))
@@ -209,7 +211,7 @@ private struct Dqlite {
       throw Failure(.failed, "dqlite-benchmark failed")
     }
     // Each writer's file begins with "n COUNT", which leaves out its errors.
-    let (files, results) = (SystemFileSystem(), "\(self.folder)/\(addresses[0])/results")
+    let (files, results) = (SystemFileSystem(), "\(self.directory)/\(addresses[0])/results")
     let counts = try files.names(in: results).map { name in
       let words = String(decoding: try files.readFile(at: "\(results)/\(name)"), as: UTF8.self)
         .split(whereSeparator: \.isWhitespace)

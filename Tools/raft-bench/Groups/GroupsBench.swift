@@ -35,19 +35,19 @@ struct GroupsBench: Sendable {
 
   /// Measures, and reports; no process and no file is left, whatever happens.
   func run(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
-    try await self.options.inFolder(until: stop) { folder, loop throws(Failure) in
+    try await self.options.inDirectory(until: stop) { directory, loop throws(Failure) in
       let http = HTTPClient(on: loop)
       let result = await outcome {
         var rows: [(system: String, figures: Figures)] = []
         for count in self.counts {
-          let own = try HostCluster(groups: count, in: "\(folder)/\(rows.count)", http)
+          let own = try HostCluster(groups: count, in: "\(directory)/\(rows.count)", http)
           rows.append(
             (
               "swift-raft",
               try await self.measure(own, count) { try await self.load(own, on: loop) }
             ))
           guard self.hasPeer, count <= Self.peerGroupsMax else { continue }
-          let peer = try NATSCluster(streams: count, in: "\(folder)/\(rows.count)")
+          let peer = try NATSCluster(streams: count, in: "\(directory)/\(rows.count)")
           rows.append(("nats", try await self.measure(peer, count) { [] }))
         }
         return rows
@@ -159,10 +159,10 @@ private struct HostCluster: GroupCluster {
   let groups: Int
   private let http: HTTPClient
 
-  init(groups: Int, in folder: String, _ http: HTTPClient) throws {
+  init(groups: Int, in directory: String, _ http: HTTPClient) throws {
     (self.groups, self.http) = (groups, http)
     let (program, places) = (
-      try CurrentExecutable.path(), try (1...3).map { try ServerPlace(data: "\(folder)-\($0)") }
+      try CurrentExecutable.path(), try (1...3).map { try ServerPlace(data: "\(directory)-\($0)") }
     )
     let options = [
       "--groups", "\(groups)", "--peers", places.map { "\($0.raft)" }.joined(separator: ","),

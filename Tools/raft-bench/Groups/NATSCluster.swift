@@ -8,12 +8,12 @@ struct NATSCluster: GroupCluster {
   let servers = ServerList<Int>()
   private let streams: Int
 
-  init(streams: Int, in folder: String) throws {
+  init(streams: Int, in directory: String) throws {
     guard let program = ServerSystem.path(of: "nats-server") else {
       throw Failure(.unusable, "--peer needs the program nats-server")
     }
     self.streams = streams
-    let places = try (1...3).map { try ServerPlace(data: "\(folder)-\($0)") }
+    let places = try (1...3).map { try ServerPlace(data: "\(directory)-\($0)") }
     for (id, place) in zip(1..., places) {
       let command = [
         "/usr/bin/setpriv", "--pdeathsig", "KILL", program, "--jetstream", "--store_dir",

@@ -25,10 +25,10 @@ struct ChaosOptions: Equatable, Sendable {
   var delay = LinkDelay.zero
   var seed: UInt64 = 1
   var format = OutputFormat.text
-  /// Whether the folders of rounds without findings are kept, too.
+  /// Whether the directories of rounds without findings are kept, too.
   var isKept = false
-  /// Where the folders of rounds are made; `nil` for a new folder among the temporary files.
-  var folder: String?
+  /// Where the directories of rounds are made; `nil` for a new directory among the temporary files.
+  var directory: String?
   /// Whether all connections are encrypted, and certificates are replaced during rounds.
   var isEncrypted = false
   /// Whether servers form and heal the cluster by themselves, and all take writes.
@@ -58,8 +58,8 @@ struct ChaosOptions: Equatable, Sendable {
     self.seed = try arguments.number("seed", in: 0...(UInt64.max / 1024)) ?? 1
     self.format = try arguments.choice("format") ?? .text
     self.isKept = arguments.has("keep")
-    self.folder = arguments.value("folder")
-    if self.folder == "" { throw arguments.error("--folder names no directory") }
+    self.directory = arguments.value("folder")
+    if self.directory == "" { throw arguments.error("--folder names no directory") }
     self.isEncrypted = arguments.has("tls")
     self.isSelfHealing = arguments.has("self-healing")
     self.syncsLie = arguments.has("lying-syncs")

@@ -20,18 +20,18 @@ final class ChaosCluster: Sendable {
 
   let network: any Network
   let client: ServerClient
-  private let folder: String
+  private let directory: String
   let launch: ChaosServer.Launch
   private let state: Guarded<State>
 
   init(
-    in network: any Network, client: ServerClient, folder: String, _ launch: ChaosServer.Launch,
+    in network: any Network, client: ServerClient, directory: String, _ launch: ChaosServer.Launch,
     firstID: Int = 1
   ) {
     self.state = Guarded(State(nextID: UInt64(firstID)))
     self.network = network
     self.client = client
-    self.folder = folder
+    self.directory = directory
     self.launch = launch
   }
 
@@ -40,7 +40,7 @@ final class ChaosCluster: Sendable {
     var launch = self.launch
     launch.arguments += ["--restore", file]
     return ChaosCluster(
-      in: self.network, client: self.client.withoutServers, folder: self.folder, launch,
+      in: self.network, client: self.client.withoutServers, directory: self.directory, launch,
       firstID: firstID)
   }
 
@@ -71,7 +71,7 @@ final class ChaosCluster: Sendable {
       })
     let place = try await self.network.add(Int(id.rawValue))
     let server = try ChaosServer(
-      id, at: place, in: self.network, folder: "\(self.folder)/server-\(id)", self.launch)
+      id, at: place, in: self.network, directory: "\(self.directory)/server-\(id)", self.launch)
     self.state.withLock { $0.servers.append(server) }
     for other in self.servers where other.isRunning {
       other.control.redirect(self.network.redirections(of: other.number))

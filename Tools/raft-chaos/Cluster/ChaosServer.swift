@@ -34,7 +34,7 @@ final class ChaosServer: Sendable {
   let id: NodeID
   let place: NetworkPlace
   /// Everything that belongs to it.
-  let folder: String
+  let directory: String
   let control: FaultControl
   let process: ServerProcess<NodeID>
   private let launch: Launch
@@ -42,24 +42,24 @@ final class ChaosServer: Sendable {
   private let state = Guarded(State())
 
   init(
-    _ id: NodeID, at place: NetworkPlace, in network: any Network, folder: String,
+    _ id: NodeID, at place: NetworkPlace, in network: any Network, directory: String,
     _ launch: Launch
   ) throws(Failure) {
     self.id = id
     self.place = place
-    self.folder = folder
+    self.directory = directory
     self.network = network
     self.launch = launch
-    guard mkdir(folder, 0o700) == 0 else {
-      throw Failure(.unusable, "\(folder) cannot be made: \(systemMessage(errno))")
+    guard mkdir(directory, 0o700) == 0 else {
+      throw Failure(.unusable, "\(directory) cannot be made: \(systemMessage(errno))")
     }
-    self.control = try FaultControl(at: folder + "/faults")
-    let place = ServerPlace(api: place.api, raft: place.raft, data: folder + "/data")
+    self.control = try FaultControl(at: directory + "/faults")
+    let place = ServerPlace(api: place.api, raft: place.raft, data: directory + "/data")
     let environment = [
       "LD_PRELOAD=\(launch.library)", "RAFT_FAULTS_CONTROL=\(self.control.path)",
-      "RAFT_FAULTS_DATA=\(place.data)", "RAFT_FAULTS_MEDIUM=\(folder)/medium",
+      "RAFT_FAULTS_DATA=\(place.data)", "RAFT_FAULTS_MEDIUM=\(directory)/medium",
     ]
-    self.process = ServerProcess(id, at: place, log: folder + "/log") { place throws(Failure) in
+    self.process = ServerProcess(id, at: place, log: directory + "/log") { place throws(Failure) in
       let serve = place.serve(launch.program, id: id) + launch.arguments
       let words = network.command("env", environment + serve, at: Int(id.rawValue))
       guard let program = SystemTool.path(of: words[0]) else {
@@ -72,7 +72,7 @@ final class ChaosServer: Sendable {
   /// The number by which the network knows it.
   var number: Int { Int(self.id.rawValue) }
   var data: String { self.process.data }
-  private var medium: String { self.folder + "/medium" }
+  private var medium: String { self.directory + "/medium" }
 
   /// Gives it a new certificate, which its next connections use.
   func renewCertificate() throws(Failure) {
@@ -97,10 +97,10 @@ final class ChaosServer: Sendable {
   func start(others: [SocketAddress], peers: [SocketAddress]) async throws(Failure) {
     guard !self.isRunning, !self.isRetired else { return }
     self.control.redirect(self.network.redirections(of: self.number))
-    var words = ["--flight-recording", self.folder + "/flight"]
+    var words = ["--flight-recording", self.directory + "/flight"]
     if let certificates = self.launch.certificates {
       try self.renewCertificate()
-      words += ["--tls", certificates.folder(ofMember: self.id.rawValue)]
+      words += ["--tls", certificates.directory(ofMember: self.id.rawValue)]
     }
     let list = ["--peers", peers.map(\.description).joined(separator: ",")]
     if let groups = self.launch.groups {
@@ -138,7 +138,7 @@ final class ChaosServer: Sendable {
   /// Kills it, and removes its data.
   func emptyDisk() async {
     await self.process.kill()
-    for path in [self.data, self.medium] { TemporaryFolder(existing: path).remove() }
+    for path in [self.data, self.medium] { TemporaryDirectory(existing: path).remove() }
   }
 
   /// The bytes that were flipped.

@@ -19,7 +19,7 @@ struct PowerCut {
 
   private static let sector = 512
 
-  /// The folder as the server saw it.
+  /// The directory as the server saw it.
   let data: String
   /// What the library before the server kept of it.
   let medium: String
@@ -27,17 +27,17 @@ struct PowerCut {
   var isTotal = false
   private let files = SystemFileSystem()
 
-  /// Replaces the folder by what is left; returns how many bytes were lost.
+  /// Replaces the directory by what is left; returns how many bytes were lost.
   ///
   /// - Throws: ``Failure`` if the files cannot be read or written.
   func apply(_ chance: inout SeededGenerator) throws(Failure) -> Int {
     let left = self.data + ".left"
-    TemporaryFolder(existing: left).remove()
+    TemporaryDirectory(existing: left).remove()
     do throws(FileError) {
       guard try self.files.status(of: "\(self.medium)/tree") != nil else { return 0 }
       let lost = try self.keep("", in: left, try self.objects(), &chance)
-      TemporaryFolder(existing: self.data).remove()
-      TemporaryFolder(existing: self.medium).remove()
+      TemporaryDirectory(existing: self.data).remove()
+      TemporaryDirectory(existing: self.medium).remove()
       try self.files.rename(left, to: self.data)
       return lost
     } catch {
@@ -54,17 +54,18 @@ struct PowerCut {
     return found
   }
 
-  /// Writes what is left of a folder, named by its path below the root, to another one.
+  /// Writes what is left of a directory, named by its path below the root, to another one.
   private func keep(
-    _ folder: String, in left: String, _ objects: [UInt64: String], _ chance: inout SeededGenerator
+    _ directory: String, in left: String, _ objects: [UInt64: String],
+    _ chance: inout SeededGenerator
   ) throws(FileError) -> Int {
-    let (tree, live) = ("\(self.medium)/tree\(folder)", "\(self.data)\(folder)")
-    try self.files.createDirectory(left + folder)
+    let (tree, live) = ("\(self.medium)/tree\(directory)", "\(self.data)\(directory)")
+    try self.files.createDirectory(left + directory)
     var lost = 0
     let isThere = try self.files.status(of: live)?.kind == .directory
     let areNamesKept = isThere && !self.isTotal && Bool.random(using: &chance)
     for name in try self.files.names(in: areNamesKept ? live : tree) {
-      let path = "\(folder)/\(name)"
+      let path = "\(directory)/\(name)"
       let place = areNamesKept ? "\(live)/\(name)" : "\(tree)/\(name)"
       guard let status = try self.files.status(of: place) else { continue }
       if status.kind == .directory {

@@ -2,8 +2,8 @@ import Raft
 import RaftFiles
 import RaftPlatform
 
-/// The bytes of a server's folder that are synced and will not be written again: the complete files
-/// of its log, and its newest snapshot.
+/// The bytes of a server's directory that are synced and will not be written again: the complete
+/// files of its log, and its newest snapshot.
 struct SealedData {
   /// A part of a file in which every byte counts.
   struct Extent: Equatable {
@@ -26,16 +26,16 @@ struct SealedData {
   private let files = SystemFileSystem()
   private let data: String
 
-  /// The data in this folder.
+  /// The data in this directory.
   init(in data: String) {
     self.data = data
   }
 
   /// The complete files of the log; the file behind each says where it ends.
   func segments() throws(FileError) -> [Extent] {
-    let folder = self.data + "/log"
-    let paths = try self.files.names(in: folder).filter { $0.hasSuffix(".log") }
-      .map { "\(folder)/\($0)" }
+    let directory = self.data + "/log"
+    let paths = try self.files.names(in: directory).filter { $0.hasSuffix(".log") }
+      .map { "\(directory)/\($0)" }
     var found: [Extent] = []
     for (path, next) in zip(paths, paths.dropFirst()) {
       let file = try self.files.open(next, .readOnly)
@@ -49,12 +49,13 @@ struct SealedData {
 
   /// The newest snapshot, which a server reads when it starts.
   func newestSnapshot() throws(FileError) -> Extent? {
-    let folder = self.data + "/snapshots"
-    let names = try self.files.names(in: folder).filter { $0.hasSuffix(".snapshot") }
-    guard let name = names.last, let status = try self.files.status(of: "\(folder)/\(name)") else {
+    let directory = self.data + "/snapshots"
+    let names = try self.files.names(in: directory).filter { $0.hasSuffix(".snapshot") }
+    guard let name = names.last, let status = try self.files.status(of: "\(directory)/\(name)")
+    else {
       return nil
     }
-    return Extent(path: "\(folder)/\(name)", length: status.size)
+    return Extent(path: "\(directory)/\(name)", length: status.size)
   }
 
   /// Changes one bit of one byte of these stretches, each byte as likely as the others.

@@ -3,12 +3,12 @@ import RaftPlatform
 
 /// Programs of the system, such as `ip`.
 enum SystemTool {
-  private static let folders = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"]
+  private static let directories = ["/usr/sbin", "/usr/bin", "/sbin", "/bin"]
   private static let limit: Duration = .seconds(20)
 
   /// Where a program lies; `nil` if it is not installed.
   static func path(of name: String) -> String? {
-    self.folders.map { "\($0)/\(name)" }.first { access($0, X_OK) == 0 }
+    self.directories.map { "\($0)/\(name)" }.first { access($0, X_OK) == 0 }
   }
 
   /// Runs a program to its end.

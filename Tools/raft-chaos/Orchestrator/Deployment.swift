@@ -160,7 +160,7 @@ final class Deployment {
 
 extension ServerProcess {
   /// Deletes the volume of a stopped server.
-  func emptyVolume() { TemporaryFolder(existing: self.data).remove() }
+  func emptyVolume() { TemporaryDirectory(existing: self.data).remove() }
 
   /// Copies the volume atomically, as a snapshot of a disk does.
   func copyVolume(to path: String) async throws(Failure) {

@@ -10,14 +10,14 @@ struct OrchestrateVerb: Sendable {
   /// Runs all rounds, also after findings.
   func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let shared = self.options.shared
-    let (programs, folder) = (try Site.Programs(shared), try Stage.folder(shared))
+    let (programs, directory) = (try Site.Programs(shared), try Stage.directory(shared))
     let timeline = Stage.timeline(shared)
     var report = OrchestratorReport()
     var rounds = PlannedRound.all(self.options)[...]
-    defer { if report.kept == nil, shared.folder == nil { folder.remove() } }
+    defer { if report.kept == nil, shared.directory == nil { directory.remove() } }
     while let first = rounds.first, stop.current == nil {
       let own = [first] + rounds.dropFirst().prefix { !$0.isFirstOfCluster }
-      let path = "\(folder.path)/round-\(first.number)"
+      let path = "\(directory.path)/round-\(first.number)"
       let part = try await HTTPClient.with(.init(connectionsPerServer: 64, idlePerServer: 64)) {
         let site = try Site(self.options, programs, in: path, http: $0, timeline: timeline)
         let result = await stop.race { await outcome { try await Self.play(own, at: site) } }
@@ -27,9 +27,9 @@ struct OrchestrateVerb: Sendable {
       report.add(part)
       rounds = rounds.dropFirst(part.rounds)
       if part.findings.isEmpty, !shared.isKept {
-        TemporaryFolder(existing: path).remove()
+        TemporaryDirectory(existing: path).remove()
       } else {
-        report.kept = folder.path
+        report.kept = directory.path
       }
     }
     return Report(
@@ -44,7 +44,7 @@ struct OrchestrateVerb: Sendable {
     let orchestrator = try Orchestrator(at: site, from: rounds[0])
     var report = OrchestratorReport()
     site.timeline.tell(
-      "a cluster \(rounds[0].hasClusterName ? "with" : "without") a name in \(site.folder)")
+      "a cluster \(rounds[0].hasClusterName ? "with" : "without") a name in \(site.directory)")
     for round in rounds where report.findings.isEmpty {
       report.operations[round.kind, default: 0] += 1
       do {

@@ -33,7 +33,7 @@ final class Site: Sendable {
   ]
 
   let options: OrchestrateOptions
-  let folder: String
+  let directory: String
   let http: HTTPClient
   let timeline: Timeline
   /// The control file of all processes, by which their lookups become slow.
@@ -44,17 +44,17 @@ final class Site: Sendable {
   private let numbers = Guarded(0)
   private let counts = Guarded<[String: Int]>([:])
 
-  /// Creates the folder.
+  /// Creates the directory.
   init(
-    _ options: OrchestrateOptions, _ programs: Programs, in folder: String, http: HTTPClient,
+    _ options: OrchestrateOptions, _ programs: Programs, in directory: String, http: HTTPClient,
     timeline: Timeline
   ) throws(Failure) {
-    guard mkdir(folder, 0o700) == 0 else {
-      throw Failure(.unusable, "\(folder) cannot be made: \(systemMessage(errno))")
+    guard mkdir(directory, 0o700) == 0 else {
+      throw Failure(.unusable, "\(directory) cannot be made: \(systemMessage(errno))")
     }
-    (self.options, self.programs, self.folder) = (options, programs, folder)
+    (self.options, self.programs, self.directory) = (options, programs, directory)
     (self.http, self.timeline) = (http, timeline)
-    self.names = try FaultControl(at: folder + "/faults")
+    self.names = try FaultControl(at: directory + "/faults")
   }
 
   /// How often things have happened, for the report.
@@ -89,7 +89,7 @@ final class Site: Sendable {
   func server(_ label: String, at raft: SocketAddress, peers: [SocketAddress], clusterName: String?)
     throws(Failure) -> ServerProcess<String>
   {
-    let place = ServerPlace(api: try .freePort(), raft: raft, data: "\(self.folder)/\(label)")
+    let place = ServerPlace(api: try .freePort(), raft: raft, data: "\(self.directory)/\(label)")
     var words = self.preload + [self.programs.server, "serve", "--data", place.data]
     words += ["--api-addr", "\(place.api)", "--raft-addr", "\(raft)", "--parent", "\(getpid())"]
     words += ["--advertise-raft-addr", Self.name(of: raft)]
@@ -111,7 +111,7 @@ final class Site: Sendable {
   /// Runs `raftctl`, and returns its exit status with its output and last complaint.
   func raftctl(_ words: [String]) async throws(Failure) -> Report {
     let (log, command) = (
-      self.folder + "/raftctl.log", self.preload + [self.programs.raftctl] + words
+      self.directory + "/raftctl.log", self.preload + [self.programs.raftctl] + words
     )
     let known = FileContent.bytes(of: log)?.count ?? 0
     let child = try await ChildProcess.start(command[0], Array(command[1...]), standardError: log)

@@ -15,7 +15,7 @@ struct OrchestratorReport: Sendable {
   var effects: [String: Int] = [:]
   var acknowledged = 0
   var findings: [Finding] = []
-  /// The folder with logs and volumes; `nil` if nothing was kept.
+  /// The directory with logs and volumes; `nil` if nothing was kept.
   var kept: String?
 
   var rounds: Int { self.operations.values.reduce(0, +) }

@@ -19,11 +19,11 @@ final class BackupCheck: Sendable {
   private let cluster: ChaosCluster
   private let ledger: Ledger
   private let tally: Guarded<Tally>
-  private let folder: String
+  private let directory: String
   private let taken = Guarded<[Taken]>([])
 
-  init(_ cluster: ChaosCluster, _ ledger: Ledger, _ tally: Guarded<Tally>, in folder: String) {
-    (self.cluster, self.ledger, self.tally, self.folder) = (cluster, ledger, tally, folder)
+  init(_ cluster: ChaosCluster, _ ledger: Ledger, _ tally: Guarded<Tally>, in directory: String) {
+    (self.cluster, self.ledger, self.tally, self.directory) = (cluster, ledger, tally, directory)
   }
 
   /// Takes backups at any server, spread over the duration, until it is cancelled.
@@ -44,20 +44,20 @@ final class BackupCheck: Sendable {
       }
       return []
     } catch {
-      return ["\(error); see \(self.folder)/backup-log"]
+      return ["\(error); see \(self.directory)/backup-log"]
     }
   }
 
   private func take() async -> Bool {
     let launch = self.cluster.launch
-    let file = "\(self.folder)/backup-\(self.taken.withLock { $0.count } + 1)"
+    let file = "\(self.directory)/backup-\(self.taken.withLock { $0.count } + 1)"
     let words =
       ["backup", file, "--cluster", "\(self.cluster.client.anybody)", "--timeout", "3"]
-      + (launch.certificates.map { ["--tls", $0.folder(ofClient: "chaos")] } ?? [])
+      + (launch.certificates.map { ["--tls", $0.directory(ofClient: "chaos")] } ?? [])
     let from = self.ledger.mark
     guard
       let child = try? await ChildProcess.start(
-        launch.program, words, standardError: "\(self.folder)/backup-log")
+        launch.program, words, standardError: "\(self.directory)/backup-log")
     else { return false }
     guard await child.end(within: ChaosCluster.stepTimeout) == .exited(0) else {
       child.signal(SIGKILL)

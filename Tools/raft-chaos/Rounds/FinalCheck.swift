@@ -129,7 +129,7 @@ struct FinalCheck: Sendable {
           "-readonly", "-cmd", ".timeout 5000", server.data + "/state.sqlite",
           "PRAGMA integrity_check",
         ],
-        standardError: server.folder + "/sqlite-log")
+        standardError: server.directory + "/sqlite-log")
       let verdict = await child?.line(within: ChaosCluster.stepTimeout)
       tally.withLock { $0.count("databases checked") }
       if verdict != "ok" {

@@ -18,7 +18,7 @@ struct FlipRound: Sendable {
   let seed: UInt64
   let count: Int
   let timeline: Timeline
-  let folder: String
+  let directory: String
 
   /// Runs the round.
   func play() async throws(Failure) -> Tally {
@@ -57,7 +57,7 @@ struct FlipRound: Sendable {
     findings += check.checkLinearizability()
     return Round.sum(
       tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: self.seed,
-      in: self.folder)
+      in: self.directory)
   }
 
   /// Flips one bit and waits until the server is whole again; returns what is wrong.

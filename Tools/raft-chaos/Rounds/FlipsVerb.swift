@@ -12,9 +12,9 @@ struct FlipsVerb: Sendable {
     let stage = try Stage(self.options.shared)
     let (count, timeline) = (self.options.count, stage.timeline)
     return try await stage.play([self.options.shared.seed], until: stop) {
-      cluster, seed, folder throws(Failure) in
+      cluster, seed, directory throws(Failure) in
       try await FlipRound(
-        cluster: cluster, seed: seed, count: count, timeline: timeline, folder: folder
+        cluster: cluster, seed: seed, count: count, timeline: timeline, directory: directory
       ).play()
     }
   }

@@ -47,7 +47,7 @@ struct GroupsRound: Sendable {
     findings += FinalCheck.checkLinearizability(history.history)
     return Round.sum(
       tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: round.seed,
-      in: round.folder)
+      in: round.directory)
   }
 
   /// Ends all faults, and waits until each group has three replicas, no problem, and is quiescent.

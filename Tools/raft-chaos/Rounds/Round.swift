@@ -20,7 +20,7 @@ struct Round: Sendable {
   let options: ChaosOptions
   let timeline: RaftCommandLine.Timeline
   /// Everything of this round.
-  let folder: String
+  let directory: String
 
   /// Runs the round.
   ///
@@ -40,7 +40,8 @@ struct Round: Sendable {
       forgetsSession: self.options.sessionsAreForgotten)
     let watcher = Watcher(client: self.cluster.client)
     let backups =
-      self.options.isSelfHealing ? BackupCheck(self.cluster, ledger, tally, in: self.folder) : nil
+      self.options.isSelfHealing
+      ? BackupCheck(self.cluster, ledger, tally, in: self.directory) : nil
     let backingUp = Task { await backups?.run(for: self.duration) }
     defer { backingUp.cancel() }
     let loading = Task { [load] in
@@ -85,7 +86,7 @@ struct Round: Sendable {
     findings += check.checkLinearizability()
     return Self.sum(
       tally.withLock { $0 }, self.cluster, history, ledger, findings, seed: self.seed,
-      in: self.folder)
+      in: self.directory)
   }
 
   /// Ends and words of servers that no fault explains.
@@ -107,9 +108,9 @@ struct Round: Sendable {
   /// Adds up a round, and writes down its history.
   static func sum(
     _ met: Tally, _ cluster: ChaosCluster, _ history: HistoryLog, _ ledger: Ledger,
-    _ findings: [String], seed: UInt64, in folder: String
+    _ findings: [String], seed: UInt64, in directory: String
   ) -> Tally {
-    _ = Output.write(history.text, toFile: folder + "/history")
+    _ = Output.write(history.text, toFile: directory + "/history")
     var tally = met
     tally.rounds = 1
     for operation in history.history.operations {

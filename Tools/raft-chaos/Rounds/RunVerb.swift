@@ -11,11 +11,11 @@ struct RunVerb: Sendable {
     let first = self.options.shared.seed
     let seeds = (0..<UInt64(self.options.rounds)).map { first + $0 }
     let (options, timeline) = (self.options, stage.timeline)
-    return try await stage.play(seeds, until: stop) { cluster, seed, folder throws(Failure) in
+    return try await stage.play(seeds, until: stop) { cluster, seed, directory throws(Failure) in
       let round = Round(
         cluster: cluster, seed: seed, kinds: options.kinds, duration: options.duration,
         options: options.shared,
-        timeline: timeline, folder: folder
+        timeline: timeline, directory: directory
       )
       guard let groups = options.shared.groups else { return try await round.play() }
       return try await GroupsRound(round: round, groups: groups).play()

@@ -18,16 +18,16 @@ struct Stage: Sendable {
   let options: ChaosOptions
   let timeline: Timeline
   private let launch: ChaosServer.Launch
-  private let folder: TemporaryFolder
+  private let directory: TemporaryDirectory
 
-  /// Finds the programs, and makes the folder.
+  /// Finds the programs, and makes the directory.
   init(_ options: ChaosOptions) throws(Failure) {
     self.options = options
     self.timeline = Self.timeline(options)
     var launch = try Self.launch(options)
-    self.folder = try Self.folder(options)
+    self.directory = try Self.directory(options)
     if options.isEncrypted {
-      launch.certificates = IssuedCertificates(in: "\(self.folder.path)/tls", cluster: "chaos")
+      launch.certificates = IssuedCertificates(in: "\(self.directory.path)/tls", cluster: "chaos")
     }
     self.launch = launch
   }
@@ -40,17 +40,19 @@ struct Stage: Sendable {
       })
   }
 
-  /// Creates the folder of the options, or a temporary one.
-  static func folder(_ options: ChaosOptions) throws(Failure) -> TemporaryFolder {
-    guard let folder = options.folder else { return try TemporaryFolder(prefix: "raft-chaos-") }
-    guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
-      throw Failure(.unusable, "\(folder) cannot be made: \(systemMessage(errno))")
+  /// Creates the directory of the options, or a temporary one.
+  static func directory(_ options: ChaosOptions) throws(Failure) -> TemporaryDirectory {
+    guard let directory = options.directory else {
+      return try TemporaryDirectory(prefix: "raft-chaos-")
     }
-    guard let path = realpath(folder, nil) else {
-      throw Failure(.unusable, "\(folder) cannot be found: \(systemMessage(errno))")
+    guard mkdir(directory, 0o700) == 0 || errno == EEXIST else {
+      throw Failure(.unusable, "\(directory) cannot be made: \(systemMessage(errno))")
+    }
+    guard let path = realpath(directory, nil) else {
+      throw Failure(.unusable, "\(directory) cannot be found: \(systemMessage(errno))")
     }
     defer { free(path) }
-    return TemporaryFolder(existing: String(cString: path))
+    return TemporaryDirectory(existing: String(cString: path))
   }
 
   /// Finds the server program, and the library that is loaded before it.
@@ -99,7 +101,7 @@ struct Stage: Sendable {
       }
       return try ProxyNetwork(delay: .zero)
     }
-    if self.options.folder == nil { self.folder.remove() }
+    if self.options.directory == nil { self.directory.remove() }
     try PrivateNamespace.enter(entrance, Array(CommandLine.arguments.dropFirst()))
     preconditionFailure("this program is another one now")
   }
@@ -109,7 +111,7 @@ struct Stage: Sendable {
   /// - Parameters:
   ///   - seeds: A seed for each round.
   ///   - stop: Kept when the rounds shall end before.
-  ///   - play: Runs one round with a cluster of its own in a folder.
+  ///   - play: Runs one round with a cluster of its own in a directory.
   func play(
     _ seeds: [UInt64], until stop: Promise<ExitCode>,
     _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
@@ -124,8 +126,8 @@ struct Stage: Sendable {
       }
     }
     await network.close()
-    if total.findings.isEmpty, !self.options.isKept, self.options.folder == nil {
-      self.folder.remove()
+    if total.findings.isEmpty, !self.options.isKept, self.options.directory == nil {
+      self.directory.remove()
     }
     switch ending {
     case .failed(let failure): throw failure
@@ -138,7 +140,7 @@ struct Stage: Sendable {
   private func report(_ total: Tally, _ network: any Network, _ code: ExitCode) -> Report {
     let isKept = !total.findings.isEmpty || self.options.isKept
     let report = TallyReport(
-      tally: total, network: network.explanation, kept: isKept ? self.folder.path : nil)
+      tally: total, network: network.explanation, kept: isKept ? self.directory.path : nil)
     return Report(output: self.options.format == .json ? report.json : report.text, code: code)
   }
 
@@ -153,7 +155,7 @@ struct Stage: Sendable {
     _ total: inout Tally,
     _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
   ) async -> Ending {
-    let place = TemporaryFolder(existing: "\(self.folder.path)/round-\(seed)")
+    let place = TemporaryDirectory(existing: "\(self.directory.path)/round-\(seed)")
     guard mkdir(place.path, 0o700) == 0 else {
       return .failed(
         Failure(.unusable, "\(place.path) cannot be made: \(systemMessage(errno))"))
@@ -168,7 +170,7 @@ struct Stage: Sendable {
     let http = HTTPClient(on: loop, configuration)
     let cluster = ChaosCluster(
       in: network, client: ServerClient(http: http, writesAnywhere: self.options.isSelfHealing),
-      folder: place.path, self.launch)
+      directory: place.path, self.launch)
     let result = await stop.race { await outcome { try await play(cluster, seed, place.path) } }
     await cluster.killAll()
     for server in cluster.servers { await server.retire() }

@@ -13,13 +13,14 @@ struct RecoverOptions: Equatable, Sendable {
 
   /// The server's number.
   let id: NodeID
-  /// The folder of the server.
+  /// The directory of the server.
   let data: String
-  /// Whether the folder is a backup, which needs a recovery even if its server is the only voter.
+  /// Whether the directory is a backup, which needs a recovery even if its server is the only
+  /// voter.
   let isBackup: Bool
   /// How the result is printed.
   let format: OutputFormat
-  /// The confirmation; `nil` to examine the folder only.
+  /// The confirmation; `nil` to examine the directory only.
   let order: Confirmation?
 
   init(_ arguments: Arguments) throws(UsageError) {

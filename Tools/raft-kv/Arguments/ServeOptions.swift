@@ -28,7 +28,7 @@ struct ServeOptions: Equatable, HostOptions {
   var api: ServedAddress
   /// The port for the other servers.
   var raft: ServedAddress
-  /// The folder of its log and snapshots; `nil` for memory.
+  /// The directory of its log and snapshots; `nil` for memory.
   var data: String?
   /// The kind of store.
   var store: Store
@@ -188,7 +188,7 @@ struct ServeOptions: Equatable, HostOptions {
     self.rebuildFrom = try arguments.addresses("rebuild-from") ?? []
   }
 
-  /// By default the recording lies in the data folder, so that it outlives the process.
+  /// By default the recording lies in the data directory, so that it outlives the process.
   private mutating func takeRecording(_ arguments: Arguments) throws(UsageError) {
     switch arguments.value("flight-recording") {
     case "": throw arguments.error("--flight-recording is empty: give a file, or none")

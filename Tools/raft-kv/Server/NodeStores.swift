@@ -22,7 +22,7 @@ struct NodeStores: Sendable {
     self.machine = machine
   }
 
-  /// Opens the data folder, or creates stores in memory.
+  /// Opens the data directory, or creates stores in memory.
   init(_ options: ServeOptions) async throws(StorageError) {
     guard let data = options.data else {
       self.init(log: MemoryLogStore(), snapshots: MemorySnapshotStore())
@@ -39,27 +39,27 @@ struct NodeStores: Sendable {
     self = try await Self.open(data, of: options.id, as: options.store, files: options.files)
   }
 
-  /// The kind of store in a folder; `nil` if there is none.
-  static func kind(of folder: String) -> ServeOptions.Store? {
+  /// The kind of store in a directory; `nil` if there is none.
+  static func kind(of directory: String) -> ServeOptions.Store? {
     // All kinds have a file IDENTITY.
-    if access("\(folder)/state.sqlite", F_OK) == 0 { return .sqlite }
-    if access("\(folder)/CURRENT", F_OK) == 0 { return .rocksdb }
-    return access("\(folder)/log", F_OK) == 0 ? .file : nil
+    if access("\(directory)/state.sqlite", F_OK) == 0 { return .sqlite }
+    if access("\(directory)/CURRENT", F_OK) == 0 { return .rocksdb }
+    return access("\(directory)/log", F_OK) == 0 ? .file : nil
   }
 
   /// Opens a store of this kind.
   static func open(
-    _ folder: String, of id: NodeID, as kind: ServeOptions.Store,
+    _ directory: String, of id: NodeID, as kind: ServeOptions.Store,
     files: FileStoreConfiguration = FileStoreConfiguration()
   ) async throws(StorageError) -> NodeStores {
     guard kind == .rocksdb else {
-      let machine = kind == .sqlite ? try Self.sqlite(in: folder) : KVReplica()
+      let machine = kind == .sqlite ? try Self.sqlite(in: directory) : KVReplica()
       let store = try await FileStore.open(
-        directory: folder, node: id, configuration: files)
+        directory: directory, node: id, configuration: files)
       return NodeStores(log: store.log, snapshots: store.snapshots, machine: machine)
     }
     #if RocksDB
-    let store = try await RocksDBStore.open(directory: folder, node: id)
+    let store = try await RocksDBStore.open(directory: directory, node: id)
     return NodeStores(
       log: store.log, snapshots: store.snapshots, machine: KVReplica(keptIn: store.machine))
     #else
@@ -67,19 +67,19 @@ struct NodeStores: Sendable {
     #endif
   }
 
-  /// The map of a folder without its sessions, if it has a database of its own in SQLite.
-  static func database(in folder: String) throws(StorageError) -> (any DurableStateMachine)? {
-    guard Self.kind(of: folder) == .sqlite else { return nil }
+  /// The map of a directory without its sessions, if it has a database of its own in SQLite.
+  static func database(in directory: String) throws(StorageError) -> (any DurableStateMachine)? {
+    guard Self.kind(of: directory) == .sqlite else { return nil }
     #if SQLite
-    return SQLiteMap(in: folder)
+    return SQLiteMap(in: directory)
     #else
-    return try Self.sqlite(in: folder)
+    return try Self.sqlite(in: directory)
     #endif
   }
 
-  private static func sqlite(in folder: String) throws(StorageError) -> KVReplica {
+  private static func sqlite(in directory: String) throws(StorageError) -> KVReplica {
     #if SQLite
-    KVReplica(in: SessionMachine(SQLiteMap(in: folder)))
+    KVReplica(in: SessionMachine(SQLiteMap(in: directory)))
     #else
     throw Self.missing("SQLite", library: "libsqlite3-dev")
     #endif

@@ -5,8 +5,8 @@ import RaftPlatform
 enum TextTree {
   /// The paths of all regular files under a path, sorted, without hidden files and links.
   ///
-  /// - Throws: ``Failure`` if the path itself cannot be read. Folders below it that cannot be read
-  ///   are skipped.
+  /// - Throws: ``Failure`` if the path itself cannot be read. Directories below it that cannot be
+  ///   read are skipped.
   static func files(under path: String) throws(Failure) -> [String] {
     var status = stat()
     guard stat(path, &status) == 0 else {
@@ -43,13 +43,13 @@ enum TextTree {
     return [".", "..", ""].contains(name) ? String(rest) : "\(name)/\(rest)"
   }
 
-  private static func joining(_ folder: String, _ name: String) -> String {
-    folder.hasSuffix("/") ? folder + name : "\(folder)/\(name)"
+  private static func joining(_ directory: String, _ name: String) -> String {
+    directory.hasSuffix("/") ? directory + name : "\(directory)/\(name)"
   }
 
-  /// The names in a folder, without hidden ones; `nil` if the folder cannot be read.
-  private static func names(in folder: String) -> [String]? {
-    guard let stream = opendir(folder) else { return nil }
+  /// The names in a directory, without hidden ones; `nil` if the directory cannot be read.
+  private static func names(in directory: String) -> [String]? {
+    guard let stream = opendir(directory) else { return nil }
     defer { closedir(stream) }
     var names: [String] = []
     while let entry = readdir(stream) {

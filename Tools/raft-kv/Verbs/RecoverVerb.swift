@@ -6,23 +6,23 @@ import RaftPlatform
 import RaftService
 import RaftServing
 
-/// The verb that continues a cluster from one server's folder after the majority was lost.
+/// The verb that continues a cluster from one server's directory after the majority was lost.
 struct RecoverVerb {
   let options: RecoverOptions
 
-  /// Examines the folder, and changes it only if `--unsafe` is given.
+  /// Examines the directory, and changes it only if `--unsafe` is given.
   func recover() async throws(Failure) -> Report {
     let salvage = try await self.salvage()
     // After an installation there is nothing left to discard.
     defer { salvage?.discard() }
-    let folder = salvage?.directory ?? self.options.data
-    guard access("\(folder)/IDENTITY", F_OK) == 0 else {
-      throw Failure(.unusable, "there is no server's data in \(folder): correct --data")
+    let directory = salvage?.directory ?? self.options.data
+    guard access("\(directory)/IDENTITY", F_OK) == 0 else {
+      throw Failure(.unusable, "there is no server's data in \(directory): correct --data")
     }
     let store: NodeStores
     do throws(StorageError) {
       store = try await NodeStores.open(
-        folder, of: self.options.id, as: NodeStores.kind(of: folder) ?? .file)
+        directory, of: self.options.id, as: NodeStores.kind(of: directory) ?? .file)
     } catch {
       throw self.failure(error)
     }
@@ -69,7 +69,7 @@ struct RecoverVerb {
       .unusable, "the data directory \(self.options.data) cannot be used: \(error)\(advice)")
   }
 
-  /// Whether the folder is the `directory` of a `RaftHost`, which has its replicas beside it.
+  /// Whether the directory is the `directory` of a `RaftHost`, which has its replicas beside it.
   private var isDirectoryOfHost: Bool {
     ["directory", "groups"].allSatisfy {
       access("\(self.options.data)/../\($0)/IDENTITY", F_OK) == 0

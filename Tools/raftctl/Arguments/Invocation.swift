@@ -4,10 +4,10 @@ import RaftConcurrency
 
 /// A parsed command line.
 enum Invocation: Command, Equatable {
-  case inspectLog(FolderOptions)
-  case verifyLog(FolderOptions)
+  case inspectLog(DirectoryOptions)
+  case verifyLog(DirectoryOptions)
   case dumpLog(DumpOptions)
-  case inspectSnapshots(FolderOptions, content: ContentCheck)
+  case inspectSnapshots(DirectoryOptions, content: ContentCheck)
   case makeCertificates(CertificatesVerb)
   case status(OperatorOptions)
   case groups(GroupsVerb)
@@ -37,11 +37,11 @@ enum Invocation: Command, Equatable {
       try .extractBackup(BackupVerb($0), to: $0.operands[1])
     },
     .init("backup", .backUp) { try .backUp(BackupVerb($0), OperatorOptions($0)) },
-    .init("log inspect", .inspectLog) { try .inspectLog(FolderOptions($0)) },
-    .init("log verify", .verifyLog) { try .verifyLog(FolderOptions($0)) },
-    .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, FolderOptions($0))) },
+    .init("log inspect", .inspectLog) { try .inspectLog(DirectoryOptions($0)) },
+    .init("log verify", .verifyLog) { try .verifyLog(DirectoryOptions($0)) },
+    .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, DirectoryOptions($0))) },
     .init("snapshot inspect", .inspectSnapshots) {
-      try .inspectSnapshots(FolderOptions($0), content: $0.has("content") ? .checked : .unread)
+      try .inspectSnapshots(DirectoryOptions($0), content: $0.has("content") ? .checked : .unread)
     },
     .init("certificates make", .makeCertificates) { try .makeCertificates(CertificatesVerb($0)) },
   ]
@@ -81,26 +81,26 @@ enum ContentCheck: Equatable, Sendable {
   case checked
 }
 
-/// The folder to read, and the form of the output.
-struct FolderOptions: Equatable, Sendable {
+/// The directory to read, and the form of the output.
+struct DirectoryOptions: Equatable, Sendable {
   /// The form of the output.
   enum Format: String, CaseIterable, Sendable {
     case table
     case json
   }
 
-  let folder: String
+  let directory: String
   let format: Format
 
   init(_ arguments: Arguments) throws(UsageError) {
-    self.folder = arguments.operands[0]
+    self.directory = arguments.operands[0]
     self.format = try arguments.choice("format") ?? .table
   }
 }
 
 /// The range of entries to print, and the limits.
 struct DumpOptions: Equatable, Sendable {
-  let folder: FolderOptions
+  let directory: DirectoryOptions
   /// The first entry; `nil` for the first one in the log.
   let from: LogIndex?
   /// The last entry; `nil` for the last one in the log.
@@ -110,23 +110,23 @@ struct DumpOptions: Equatable, Sendable {
   /// The greatest number of bytes shown of each payload.
   let byteLimit: Int
 
-  init(_ arguments: Arguments, _ folder: FolderOptions) throws(UsageError) {
-    self.folder = folder
+  init(_ arguments: Arguments, _ directory: DirectoryOptions) throws(UsageError) {
+    self.directory = directory
     let indexes = UInt64(0)...UInt64.max
     self.from = try arguments.number("from", in: indexes).map { LogIndex($0) }
     self.through = try arguments.number("through", in: indexes).map { LogIndex($0) }
     if let from = self.from, let through = self.through, from > through {
       throw arguments.error("--from \(from) is after --through \(through)")
     }
-    let isTable = folder.format == .table
+    let isTable = directory.format == .table
     self.limit = try arguments.magnitude("limit", in: 1...Int.max) ?? (isTable ? 1000 : .max)
     self.byteLimit = try arguments.magnitude("bytes", in: 0...Int.max) ?? (isTable ? 48 : .max)
   }
 }
 
-extension FolderOptions {
-  init(folder: String, format: Format = .table) {
-    self.folder = folder
+extension DirectoryOptions {
+  init(directory: String, format: Format = .table) {
+    self.directory = directory
     self.format = format
   }
 }

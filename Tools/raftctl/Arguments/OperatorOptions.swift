@@ -8,7 +8,7 @@ import RaftServing
 struct OperatorOptions: Equatable, Sendable {
   /// The addresses of raft ports; at least one.
   let servers: [String]
-  let format: FolderOptions.Format
+  let format: DirectoryOptions.Format
   private let timeout: Duration
   private let certificates: String?
   private let tokenFile: String?

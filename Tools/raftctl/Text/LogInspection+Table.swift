@@ -77,7 +77,7 @@ extension LogInspection {
 }
 
 extension SegmentInspection {
-  /// The name of the file without its folder.
+  /// The name of the file without its directory.
   var name: String {
     self.path.split(separator: "/").last.map(String.init) ?? self.path
   }

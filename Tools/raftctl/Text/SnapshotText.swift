@@ -62,7 +62,7 @@ enum SnapshotText {
 }
 
 extension SnapshotInspection {
-  /// The name of the file without its folder.
+  /// The name of the file without its directory.
   fileprivate var name: String {
     self.path.split(separator: "/").last.map(String.init) ?? self.path
   }

@@ -9,7 +9,7 @@ import RaftServing
 struct BackupVerb: Equatable, Sendable {
   private let path: String
   private let isLocal: Bool
-  private let format: FolderOptions.Format
+  private let format: DirectoryOptions.Format
 
   init(_ arguments: Arguments) throws(UsageError) {
     self.path = arguments.operands[0]

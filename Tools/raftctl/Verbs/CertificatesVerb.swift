@@ -3,7 +3,7 @@ import RaftServing
 
 /// Makes the certificates of a cluster.
 struct CertificatesVerb: Equatable, Sendable {
-  private let folder: String
+  private let directory: String
   private let cluster: String
   private let members: [UInt64]
   private let clients: [String]
@@ -14,7 +14,7 @@ struct CertificatesVerb: Equatable, Sendable {
     func list(_ option: String) -> [String] {
       (arguments.value(option) ?? "").split { $0 == "," || $0 == " " }.map(String.init)
     }
-    self.folder = arguments.operands[0]
+    self.directory = arguments.operands[0]
     self.cluster = try arguments.required("cluster")
     var members: [UInt64] = []
     for text in list("members") {
@@ -39,16 +39,16 @@ struct CertificatesVerb: Equatable, Sendable {
   }
 
   func make() throws(Failure) -> Report {
-    let certificates = IssuedCertificates(in: self.folder, cluster: self.cluster)
-    var folders: [String] = []
+    let certificates = IssuedCertificates(in: self.directory, cluster: self.cluster)
+    var directories: [String] = []
     for id in self.members {
       try certificates.issue(member: id, hosts: self.hosts, days: self.days)
-      folders.append(certificates.folder(ofMember: id))
+      directories.append(certificates.directory(ofMember: id))
     }
     for name in self.clients {
       try certificates.issue(client: name, days: self.days)
-      folders.append(certificates.folder(ofClient: name))
+      directories.append(certificates.directory(ofClient: name))
     }
-    return Report(output: folders.map { "\($0)\n" }.joined())
+    return Report(output: directories.map { "\($0)\n" }.joined())
   }
 }

@@ -12,7 +12,7 @@ struct DumpVerb {
 
   /// Prints the entries while it reads them.
   func dump() throws(Failure) -> Report {
-    let view = try self.options.folder.open()
+    let view = try self.options.directory.open()
     defer { view.close() }
     guard let entries = view.log.entries else {
       throw Failure(.noMatch, "the log in \(view.log.directory) holds no entry")
@@ -23,7 +23,7 @@ struct DumpVerb {
       throw Failure(
         .noMatch, "the log holds entries \(entries.lowerBound) to \(entries.upperBound)")
     }
-    if self.options.folder.format == .table { self.output(EntryLine.heading) }
+    if self.options.directory.format == .table { self.output(EntryLine.heading) }
     var count = 0
     while next <= last, !Output.isClosed {
       for slice in try self.read(view, from: next, through: last) {
@@ -44,7 +44,7 @@ struct DumpVerb {
   }
 
   private func text(_ line: EntryLine) -> String {
-    switch self.options.folder.format {
+    switch self.options.directory.format {
     case .table: line.row(showing: self.options.byteLimit)
     case .json: line.json(showing: self.options.byteLimit)
     }

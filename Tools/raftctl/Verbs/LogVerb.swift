@@ -4,7 +4,7 @@ import RaftFileStore
 
 /// The verbs that show the content of a log, and its corruption.
 struct LogVerb {
-  let options: FolderOptions
+  let options: DirectoryOptions
 
   /// Shows a summary.
   func inspect() throws(Failure) -> Report {
@@ -35,13 +35,13 @@ struct LogVerb {
   }
 }
 
-extension FolderOptions {
-  /// Opens the folder.
+extension DirectoryOptions {
+  /// Opens the directory.
   ///
   /// - Throws: ``Failure`` with the reason if it cannot be used.
   func open() throws(Failure) -> FileStoreView {
     do throws(StorageError) {
-      return try FileStoreView.open(directory: self.folder)
+      return try FileStoreView.open(directory: self.directory)
     } catch {
       throw Failure(error.kind == .io ? .failed : .unusable, error.message)
     }

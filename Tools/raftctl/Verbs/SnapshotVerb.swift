@@ -4,7 +4,7 @@ import RaftFileStore
 
 /// The verb that shows snapshots.
 struct SnapshotVerb {
-  let options: FolderOptions
+  let options: DirectoryOptions
 
   /// Shows the descriptions of the snapshots, or checks their content as well.
   func inspect(_ content: ContentCheck) throws(Failure) -> Report {

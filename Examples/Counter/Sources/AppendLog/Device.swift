@@ -35,9 +35,9 @@ public final class FileDevice: LogDevice {
       closeFile(fd)
       throw failure
     }
-    let folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    defer { closeFile(folder) }
-    guard folder >= 0, syncFile(folder) == 0 else { throw Self.error("syncing", directory) }
+    let dir = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    defer { closeFile(dir) }
+    guard dir >= 0, syncFile(dir) == 0 else { throw Self.error("syncing", directory) }
   }
 
   private static func error(_ doing: String, _ path: String) -> StorageError {

@@ -6,23 +6,23 @@ import RaftStoreTesting
 import Testing
 
 /// The same store over a true file; a cut is the death of the process.
-struct Folder: Sendable {
+struct DirectoryStores: Sendable {
   let path: String
   let snapshots: MemorySnapshotStore
 }
 
 struct FileStores: StoreFactory {
   let retention = StoreRetention.acrossReopening
-  func makePlace() -> Folder {
+  func makePlace() -> DirectoryStores {
     let path = "/tmp/append-log-\(UInt64.random(in: .min ... .max))"
     mkdir(path, 0o755)
-    return Folder(path: path, snapshots: MemorySnapshotStore())
+    return DirectoryStores(path: path, snapshots: MemorySnapshotStore())
   }
-  func openStores(at place: Folder) throws -> StorePair {
+  func openStores(at place: DirectoryStores) throws -> StorePair {
     StorePair(
       log: AppendLog(on: try FileDevice(directory: place.path)), snapshots: place.snapshots)
   }
-  func removePlace(_ place: Folder) {
+  func removePlace(_ place: DirectoryStores) {
     unlink(place.path + "/counter.log")
     rmdir(place.path)
   }

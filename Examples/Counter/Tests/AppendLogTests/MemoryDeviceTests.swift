@@ -102,8 +102,8 @@ struct DeviceStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFac
 
   /// The file of the newest snapshot.
   private static func snapshot(of place: Place) throws -> String {
-    let folder = "/data/snapshots"
-    return FilePath.joining(folder, try place.files.names(in: folder).last ?? "")
+    let directory = "/data/snapshots"
+    return FilePath.joining(directory, try place.files.names(in: directory).last ?? "")
   }
 }
 

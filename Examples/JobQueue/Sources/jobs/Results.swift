@@ -7,15 +7,15 @@ import RaftFiles
 /// are rejected. A worker may also die between its result and its report to the queue. So the first
 /// result counts, and the next worker finds it.
 struct Results: Sendable {
-  let folder: String
+  let directory: String
   private let files = SystemFileSystem()
 
   /// Another worker has the job.
   struct OutdatedToken: Error {}
 
-  init(in folder: String) throws {
-    self.folder = folder
-    try self.files.createDirectory(folder)
+  init(in directory: String) throws {
+    self.directory = directory
+    try self.files.createDirectory(directory)
   }
 
   /// Shuts out all smaller tokens; returns `false` if there is a result already.
@@ -32,9 +32,9 @@ struct Results: Sendable {
   /// Adds a line with the token, which is at least that of the last line.
   private func add(_ step: String, to job: String, _ token: UInt64) throws -> Bool {
     // Does not wait: if another worker is here right now, it throws, and the job comes again.
-    let lock = try self.files.lock(FilePath.joining(self.folder, ".\(job).lock"))
+    let lock = try self.files.lock(FilePath.joining(self.directory, ".\(job).lock"))
     defer { lock.release() }
-    let path = FilePath.joining(self.folder, job)
+    let path = FilePath.joining(self.directory, job)
     let bytes = try self.files.status(of: path) == nil ? [] : try self.files.readFile(at: path)
     let text = String(decoding: bytes, as: UTF8.self)
     if let last = text.split(separator: "\n").last?.split(separator: " ") {

@@ -30,7 +30,7 @@ struct KillTests {
     let seed = chosen ?? .random(in: 0..<1_000_000)
     print("SEED=\(seed) repeats this order of kills")
     let processes = try await Processes(workers: 4)
-    defer { processes.removeFolder() }
+    defer { processes.removeDirectory() }
     do {
       defer { processes.end() }
       try await Self.addJobs(to: processes, killing: Seeded(state: seed))

@@ -7,20 +7,23 @@ import Testing
 /// Three servers and some workers, each a process of its own, in a temporary directory.
 final class Processes {
   let cluster: Cluster
-  let folder = FileManager.default.temporaryDirectory.appending(path: "jobs-\(UUID())").path
+  let directory = FileManager.default.temporaryDirectory.appending(path: "jobs-\(UUID())").path
   private(set) var servers: [Process] = []
   private(set) var workers: [Process] = []
   private var suspended: [(process: Process, end: ContinuousClock.Instant)] = []
   private let log: FileHandle
 
   /// What the processes have printed.
-  var output: String { (try? String(contentsOfFile: self.folder + "/log", encoding: .utf8)) ?? "" }
+  var output: String {
+    (try? String(contentsOfFile: self.directory + "/log", encoding: .utf8)) ?? ""
+  }
 
   init(workers: Int) async throws {
     self.cluster = try await Self.freeCluster()
-    try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
+    try FileManager.default.createDirectory(
+      atPath: self.directory, withIntermediateDirectories: true)
     // Each process adds its lines at the end.
-    let descriptor = open(self.folder + "/log", O_WRONLY | O_CREAT | O_APPEND, 0o600)
+    let descriptor = open(self.directory + "/log", O_WRONLY | O_CREAT | O_APPEND, 0o600)
     self.log = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
     for number in 1...3 {
       self.servers.append(try self.start(["serve", "\(number)", "server-\(number)"]))
@@ -71,13 +74,13 @@ final class Processes {
     }
   }
 
-  func removeFolder() {
-    try? FileManager.default.removeItem(atPath: self.folder)
+  func removeDirectory() {
+    try? FileManager.default.removeItem(atPath: self.directory)
   }
 
   /// What the file of a job has: a token and a step in each line.
   func lines(of job: String) throws -> [(token: UInt64, step: String)] {
-    try String(contentsOfFile: self.folder + "/results/" + job, encoding: .utf8)
+    try String(contentsOfFile: self.directory + "/results/" + job, encoding: .utf8)
       .split(separator: "\n").map { line in
         let parts = line.split(separator: " ", maxSplits: 1)
         return (try #require(UInt64(parts[0])), String(parts[1]))
@@ -96,7 +99,7 @@ final class Processes {
     process.executableURL = URL(fileURLWithPath: CommandLine.arguments[0])
       .deletingLastPathComponent().appending(path: "jobs")
     process.arguments = arguments
-    process.currentDirectoryURL = URL(fileURLWithPath: self.folder)
+    process.currentDirectoryURL = URL(fileURLWithPath: self.directory)
     process.environment = [
       "JOB_SERVERS": self.cluster.servers.map { "\($0)" }.joined(separator: ",")
     ]

@@ -7,9 +7,9 @@ import Testing
 struct ResultsTests {
   @Test("Only the greatest token leaves a result, and only one")
   func fences() throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: "results-\(UUID())").path
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    let results = try Results(in: folder)
+    let directory = FileManager.default.temporaryDirectory.appending(path: "results-\(UUID())").path
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let results = try Results(in: directory)
     #expect(try results.begin("j", token: 3))
     #expect(try results.begin("j", token: 7))
     #expect(throws: Results.OutdatedToken.self) { try results.begin("j", token: 3) }
@@ -20,7 +20,7 @@ struct ResultsTests {
     #expect(throws: Results.OutdatedToken.self) { try results.finish("j", token: 3, with: "old") }
     #expect(try results.begin("k", token: 1))
     #expect(
-      try String(contentsOfFile: folder + "/j", encoding: .utf8)
+      try String(contentsOfFile: directory + "/j", encoding: .utf8)
         == "3 begun\n7 begun\n7 result new\n")
   }
 }

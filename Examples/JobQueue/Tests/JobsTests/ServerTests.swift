@@ -23,9 +23,9 @@ struct ServerTests {
 
   @Test("A server responds in JSON, and a worker that gets no job leaves no trace in the log")
   func responses() async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: "server-\(UUID())").path
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    let server = try await RaftServer(id: 1, machine: JobQueue(), at: "127.0.0.1:0", in: folder)
+    let directory = FileManager.default.temporaryDirectory.appending(path: "server-\(UUID())").path
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let server = try await RaftServer(id: 1, machine: JobQueue(), at: "127.0.0.1:0", in: directory)
     async let end: Void = server.run()
     try await server.node.bootstrapOnce(with: [server.member])
     try await server.node.wait(for: .servingLeader, within: .seconds(10))

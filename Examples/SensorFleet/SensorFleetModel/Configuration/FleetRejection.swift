@@ -12,7 +12,7 @@ package enum FleetRejection: Error, Hashable, Sendable {
   case unknownServer(ServerID)
   /// No shard has this number.
   case unknownShard(ShardID)
-  /// The server with this number has another data folder.
+  /// The server with this number has another data directory.
   case otherStore(ServerID, expected: String)
   /// The server has started again since.
   case startedSince(ServerID)

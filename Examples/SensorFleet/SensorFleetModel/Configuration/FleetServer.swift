@@ -20,7 +20,7 @@ package struct FleetServer: Hashable, Sendable {
   package var zone: String
   /// The API address, for clients and other servers.
   package var address: String
-  /// The name of its data folder's content; a server with other content needs another number.
+  /// The name of its data directory's content; a server with other content needs another number.
   package let store: String
   /// Whether the server can hold replicas.
   package var state: State

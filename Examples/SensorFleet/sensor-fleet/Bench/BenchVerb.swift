@@ -124,7 +124,7 @@ extension BenchVerb {
     let fleet = MeasuredFleet(rig: rig, options: options)
     let figures = try await StoreMeasurement(store: fleet, load: load).run()
     try await fleet.stop()
-    for folder in fleet.folders { TemporaryFolder(existing: folder).remove() }
+    for directory in fleet.directories { TemporaryDirectory(existing: directory).remove() }
     return figures
   }
 
@@ -133,7 +133,7 @@ extension BenchVerb {
     _ program: String, _ load: LineLoad, _ rig: LocalFleet
   ) async -> Result<StoreFigures, Failure> {
     await outcome {
-      let store = try MeasuredInfluxDB(program: program, folder: rig.folder, http: rig.http)
+      let store = try MeasuredInfluxDB(program: program, directory: rig.directory, http: rig.http)
       let result = await outcome { try await StoreMeasurement(store: store, load: load).run() }
       await store.server.kill()
       return try result.get()

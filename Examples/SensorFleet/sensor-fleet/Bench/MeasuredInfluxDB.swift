@@ -15,14 +15,16 @@ final class MeasuredInfluxDB: MeasuredStore {
   let copies = 1
   var addresses: [SocketAddress] { [self.server.api] }
   var processes: [pid_t] { self.server.child.map { [$0.pid] } ?? [] }
-  var folders: [String] { [self.server.data] }
+  var directories: [String] { [self.server.data] }
 
   /// - Parameters:
   ///   - program: The path of `influxd`.
-  ///   - folder: Where its data, its configuration and its log go.
+  ///   - directory: Where its data, its configuration and its log go.
   ///   - http: The client that creates the database.
-  init(program: String, folder: String, http: HTTPClient) throws(Failure) {
-    let (place, path) = (try ServerPlace(data: "\(folder)/influxdb"), "\(folder)/influxdb.conf")
+  init(program: String, directory: String, http: HTTPClient) throws(Failure) {
+    let (place, path) = (
+      try ServerPlace(data: "\(directory)/influxdb"), "\(directory)/influxdb.conf"
+    )
     guard Output.write(Self.configuration(at: place), toFile: path) else {
       throw Failure(.unusable, "\(path) cannot be written")
     }

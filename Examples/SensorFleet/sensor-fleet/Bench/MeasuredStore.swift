@@ -24,7 +24,7 @@ struct SeriesQuestion: Equatable, Sendable {
   var times: Range<Int64>
 }
 
-/// What processes and folders take of the machine.
+/// What processes and directories take of the machine.
 enum ProcessUse {
   /// The processor time of a process, user and system; zero if it has ended.
   static func processorTime(of process: pid_t) -> Duration {
@@ -36,7 +36,7 @@ enum ProcessUse {
     Int(raft_peak_memory(process))
   }
 
-  /// The disk space of a folder with its content, in bytes.
+  /// The disk space of a directory with its content, in bytes.
   static func diskBytes(of path: String) -> Int {
     var status = stat()
     guard lstat(path, &status) == 0 else { return 0 }
@@ -58,7 +58,7 @@ protocol MeasuredStore: Sendable {
   /// The running servers, always in the same order.
   var processes: [pid_t] { get }
   /// Where the data is.
-  var folders: [String] { get }
+  var directories: [String] { get }
 
   /// Starts the servers for the first time.
   func start() async throws(Failure)
@@ -88,7 +88,7 @@ struct MeasuredFleet: MeasuredStore {
   var copies: Int { self.options.replicas }
   var addresses: [SocketAddress] { self.rig.all.map(\.api) }
   var processes: [pid_t] { self.rig.all.compactMap(\.child?.pid) }
-  var folders: [String] { self.rig.all.map(\.data) }
+  var directories: [String] { self.rig.all.map(\.data) }
 
   func start() async throws(Failure) {
     try await self.rig.form(

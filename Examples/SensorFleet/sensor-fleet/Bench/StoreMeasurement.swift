@@ -57,7 +57,7 @@ struct StoreMeasurement: Sendable {
     figures.processorTime.clients = ProcessUse.processorTime(of: getpid()) - clients
     try? await ContinuousClock().sleep(for: Self.settling)
     figures.processorTime.servers = self.serverTime - servers
-    figures.diskBytes = self.store.folders.reduce(0) { $0 + ProcessUse.diskBytes(of: $1) }
+    figures.diskBytes = self.store.directories.reduce(0) { $0 + ProcessUse.diskBytes(of: $1) }
     figures.memory = self.store.processes.map(ProcessUse.peakMemory)
   }
 

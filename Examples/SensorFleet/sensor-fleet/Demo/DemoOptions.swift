@@ -6,7 +6,7 @@ struct DemoOptions: Equatable, Sendable {
   let csv: String?
   /// The seed of the generated readings.
   let seed: UInt64
-  /// Whether the servers' folders are kept.
+  /// Whether the servers' directories are kept.
   let isDataKept: Bool
 
   init(_ arguments: Arguments) throws(UsageError) {

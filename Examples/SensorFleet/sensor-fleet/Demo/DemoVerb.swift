@@ -6,7 +6,7 @@ import RaftHTTP
 struct DemoVerb {
   let options: DemoOptions
 
-  /// Runs the demonstration; it leaves no process and, unless wanted, no folder behind.
+  /// Runs the demonstration; it leaves no process and, unless wanted, no directory behind.
   func play(until stop: Promise<ExitCode>) async throws(Failure) -> Report {
     let timeline = Timeline()
     let source: ReadingSource

@@ -11,7 +11,7 @@ struct FleetHarness: Sendable {
   /// Further arguments for the servers.
   var arguments: [String] = []
 
-  /// Calls the body with a rig; it leaves no process and, unless wanted, no folder behind.
+  /// Calls the body with a rig; it leaves no process and, unless wanted, no directory behind.
   func play(
     _ timeline: Timeline, until stop: Promise<ExitCode>,
     _ body: @escaping @Sendable (LocalFleet) async throws(Failure) -> Report
@@ -22,7 +22,8 @@ struct FleetHarness: Sendable {
     ) { directory, http in
       try await body(
         LocalFleet(
-          servers, program: CurrentExecutable.path(), folder: directory, arguments: self.arguments,
+          servers, program: CurrentExecutable.path(), directory: directory,
+          arguments: self.arguments,
           http: http, timeline: timeline))
     }
   }

@@ -13,7 +13,7 @@ extension FleetProcess {
     /// It has other ports.
     case addresses
     /// It has lost its data, and joins the fleet of this server.
-    case folder(joining: SocketAddress)
+    case directory(joining: SocketAddress)
   }
 
   /// Restarts the stopped server, with its data and its addresses unless they change.
@@ -21,7 +21,7 @@ extension FleetProcess {
     switch change {
     case .nothing: try await self.start()
     case .addresses: try await self.startOnFreePorts()
-    case .folder(let peer):
+    case .directory(let peer):
       self.data += "-new"
       try await self.start(with: ["--join", "\(peer)"])
     }

@@ -14,18 +14,18 @@ final class LocalFleet: Sendable {
   let timeline: Timeline
   private let program: String
   /// Holds everything that the rig's processes write.
-  let folder: String
+  let directory: String
   private let arguments: [String]
   let servers: ServerList<ServerID>
 
   init(
-    _ servers: ServerList<ServerID>, program: String, folder: String, arguments: [String],
+    _ servers: ServerList<ServerID>, program: String, directory: String, arguments: [String],
     http: HTTPClient, timeline: Timeline
   ) {
     self.servers = servers
     self.arguments = arguments
     self.program = program
-    self.folder = folder
+    self.directory = directory
     self.http = http
     self.timeline = timeline
     self.client = FleetClient([.loopback(port: 1)], http: http, patience: .seconds(40))
@@ -46,7 +46,7 @@ final class LocalFleet: Sendable {
   @discardableResult
   func start(_ number: UInt64) async throws(Failure) -> FleetProcess {
     let server = try await self.servers.serve(
-      ServerID(number), program: self.program, data: "\(self.folder)/server-\(number)",
+      ServerID(number), program: self.program, data: "\(self.directory)/server-\(number)",
       options: self.arguments,
       once: self.running.first.map { ["--join", "\($0.api)"] } ?? ["--found"])
     self.refreshClient()

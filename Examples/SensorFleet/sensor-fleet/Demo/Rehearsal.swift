@@ -145,14 +145,14 @@ struct Rehearsal: Sendable {
         let peer = self.rig.running.first(where: { $0.id != server.id })
       else { return }
       try await self.kill(
-        server.id, "the primary of shard \(shard.shard)", pause, .folder(joining: peer.api))
+        server.id, "the primary of shard \(shard.shard)", pause, .directory(joining: peer.api))
       try await self.rig.settle("the empty directory to be filled") { fleet in
         fleet.server(server.id)?.state == .inService
       }
     }
   }
 
-  /// Has a primary leave, which ends it, and join again with an empty folder.
+  /// Has a primary leave, which ends it, and join again with an empty directory.
   private func leave(_ shard: ShardAssignment) async throws(Failure) {
     guard let server = shard.primary.flatMap(self.rig.server),
       let peer = self.rig.running.first(where: { $0.id != server.id })
@@ -163,7 +163,7 @@ struct Rehearsal: Sendable {
     if let voters = await self.rig.voters(), voters.contains(server.id) {
       throw Failure(.failed, "server \(server.id) has left, but kept its vote")
     }
-    try await server.restart(.folder(joining: peer.api))
+    try await server.restart(.directory(joining: peer.api))
     self.rig.refreshClient()
     self.rig.timeline.tell("server \(server.id) joins again with an empty directory")
   }
@@ -218,7 +218,7 @@ struct Rehearsal: Sendable {
       switch change {
       case .nothing: ""
       case .addresses: " at new addresses"
-      case .folder: " with an empty directory"
+      case .directory: " with an empty directory"
       }
     self.rig.timeline.tell("server \(server.id) is started again after \(pause.forPeople)\(news)")
   }

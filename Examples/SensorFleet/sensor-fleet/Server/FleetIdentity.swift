@@ -4,33 +4,33 @@ import RaftJSON
 import RaftPlatform
 import SensorFleetModel
 
-/// The identity of a server's folder, in the file `IDENTITY`.
+/// The identity of a server's directory, in the file `IDENTITY`.
 struct FleetIdentity: Equatable, Sendable {
-  /// The server to which the folder belongs.
+  /// The server to which the directory belongs.
   let server: ServerID
-  /// The random name of the folder's content.
+  /// The random name of the directory's content.
   let store: String
   /// The name of the fleet; empty until the server knows it.
   var fleet = ""
 
-  /// Reads a folder's identity, or creates one.
+  /// Reads a directory's identity, or creates one.
   ///
-  /// - Throws: ``Failure`` if the folder cannot be used, or belongs to another server.
-  static func open(_ folder: String, for id: ServerID) throws(Failure) -> FleetIdentity {
-    let path = FilePath.joining(folder, "IDENTITY")
+  /// - Throws: ``Failure`` if the directory cannot be used, or belongs to another server.
+  static func open(_ directory: String, for id: ServerID) throws(Failure) -> FleetIdentity {
+    let path = FilePath.joining(directory, "IDENTITY")
     let files = SystemFileSystem()
     let bytes: [UInt8]
     do throws(FileError) {
-      try files.createDirectoryDurably(folder)
+      try files.createDirectoryDurably(directory)
       guard try files.status(of: path) != nil else {
         let number = UInt64.random(in: .min ... .max)
         let identity = FleetIdentity(server: id, store: String(number, radix: 36))
-        try identity.write(to: folder)
+        try identity.write(to: directory)
         return identity
       }
       bytes = try files.readFile(at: path)
     } catch {
-      throw Failure(.unusable, "the data directory \(folder) cannot be used: \(error)")
+      throw Failure(.unusable, "the data directory \(directory) cannot be used: \(error)")
     }
     guard let identity = FleetIdentity(bytes) else {
       throw Failure(.unusable, "\(path) is not what this program writes: correct --data")
@@ -38,7 +38,7 @@ struct FleetIdentity: Equatable, Sendable {
     guard identity.server == id else {
       throw Failure(
         .unusable,
-        "the directory \(folder) belongs to server \(identity.server), not \(id): correct --data "
+        "the directory \(directory) belongs to server \(identity.server), not \(id): correct --data "
           + "or --id")
     }
     return identity
@@ -58,13 +58,13 @@ struct FleetIdentity: Equatable, Sendable {
     self.fleet = fleet
   }
 
-  /// Writes the identity to a folder, durably.
-  func write(to folder: String) throws(FileError) {
+  /// Writes the identity to a directory, durably.
+  func write(to directory: String) throws(FileError) {
     let json: JSON = [
       "server": .number(JSONNumber(self.server.rawValue)), "store": .string(self.store),
       "fleet": .string(self.fleet),
     ]
     try SystemFileSystem().replaceFile(
-      at: FilePath.joining(folder, "IDENTITY"), with: json.bytes())
+      at: FilePath.joining(directory, "IDENTITY"), with: json.bytes())
   }
 }

@@ -73,7 +73,7 @@ extension FleetNode {
 
   // MARK: Joining
 
-  /// Checks that the folder belongs to the fleet of the server in `--join`.
+  /// Checks that the directory belongs to the fleet of the server in `--join`.
   private func checkFleet(_ options: ServeOptions) async throws(Failure) {
     let own = self.identity.fleet
     guard case .joins(let address) = options.entrance, !own.isEmpty,

@@ -43,7 +43,7 @@ extension FleetNode {
     }
   }
 
-  /// Whether this is the server as it runs here, and not with a folder that it has lost.
+  /// Whether this is the server as it runs here, and not with a directory that it has lost.
   private func isSelf(_ server: FleetServer) -> Bool {
     server.id == self.id && server.store == self.identity.store
   }

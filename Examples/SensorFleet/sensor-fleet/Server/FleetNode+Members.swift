@@ -88,7 +88,7 @@ extension FleetNode {
 
   /// Notifies members that run without the data that the log relies on of the fleet they belong to.
   ///
-  /// A founder with an empty folder would found a second fleet otherwise.
+  /// A founder with an empty directory would found a second fleet otherwise.
   private func claimReplacedServers() async {
     let fleet = self.host.configuration
     for id in self.node.metrics.replaced {

@@ -101,11 +101,12 @@ extension FleetNode {
     throw LeaderError("other servers have the shards of this one until its disk has room")
   }
 
-  /// Has the log forget what this server held in a former folder, so that others fill it anew.
+  /// Has the log forget what this server held in a former directory, so that others fill it anew.
   ///
   /// The log rejects that if nobody else has all readings of a shard.
   private func replace(_ former: FleetServer) async throws(LeaderError) {
-    // The process with the former folder may still run, as long as the leader has contact with it.
+    // The process with the former directory may still run, as long as the leader has contact with
+    // it.
     guard former.state == .failed || former.state == .joining else {
       throw LeaderError("new directory: waiting until the server with the former one is lost")
     }
@@ -113,13 +114,13 @@ extension FleetNode {
     if let rejection = receipt.rejection { throw LeaderError("new directory: \(rejection)") }
   }
 
-  /// Stores the name of the fleet in the folder, as soon as it is known.
+  /// Stores the name of the fleet in the directory, as soon as it is known.
   private func noteFleet() {
     let name = self.host.configuration.name
     guard !name.isEmpty, self.isFleetNoted.withLock({ !$0 }) else { return }
     var identity = self.identity
     identity.fleet = name
-    // If the folder cannot be written, the store reports it.
+    // If the directory cannot be written, the store reports it.
     guard identity == self.identity || (try? identity.write(to: self.data)) != nil else { return }
     self.isFleetNoted.withLock { $0 = true }
   }

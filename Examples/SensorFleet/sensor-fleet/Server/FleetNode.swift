@@ -18,7 +18,7 @@ final class FleetNode: Sendable {
   let member: Member
   let identity: FleetIdentity
   let zone: String
-  /// The path of its folder.
+  /// The path of its directory.
   let data: String
   let server: RaftServer<FleetMachine>
   let node: RaftNode<FleetMachine>
@@ -30,7 +30,7 @@ final class FleetNode: Sendable {
   let heard = Guarded<[ServerID: Duration]>([:])
   /// Which servers are of the first released version, each as of a start of its process.
   let versions = Guarded<[ServerID: (starts: UInt64, isFormer: Bool)]>([:])
-  /// Whether the folder contains the name of its fleet.
+  /// Whether the directory contains the name of its fleet.
   let isFleetNoted = Guarded(false)
   /// Whether this server has got the log since its start.
   let hasLog = Guarded(false)

@@ -20,7 +20,7 @@ struct FleetServing: Sendable {
   private static let ingestionsMax = 256
 
   /// The directory of the Raft log, within a server's directory.
-  static func raftFolder(in data: String) -> String { "\(data)/raft" }
+  static func raftDirectory(in data: String) -> String { "\(data)/raft" }
 
   /// Serves until it is asked to stop; the process ends afterwards.
   func run(until stop: Promise<ExitCode>) async throws {
@@ -28,7 +28,7 @@ struct FleetServing: Sendable {
     let (server, workload) = (try self.host(), try Workload())
     let identity = try FleetIdentity.open(options.data, for: options.id)
     let store = try await FileStore.open(
-      directory: Self.raftFolder(in: options.data), node: id, configuration: Self.logFiles)
+      directory: Self.raftDirectory(in: options.data), node: id, configuration: Self.logFiles)
     let shards = try await StoreThread.open(
       "\(options.data)/shards", of: options.id, recentBytes: options.recentBytes,
       logger: self.logger

@@ -30,10 +30,10 @@ final class BlockFile: Sendable {
 
   /// Writes merged records into a new file, durably, and returns where they are.
   static func write(
-    _ records: [(shard: ShardID, birth: UInt64, record: ShardRecord)], in folder: String,
+    _ records: [(shard: ShardID, birth: UInt64, record: ShardRecord)], in directory: String,
     number: UInt64, _ files: any FileSystem
   ) throws(FileError) -> [StoredBlock] {
-    let path = FilePath.joining(folder, Self.name(number))
+    let path = FilePath.joining(directory, Self.name(number))
     let draft = path + ".new"
     var index = PayloadWriter()
     index.write(UInt32(records.count))
@@ -61,7 +61,7 @@ final class BlockFile: Sendable {
       throw error
     }
     try files.rename(draft, to: path)
-    try files.syncDirectory(folder)
+    try files.syncDirectory(directory)
     return try Self.open(path, files)?.blocks ?? []
   }
 

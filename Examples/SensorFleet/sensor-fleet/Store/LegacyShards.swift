@@ -2,39 +2,39 @@ import Raft
 import RaftFiles
 import SensorFleetModel
 
-/// Shards as the first released version stored them: each in a folder, with a log of its own.
+/// Shards as the first released version stored them: each in a directory, with a log of its own.
 enum LegacyShards {
   private static let headBytes = 28
   /// A name that the first version takes for a file whose predecessors are missing, so that it
-  /// rejects a folder of this version instead of finding it empty.
+  /// rejects a directory of this version instead of finding it empty.
   private static let guardName = "a newer version wrote this folder.segment"
 
-  /// The shards in a folder that were not taken over yet.
+  /// The shards in a directory that were not taken over yet.
   static func shards(
-    in folder: String, _ files: any FileSystem
+    in directory: String, _ files: any FileSystem
   ) throws(FileError) -> [(shard: ShardID, path: String)] {
-    try files.names(in: folder).compactMap { name in
+    try files.names(in: directory).compactMap { name in
       guard name.hasPrefix("shard-"), let place = Int(name.dropFirst(6)) else { return nil }
-      return (ShardID(place), FilePath.joining(folder, name))
+      return (ShardID(place), FilePath.joining(directory, name))
     }
   }
 
-  /// Whether this version has taken over the folder.
-  static func isGuarded(_ folder: String, _ files: any FileSystem) throws(FileError) -> Bool {
-    try files.status(of: Self.guardPath(folder)) != nil
+  /// Whether this version has taken over the directory.
+  static func isGuarded(_ directory: String, _ files: any FileSystem) throws(FileError) -> Bool {
+    try files.status(of: Self.guardPath(directory)) != nil
   }
 
-  /// Keeps the first version from using the folder.
-  static func guardFolder(_ folder: String, _ files: any FileSystem) throws(FileError) {
-    let path = Self.guardPath(folder)
-    let parent = FilePath.joining(folder, "shard-0")
+  /// Keeps the first version from using the directory.
+  static func guardDirectory(_ directory: String, _ files: any FileSystem) throws(FileError) {
+    let path = Self.guardPath(directory)
+    let parent = FilePath.joining(directory, "shard-0")
     try files.createDirectoryDurably(parent)
     try files.open(path, .createIfMissing).close()
     try files.syncDirectory(parent)
   }
 
-  private static func guardPath(_ folder: String) -> String {
-    FilePath.joining(FilePath.joining(folder, "shard-0"), Self.guardName)
+  private static func guardPath(_ directory: String) -> String {
+    FilePath.joining(FilePath.joining(directory, "shard-0"), Self.guardName)
   }
 
   private static func segments(in path: String, _ files: any FileSystem) throws(FileError)

@@ -30,9 +30,9 @@ final class ServerLog {
     self.store.log.reportDamage { logger.log(.error, "corruption found", ["reason": $0]) }
   }
 
-  /// Opens a folder, or creates it; returns its entries, too, with their indexes.
+  /// Opens a directory, or creates it; returns its entries, too, with their indexes.
   static func open(
-    _ folder: String, of server: ServerID, _ files: any FileSystem,
+    _ directory: String, of server: ServerID, _ files: any FileSystem,
     _ configuration: FileStoreConfiguration
   ) async throws(StoreError) -> (log: ServerLog, entries: [(index: UInt64, entry: LogEntry)]) {
     let node = NodeID(server.rawValue)
@@ -40,7 +40,7 @@ final class ServerLog {
     let log: ServerLog
     do throws(StorageError) {
       let store = try await FileStore.open(
-        directory: folder, node: node, fileSystem: files, configuration: configuration)
+        directory: directory, node: node, fileSystem: files, configuration: configuration)
       let found = try await store.log.load()
       log = ServerLog(
         store, of: LeaderID(term: Term(1), node: node),
@@ -62,7 +62,7 @@ final class ServerLog {
     var entries: [(index: UInt64, entry: LogEntry)] = []
     for (index, payload) in payloads {
       guard let entry = try? LogEntry(payload) else {
-        throw .damaged("\(folder): entry \(index)")
+        throw .damaged("\(directory): entry \(index)")
       }
       entries.append((index, entry))
     }

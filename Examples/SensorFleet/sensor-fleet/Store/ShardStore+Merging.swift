@@ -13,11 +13,12 @@ extension ShardStore {
   /// The work of one round, to be done on another thread.
   struct MergingRound: Sendable {
     fileprivate let merges: [Merge]
-    /// Copies that began anew and have no blocks: what older files have of them must stay forgotten.
+    /// Copies that began anew and have no blocks: what older files have of them must stay
+    /// forgotten.
     fileprivate let births: [(shard: ShardID, birth: UInt64)]
     /// The end of the server's log when the round began.
     fileprivate let logEnd: UInt64
-    fileprivate let folder: String
+    fileprivate let directory: String
     fileprivate let number: UInt64
     fileprivate let files: any FileSystem
 
@@ -28,7 +29,7 @@ extension ShardStore {
         records.append((merge.shard, merge.birth, try merge.record()))
       }
       do throws(FileError) {
-        return try BlockFile.write(records, in: self.folder, number: self.number, self.files)
+        return try BlockFile.write(records, in: self.directory, number: self.number, self.files)
       } catch {
         guard error.code == .noSpace else { throw .file(error) }
         return nil
@@ -64,7 +65,8 @@ extension ShardStore {
     self.newestFile += 1
     return MergingRound(
       merges: merges, births: self.logs.values.compactMap(\.birthWithoutBlocks),
-      logEnd: self.logEnd, folder: self.blockFolder, number: self.newestFile, files: self.files)
+      logEnd: self.logEnd, directory: self.blockDirectory, number: self.newestFile,
+      files: self.files)
   }
 
   /// Whether merging has fallen so far behind that memory would grow without limit.
@@ -94,6 +96,6 @@ extension ShardStore {
     self.purge(before: round.logEnd)
     // Until the disk knows that a copy was given up, a start needs its blocks.
     guard self.dropEnd <= durable else { return }
-    try Self.removeUnused(self.logs, newest: self.newestFile, in: self.blockFolder, self.files)
+    try Self.removeUnused(self.logs, newest: self.newestFile, in: self.blockDirectory, self.files)
   }
 }

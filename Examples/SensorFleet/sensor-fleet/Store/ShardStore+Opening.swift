@@ -3,27 +3,27 @@ import RaftFiles
 import SensorFleetModel
 
 extension ShardStore {
-  /// Opens a server's folder, or creates it.
+  /// Opens a server's directory, or creates it.
   ///
   /// What the first released version stored is taken over first. That can be repeated if it is
   /// interrupted: old files are removed when the log has everything.
   static func open(
-    _ folder: String, of server: ServerID, _ files: any FileSystem = SystemFileSystem(),
+    _ directory: String, of server: ServerID, _ files: any FileSystem = SystemFileSystem(),
     log configuration: FileStoreConfiguration = ServerLog.configuration,
     isFilled: @escaping @Sendable () -> Bool = { false }
   ) async throws(StoreError) -> ShardStore {
-    let blockFolder = FilePath.joining(folder, "blocks")
+    let blockDirectory = FilePath.joining(directory, "blocks")
     let former: [(shard: ShardID, path: String)]
     let isGuarded: Bool
     do throws(FileError) {
-      try files.createDirectoryDurably(blockFolder)
-      former = try LegacyShards.shards(in: folder, files)
-      isGuarded = try LegacyShards.isGuarded(folder, files)
+      try files.createDirectoryDurably(blockDirectory)
+      former = try LegacyShards.shards(in: directory, files)
+      isGuarded = try LegacyShards.isGuarded(directory, files)
     } catch {
       throw .file(error)
     }
     var (log, entries) = try await ServerLog.open(
-      FilePath.joining(folder, "log"), of: server, files, configuration)
+      FilePath.joining(directory, "log"), of: server, files, configuration)
     do throws(StoreError) {
       if !isGuarded {
         for (shard, path) in former {
@@ -32,13 +32,13 @@ extension ShardStore {
             [.dropped(shard)] + records.map { .record($0, of: shard, acknowledged: 0) })
         }
       }
-      try Self.removeFormer(former, in: folder, files)
-      let blocks = try Self.blocks(in: blockFolder, files)
+      try Self.removeFormer(former, in: directory, files)
+      let blocks = try Self.blocks(in: blockDirectory, files)
       let newest = blocks.map(\.file.number).max() ?? 0
       let logs = try Self.logs(entries, blocks)
-      try Self.removeUnused(logs, newest: newest, in: blockFolder, files)
+      try Self.removeUnused(logs, newest: newest, in: blockDirectory, files)
       return ShardStore(
-        log, logs, newestFile: newest, blocks: blockFolder, files, isFilled: isFilled)
+        log, logs, newestFile: newest, blocks: blockDirectory, files, isFilled: isFilled)
     } catch {
       await log.close()
       throw error
@@ -46,10 +46,10 @@ extension ShardStore {
   }
 
   private static func removeFormer(
-    _ former: [(shard: ShardID, path: String)], in folder: String, _ files: any FileSystem
+    _ former: [(shard: ShardID, path: String)], in directory: String, _ files: any FileSystem
   ) throws(StoreError) {
     do throws(FileError) {
-      try LegacyShards.guardFolder(folder, files)
+      try LegacyShards.guardDirectory(directory, files)
       for (_, path) in former { try LegacyShards.remove(path, files) }
     } catch {
       throw .file(error)
@@ -69,13 +69,13 @@ extension ShardStore {
   }
 
   private static func blocks(
-    in folder: String, _ files: any FileSystem
+    in directory: String, _ files: any FileSystem
   ) throws(StoreError) -> [StoredBlock] {
     var blocks: [StoredBlock] = []
     var damaged: String?
     do throws(FileError) {
-      for name in try files.names(in: folder) {
-        let path = FilePath.joining(folder, name)
+      for name in try files.names(in: directory) {
+        let path = FilePath.joining(directory, name)
         if name.hasSuffix(".new") {
           try files.remove(path)
         } else if name.hasSuffix(".blocks") {
@@ -96,13 +96,13 @@ extension ShardStore {
   /// Removes the files of which no shard uses a block, except the newest: it says which copies began
   /// anew.
   static func removeUnused(
-    _ logs: [ShardID: ShardLog], newest: UInt64, in folder: String, _ files: any FileSystem
+    _ logs: [ShardID: ShardLog], newest: UInt64, in directory: String, _ files: any FileSystem
   ) throws(StoreError) {
     let used = Set(logs.values.flatMap { $0.blocks.map(\.file.number) } + [newest])
     do throws(FileError) {
-      for name in try files.names(in: folder) where name.hasSuffix(".blocks") {
+      for name in try files.names(in: directory) where name.hasSuffix(".blocks") {
         if let number = UInt64(name.dropLast(7)), !used.contains(number) {
-          try files.remove(FilePath.joining(folder, name))
+          try files.remove(FilePath.joining(directory, name))
         }
       }
     } catch {

@@ -28,8 +28,8 @@ final class ShardStore {
   /// How often the store asks how much room there is.
   private static let lookInterval: Duration = .milliseconds(50)
 
-  /// The folder of the files with blocks.
-  let blockFolder: String
+  /// The directory of the files with blocks.
+  let blockDirectory: String
   let files: any FileSystem
   private let isFilled: @Sendable () -> Bool
   let log: ServerLog
@@ -56,13 +56,13 @@ final class ShardStore {
   var whenDurable: @Sendable (UInt64, StorageError?) -> Void = { _, _ in }
 
   init(
-    _ log: ServerLog, _ logs: [ShardID: ShardLog], newestFile: UInt64, blocks folder: String,
+    _ log: ServerLog, _ logs: [ShardID: ShardLog], newestFile: UInt64, blocks directory: String,
     _ files: any FileSystem,
     isFilled: @escaping @Sendable () -> Bool
   ) {
     self.log = log
     self.logs = logs
-    self.blockFolder = folder
+    self.blockDirectory = directory
     self.newestFile = newestFile
     self.files = files
     self.isFilled = isFilled
@@ -86,7 +86,7 @@ final class ShardStore {
     if let looked = self.lookedAt, now - looked < Self.lookInterval { return }
     self.lookedAt = now
     if let rejected = self.rejectedAt, now - rejected < Self.rejectionTime { return }
-    guard let free = try? self.files.availableBytes(at: self.blockFolder) else { return }
+    guard let free = try? self.files.availableBytes(at: self.blockDirectory) else { return }
     self.rejectedAt = nil
     self.tally.isFull =
       self.isFilled() || self.log.isShort || free < (self.tally.isFull ? 2 : 1) * Self.reserve

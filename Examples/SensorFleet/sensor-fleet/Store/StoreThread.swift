@@ -47,19 +47,19 @@ final class StoreThread: Sendable {
   private let merger: WorkerThread
   private let reader: WorkerThread
 
-  /// Opens the store in a folder, and starts its threads.
+  /// Opens the store in a directory, and starts its threads.
   ///
   /// - Parameters:
   ///   - recentBytes: How many bytes of records wait until they are merged into blocks.
   ///   - logger: Receives the corruption that scrubbing finds in the log.
   ///   - isFilled: Whether the disk shall count as full, for tests of faults.
   static func open(
-    _ folder: String, of server: ServerID, _ files: any FileSystem = SystemFileSystem(),
+    _ directory: String, of server: ServerID, _ files: any FileSystem = SystemFileSystem(),
     recentBytes: Int = 32 << 20, logger: NodeLogger = .standardError(),
     isFilled: @escaping @Sendable () -> Bool = { false }
   ) async throws(Failure) -> StoreThread {
     do {
-      let store = try await ShardStore.open(folder, of: server, files, isFilled: isFilled)
+      let store = try await ShardStore.open(directory, of: server, files, isFilled: isFilled)
       store.recentBytesMax = recentBytes
       store.log.reportCorruption(to: logger)
       return try StoreThread(

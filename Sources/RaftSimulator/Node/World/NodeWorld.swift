@@ -3,7 +3,7 @@ import Raft
 /// What all parts of a simulated run share: the executor, the seed's choices, the trace, and what
 /// went wrong first.
 ///
-/// Used on the simulating thread only, as everything in this folder is; that is what makes the
+/// Used on the simulating thread only, as everything in this directory is; that is what makes the
 /// classes here safe to hand from task to task.
 final class NodeWorld: @unchecked Sendable {
   let executor: SimulatedExecutor

@@ -18,14 +18,14 @@ enum LocalZone: Equatable, Sendable {
       self = .offset(seconds)
       return
     }
-    let folder = getenv("TZDIR").map { String(cString: $0) } ?? "/usr/share/zoneinfo"
+    let directory = getenv("TZDIR").map { String(cString: $0) } ?? "/usr/share/zoneinfo"
     var status = stat()
     let isName = text.first?.isLetter == true && !text.contains("..")
-    guard isName, stat("\(folder)/\(text)", &status) == 0, status.st_mode & S_IFMT == S_IFREG
+    guard isName, stat("\(directory)/\(text)", &status) == 0, status.st_mode & S_IFMT == S_IFREG
     else {
       throw FieldError(
         field,
-        "'\(text)' is no offset such as +01:00, and no zone of \(folder) such as Europe/Paris")
+        "'\(text)' is no offset such as +01:00, and no zone of \(directory) such as Europe/Paris")
     }
     self = .place(text)
   }

@@ -3,7 +3,7 @@ internal import RaftCodec
 internal import RaftFiles
 
 /// The content of the identity file: the owner of the data in a directory.
-struct FolderIdentity: Hashable, Sendable {
+struct DirectoryIdentity: Hashable, Sendable {
   /// Whether the directory is complete.
   enum Stage: UInt8 {
     /// It is being created; no data in it was ever reported as durable.
@@ -51,7 +51,7 @@ struct FolderIdentity: Hashable, Sendable {
   }
 }
 
-extension FolderIdentity {
+extension DirectoryIdentity {
   /// Reads the content of an identity file.
   ///
   /// - Throws: `CodecError` if it is damaged or written by a newer build.
@@ -98,22 +98,22 @@ extension FolderIdentity {
   }
 }
 
-extension FolderIdentity {
+extension DirectoryIdentity {
   /// Reads the identity file of a directory, and blocks; `nil` if there is none.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is damaged, and with
   ///   kind `StorageError.Kind.foreign` if a newer build wrote it, or it is of the other kind.
   static func read(
-    in layout: FolderLayout, _ fileSystem: any FileSystem, isShared: Bool = false
-  ) throws(StorageError) -> FolderIdentity? {
+    in layout: DirectoryLayout, _ fileSystem: any FileSystem, isShared: Bool = false
+  ) throws(StorageError) -> DirectoryIdentity? {
     let bytes: [UInt8]? = try onDisk { () throws(FileError) in
       guard try fileSystem.status(of: layout.identity) != nil else { return nil }
       return try fileSystem.readFile(at: layout.identity)
     }
     guard let bytes else { return nil }
-    let identity: FolderIdentity
+    let identity: DirectoryIdentity
     do throws(CodecError) {
-      identity = try FolderIdentity(decoding: bytes)
+      identity = try DirectoryIdentity(decoding: bytes)
     } catch {
       throw StorageError(error, in: layout.identity)
     }

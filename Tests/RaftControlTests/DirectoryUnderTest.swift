@@ -4,18 +4,18 @@ import RaftFileStore
 import RaftFiles
 import Testing
 
-/// A folder with a store of some entries, which is removed afterwards.
-struct FolderUnderTest {
+/// A directory with a store of some entries, which is removed afterwards.
+struct DirectoryUnderTest {
   let path: String
 
   /// Calls the body with a store whose log has a membership, and then these payloads.
   static func with(
-    _ payloads: [[UInt8]], _ body: (FolderUnderTest) async throws -> Void
+    _ payloads: [[UInt8]], _ body: (DirectoryUnderTest) async throws -> Void
   ) async throws {
-    let folder = try TemporaryFolder(prefix: "raftctl-tests-")
-    defer { folder.remove() }
+    let directory = try TemporaryDirectory(prefix: "raftctl-tests-")
+    defer { directory.remove() }
     let store = try await FileStore.open(
-      directory: folder.path, node: 3,
+      directory: directory.path, node: 3,
       configuration: FileStoreConfiguration(segmentSize: 1000, sealDelay: nil))
     _ = try await store.log.load()
     let leader = LeaderID(term: 2, node: 3)
@@ -42,10 +42,10 @@ struct FolderUnderTest {
     try await writer.write([1, 2, 3])
     _ = try await writer.commit()
     await store.close()
-    try await body(FolderUnderTest(path: folder.path))
+    try await body(DirectoryUnderTest(path: directory.path))
   }
 
-  /// The folder's files of the log, in their order.
+  /// The directory's files of the log, in their order.
   var segments: [String] {
     get throws {
       try SystemFileSystem().names(in: "\(self.path)/log").filter { $0.hasSuffix(".log") }

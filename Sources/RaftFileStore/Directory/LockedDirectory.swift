@@ -4,19 +4,19 @@ internal import RaftConcurrency
 internal import RaftFiles
 
 /// The open and locked directory of a file store.
-final class Folder: Sendable {
-  let layout: FolderLayout
+final class LockedDirectory: Sendable {
+  let layout: DirectoryLayout
   let fileSystem: any FileSystem
   /// The content of the identity file when the directory was opened.
-  let identity: FolderIdentity
+  let identity: DirectoryIdentity
   /// The thread that opens the directory and later serves the snapshots.
   let thread: WorkerThread
   private let lock: any FileLock
   private let expectedCluster: ClusterID?
 
   /// The directory of the log's segments, with these settings.
-  func segments(_ configuration: FileStoreConfiguration) -> SegmentFolder {
-    SegmentFolder(
+  func segments(_ configuration: FileStoreConfiguration) -> SegmentDirectory {
+    SegmentDirectory(
       layout: self.layout, fileSystem: self.fileSystem, node: self.identity.node,
       incarnation: self.identity.incarnation, allocation: configuration.segmentAllocation,
       segmentSize: configuration.segmentSize)
@@ -28,7 +28,7 @@ final class Folder: Sendable {
   }
 
   private init(
-    _ opened: FolderOpening.Opened, layout: FolderLayout, fileSystem: any FileSystem,
+    _ opened: DirectoryOpening.Opened, layout: DirectoryLayout, fileSystem: any FileSystem,
     cluster: ClusterID?, thread: WorkerThread
   ) {
     self.layout = layout
@@ -43,14 +43,15 @@ final class Folder: Sendable {
   static func open(
     _ directory: String, node: NodeID, cluster: ClusterID?, fileSystem: any FileSystem,
     configuration: FileStoreConfiguration, isShared: Bool = false
-  ) async throws(StorageError) -> Folder {
-    let layout = FolderLayout(root: directory)
-    let opening = FolderOpening(
+  ) async throws(StorageError) -> LockedDirectory {
+    let layout = DirectoryLayout(root: directory)
+    let opening = DirectoryOpening(
       layout: layout, fileSystem: fileSystem, node: node, cluster: cluster,
       configuration: configuration, isShared: isShared)
     let thread = try WorkerThread(name: "raft-snapshots")
     let opened = try await thread.run { () throws(StorageError) in try opening.open() }
-    return Folder(opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread)
+    return LockedDirectory(
+      opened, layout: layout, fileSystem: fileSystem, cluster: cluster, thread: thread)
   }
 
   /// Reads the log; blocks.
@@ -58,7 +59,7 @@ final class Folder: Sendable {
     _ configuration: FileStoreConfiguration
   ) throws(StorageError) -> RecoveredLog {
     let recovery = LogRecovery(
-      folder: self.segments(configuration), identity: self.identity,
+      directory: self.segments(configuration), identity: self.identity,
       reserve: self.reserve(configuration))
     var recovered = try recovery.run()
     let own = recovered.state.cluster
@@ -70,7 +71,7 @@ final class Folder: Sendable {
       }
     }
     if let cluster = self.expectedCluster, let own {
-      try FolderOpening.check(own, isAdmittedTo: cluster, in: self.layout)
+      try DirectoryOpening.check(own, isAdmittedTo: cluster, in: self.layout)
     }
     // The log is synced before the identity file, so it may name a cluster that the file does not.
     if own != self.identity.cluster {

@@ -1,11 +1,11 @@
 import RaftPlatform
 
-/// A folder in the system's folder for temporary files.
-package struct TemporaryFolder: Sendable {
-  /// The folder's path.
+/// A directory in the system's directory for temporary files.
+package struct TemporaryDirectory: Sendable {
+  /// The directory's path.
   package let path: String
 
-  /// Creates a folder with a unique name.
+  /// Creates a directory with a unique name.
   package init(prefix: String) throws(Failure) {
     let parent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
     var template = Array("\(parent)/\(prefix)XXXXXX".utf8CString)
@@ -18,12 +18,12 @@ package struct TemporaryFolder: Sendable {
     self.path = String(cString: resolved)
   }
 
-  /// Refers to an existing folder.
+  /// Refers to an existing directory.
   package init(existing path: String) {
     self.path = path
   }
 
-  /// Removes the folder with its content.
+  /// Removes the directory with its content.
   package func remove() {
     Self.remove(self.path)
   }

@@ -14,7 +14,7 @@ internal import RaftFiles
 /// smaller sequences, so they are never taken for records of the new segment. Further purged
 /// segments are *surplus* and are removed while the log is idle: to remove a large file can take as
 /// long as hundreds of syncs.
-struct SegmentFolder: Sendable {
+struct SegmentDirectory: Sendable {
   /// A new segment.
   struct NewSegment {
     let file: SegmentFile
@@ -28,7 +28,7 @@ struct SegmentFolder: Sendable {
   /// How many spares are kept; between two snapshots a log may need them all.
   static let spareCountMax = 16
 
-  let layout: FolderLayout
+  let layout: DirectoryLayout
   let fileSystem: any FileSystem
   let node: NodeID
   let incarnation: Incarnation
@@ -59,7 +59,7 @@ struct SegmentFolder: Sendable {
     let prelude = Self.prelude(header, state: state, &encoder)
     let path = self.layout.segment(number)
     let spare = self.spares.popLast()
-    let source = spare ?? FolderLayout.unfinished(path)
+    let source = spare ?? DirectoryLayout.unfinished(path)
     let file = try self.fileSystem.open(source, spare == nil ? .createIfMissing : .readWrite)
     if spare == nil { try file.truncate(to: 0) }
     try file.write(prelude, at: 0)

@@ -7,14 +7,14 @@ internal import RaftFiles
 /// entries that were accepted before the shortage was noticed. The content of the file means
 /// nothing, so it is never synced.
 struct DiskReserve: Sendable {
-  let layout: FolderLayout
+  let layout: DirectoryLayout
   let fileSystem: any FileSystem
   /// The size of the reserve in bytes; 0 for none.
   let size: Int
   /// Whether the file exists with its full size.
   private(set) var isHeld = false
 
-  init(_ layout: FolderLayout, _ fileSystem: any FileSystem, size: Int) {
+  init(_ layout: DirectoryLayout, _ fileSystem: any FileSystem, size: Int) {
     self.layout = layout
     self.fileSystem = fileSystem
     self.size = size

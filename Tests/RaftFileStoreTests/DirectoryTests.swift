@@ -7,7 +7,7 @@ import TestPace
 import Testing
 
 @Suite("A directory belongs to one process, one node, one cluster")
-struct FolderTests {
+struct DirectoryTests {
   private let disk = SimulatedFileSystem()
 
   /// The error with which the store cannot be opened, if any.

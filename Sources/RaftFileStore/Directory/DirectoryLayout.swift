@@ -13,7 +13,7 @@ internal import RaftFiles
 /// The suffix ".new" marks an unfinished file, which the next start removes. Log and snapshots have
 /// separate directories because a failed sync of a directory also affects all other unsynced
 /// changes in it.
-struct FolderLayout: Sendable {
+struct DirectoryLayout: Sendable {
   /// The store's directory.
   let root: String
   /// In a shared store: the name of the replica whose snapshots are meant.

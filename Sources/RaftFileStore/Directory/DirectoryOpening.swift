@@ -3,14 +3,14 @@ internal import RaftCodec
 internal import RaftFiles
 
 /// Locks a directory, then creates the store in it or checks the existing one; blocks.
-struct FolderOpening: Sendable {
+struct DirectoryOpening: Sendable {
   /// The result.
   struct Opened: Sendable {
     let lock: any FileLock
-    let identity: FolderIdentity
+    let identity: DirectoryIdentity
   }
 
-  let layout: FolderLayout
+  let layout: DirectoryLayout
   let fileSystem: any FileSystem
   let node: NodeID
   let cluster: ClusterID?
@@ -23,7 +23,8 @@ struct FolderOpening: Sendable {
       try self.fileSystem.createDirectoryDurably(self.layout.root)
       return try self.fileSystem.lock(self.layout.lock)
     }
-    let found = try FolderIdentity.read(in: self.layout, self.fileSystem, isShared: self.isShared)
+    let found = try DirectoryIdentity.read(
+      in: self.layout, self.fileSystem, isShared: self.isShared)
     if found == nil { try self.expectNoLog() }
     if let found { try self.check(found) }
     guard let found, found.stage == .ready else {
@@ -37,7 +38,7 @@ struct FolderOpening: Sendable {
 
   /// Throws if neither cluster admits the other one.
   static func check(
-    _ found: ClusterID, isAdmittedTo cluster: ClusterID, in layout: FolderLayout
+    _ found: ClusterID, isAdmittedTo cluster: ClusterID, in layout: DirectoryLayout
   ) throws(StorageError) {
     // Either may have gone through a recovery that the other one does not know.
     guard !cluster.admits(found), !found.admits(cluster) else { return }
@@ -47,7 +48,7 @@ struct FolderOpening: Sendable {
         + "the cluster, or give the node a new directory")
   }
 
-  private func check(_ found: FolderIdentity) throws(StorageError) {
+  private func check(_ found: DirectoryIdentity) throws(StorageError) {
     guard found.node == self.node else {
       throw StorageError(
         .foreign,
@@ -64,7 +65,7 @@ struct FolderOpening: Sendable {
       try self.fileSystem.status(of: self.layout.log) == nil
         ? [] : try self.fileSystem.names(in: self.layout.log)
     }
-    guard names.contains(where: { FolderLayout.segmentNumber($0) != nil }) else { return }
+    guard names.contains(where: { DirectoryLayout.segmentNumber($0) != nil }) else { return }
     throw .damaged(self.layout.root, Self.isWithoutIdentity)
   }
 
@@ -73,13 +74,13 @@ struct FolderOpening: Sendable {
 
   /// Creates the parts of the store; writes the identity file first, and again when all parts
   /// exist.
-  private func make(_ begun: Incarnation?) throws(StorageError) -> FolderIdentity {
+  private func make(_ begun: Incarnation?) throws(StorageError) -> DirectoryIdentity {
     let incarnation =
       begun ?? self.configuration.newIncarnation ?? Incarnation(.random(in: .min ... .max))
-    var identity = FolderIdentity(
+    var identity = DirectoryIdentity(
       node: self.node, incarnation: incarnation, cluster: nil, stage: .making,
       isShared: self.isShared)
-    var segments = SegmentFolder(
+    var segments = SegmentDirectory(
       layout: self.layout, fileSystem: self.fileSystem, node: self.node, incarnation: incarnation,
       allocation: self.configuration.segmentAllocation, segmentSize: self.configuration.segmentSize)
     try self.write(identity)
@@ -96,7 +97,7 @@ struct FolderOpening: Sendable {
     return identity
   }
 
-  private func write(_ identity: FolderIdentity) throws(StorageError) {
+  private func write(_ identity: DirectoryIdentity) throws(StorageError) {
     var reserve = self.reserve
     try onDisk { () throws(FileError) in
       try reserve.retryingIfFull { () throws(FileError) in

@@ -63,7 +63,7 @@ extension Decoder {
       read: { bytes in
         let (segment, header) = try Self.sealedSegment(bytes)
         let disk = SimulatedFileSystem(journal: .nothing)
-        let layout = FolderLayout(root: "/it")
+        let layout = DirectoryLayout(root: "/it")
         try disk.createDirectory(layout.root)
         try disk.createDirectory(layout.log)
         let file = try disk.open(layout.segment(header.number), .createNew)
@@ -102,13 +102,13 @@ extension Decoder {
     return bytes
   }
 
-  /// All files below a folder, by their paths from there.
+  /// All files below a directory, by their paths from there.
   private static func files(
-    in folder: String, of disk: SimulatedFileSystem
+    in directory: String, of disk: SimulatedFileSystem
   ) throws -> [String: [UInt8]] {
     var files: [String: [UInt8]] = [:]
-    for name in try disk.names(in: folder) {
-      let path = "\(folder)/\(name)"
+    for name in try disk.names(in: directory) {
+      let path = "\(directory)/\(name)"
       if try disk.status(of: path)?.kind == .directory {
         for (inner, content) in try Self.files(in: path, of: disk) {
           files["\(name)/\(inner)"] = content

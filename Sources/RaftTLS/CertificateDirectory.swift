@@ -3,8 +3,8 @@ import RaftConcurrency
 import RaftFiles
 import RaftSockets
 
-/// The certificates in a folder, which may be replaced at any time.
-struct CertificateFolder: SecurityProvider {
+/// The certificates in a directory, which may be replaced at any time.
+struct CertificateDirectory: SecurityProvider {
   /// The users of the certificates.
   private final class Users: Sendable {
     struct State {
@@ -37,14 +37,15 @@ struct CertificateFolder: SecurityProvider {
   private let files: ReloadingFiles<TLSContext, TLSError>
 
   init(
-    _ folder: String, hosts: [HostPattern]?, log: @escaping @Sendable (String) -> Void
+    _ directory: String, hosts: [HostPattern]?, log: @escaping @Sendable (String) -> Void
   ) throws(TLSError) {
     let users = Users(hosts: hosts, log: log)
     self.users = users
-    self.files = try ReloadingFiles(TLSContext.files.map { "\(folder)/\($0)" }) { isInUse, text in
+    self.files = try ReloadingFiles(TLSContext.files.map { "\(directory)/\($0)" }) {
+      isInUse, text in
       users.report(isInUse ? .replaced(text) : .rejected(text))
     } read: { (old: TLSContext?) throws(TLSError) in
-      let new = try TLSContext(folder)
+      let new = try TLSContext(directory)
       guard let old, let objection = users.rules.rejectionReason(toReplacing: old, by: new) else {
         return new
       }
