@@ -22,23 +22,23 @@ extension StorageError {
   init(_ error: CodecError, in path: String) {
     self =
       error.isFromNewerFormat
-      ? .newerFormat(path, error.description) : .damaged(path, error.description)
+      ? .newerFormat(path, error.description) : .corrupt(path, error.description)
   }
 
   /// The error for a file that was changed after it was written.
-  static func damaged(_ path: String, _ what: String) -> StorageError {
-    StorageError(.corrupted, Self.isDamaged(path) + what + Self.advice)
+  static func corrupt(_ path: String, _ what: String) -> StorageError {
+    StorageError(.corrupted, Self.isCorrupt(path) + what + Self.advice)
   }
 
   /// The part of the message that describes the corruption, without path and advice.
   func reason(of path: String) -> String {
     var message = self.message[...]
-    if message.hasPrefix(Self.isDamaged(path)) { message.removeFirst(Self.isDamaged(path).count) }
+    if message.hasPrefix(Self.isCorrupt(path)) { message.removeFirst(Self.isCorrupt(path).count) }
     if message.hasSuffix(Self.advice) { message.removeLast(Self.advice.count) }
     return String(message)
   }
 
-  private static func isDamaged(_ path: String) -> String { "\(path) is corrupt: " }
+  private static func isCorrupt(_ path: String) -> String { "\(path) is corrupt: " }
 
   private static let advice =
     ". Keep the directory as evidence, and rebuild this node from the cluster under a new incarnation"

@@ -45,10 +45,10 @@ struct VerbTests {
       #expect(sound.code == .done && sound.output.hasPrefix("sound: "))
       let path = try directory.segments[0]
       try directory.flip(at: 128 + 64 + 70, in: path)
-      let damaged = try await Self.report("log", "verify", directory.path)
-      #expect(damaged.code == .failed)
-      #expect(damaged.output.contains("CORRUPT \(path), byte 192: "))
-      #expect(damaged.output.contains(StoreDamage.advice))
+      let corrupt = try await Self.report("log", "verify", directory.path)
+      #expect(corrupt.code == .failed)
+      #expect(corrupt.output.contains("CORRUPT \(path), byte 192: "))
+      #expect(corrupt.output.contains(StoreDamage.advice))
       let json = try JSON(
         parsing: try await Self.report("log", "verify", directory.path, "--format", "json").output)
       #expect(json["sound"] == false)
@@ -132,8 +132,8 @@ struct VerbTests {
       // The last byte of the content, before the 48 of the end.
       try directory.flip(at: end - 49, in: path)
       #expect(try await Self.report("snapshot", "inspect", directory.path).code == .done)
-      let damaged = try await Self.report("snapshot", "inspect", directory.path, "--content")
-      #expect(damaged.code == .failed && damaged.output.contains("CORRUPT \(path), byte "))
+      let corrupt = try await Self.report("snapshot", "inspect", directory.path, "--content")
+      #expect(corrupt.code == .failed && corrupt.output.contains("CORRUPT \(path), byte "))
     }
   }
 

@@ -94,7 +94,7 @@ struct DirectorySnapshotTests {
   }
 
   @Test("Any changed or missing byte is reported, and no directory is made")
-  func findsDamage() async throws {
+  func findsCorruption() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     try disk.createDirectoryDurably("/state")
     try disk.replaceFile(at: "/state/a", with: [1, 2, 3])

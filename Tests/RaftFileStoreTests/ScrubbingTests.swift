@@ -25,12 +25,12 @@ struct ScrubbingTests {
     // In the second of the first file's records of entries.
     try disk.flip(bit: 0, at: 128 + 64 + 216 + 150, in: Self.first)
     var found = reports.makeAsyncIterator()
-    let damage = try #require(await found.next())
-    #expect(damage.kind == .corrupted)
-    #expect(damage.message.contains(Self.first), "\(damage)")
-    #expect(damage.message.contains("entry T1-N1.0"), "\(damage)")
-    #expect(store.log.damage == [damage])
-    #expect(try await store.log.verify().damage == [damage])
+    let corruption = try #require(await found.next())
+    #expect(corruption.kind == .corrupted)
+    #expect(corruption.message.contains(Self.first), "\(corruption)")
+    #expect(corruption.message.contains("entry T1-N1.0"), "\(corruption)")
+    #expect(store.log.damage == [corruption])
+    #expect(try await store.log.verify().damage == [corruption])
     await store.close()
   }
 
@@ -51,9 +51,9 @@ struct ScrubbingTests {
     let path = "/data/node/snapshots/00000000000000000001.snapshot"
     try disk.flip(bit: 3, at: 200_000, in: path)
     var found = reports.makeAsyncIterator()
-    let damage = try #require(await found.next())
-    #expect(damage.kind == .corrupted && damage.message.contains(path), "\(damage)")
-    #expect(store.log.damage == [damage])
+    let corruption = try #require(await found.next())
+    #expect(corruption.kind == .corrupted && corruption.message.contains(path), "\(corruption)")
+    #expect(store.log.damage == [corruption])
     await store.close()
   }
 }

@@ -71,7 +71,7 @@ struct SnapshotTests {
   }
 
   @Test("Any byte of a snapshot turned is reported, at the opening or when it is read")
-  func findsDamage() async throws {
+  func findsCorruption() async throws {
     let open = try await OpenStore.open(self.disk)
     try await Self.take(4, in: open)
     await open.store.close()
@@ -101,7 +101,7 @@ struct SnapshotTests {
     }
   }
 
-  @Test("A snapshot with a damaged description gives way to the one before, and stays a while")
+  @Test("A snapshot with a corrupt description gives way to the one before, and stays a while")
   func fallsBack() async throws {
     let open = try await OpenStore.open(self.disk)
     for index in [4, 8] as [UInt64] { try await Self.take(index, in: open) }

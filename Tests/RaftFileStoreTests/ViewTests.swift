@@ -54,9 +54,9 @@ struct ViewTests {
     #expect(names.count > 4)
     for name in names.suffix(count) { try disk.remove(Self.log + name) }
     let view = try FileStoreView.open(directory: OpenStore.directory, fileSystem: disk)
-    let damage = try #require(view.log.damage.first)
+    let corruption = try #require(view.log.damage.first)
     #expect(view.log.damage.count == 1)
-    #expect(damage.reason.contains(names[names.count - 1]))
+    #expect(corruption.reason.contains(names[names.count - 1]))
     view.close()
     let error = await #expect(throws: StorageError.self) { try await OpenStore.open(disk) }
     #expect(error?.kind == .corrupted)
@@ -177,12 +177,12 @@ struct ViewTests {
     try disk.flip(bit: 3, at: 128 + 64 + record + 70, in: path)
     let view = try FileStoreView.open(directory: OpenStore.directory, fileSystem: disk)
     #expect(view.log.damage == [], "a summary reads the index alone")
-    let damage = try #require(try view.verifyLog().damage.first)
-    #expect(damage.path == path)
-    #expect(damage.offset == 128 + 64 + record)
-    #expect(damage.lastReadable == LogID(term: 1, node: 1, index: 0))
-    #expect(damage.lost == 1...entries.upperBound)
-    #expect(damage.description.hasPrefix("\(path), byte \(128 + 64 + record): the records are"))
+    let corruption = try #require(try view.verifyLog().damage.first)
+    #expect(corruption.path == path)
+    #expect(corruption.offset == 128 + 64 + record)
+    #expect(corruption.lastReadable == LogID(term: 1, node: 1, index: 0))
+    #expect(corruption.lost == 1...entries.upperBound)
+    #expect(corruption.description.hasPrefix("\(path), byte \(128 + 64 + record): the records are"))
     #expect(try view.entries(from: 0, through: 9, byteLimit: 100).first?.first == 0)
     #expect(throws: StorageError.self) {
       try view.entries(from: 1, through: 9, byteLimit: 100)
@@ -200,7 +200,7 @@ struct ViewTests {
   }
 
   @Test("Any flipped byte of a file with records is found by a full scan, and the rest is shown")
-  func findsAnyDamage() async throws {
+  func findsAnyCorruption() async throws {
     let (disk, model) = try await Self.disk(after: FixtureTests.steps)
     for name in try disk.names(in: Self.log) {
       let path = Self.log + name

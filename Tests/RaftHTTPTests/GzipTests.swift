@@ -20,7 +20,7 @@ struct GzipTests {
     """
 
   @Test("What zlib wrote is read; no truncation is, and no flipped bit changes the content")
-  func damage() throws {
+  func corrupt() throws {
     #expect(try Gzip.decompress(Self.golden, limit: 1000) == Self.text)
     #expect(Gzip.statedLength(of: Self.golden) == Self.text.count)
     for place in Self.golden.indices {

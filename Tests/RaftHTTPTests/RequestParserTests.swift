@@ -216,8 +216,8 @@ struct RequestParserTests {
 }
 
 extension RequestParserTests {
-  @Test("Damaged requests are read or rejected, the same however they are cut")
-  func damage() {
+  @Test("Corrupt requests are read or rejected, the same however they are cut")
+  func corrupt() {
     var random = SeededGenerator(seed: 11)
     func next(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
     let interesting = Array("\r\n\t :;,0159aF%\u{0}\u{7f}".utf8) + [0xff]

@@ -105,7 +105,7 @@ struct SortedMapTests {
       "{\"a\":{\"value\":\"\u{1}\",\"version\":2}}",
       #"{"a":{"value":"1","version":99999999999999999999}}"#,
     ])
-  func damaged(text: String) {
+  func corrupt(text: String) {
     for size in [1, 7, 100] {
       #expect(throws: JSONError.self) { try Self.map(of: Array(text.utf8), inPiecesOf: size) }
     }

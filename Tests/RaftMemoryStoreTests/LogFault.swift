@@ -86,9 +86,9 @@ enum LogFault: String, CaseIterable, Sendable {
   case failuresOfPurgesAreForgotten
   case goesOnAfterFailures
 
-  // What it does when its data was damaged.
-  case damageIsTakenForAnEnd
-  case damageIsHandedOut
+  // What it does when its data was corrupt.
+  case corruptionIsTakenForAnEnd
+  case corruptionIsHandedOut
 
   /// A case that must find the fault.
   var finder: String {
@@ -182,7 +182,7 @@ enum LogFault: String, CaseIterable, Sendable {
       "A purge on a failing device fails the write after it"
     case .goesOnAfterFailures:
       "After a failure writes are refused, though the device works again"
-    case .damageIsTakenForAnEnd, .damageIsHandedOut:
+    case .corruptionIsTakenForAnEnd, .corruptionIsHandedOut:
       "Damage to a durable write is an error, never taken for an unfinished write"
     }
   }

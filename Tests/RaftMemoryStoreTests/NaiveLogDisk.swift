@@ -14,7 +14,7 @@ struct NaiveLogDisk: Sendable {
   /// What reads gave, for a fault that gives it again.
   private var read: [LogIndex: EntrySlice] = [:]
   /// The entry whose bytes were changed.
-  var damage: LogIndex?
+  var corruption: LogIndex?
   /// The end of the log before the last append.
   var endBeforeAppend: LogIndex = 0
   /// How far the first read saw.
@@ -59,17 +59,19 @@ struct NaiveLogDisk: Sendable {
   }
 
   /// What a store makes of an entry whose bytes were changed.
-  mutating func openDamaged() throws(StorageError) {
-    guard let damage = self.damage else { return }
+  mutating func openCorrupt() throws(StorageError) {
+    guard let corruption = self.corruption else { return }
     switch self.fault {
-    case .damageIsTakenForAnEnd:
-      for index in self.entries.keys where index >= damage { self.entries[index] = nil }
+    case .corruptionIsTakenForAnEnd:
+      for index in self.entries.keys where index >= corruption { self.entries[index] = nil }
       self.findEnd()
-    case .damageIsHandedOut:
-      guard let slice = self.entries[damage], !slice.payload(at: damage).isEmpty else { return }
-      self.entries[damage] = LogFault.inverted(slice)
+    case .corruptionIsHandedOut:
+      guard let slice = self.entries[corruption], !slice.payload(at: corruption).isEmpty else {
+        return
+      }
+      self.entries[corruption] = LogFault.inverted(slice)
     default:
-      throw StorageError(.corrupted, "entry \(damage) is corrupt")
+      throw StorageError(.corrupted, "entry \(corruption) is corrupt")
     }
   }
 

@@ -23,7 +23,7 @@ final class NaiveLogStore: LogStore {
 
   func load() async throws(StorageError) -> StoredLog {
     try self.disk.withLock { disk throws(StorageError) in
-      if disk.damage != nil { try disk.openDamaged() }
+      if disk.corruption != nil { try disk.openCorrupt() }
       return disk.load()
     }
   }

@@ -10,7 +10,7 @@ struct NaiveSnapshotDisk: Sendable {
   var drafts: [Int: (meta: SnapshotMeta, pieces: [[UInt8]])] = [:]
   var nextDraft = 0
   var isBroken = false
-  var isDamaged = false
+  var isCorrupt = false
   /// The newest one before the last commit.
   private var beforeCommit: NaiveSnapshot?
 
@@ -71,11 +71,11 @@ struct NaiveSnapshotDisk: Sendable {
     return left
   }
 
-  /// What a store finds whose newest snapshot was damaged.
-  func damagedNewest() throws(StorageError) -> NaiveSnapshot? {
+  /// What a store finds whose newest snapshot was corrupt.
+  func corruptNewest() throws(StorageError) -> NaiveSnapshot? {
     switch self.fault {
-    case .damageIsTakenForAbsence: return nil
-    case .damageIsHandedOut:
+    case .corruptionIsTakenForAbsence: return nil
+    case .corruptionIsHandedOut:
       return self.newest.map { NaiveSnapshot(meta: $0.meta, pieces: $0.pieces.reversed()) }
     default: throw StorageError(.corrupted, "the snapshot is corrupt")
     }
@@ -153,7 +153,7 @@ final class NaiveSnapshotStore: SnapshotStore {
 
   func latest() async throws(StorageError) -> (any StoredSnapshot)? {
     try self.disk.withLock { disk throws(StorageError) in
-      if disk.isDamaged { return try disk.damagedNewest() }
+      if disk.isCorrupt { return try disk.corruptNewest() }
       if disk.fault == .visibleBeforeCommit, let draft = disk.drafts.values.first {
         return disk.snapshot(draft.meta, draft.pieces)
       }

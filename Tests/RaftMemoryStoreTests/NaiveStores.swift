@@ -52,8 +52,8 @@ struct NaiveStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFact
     var log = place.log.withLock { $0 }
     var snapshots = place.snapshots.withLock { $0 }
     switch medium {
-    case .log: log.damage = LogIndex(UInt64(offset))
-    case .snapshots: snapshots.isDamaged = true
+    case .log: log.corruption = LogIndex(UInt64(offset))
+    case .snapshots: snapshots.isCorrupt = true
     }
     return self.place(log, snapshots)
   }

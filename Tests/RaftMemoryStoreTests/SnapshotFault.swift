@@ -25,8 +25,8 @@ enum SnapshotFault: String, CaseIterable, Sendable {
   case commitsAreLostByPowerCuts
   case halfWrittenAfterPowerCuts
   case commitsNothingInSilence
-  case damageIsTakenForAbsence
-  case damageIsHandedOut
+  case corruptionIsTakenForAbsence
+  case corruptionIsHandedOut
 
   /// A case that must find the fault.
   var finder: String {
@@ -59,7 +59,7 @@ enum SnapshotFault: String, CaseIterable, Sendable {
       "A committed snapshot survives a power cut, and no other is visible in part"
     case .commitsNothingInSilence:
       "A snapshot that cannot be written is refused, and the one before it stays"
-    case .damageIsTakenForAbsence, .damageIsHandedOut:
+    case .corruptionIsTakenForAbsence, .corruptionIsHandedOut:
       "Damage to a snapshot is an error, and is never returned as content"
     }
   }

@@ -187,7 +187,7 @@ struct OpeningTests {
   }
 
   @Test("Corruption of any file, SST files too, is reported when the store is opened or read")
-  func damagedFiles() async throws {
+  func corruptFiles() async throws {
     let store = try await self.open()
     try await self.fill(store)
     let meta = SnapshotMeta(

@@ -94,7 +94,7 @@ struct FileTests {
   @Test(
     "A zeroed page, and a flipped bit in the write-ahead log, are corruption",
     arguments: [true, false])
-  func otherDamage(isInLog: Bool) async throws {
+  func otherCorruption(isInLog: Bool) async throws {
     let replica = try Replica()
     let path = replica.machine.store.path
     try replica.run("CREATE TABLE t (x); INSERT INTO t VALUES (randomblob(10000))")

@@ -66,8 +66,8 @@ struct RebuilderTests {
     #expect(mkdir(disk + "/n1", 0o700) == 0)
     #expect(Output.write("1", toFile: disk + "/n1/IDENTITY"))
     #expect(symlink(disk + "/n1", link) == 0)
-    let damaged = CorruptDirectory(path: link)
-    let evidence = try damaged.setAside()
+    let corrupt = CorruptDirectory(path: link)
+    let evidence = try corrupt.setAside()
     #expect(evidence.hasSuffix("/disk/n1.damaged-1"))
     #expect(FileContent.bytes(of: evidence + "/IDENTITY") == [UInt8(ascii: "1")])
     #expect(access(link + "/.", F_OK) == 0)
@@ -83,14 +83,14 @@ struct RebuilderTests {
     #expect(CorruptDirectory.order(["IDENTITY", "snapshots"]) == ["snapshots", "IDENTITY"])
     for name in ["log", "snapshots"] { #expect(mkdir("\(directory.path)/\(name)", 0o700) == 0) }
     #expect(Output.write("1", toFile: directory.path + "/IDENTITY"))
-    let damaged = CorruptDirectory(path: directory.path)
-    #expect(try damaged.moveContentsAside() == directory.path + "/damaged-1")
-    #expect(damaged.isBeingRebuilt)
+    let corrupt = CorruptDirectory(path: directory.path)
+    #expect(try corrupt.moveContentsAside() == directory.path + "/damaged-1")
+    #expect(corrupt.isBeingRebuilt)
     for name in ["log", "snapshots", "IDENTITY"] {
       #expect(access("\(directory.path)/\(name)", F_OK) != 0)
       #expect(access("\(directory.path)/damaged-1/\(name)", F_OK) == 0)
     }
-    damaged.endRebuilding()
-    #expect(!damaged.isBeingRebuilt)
+    corrupt.endRebuilding()
+    #expect(!corrupt.isBeingRebuilt)
   }
 }

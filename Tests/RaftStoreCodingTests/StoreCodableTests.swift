@@ -100,7 +100,7 @@ struct StoreCodableTests {
     }
   }
 
-  @Test("A membership of a newer version is foreign, not damaged")
+  @Test("A membership of a newer version is foreign, not corrupt")
   func rejectsNewer() throws {
     var bytes = try Self.membership().encoded()
     bytes[4] = 200  // behind the length

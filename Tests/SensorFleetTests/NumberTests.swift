@@ -60,12 +60,12 @@ struct NumberTests {
   }
 
   @Test(
-    "Damaged numbers are rejected",
+    "Corrupt numbers are rejected",
     arguments: [
       "2l.5", "1.2.3", "1,23,456", "12:30", "21 5", "2026-11-21", "5 pipes burst", "1e999",
       "9007199254740993", "1.234.5", "<0.5", "~ 7",
     ])
-  func damaged(text: String) {
+  func corrupt(text: String) {
     #expect(throws: FieldError.self) { try Self.read(text) }
   }
 }

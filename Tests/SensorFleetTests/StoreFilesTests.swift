@@ -170,7 +170,7 @@ struct StoreFilesTests {
   }
 
   @Test("A block that changed on the disk is reported, and never read as readings")
-  func damage() async throws {
+  func corrupt() async throws {
     let files = SimulatedFileSystem()
     var store = try await Self.open(files)
     try Self.fill(store, 1...100)
@@ -242,7 +242,7 @@ struct StoreFilesTests {
     }
   }
 
-  @Test("The first released version finds a directory of this one damaged, not empty")
+  @Test("The first released version finds a directory of this one corrupt, not empty")
   func guarded() async throws {
     let files = SimulatedFileSystem()
     let store = try await Self.open(files)

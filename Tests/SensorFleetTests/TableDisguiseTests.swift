@@ -34,8 +34,8 @@ struct TableDisguiseTests {
       "\(String(decoding: bytes, as: UTF8.self))")
   }
 
-  @Test("A table with a damaged byte is read, or rejected in words, and never stops the process")
-  func damage() {
+  @Test("A table with a corrupt byte is read, or rejected in words, and never stops the process")
+  func corrupt() {
     for seed in UInt64(1)...300 {
       var disguise = Disguise(seed: seed)
       var bytes = disguise.bytes(of: disguise.readings())

@@ -147,7 +147,7 @@ struct TableTests {
     #expect(try Self.read(text, ["device-column": "cpu", "skip": "host"]).rejected == [])
   }
 
-  @Test("What is no number costs a row nothing else, and is counted; what is damaged is rejected")
+  @Test("What is no number costs a row nothing else, and is counted; what is corrupt is rejected")
   func leftOut() throws {
     let text = """
       device,time,state,note,power

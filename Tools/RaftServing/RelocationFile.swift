@@ -19,7 +19,7 @@ package struct RelocationFile: Sendable {
 
   /// Reads the file; `nil` if it does not exist.
   ///
-  /// - Throws: ``Failure`` if it cannot be read or is damaged.
+  /// - Throws: ``Failure`` if it cannot be read or is corrupt.
   package func read() throws(Failure) -> Relocation? {
     let bytes: [UInt8]
     do throws(FileError) {

@@ -75,7 +75,7 @@ package struct FlightHeader: Hashable, Sendable {
     guard version == FlightLayout.version else {
       throw .unknownVersion(version, known: FlightLayout.version)
     }
-    throw .damagedHeader
+    throw .corruptHeader
   }
 
   private init?(copy: ArraySlice<UInt64>) {

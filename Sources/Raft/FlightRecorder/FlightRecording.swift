@@ -88,7 +88,7 @@ package enum FlightRecordingError: Error, Hashable, Sendable {
   /// The bytes end within the header.
   case truncated(byteCount: Int)
   /// Both copies of the header are corrupt.
-  case damagedHeader
+  case corruptHeader
 }
 
 extension FlightRecordingError: CustomStringConvertible {
@@ -102,7 +102,7 @@ extension FlightRecordingError: CustomStringConvertible {
         + "that wrote it"
     case .truncated(let byteCount):
       "the recording has \(byteCount) bytes and ends within its header: copy the file again"
-    case .damagedHeader:
+    case .corruptHeader:
       "both copies of the recording's header are corrupt: copy the file again"
     }
   }

@@ -25,11 +25,11 @@ struct DirectoryUnpacking {
   mutating func run() async throws(StorageError) {
     try self.makeDirectory(self.directory)
     guard try await self.take(DirectoryFrame.markSize) == DirectoryFrame.mark else {
-      throw self.damaged("it does not begin as the files of a directory do")
+      throw self.corrupt("it does not begin as the files of a directory do")
     }
     var count = 0
     while try await self.unpackFile(after: count) { count += 1 }
-    guard try await self.isAtEnd() else { throw self.damaged("bytes are left over behind its end") }
+    guard try await self.isAtEnd() else { throw self.corrupt("bytes are left over behind its end") }
     // Deeper directories first: the content of a directory is durable before its name is.
     for directory in self.directories.sorted(by: { $0.utf8.count > $1.utf8.count }) {
       try onDisk { () throws(FileError) in try self.fileSystem.syncDirectory(directory) }
@@ -45,21 +45,21 @@ struct DirectoryUnpacking {
     let number = Self.number(head[4...])
     guard length > 0 else {
       guard number == UInt64(count) else {
-        throw self.damaged("it ends after \(count) files, and says there are \(number)")
+        throw self.corrupt("it ends after \(count) files, and says there are \(number)")
       }
       return false
     }
     guard length <= DirectoryFrame.pathMax, let size = Int(exactly: number) else {
-      throw self.damaged("a path of \(length) bytes to a file of \(number)")
+      throw self.corrupt("a path of \(length) bytes to a file of \(number)")
     }
     guard let path = String(validating: try await self.take(length), as: UTF8.self) else {
-      throw self.damaged("a path is not valid text")
+      throw self.corrupt("a path is not valid text")
     }
     if let rejection = DirectoryFrame.rejection(of: path) {
-      throw self.damaged("a file is rejected: \(rejection)")
+      throw self.corrupt("a file is rejected: \(rejection)")
     }
     if let previous, !previous.utf8.lexicographicallyPrecedes(path.utf8) {
-      throw self.damaged("'\(path)' does not come behind '\(previous)'")
+      throw self.corrupt("'\(path)' does not come behind '\(previous)'")
     }
     self.previous = path
     try await self.write(path, byteCount: size)
@@ -80,7 +80,7 @@ struct DirectoryUnpacking {
       written += piece.count
     }
     guard try await self.take(DirectoryFrame.hashSize) == DirectorySnapshot.bytes(of: hash) else {
-      throw self.damaged("the bytes of '\(path)' were changed")
+      throw self.corrupt("the bytes of '\(path)' were changed")
     }
     try onDisk { () throws(FileError) in try file.sync() }
   }
@@ -99,7 +99,7 @@ struct DirectoryUnpacking {
   private mutating func take(_ count: Int) async throws(StorageError) -> [UInt8] {
     while self.bytes.count - self.start < count {
       guard let more = try await self.content.next() else {
-        throw self.damaged("it ends in the middle of a file")
+        throw self.corrupt("it ends in the middle of a file")
       }
       self.bytes.removeFirst(self.start)
       self.start = 0
@@ -124,7 +124,7 @@ struct DirectoryUnpacking {
     bytes.reversed().reduce(0) { $0 << 8 | UInt64($1) }
   }
 
-  private func damaged(_ what: String) -> StorageError {
+  private func corrupt(_ what: String) -> StorageError {
     StorageError(
       .corrupted, "the snapshot of a directory is corrupt at byte \(self.offset): \(what)")
   }

@@ -54,7 +54,7 @@ struct DirectoryIdentity: Hashable, Sendable {
 extension DirectoryIdentity {
   /// Reads the content of an identity file.
   ///
-  /// - Throws: `CodecError` if it is damaged or written by a newer build.
+  /// - Throws: `CodecError` if it is corrupt or written by a newer build.
   init(decoding bytes: [UInt8]) throws(CodecError) {
     let what = "the node's identity"
     var reader = ByteReader(bytes)
@@ -101,7 +101,7 @@ extension DirectoryIdentity {
 extension DirectoryIdentity {
   /// Reads the identity file of a directory, and blocks; `nil` if there is none.
   ///
-  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is damaged, and with
+  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is corrupt, and with
   ///   kind `StorageError.Kind.foreign` if a newer build wrote it, or it is of the other kind.
   static func read(
     in layout: DirectoryLayout, _ fileSystem: any FileSystem, isShared: Bool = false

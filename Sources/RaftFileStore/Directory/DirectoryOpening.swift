@@ -66,7 +66,7 @@ struct DirectoryOpening: Sendable {
         ? [] : try self.fileSystem.names(in: self.layout.log)
     }
     guard names.contains(where: { DirectoryLayout.segmentNumber($0) != nil }) else { return }
-    throw .damaged(self.layout.root, Self.isWithoutIdentity)
+    throw .corrupt(self.layout.root, Self.isWithoutIdentity)
   }
 
   /// The corruption error for a log without an identity file.

@@ -65,7 +65,7 @@ final class LockedDirectory: Sendable {
     let own = recovered.state.cluster
     if let cluster = self.identity.cluster {
       guard let own, cluster.admits(own) else {
-        throw .damaged(
+        throw .corrupt(
           self.layout.log,
           "it belongs to \(own.map { "cluster \($0)" } ?? "no cluster"), the node to \(cluster)")
       }

@@ -244,7 +244,7 @@ public final class FileLogStore: LogStore {
   }
 
   /// The corruption that scrubbing has found so far; see ``FileStoreConfiguration/scrubRate``.
-  public var damage: [StorageError] { self.scrubber?.damage ?? [] }
+  public var damage: [StorageError] { self.scrubber?.corruption ?? [] }
 
   /// Calls a closure once for each corruption that scrubbing finds or has already found.
   ///

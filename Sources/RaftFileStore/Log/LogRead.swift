@@ -14,7 +14,7 @@ struct LogRead: Sendable {
   /// Reads and checks entries from the disk.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if the first entry is
-  ///   damaged. Corruption of a later one ends the result before it.
+  ///   corrupt. Corruption of a later one ends the result before it.
   func readBack(_ spans: [DiskIndex.Span]) throws(StorageError) -> [EntrySlice] {
     var response = EntryPage(room: self.byteLimit)
     for span in spans where !response.isFull {
@@ -39,20 +39,20 @@ struct LogRead: Sendable {
     while next <= span.last, !response.isFull {
       guard let place = marks.place(of: next) else {
         throw span.unreadable(
-          next, .damaged(span.segment.path, "its index does not know entry \(next)"))
+          next, .corrupt(span.segment.path, "its index does not know entry \(next)"))
       }
       let behind = place + 1 < marks.list.count ? marks.list[place + 1].first.previous : nil
       let last = min(span.last, behind ?? span.last)
       var offset = marks.list[place].offset
-      // If only the body is damaged, the record may hold no wanted entry: read the next one.
-      var damage: StorageError?
+      // If only the body is corrupt, the record may hold no wanted entry: read the next one.
+      var corruption: StorageError?
       while next <= last, !response.isFull {
         let scanned: ScannedRecord
         do throws(StorageError) {
           scanned = try reader.record(at: offset)
         } catch {
-          let first = damage ?? span.unreadable(next, error)
-          damage = first
+          let first = corruption ?? span.unreadable(next, error)
+          corruption = first
           guard error.kind == .corrupted, let header = reader.header(at: offset) else {
             throw first
           }
@@ -60,10 +60,11 @@ struct LogRead: Sendable {
           continue
         }
         offset = scanned.header.end.offset
-        guard let slice = try span.entries(of: scanned, from: next, through: last, damage) else {
+        guard let slice = try span.entries(of: scanned, from: next, through: last, corruption)
+        else {
           continue
         }
-        damage = nil
+        corruption = nil
         _ = response.take(slice)
         next = slice.last.next
       }
@@ -74,10 +75,11 @@ struct LogRead: Sendable {
 extension DiskIndex.Span {
   /// The wanted entries of a record; `nil` if it has only earlier ones, or none.
   ///
-  /// If the record begins after `next`, the entry was in a damaged record before it: throws
-  /// `damage`.
+  /// If the record begins after `next`, the entry was in a corrupt record before it: throws
+  /// `corruption`.
   fileprivate func entries(
-    of scanned: ScannedRecord, from next: LogIndex, through last: LogIndex, _ damage: StorageError?
+    of scanned: ScannedRecord, from next: LogIndex, through last: LogIndex,
+    _ corruption: StorageError?
   ) throws(StorageError) -> EntrySlice? {
     guard scanned.kind == .entries else { return nil }
     let block: EntryBlock
@@ -89,7 +91,7 @@ extension DiskIndex.Span {
       }
       block = found
     } catch {
-      throw damage ?? self.unreadable(next, StorageError(error, in: self.segment.path))
+      throw corruption ?? self.unreadable(next, StorageError(error, in: self.segment.path))
     }
     let chunk = EntryChunk(run: block.run, bytes: block.bytes, ends: block.ends)
     return EntrySlice(chunk).clamped(from: next, through: min(last, block.run.last))

@@ -43,8 +43,8 @@ struct LogRecovery {
     let (parts, highest) = try self.parts(of: row, tail.index)
     let purged = tail.state.purged
     let base = row.segments[0].header.previousLogID
-    if let damage = Self.missing(before: base, behind: purged, in: self.directory.layout) {
-      throw StorageError(damage)
+    if let corruption = Self.missing(before: base, behind: purged, in: self.directory.layout) {
+      throw StorageError(corruption)
     }
     var disk = DiskIndex(parts, currentMarks: tail.index.marks)
     disk.purge(upTo: purged.nextIndex)
@@ -90,7 +90,7 @@ struct LogRecovery {
     for (segment, next) in zip(row.segments, row.segments.dropFirst()).reversed() {
       let (index, source) = try self.index(of: segment, before: next)
       guard index.next == next.header.previousLogID.nextIndex else {
-        throw .damaged(next.path, SegmentChain.isDisconnected)
+        throw .corrupt(next.path, SegmentChain.isDisconnected)
       }
       highest.append(index.highest)
       let end = min(index.next, limit)
@@ -150,7 +150,7 @@ struct LogRecovery {
     _ = try SegmentScan.end(of: segment, verdict, after: tail.state.last)
     // The prelude was synced before the file got the name of a segment.
     guard tail.preludeEnd != nil else {
-      throw .damaged(segment.path, LastSegmentReplay.stateIsLost(verdict))
+      throw .corrupt(segment.path, LastSegmentReplay.stateIsLost(verdict))
     }
     return (tail, verdict)
   }

@@ -17,7 +17,7 @@ struct RecordReader {
 
   /// Reads and checks the record at this offset.
   ///
-  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is damaged.
+  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is corrupt.
   mutating func record(at place: Int) throws(StorageError) -> ScannedRecord {
     let index = try self.load(place, count: RecordHeader.size)
     do throws(CodecError) {
@@ -30,14 +30,14 @@ struct RecordReader {
     }
   }
 
-  /// The header of the record at this offset; `nil` if it is damaged.
+  /// The header of the record at this offset; `nil` if it is corrupt.
   mutating func header(at place: Int) -> RecordHeader? {
     guard let index = try? self.load(place, count: RecordHeader.size) else { return nil }
     return try? RecordHeader(
       at: index, of: self.bytes, offset: place, salt: self.segment.header.salt)
   }
 
-  /// The record at this offset; `nil` if it is damaged.
+  /// The record at this offset; `nil` if it is corrupt.
   mutating func intactRecord(at place: Int) throws(StorageError) -> ScannedRecord? {
     do { return try self.record(at: place) } catch {
       guard error.kind == .corrupted else { throw error }

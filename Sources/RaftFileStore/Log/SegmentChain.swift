@@ -27,9 +27,9 @@ struct SegmentChain {
         try dir.fileSystem.remove(FilePath.joining(directory, name))
       }
     }
-    guard !names.consecutive.isEmpty else { throw .damaged(directory, Self.isEmpty) }
-    if let damage = Self.missing(behind: names.consecutive, identity, in: dir.layout) {
-      throw StorageError(damage)
+    guard !names.consecutive.isEmpty else { throw .corrupt(directory, Self.isEmpty) }
+    if let corruption = Self.missing(behind: names.consecutive, identity, in: dir.layout) {
+      throw StorageError(corruption)
     }
     self.forgotten = names.forgotten.map(dir.layout.segment)
     self.spares = names.spares.map { FilePath.joining(directory, $0) }
@@ -39,7 +39,9 @@ struct SegmentChain {
         try Self.open(number, .readWrite, in: dir.layout, dir.fileSystem, identity))
     }
     for (segment, next) in zip(segments, segments.dropFirst()) {
-      if let damage = try Self.damage(of: segment, before: next) { throw StorageError(damage) }
+      if let corruption = try Self.corruption(of: segment, before: next) {
+        throw StorageError(corruption)
+      }
       segment.release()
     }
     self.segments = segments
@@ -62,7 +64,7 @@ struct SegmentChain {
 
   /// Opens the segment with this number and reads its header.
   ///
-  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if the header is damaged, and
+  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if the header is corrupt, and
   ///   with kind `StorageError.Kind.foreign` if it names another node or incarnation.
   static func open(
     _ number: UInt64, _ mode: FileMode, in layout: DirectoryLayout, _ fileSystem: any FileSystem,
@@ -80,7 +82,7 @@ struct SegmentChain {
       throw StorageError(error, in: path)
     }
     guard header.number == number else {
-      throw .damaged(path, "it is segment \(header.number) under another name")
+      throw .corrupt(path, "it is segment \(header.number) under another name")
     }
     if let owner, header.node != owner.node || header.incarnation != owner.incarnation {
       throw StorageError(
@@ -93,7 +95,7 @@ struct SegmentChain {
   }
 
   /// The corruption of a completed segment that can be found without reading its records.
-  static func damage(
+  static func corruption(
     of segment: SegmentFile, before next: SegmentFile
   ) throws(StorageError) -> StoreDamage? {
     guard let end = next.header.previousEnd else {

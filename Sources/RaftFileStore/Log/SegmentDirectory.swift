@@ -6,7 +6,7 @@ internal import RaftFiles
 ///
 /// A new segment is written under another name, with its header and the log's state, and renamed
 /// when both are synced. So a file with the name of a segment has a complete beginning, or is
-/// damaged. Every segment repeats the state, so earlier ones can be removed when their entries are
+/// corrupt. Every segment repeats the state, so earlier ones can be removed when their entries are
 /// purged.
 ///
 /// Purged segments are kept as *spares* under other names. A new segment overwrites a spare, which

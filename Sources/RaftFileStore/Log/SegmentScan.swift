@@ -60,7 +60,7 @@ enum SegmentScan {
     case .unreadable: throw .newerFormat(segment.path, verdict.description)
     default:
       let last = last.map { "entry \($0)" } ?? "the beginning"
-      throw .damaged(segment.path, "\(verdict); the log can be read up to \(last)")
+      throw .corrupt(segment.path, "\(verdict); the log can be read up to \(last)")
     }
   }
 }

@@ -10,7 +10,7 @@ internal import RaftFiles
 final class Scrubber: Sendable {
   private struct State {
     var isStopping = false
-    var damage: [StorageError] = []
+    var corruption: [StorageError] = []
     var reports: [@Sendable (StorageError) -> Void] = []
   }
 
@@ -48,15 +48,15 @@ final class Scrubber: Sendable {
   }
 
   /// The corruption errors found so far, without duplicates.
-  var damage: [StorageError] { self.state.withLock { $0.damage } }
+  var corruption: [StorageError] { self.state.withLock { $0.corruption } }
 
   /// Calls the closure for each corruption error, including those found earlier.
   func report(to body: @escaping @Sendable (StorageError) -> Void) {
     let known = self.state.withLock { state in
       state.reports.append(body)
-      return state.damage
+      return state.corruption
     }
-    for damage in known { body(damage) }
+    for corruption in known { body(corruption) }
   }
 
   /// Ends the thread, and returns when it has ended.
@@ -111,7 +111,7 @@ final class Scrubber: Sendable {
 
   /// Reads one complete segment from the device; returns its size, or 0 if it was purged meanwhile.
   ///
-  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is damaged.
+  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is corrupt.
   static func read(
     _ segment: SegmentFile, through end: SegmentPosition,
     before read: (Int) throws(StorageError) -> Void = { (_) throws(StorageError) in }
@@ -133,13 +133,13 @@ final class Scrubber: Sendable {
     return end.offset
   }
 
-  private static func note(_ damage: StorageError, _ state: Monitor<State>) {
+  private static func note(_ corruption: StorageError, _ state: Monitor<State>) {
     let reports = state.withLock { state -> [@Sendable (StorageError) -> Void] in
-      guard !state.damage.contains(damage) else { return [] }
-      state.damage.append(damage)
+      guard !state.corruption.contains(corruption) else { return [] }
+      state.corruption.append(corruption)
       return state.reports
     }
-    for report in reports { report(damage) }
+    for report in reports { report(corruption) }
   }
 
   /// Waits up to `nanoseconds` for the request to stop; returns whether there was one.

@@ -81,7 +81,7 @@ struct GroupIndex: Sendable {
     }
     let missing =
       self.identity == nil ? "the record that created a group" : "entry \(next) of a group"
-    self.corruption = .damaged(directory, "\(missing) is missing")
+    self.corruption = .corrupt(directory, "\(missing) is missing")
   }
 
   private mutating func applyCheckpoint(_ stated: ReplicaState, at place: Place) {

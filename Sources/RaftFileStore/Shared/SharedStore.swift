@@ -72,10 +72,10 @@ package final class SharedStore: Sendable {
   /// finds.
   package func observe(
     wantsSnapshot: @escaping @Sendable (UInt64) -> Void,
-    damage: @escaping @Sendable (StorageError) -> Void
+    corruption: @escaping @Sendable (StorageError) -> Void
   ) {
     self.log.state.withLock { $0.wantsSnapshot = wantsSnapshot }
-    self.scrubber?.report(to: damage)
+    self.scrubber?.report(to: corruption)
   }
 
   /// Adds an empty replica, durably; the group is above 0, and has none here.
@@ -134,7 +134,7 @@ package final class SharedStore: Sendable {
     let files = recovered.segments.map(\.file)
     let first = recovered.state.committed?.index.rawValue ?? 1
     guard files[0].header.number <= first else {
-      throw .damaged(
+      throw .corrupt(
         self.directory.layout.log, "its file \(self.directory.layout.segment(first)) is missing")
     }
     var indexes: [UInt64: GroupIndex] = [:]
@@ -167,7 +167,7 @@ package final class SharedStore: Sendable {
     let found = Guarded(exchange(&indexes, with: [:]))
     defer { indexes = found.withLock { $0 } }
     let verdict = try SegmentScan.run(file, through: end) { header in
-      let error = StorageError.damaged(
+      let error = StorageError.corrupt(
         file.path, "the record at byte \(header.offset) cannot be read")
       found.withLock {
         $0[header.group, default: GroupIndex()].markRecordLost(error, at: place(header))

@@ -33,7 +33,7 @@ struct FileSnapshot: StoredSnapshot {
   /// Reads the whole snapshot from the device; blocks.
   ///
   /// - Parameter next: Called after each piece of the content, with its size.
-  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is damaged.
+  /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is corrupt.
   func scrub(after next: (_ piece: Int) throws(StorageError) -> Void) throws(StorageError) {
     guard let file else { return }
     file.dropCache()

@@ -18,7 +18,7 @@ struct SnapshotShelf: Sendable {
     }
     self.list.snapshots.remove(at: index)
     self.unreadable.append(snapshot.path)
-    self.list.corruption = .damaged(snapshot.path, "its content cannot be read")
+    self.list.corruption = .corrupt(snapshot.path, "its content cannot be read")
   }
 
   /// Drops all but the newest snapshots; returns the paths of the files to remove.

@@ -89,8 +89,8 @@ public final class FileStoreView: Sendable {
       let extent =
         self.log.entries.map { "the log holds entries \($0.lowerBound) to \($0.upperBound)" }
         ?? "the log holds no entry"
-      let damage = self.log.damage.isEmpty ? "" : ", and some of its files are corrupt"
-      throw StorageError(.missing, "entry \(first) cannot be found: \(extent)\(damage)")
+      let corruption = self.log.damage.isEmpty ? "" : ", and some of its files are corrupt"
+      throw StorageError(.missing, "entry \(first) cannot be found: \(extent)\(corruption)")
     }
     return try LogRead(first: first, last: last, byteLimit: byteLimit).readBack(spans)
   }

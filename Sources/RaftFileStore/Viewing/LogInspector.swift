@@ -53,9 +53,9 @@ struct LogInspector {
       return self.note(StoreDamage(self.layout.log, SegmentChain.isEmpty))
     }
     if let owner,
-      let damage = SegmentChain.missing(behind: names.consecutive, owner, in: self.layout)
+      let corruption = SegmentChain.missing(behind: names.consecutive, owner, in: self.layout)
     {
-      self.note(damage)
+      self.note(corruption)
     }
     for number in names.forgotten { try self.list(self.layout.segment(number), .forgotten) }
     var opened: [SegmentFile?] = []
@@ -116,8 +116,8 @@ struct LogInspector {
     self.inspection.segments.append(SegmentInspection(path, use, byteCount: size ?? 0))
   }
 
-  private mutating func note(_ damage: StoreDamage) {
-    self.inspection.damage.append(damage)
+  private mutating func note(_ corruption: StoreDamage) {
+    self.inspection.damage.append(corruption)
   }
 
   /// Reads a segment: completely, or only its index.
@@ -127,12 +127,12 @@ struct LogInspector {
     let row = self.inspection.segments.count - 1
     self.inspection.segments[row].version = Int(segment.header.version)
     let end = next?.header.previousEnd
-    if let next, var damage = try SegmentChain.damage(of: segment, before: next) {
+    if let next, var corruption = try SegmentChain.corruption(of: segment, before: next) {
       // Read the segment as if it had no successor.
       let (tail, _) = try self.scan(segment, through: nil, row)
-      damage.lastReadable = tail.state.last
-      damage.lost = Self.lost(behind: tail, before: next)
-      self.note(damage)
+      corruption.lastReadable = tail.state.last
+      corruption.lost = Self.lost(behind: tail, before: next)
+      self.note(corruption)
       return self.take(tail, of: segment, row)
     }
     if self.inspection.depth == .summary, let end,
@@ -279,10 +279,10 @@ struct LogInspector {
       // The purged position is unknown, but the log cannot begin before its first segment.
       self.inspection.purged = first.previousLogID
     } else if let first,
-      let damage = LogRecovery.missing(
+      let corruption = LogRecovery.missing(
         before: first.previousLogID, behind: self.inspection.purged, in: self.layout)
     {
-      self.note(damage)
+      self.note(corruption)
     }
     guard case .success(let identity?) = self.identity, let cluster = identity.cluster,
       self.inspection.damage.isEmpty, let own = self.inspection.cluster, !cluster.admits(own)

@@ -8,18 +8,18 @@ enum SegmentRemainder {
   ///
   /// - Parameters:
   ///   - segment: The segment.
-  ///   - damage: Where its first corrupt record begins.
+  ///   - corruption: Where its first corrupt record begins.
   ///   - end: Where it ends, as its successor states; `nil` for the last one.
   ///   - tail: The records before the corrupt one.
   static func all(
-    of segment: SegmentFile, from damage: SegmentPosition, through end: SegmentPosition?,
+    of segment: SegmentFile, from corruption: SegmentPosition, through end: SegmentPosition?,
     after tail: LastSegmentReplay
   ) throws(StorageError) -> [LastSegmentReplay] {
     let limit = try onDisk { () throws(FileError) in
       try min(segment.file().size(), end?.offset ?? .max)
     }
     var reader = RecordReader(segment, lookahead: 1 << 18)
-    var (position, tail, found) = (damage, tail, [LastSegmentReplay]())
+    var (position, tail, found) = (corruption, tail, [LastSegmentReplay]())
     while var record = try reader.first(
       from: position.offset, before: limit, where: { $0.sequence > position.nextSequence })
     {

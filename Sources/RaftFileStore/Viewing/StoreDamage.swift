@@ -53,7 +53,7 @@ extension StoreDamage: CustomStringConvertible {
 
 extension StorageError {
   /// The error of a store that meets this corruption.
-  init(_ damage: StoreDamage) {
-    self = .damaged(damage.path, damage.reason)
+  init(_ corruption: StoreDamage) {
+    self = .corrupt(corruption.path, corruption.reason)
   }
 }

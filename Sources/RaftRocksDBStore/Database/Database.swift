@@ -65,7 +65,7 @@ final class Database: Sendable {
         try reader.readUInt64("the number of synced writes")
       } ?? 0
     guard found >= witnessed else {
-      throw .damaged(
+      throw .corrupt(
         directory, "it holds \(found) of \(witnessed) synced writes: RocksDB dropped the last ones")
     }
     self.synced.withLock { $0.number = found }

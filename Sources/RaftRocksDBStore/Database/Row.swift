@@ -25,7 +25,7 @@ enum Row {
   ) throws(StorageError) -> [UInt8] {
     let size = row.count - Self.checksumSize
     guard size >= 0 else {
-      throw .damaged(
+      throw .corrupt(
         directory, "the row \(Self.text(key)) of table '\(table.name)' has \(row.count) bytes")
     }
     let value = UnsafeRawBufferPointer(rebasing: row[..<size])
@@ -33,7 +33,7 @@ enum Row {
       littleEndian: row.loadUnaligned(fromByteOffset: size, as: UInt32.self))
     let computed = CRC32C.checksum(of: value, after: CRC32C.checksum(of: key))
     guard stated == computed else {
-      throw .damaged(
+      throw .corrupt(
         directory,
         "the row \(Self.text(key)) of table '\(table.name)' has the checksum \(computed) and states "
           + "\(stated)")

@@ -16,7 +16,7 @@ extension StorageError {
     } else if message.hasPrefix("Corruption") || message.contains("olumn family not found")
       || message.contains("does not exist (create_if_missing is false)")
     {
-      self = .damaged(directory, message)
+      self = .corrupt(directory, message)
     } else if [ENOSPC, EDQUOT].contains(where: { message.contains(String(cString: strerror($0))) })
     {
       self.init(.full, "\(directory): \(message)")
@@ -37,11 +37,11 @@ extension StorageError {
       error.isFromNewerFormat
       ? StorageError(
         .foreign, "\(row) of \(directory) was written by a newer version: \(error.description)")
-      : .damaged(directory, "\(row): \(error.description)")
+      : .corrupt(directory, "\(row): \(error.description)")
   }
 
   /// The error for changed or lost data.
-  static func damaged(_ directory: String, _ what: String) -> StorageError {
+  static func corrupt(_ directory: String, _ what: String) -> StorageError {
     StorageError(
       .corrupted,
       "the database in \(directory) is corrupt: \(what). Keep the directory as evidence, and "

@@ -5,7 +5,7 @@ internal import RaftFiles
 
 /// The number of synced writes of a database, in a small file beside it.
 ///
-/// If a record in RocksDB's log has a damaged length, RocksDB takes it for the unfinished end after
+/// If a record in RocksDB's log has a corrupt length, RocksDB takes it for the unfinished end after
 /// a crash and drops everything after it. So each synced write stores its number in the database
 /// and then, when it is durable, in this file. A database with a smaller number than the file has
 /// lost writes that were reported as durable.
@@ -48,7 +48,7 @@ struct SyncedCount: Sendable {
     } catch {
       guard error.code == .notFound else { throw StorageError(.io, error.description) }
     }
-    throw .damaged(directory, "the file 'synced', which counts the writes, has no number")
+    throw .corrupt(directory, "the file 'synced', which counts the writes, has no number")
   }
 
   /// Notes that the write with this number is durable.

@@ -5,7 +5,7 @@ internal import Raft
 enum LogReader {
   /// The entries from `first` on, up to the byte limit.
   ///
-  /// - Throws: `StorageError` of kind `corrupted` if the first entry is missing or damaged.
+  /// - Throws: `StorageError` of kind `corrupted` if the first entry is missing or corrupt.
   ///   Corruption of a later one ends the result before it.
   static func entries(
     from first: LogIndex, through last: LogIndex, byteLimit: Int, in database: Database
@@ -29,7 +29,7 @@ enum LogReader {
         throw StorageError(error.kind, "entry \(next) cannot be read: \(error.message)")
       }
       guard response.slices.isEmpty else { return response.slices }
-      throw .damaged(
+      throw .corrupt(
         database.directory, "entry \(first) is missing, though the log continues after it")
     }
   }

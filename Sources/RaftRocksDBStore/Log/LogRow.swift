@@ -31,7 +31,7 @@ enum LogRow {
       (reader) throws(CodecError) in try reader.readEntryBlock()
     }
     guard Row.number(in: key) == block.run.last.rawValue, key.count == 8 else {
-      throw .damaged(
+      throw .corrupt(
         database.directory, "entries \(block.run) lie in the log's row \(Row.text(key))")
     }
     return block

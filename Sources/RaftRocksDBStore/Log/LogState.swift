@@ -26,14 +26,14 @@ extension LogState {
     self.committed = try database.position(.committed)
     let (purged, end) = (self.purged, self.end)
     guard purged.nextIndex <= end.nextIndex else {
-      throw .damaged(
+      throw .corrupt(
         database.directory,
         "the log ends at \(Self.text(end)) and is purged to \(Self.text(purged))")
     }
     try database.scan(.log) { (cursor) throws(StorageError) in
       guard try cursor.seek(to: LogRow.key(purged.nextIndex)) else {
         guard end == purged else {
-          throw .damaged(
+          throw .corrupt(
             database.directory,
             "entries \(purged.nextIndex) to \(end?.index ?? 0) of the log are missing")
         }
@@ -41,14 +41,14 @@ extension LogState {
       }
       let first = try LogRow.block(at: cursor, of: database)
       guard first.run.first <= purged.nextIndex else {
-        throw .damaged(
+        throw .corrupt(
           database.directory,
           "the log begins at \(first.run.first) and should begin at \(purged.nextIndex)")
       }
       _ = try cursor.seekToLast()
       let last = try LogRow.block(at: cursor, of: database).run.lastLogID
       guard last == end else {
-        throw .damaged(
+        throw .corrupt(
           database.directory,
           "the last entry of the log is at \(last), and should be at \(Self.text(end))")
       }

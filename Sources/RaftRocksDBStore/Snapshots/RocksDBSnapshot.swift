@@ -69,7 +69,7 @@ final class RocksDBSnapshot: StoredSnapshot {
       let meta = snapshot.meta
       guard progress.next < snapshot.pieceCount else {
         guard progress.byteCount == meta.byteCount, progress.hash.value == meta.contentHash else {
-          throw .damaged(
+          throw .corrupt(
             snapshot.database.directory,
             "the snapshot at \(meta.lastLogID) has \(progress.byteCount) bytes with hash "
               + "\(progress.hash.value), and should have \(meta.byteCount) with \(meta.contentHash)"
@@ -79,7 +79,7 @@ final class RocksDBSnapshot: StoredSnapshot {
       }
       let key = SnapshotRow.piece(progress.next, of: snapshot.number)
       guard let piece = try snapshot.database.value(of: key, in: .snapshots) else {
-        throw .damaged(
+        throw .corrupt(
           snapshot.database.directory,
           "piece \(progress.next) of the snapshot at \(meta.lastLogID) is missing")
       }

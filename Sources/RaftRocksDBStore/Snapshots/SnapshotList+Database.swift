@@ -16,7 +16,7 @@ extension SnapshotList<RocksDBSnapshot> {
       while isAtRow {
         let key = cursor.key
         guard let number = Row.number(in: key), number < .max else {
-          throw .damaged(database.directory, "a snapshot has the key \(Row.text(key))")
+          throw .corrupt(database.directory, "a snapshot has the key \(Row.text(key))")
         }
         list.markUsed(number)
         if key.count == 8 {
@@ -37,7 +37,7 @@ extension SnapshotList<RocksDBSnapshot> {
     list.markUsed(newest ?? 0)
     if let newest, list.corruption == nil, !list.snapshots.contains(where: { $0.number == newest })
     {
-      list.corruption = .damaged(
+      list.corruption = .corrupt(
         database.directory, "snapshot \(newest), the newest one, is missing")
     }
     if !unfinished.isEmpty {

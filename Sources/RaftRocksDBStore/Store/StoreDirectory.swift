@@ -46,7 +46,7 @@ struct StoreDirectory: Sendable {
         || name.hasSuffix(".log")
     }
     guard remains.isEmpty else {
-      throw .damaged(
+      throw .corrupt(
         self.path, "the file CURRENT is missing, though there is \(remains.joined(separator: ", "))"
       )
     }

@@ -39,7 +39,7 @@ struct StoreOpening: Sendable {
   private func recognise(_ database: Database) throws(StorageError) -> StoreIdentity {
     let path = self.directory.path
     guard let found = try database.state(.identity, StoreIdentity.init(from:)) else {
-      throw .damaged(path, "it does not say which node it belongs to")
+      throw .corrupt(path, "it does not say which node it belongs to")
     }
     guard found.node == self.node else {
       throw StorageError(

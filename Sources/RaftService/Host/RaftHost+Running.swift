@@ -40,7 +40,7 @@ extension RaftHost {
     self.registry.host = self
     self.store.observe { [nodes] in
       nodes.node(of: $0)?.buildSnapshot()
-    } damage: { [logger] in
+    } corruption: { [logger] in
       logger.log(.error, "corruption found", ["reason": $0])
     }
     // In tasks of their own, which the cancellation of the work does not reach before their turn.

@@ -54,8 +54,8 @@ public struct Salvage: Sendable, CustomStringConvertible {
       throw StorageError(.foreign, "\(source) is not the data of node \(node): correct the node ID")
     }
     let snapshots = try view.snapshots(.everything)
-    let damage = try view.verifyLog().damage + snapshots.compactMap(\.damage)
-    if damage.isEmpty, source == target.path,
+    let corruption = try view.verifyLog().damage + snapshots.compactMap(\.damage)
+    if corruption.isEmpty, source == target.path,
       case .success(let kept) = try await Self.position(of: machine(source)),
       snapshots.last(where: { $0.meta != nil })?.isUsable(withDatabaseAt: kept) != false
     {
@@ -64,7 +64,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
     view.close()
     let lock = try target.lock()
     var salvage = Salvage(
-      source: source, losses: damage.map { "corrupt: \($0)" }, target: target, lock: lock)
+      source: source, losses: corruption.map { "corrupt: \($0)" }, target: target, lock: lock)
     do {
       let kept = try await salvage.copyDatabase(machine)
       try await salvage.copyStore(of: node, view.skippingCorruption(), snapshots, kept)

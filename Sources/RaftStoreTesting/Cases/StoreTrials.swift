@@ -54,13 +54,13 @@ struct StoreDevice: Sendable {
   /// Lets the device fail, or repairs it.
   var setBroken: (@Sendable (Bool) -> Void)?
   /// Changes bytes in copies of the location.
-  var damage: StoreDamage?
+  var corruption: StoreCorrupter?
 
   /// The device of a location.
   init<Factory: StoreFactory>(of place: Factory.Place, made by: Factory) {
     self.cut = (by as? any CrashingStoreFactory)?.cutter(of: place)
     self.setBroken = (by as? any FailingStoreFactory)?.breaker(of: place)
-    self.damage = (by as? any DamagingStoreFactory)?.damage(of: place)
+    self.corruption = (by as? any DamagingStoreFactory)?.damage(of: place)
   }
 }
 

@@ -24,7 +24,7 @@ struct FrameReader {
 
   /// The header and the body of the next frame; `nil` when the input is used up.
   ///
-  /// - Throws: `CodecError` if the header is invalid, damaged or of a newer version, or announces
+  /// - Throws: `CodecError` if the header is invalid, corrupt or of a newer version, or announces
   ///   too long a body. The connection must then be closed.
   mutating func next(
     in input: UnsafeRawBufferPointer, at offset: inout Int

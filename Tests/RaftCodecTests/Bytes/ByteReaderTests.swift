@@ -87,11 +87,11 @@ struct ByteReaderTests {
         upgrade this node
         """)
     #expect(error.isFromNewerFormat)
-    let damage = CodecError(.wrongChecksum(stated: 1, computed: 255), in: "a file", at: 0)
+    let corruption = CodecError(.wrongChecksum(stated: 1, computed: 255), in: "a file", at: 0)
     #expect(
-      damage.description
+      corruption.description
         == "a file at byte 0: the checksum is 0xff and not 0x1 as stated: the bytes were changed")
-    #expect(!damage.isFromNewerFormat)
+    #expect(!corruption.isFromNewerFormat)
   }
 
   @Test("A block's length is written in front of it")

@@ -132,7 +132,7 @@ struct LogRecordTests {
   }
 
   @Test("No bit of a record may change, and no byte may miss")
-  func damage() {
+  func corrupt() {
     for record in Self.all {
       let bytes = self.encode(record)
       expectEveryFlipRejected(of: bytes) { _ = try self.decode($0) }

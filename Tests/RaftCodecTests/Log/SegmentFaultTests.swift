@@ -50,7 +50,7 @@ struct SegmentFaultTests {
   }
 
   @Test("A fault in synced records is reported as corruption", arguments: 0..<60 as Range<UInt64>)
-  func damage(seed: UInt64) {
+  func corrupt(seed: UInt64) {
     var story = Story(seed: seed)
     guard story.vouched > SegmentHeader.size else { return }
     for _ in 0..<6 {

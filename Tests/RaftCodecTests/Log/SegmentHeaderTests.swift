@@ -51,7 +51,7 @@ struct SegmentHeaderTests {
   }
 
   @Test("No bit of a header may change, and no byte may miss")
-  func damage() {
+  func corrupt() {
     for header in [Self.header, Self.first] {
       expectEveryFlipRejected(of: header.encoded) { _ = try SegmentHeader(decoding: $0) }
       expectEveryPrefixRejected(of: header.encoded) { _ = try SegmentHeader(decoding: $0) }

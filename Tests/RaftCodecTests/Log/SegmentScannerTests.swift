@@ -58,7 +58,7 @@ struct SegmentScannerTests {
   }
 
   @Test("Any bit flipped in what a later record vouches for is corruption at that offset")
-  func damage() {
+  func corrupt() {
     let segment = Self.sealed()
     let vouched = segment.placed.dropLast()
     for index in vouched[0].range.lowerBound..<vouched[vouched.count - 1].range.upperBound {

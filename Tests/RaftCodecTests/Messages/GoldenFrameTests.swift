@@ -84,7 +84,7 @@ struct GoldenFrameTests {
   }
 
   @Test("No bit of a frame may change, and no byte may miss")
-  func damage() throws {
+  func corrupt() throws {
     for fixture in Self.fixtures {
       expectEveryFlipRejected(of: bytes(fixture)) { _ = try FrameTests.decode($0) }
       expectEveryPrefixRejected(of: bytes(fixture)) { _ = try FrameTests.decode($0) }

@@ -99,7 +99,7 @@ struct SnapshotFileTests {
   }
 
   @Test("No bit of a file may change, and no byte may miss")
-  func damage() throws {
+  func corrupt() throws {
     let (file, _) = self.encode(try Self.description(), [[1, 2, 3], [4, 5]])
     expectEveryFlipRejected(of: file) { _ = try self.decode($0) }
     expectEveryPrefixRejected(of: file) { _ = try self.decode($0) }

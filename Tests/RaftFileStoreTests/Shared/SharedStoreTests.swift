@@ -89,7 +89,7 @@ struct SharedStoreTests {
     let asked = Guarded<Set<UInt64>>([])
     life.store.observe { group in
       asked.withLock { _ = $0.insert(group) }
-    } damage: { _ in
+    } corruption: { _ in
     }
     try await life.create(3)
     for _ in 0..<40 { try await life.take(.append(term: 1, sizes: [500]), in: 3) }

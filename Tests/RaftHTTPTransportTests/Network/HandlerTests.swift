@@ -190,10 +190,10 @@ struct HandlerTests {
       var statuses: [HTTPStatus: Int] = [:]
       for round in 0..<3000 {
         let (route, body) = try Self.message(round, &values)
-        let damaged = Self.damaged(body, &values)
+        let corrupt = Self.corrupt(body, &values)
         let response = await handler.respond(
           to: HTTPRequest(
-            .post, route.rawValue, headers: contact.headers, body: damaged))
+            .post, route.rawValue, headers: contact.headers, body: corrupt))
         if route == .snapshotPiece, [.ok, .serviceUnavailable].contains(response.status) {
           // The node is asked beside the first pieces, and not about any that come too early.
           continue
@@ -240,7 +240,7 @@ struct HandlerTests {
   }
 
   /// The bytes with some of them changed, doubled, taken out, or cut off.
-  private static func damaged(_ bytes: [UInt8], _ values: inout RandomVocabulary) -> [UInt8] {
+  private static func corrupt(_ bytes: [UInt8], _ values: inout RandomVocabulary) -> [UInt8] {
     var bytes = bytes
     let marks = Array(#"{}[]",:0129-.eE\/untrf"#.utf8) + [0, 0x80, 0xFF]
     for _ in 0...values.number(0...2) where !bytes.isEmpty {

@@ -127,7 +127,7 @@ struct RecordedRunTests {
       error?.description == "this is no flight recording: it does not begin with RAFTFREC")
   }
 
-  @Test("What is damaged or missing in a recording is reported")
+  @Test("What is corrupt or missing in a recording is reported")
   func losses() async throws {
     var bytes = try await Self.recordedBytes(of: [1])[0]
     // The third record, and the end of the last one.

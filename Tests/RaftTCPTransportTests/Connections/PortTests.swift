@@ -38,9 +38,9 @@ struct PortTests {
         bytes: Array("GET / HTTP/1.1\r\n\r\n and so on and on".utf8),
         reason: "it sent an invalid message: a frame at byte 0"),
       Broken(
-        testDescription: "a corrupt header", bytes: RawFrame.damaged(at: 9), reason: "checksum"),
+        testDescription: "a corrupt header", bytes: RawFrame.corrupt(at: 9), reason: "checksum"),
       Broken(
-        testDescription: "a corrupt body", bytes: RawFrame.damaged(at: 40), reason: "checksum"),
+        testDescription: "a corrupt body", bytes: RawFrame.corrupt(at: 40), reason: "checksum"),
       Broken(
         testDescription: "a newer frame", bytes: RawFrame.changed(4, to: 2), reason: "version 2"),
       Broken(

@@ -79,7 +79,7 @@ enum RawFrame {
   }
 
   /// The frame with one bit turned, and the checksums as they were.
-  static func damaged(at place: Int) -> [UInt8] {
+  static func corrupt(at place: Int) -> [UInt8] {
     var bytes = self.bytes()
     bytes[place] ^= 1
     return bytes

@@ -154,7 +154,7 @@ struct CodableValueTests {
   }
 
   @Test("Bytes that are cut or changed are rejected or read, and never end the process")
-  func damage() throws {
+  func corrupt() throws {
     let bytes = self.encoded(Self.order)
     for length in bytes.indices {
       var reader = PayloadReader(bytes.prefix(length))

@@ -28,7 +28,7 @@ struct SnapshotFallbackTests {
 
   /// A disk with a node's log and two snapshots, and where the content of the newest one is
   /// corrupt.
-  private static func damagedDisk(entriesKept: Int) async throws -> SimulatedFileSystem {
+  private static func corruptDisk(entriesKept: Int) async throws -> SimulatedFileSystem {
     let disk = SimulatedFileSystem(journal: .nothing)
     _ = try await self.withNode(on: disk, entriesKept: entriesKept) { node in
       try await node.bootstrap(with: [TestCluster.member(1)])
@@ -50,7 +50,7 @@ struct SnapshotFallbackTests {
 
   @Test("With the entries behind it, the node has its whole state again, and keeps the evidence")
   func startsFromEarlier() async throws {
-    let disk = try await Self.damagedDisk(entriesKept: 1000)
+    let disk = try await Self.corruptDisk(entriesKept: 1000)
     #expect(try disk.names(in: Self.snapshots).count == 2)
     let ending = try await Self.withNode(on: disk, entriesKept: 1000) { node in
       try await node.until(.servingLeader)
@@ -62,7 +62,7 @@ struct SnapshotFallbackTests {
       try await node.until(.snapshot(atLeast: index))
     }
     #expect(ending.failure == .shutdown || ending.failure == nil)
-    // There are two sound ones again, so the damaged one is gone.
+    // There are two sound ones again, so the corrupt one is gone.
     #expect(try disk.names(in: Self.snapshots).count == 2)
     let view = try FileStoreView.open(directory: "/data", fileSystem: disk)
     #expect(try view.snapshots(.everything).allSatisfy { $0.damage == nil })
@@ -70,7 +70,7 @@ struct SnapshotFallbackTests {
 
   @Test("Without them it does not start, and says which file is corrupt")
   func rejectsGap() async throws {
-    let disk = try await Self.damagedDisk(entriesKept: 0)
+    let disk = try await Self.corruptDisk(entriesKept: 0)
     let newest = try #require(try disk.names(in: Self.snapshots).last)
     let ending = try await Self.withNode(on: disk, entriesKept: 0) { node in
       await #expect(throws: WaitError.self) {

@@ -193,7 +193,7 @@ struct RecordingTests {
     }
   }
 
-  @Test("One damaged header is made good by its copy; what is no recording is rejected")
+  @Test("One corrupt header is made good by its copy; what is no recording is rejected")
   func headers() throws {
     let bytes = try RecordedEngine(capacity: 3).bytes
     let header = try FlightRecording(bytes).header

@@ -13,7 +13,7 @@ struct ReadFailureTests {
     }, grantsVotes: true)
 
   @Test("Entries that a peer needs and the disk does not give back stop the node; none is made up")
-  func damaged() async throws {
+  func corrupt() async throws {
     var configuration = SoloNode.configuration
     configuration.tailBytesMax = 0
     let solo = try SoloNode(configuration, transport: Self.empty)

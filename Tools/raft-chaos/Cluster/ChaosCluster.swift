@@ -105,7 +105,7 @@ final class ChaosCluster: Sendable {
     }
   }
 
-  /// Starts a server again; the others can let it in if its data is damaged.
+  /// Starts a server again; the others can let it in if its data is corrupt.
   func start(_ server: ChaosServer) async throws(Failure) {
     try await server.start(
       others: self.servers.filter { $0.id != server.id }.map(\.place.api),

@@ -160,7 +160,7 @@ final class ChaosServer: Sendable {
   }
 
   /// The lines of its log that report corruption.
-  var wordsOnDamage: [String] {
+  var wordsOnCorruption: [String] {
     self.process.logLines.filter {
       $0.contains(" corruption found ") || $0.contains(" after corruption ")
     }.map(String.init)

@@ -82,7 +82,7 @@ extension Storm {
       self.tally.withLock { $0.count("emptied servers that voted again during the faults") }
     }
     var lost = self.emptied.withLock { $0 }.union([server.id])
-    if let damaged = self.damaged.withLock({ $0 }) { lost.insert(damaged) }
+    if let corrupt = self.corrupt.withLock({ $0 }) { lost.insert(corrupt) }
     return lost.count <= (self.cluster.launch.groups == nil ? Round.voters / 2 : 1)
   }
 
@@ -153,9 +153,9 @@ extension Storm {
   /// One server at a time: it is to be rebuilt from the others.
   private func flip(_ server: ChaosServer, _ chance: inout SeededGenerator) async throws(Failure) {
     guard await self.canLoseData(of: server) else { return }
-    let isFree = self.damaged.withLock { damaged in
-      guard damaged == nil || damaged == server.id else { return false }
-      damaged = server.id
+    let isFree = self.corrupt.withLock { corrupt in
+      guard corrupt == nil || corrupt == server.id else { return false }
+      corrupt = server.id
       return true
     }
     guard isFree, !server.isBeingRebuilt else { return }

@@ -16,7 +16,7 @@ struct Storm: Sendable {
   let tally: Guarded<Tally>
   let tell: @Sendable (String) -> Void
   /// The server whose data was corrupted: one in a round, since the others rebuild it.
-  let damaged = Guarded<NodeID?>(nil)
+  let corrupt = Guarded<NodeID?>(nil)
   /// The servers whose disks were emptied, and that were not seen as voters since.
   let emptied = Guarded<Set<NodeID>>([])
 

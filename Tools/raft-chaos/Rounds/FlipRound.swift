@@ -9,7 +9,7 @@ import RaftServing
 struct FlipRound: Sendable {
   /// How many voters the cluster has.
   private static let voters: Int = 3
-  /// How long a server may take to say that its data is damaged.
+  /// How long a server may take to say that its data is corrupt.
   private static let noticeLimit: Duration = .seconds(30)
   /// How many complete files of its log a server has before a bit is flipped.
   private static let segmentsMin = 2
@@ -34,7 +34,7 @@ struct FlipRound: Sendable {
       let server = self.cluster.servers[Int.random(in: 0..<Self.voters, using: &chance)]
       for number in 1...self.count where findings.isEmpty {
         let before = ledger.acknowledged.count
-        if let finding = try await self.damage(server, number, tally, &chance) {
+        if let finding = try await self.corrupt(server, number, tally, &chance) {
           findings.append(finding)
         } else if ledger.acknowledged.count == before {
           findings.append("no write was acknowledged while server \(server.id) was rebuilt")
@@ -61,19 +61,19 @@ struct FlipRound: Sendable {
   }
 
   /// Flips one bit and waits until the server is whole again; returns what is wrong.
-  private func damage(
+  private func corrupt(
     _ server: ChaosServer, _ number: Int, _ tally: Guarded<Tally>, _ chance: inout SeededGenerator
   ) async throws(Failure) -> String? {
     try await self.cluster.wait(for: "server \(server.id) to seal files of its log") {
       ((try? SealedData(in: server.data).segments().count) ?? 0) >= Self.segmentsMin
     }
     let rebuilt = server.rebuildCount
-    let wordCount = server.wordsOnDamage.count
+    let wordCount = server.wordsOnCorruption.count
     let isStopped = Bool.random(using: &chance)
     if isStopped { await server.process.kill() }
     guard let flip = try Storm.flip(server, withSnapshot: isStopped, &chance) else {
       try await self.cluster.start(server)
-      return try await self.damage(server, number, tally, &chance)
+      return try await self.corrupt(server, number, tally, &chance)
     }
     let state = isStopped ? "is down" : "runs"
     self.timeline.tell("\(number): server \(server.id) \(state), flipped: \(flip)")
@@ -81,7 +81,7 @@ struct FlipRound: Sendable {
     let start = ContinuousClock.now
     do throws(Failure) {
       try await self.cluster.wait(for: "the corruption to be reported", within: Self.noticeLimit) {
-        server.wordsOnDamage.count > wordCount && server.rebuildCount > rebuilt
+        server.wordsOnCorruption.count > wordCount && server.rebuildCount > rebuilt
           || !flip.isThere
       }
     } catch {
@@ -93,9 +93,9 @@ struct FlipRound: Sendable {
       return nil
     }
     let noticed = start.duration(to: .now)
-    guard server.wordsOnDamage[wordCount...].contains(where: { $0.contains(flip.path) }) else {
+    guard server.wordsOnCorruption[wordCount...].contains(where: { $0.contains(flip.path) }) else {
       return
-        "server \(server.id) names another file than \(flip): \(server.wordsOnDamage[wordCount])"
+        "server \(server.id) names another file than \(flip): \(server.wordsOnCorruption[wordCount])"
     }
     tally.withLock { $0.count(.bytesFlipped) }
     try await self.cluster.wait(for: "server \(server.id) to be rebuilt after \(flip)") {

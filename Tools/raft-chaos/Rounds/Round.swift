@@ -94,7 +94,7 @@ struct Round: Sendable {
     var findings = cluster.everyone.flatMap(\.process.failures)
     for server in cluster.everyone {
       let flipped = server.flips.map(\.path)
-      let unexplained = server.wordsOnDamage.first { line in
+      let unexplained = server.wordsOnCorruption.first { line in
         !flipped.contains { line.contains($0) }
       }
       if let unexplained {

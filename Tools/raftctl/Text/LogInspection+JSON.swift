@@ -26,7 +26,7 @@ extension LogInspection {
         writer.array(self.segments) { writer, segment in segment.write(to: &writer) }
       }
       writer.member("damage") { writer in
-        writer.array(self.damage) { writer, damage in damage.write(to: &writer) }
+        writer.array(self.damage) { writer, corruption in corruption.write(to: &writer) }
       }
     }
   }

@@ -71,7 +71,7 @@ extension LogInspection {
         "\n\(segment.path), bytes \(start) to \(end): an unfinished write; it was never reported as "
         + "durable, and the next start cuts it off.\n"
     }
-    for damage in self.damage { text += "\nCORRUPT \(damage)\n" }
+    for corruption in self.damage { text += "\nCORRUPT \(corruption)\n" }
     return self.damage.isEmpty ? text : text + "\n\(StoreDamage.advice).\n"
   }
 }

@@ -24,8 +24,8 @@ enum SnapshotText {
       }
     }
     for snapshot in snapshots {
-      guard let damage = snapshot.damage else { continue }
-      text += "\nCORRUPT \(damage)\n"
+      guard let corruption = snapshot.damage else { continue }
+      text += "\nCORRUPT \(corruption)\n"
     }
     return snapshots.contains { $0.damage != nil } ? text + "\n\(self.advice)\n" : text
   }
@@ -44,8 +44,8 @@ enum SnapshotText {
         writer.member("content_bytes", snapshot.meta?.byteCount)
         writer.member("content_hash", snapshot.meta.map { String($0.contentHash, radix: 16) })
         writer.member("damage") { writer in
-          if let damage = snapshot.damage {
-            damage.write(to: &writer)
+          if let corruption = snapshot.damage {
+            corruption.write(to: &writer)
           } else {
             writer.write(JSON.null)
           }

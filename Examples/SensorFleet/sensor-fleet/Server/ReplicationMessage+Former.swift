@@ -6,7 +6,7 @@ import SensorFleetModel
 extension ReplicationMessage {
   /// The message for a server of that version.
   ///
-  /// - Throws: ``MalformedBlock`` if a record is damaged.
+  /// - Throws: ``MalformedBlock`` if a record is corrupt.
   func formerBytes() throws(MalformedBlock) -> [UInt8] {
     var writer = PayloadWriter()
     writer.writeShort(self.fleet)

@@ -90,7 +90,7 @@ final class BlockFile: Sendable {
 
   // MARK: Reading
 
-  /// Opens a file; `nil` if it is damaged.
+  /// Opens a file; `nil` if it is corrupt.
   static func open(
     _ path: String, _ files: any FileSystem
   ) throws(FileError) -> (file: BlockFile, blocks: [StoredBlock])? {
@@ -144,7 +144,7 @@ final class BlockFile: Sendable {
       throw .file(error)
     }
     guard CRC32C.checksum(of: bytes) == block.checksum else {
-      throw .damaged("\(self.path): the block of shard \(block.shard) at byte \(block.offset)")
+      throw .corrupt("\(self.path): the block of shard \(block.shard) at byte \(block.offset)")
     }
     return bytes
   }

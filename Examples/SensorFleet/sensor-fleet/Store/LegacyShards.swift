@@ -70,7 +70,7 @@ enum LegacyShards {
     } catch {
       throw .file(error)
     }
-    if let gap { throw .damaged("records before \(gap)") }
+    if let gap { throw .corrupt("records before \(gap)") }
     return records
   }
 

@@ -62,7 +62,7 @@ final class ServerLog {
     var entries: [(index: UInt64, entry: LogEntry)] = []
     for (index, payload) in payloads {
       guard let entry = try? LogEntry(payload) else {
-        throw .damaged("\(directory): entry \(index)")
+        throw .corrupt("\(directory): entry \(index)")
       }
       entries.append((index, entry))
     }

@@ -76,7 +76,7 @@ final class ShardLog {
 
   private func extend(_ first: UInt64, _ point: LogPoint) throws(StoreError) {
     guard first == self.shape.last.sequence + 1, point.epoch >= self.shape.last.epoch else {
-      throw .damaged("shard \(self.shard): record \(first) does not follow \(self.shape.last)")
+      throw .corrupt("shard \(self.shard): record \(first) does not follow \(self.shape.last)")
     }
     self.shape.append(point)
   }
@@ -100,7 +100,7 @@ final class ShardLog {
     self.shape.truncate(after: sequence)
     let end = self.recent.last?.record.point ?? self.blocks.last?.point ?? .start
     guard end == self.shape.last else {
-      throw .damaged("shard \(self.shard): a primary contradicts acknowledged record \(end)")
+      throw .corrupt("shard \(self.shard): a primary contradicts acknowledged record \(end)")
     }
   }
 

@@ -72,7 +72,7 @@ extension ShardStore {
     in directory: String, _ files: any FileSystem
   ) throws(StoreError) -> [StoredBlock] {
     var blocks: [StoredBlock] = []
-    var damaged: String?
+    var corrupt: String?
     do throws(FileError) {
       for name in try files.names(in: directory) {
         let path = FilePath.joining(directory, name)
@@ -80,7 +80,7 @@ extension ShardStore {
           try files.remove(path)
         } else if name.hasSuffix(".blocks") {
           guard let found = try BlockFile.open(path, files) else {
-            damaged = path
+            corrupt = path
             break
           }
           blocks += found.blocks
@@ -89,7 +89,7 @@ extension ShardStore {
     } catch {
       throw .file(error)
     }
-    if let damaged { throw .damaged(damaged) }
+    if let corrupt { throw .corrupt(corrupt) }
     return blocks
   }
 

@@ -6,7 +6,7 @@ enum StoreError: Error, CustomStringConvertible {
   case file(FileError)
   case log(StorageError)
   /// The content of a file differs from what was written.
-  case damaged(String)
+  case corrupt(String)
   /// Bytes are as they were written, and cannot be read: a mistake of this program, as on all replicas.
   ///
   /// So it ends no server, or one after the other would.
@@ -21,7 +21,7 @@ enum StoreError: Error, CustomStringConvertible {
     switch self {
     case .file(let error): "\(error)"
     case .log(let error): error.message
-    case .damaged(let place):
+    case .corrupt(let place):
       "corrupt data, the disk cannot be trusted: \(place); use a new directory and node ID"
     case .unreadable(let place): "a mistake of sensor-fleet: it cannot read \(place)"
     }

@@ -97,7 +97,7 @@ final class StoreThread: Sendable {
   /// Runs a body that reads blocks, beside the jobs.
   ///
   /// - Returns: An error only if what was written cannot be read; `nil` if the store has ended, or ends
-  ///   because a block is damaged, or if the client has gone.
+  ///   because a block is corrupt, or if the client has gone.
   func read<Value: Sendable>(
     _ body: @escaping @Sendable () throws(StoreError) -> Value
   ) async -> Result<Value, StoreError>? {

@@ -174,7 +174,7 @@ struct MomentReader: Equatable, Sendable {
       count != 15 && moment(order, yearDigits: 4) != nil
         || isShort && moment(order, yearDigits: 2) != nil
     }
-    // A damaged date is no count, either.
+    // A corrupt date is no count, either.
     if isDate || count != 15 && (1970..<2100).contains(Int(text.prefix(4)) ?? 0) { throw ambiguous }
     return nil
   }

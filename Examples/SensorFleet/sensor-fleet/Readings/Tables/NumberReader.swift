@@ -24,7 +24,8 @@ struct NumberReader: Equatable, Sendable {
 
   /// Reads a cell.
   ///
-  /// - Throws: ``FieldError`` for this field if it has a number that is damaged or has two meanings.
+  /// - Throws: ``FieldError`` for this field if it has a number that is corrupt or has two
+  ///   meanings.
   mutating func read(_ cell: String, of field: String) throws(FieldError) -> Content {
     if let number = self.simple(cell) { return .number(number, unit: "") }
     let text = cell.withPlainSigns
@@ -39,27 +40,28 @@ struct NumberReader: Equatable, Sendable {
     guard ahead.isAtDigit else {
       // A limit such as <0.5 is more than a word.
       if cursor.take("<>~=$") != nil, cursor.rest.contains(where: \.isNumber) {
-        throw Self.damaged(cell, field)
+        throw Self.corrupt(cell, field)
       }
       return .text
     }
     if text.hasPrefix("0x"), let number = Double(text) { return .number(number, unit: "") }
-    guard let digits = Digits(&cursor) else { throw Self.damaged(cell, field) }
-    guard let plain = try self.plain(digits, cell, field) else { throw Self.damaged(cell, field) }
+    guard let digits = Digits(&cursor) else { throw Self.corrupt(cell, field) }
+    guard let plain = try self.plain(digits, cell, field) else { throw Self.corrupt(cell, field) }
     let exponent = Self.exponent(&cursor)
     if !hasMinus { hasMinus = cursor.take("-") != nil }
     cursor.skip(" ")
     let unit = cursor.rest
     guard Self.isUnit(unit), let number = Double((hasMinus ? "-" : "") + plain + exponent),
       number.isFinite
-    else { throw Self.damaged(cell, field) }
+    else { throw Self.corrupt(cell, field) }
     if plain.utf8.count > 15, let whole = Int(plain), Int(exactly: number.magnitude) != whole {
       throw FieldError(field, "'\(cell)' has more digits than can be stored")
     }
     return .number(number, unit: unit)
   }
 
-  /// Reads what almost all cells have: up to 15 digits, perhaps with a point whose meaning is clear.
+  /// Reads what almost all cells have: up to 15 digits, perhaps with a point whose meaning is
+  /// clear.
   private func simple(_ cell: String) -> Double? {
     let isPointClear =
       self.mark == .point || self.mark == nil && self.seen == [.point] && self.proven != .comma
@@ -77,7 +79,7 @@ struct NumberReader: Equatable, Sendable {
     return count < 16 ? Double(cell) : nil
   }
 
-  private static func damaged(_ cell: String, _ field: String) -> FieldError {
+  private static func corrupt(_ cell: String, _ field: String) -> FieldError {
     FieldError(field, "'\(cell)' is no number; the option skip leaves a column out")
   }
 

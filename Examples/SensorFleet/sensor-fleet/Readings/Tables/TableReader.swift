@@ -196,7 +196,7 @@ final class TableReader: ReadingsFile {
     return reading.parts
   }
 
-  /// Reads a cell: a text with digits is a damaged number among numbers, and a remark among words.
+  /// Reads a cell: a text with digits is a corrupt number among numbers, and a remark among words.
   private func content(
     of cell: String, in place: Int, named name: String
   ) throws(FieldError) -> NumberReader.Content {
@@ -216,7 +216,7 @@ final class TableReader: ReadingsFile {
       }
       return content
     } catch {
-      // A date is no damaged number, either.
+      // A date is no corrupt number, either.
       let isDate = Double(cell) == nil && (try? MomentReader().milliseconds(cell, of: name)) != nil
       guard isDate || self.words.contains(place) else { throw error }
       return .text

@@ -19,17 +19,17 @@ public protocol DamagingStoreFactory: StoreFactory {
 }
 
 /// The functions that corrupt the bytes at a location.
-struct StoreDamage: Sendable {
+struct StoreCorrupter: Sendable {
   let byteCount: @Sendable (StoreMedium) throws -> Int
-  let damaged: @Sendable (StoreMedium, Int) throws -> CrashImage
+  let corrupt: @Sendable (StoreMedium, Int) throws -> CrashImage
 }
 
 extension DamagingStoreFactory {
-  func damage(of place: any Sendable) -> StoreDamage? {
+  func damage(of place: any Sendable) -> StoreCorrupter? {
     guard let place = place as? Place else { return nil }
-    return StoreDamage(
+    return StoreCorrupter(
       byteCount: { try self.byteCount(of: $0, at: place) },
-      damaged: { medium, offset in
+      corrupt: { medium, offset in
         let copy = try self.copy(of: place, damaging: medium, at: offset)
         return CrashImage(
           open: { try await self.openStores(at: copy) },

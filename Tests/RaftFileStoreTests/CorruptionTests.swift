@@ -7,7 +7,7 @@ import TestPace
 import Testing
 
 @Suite("Torn tails are cut, corruption is rejected", .longRun)
-struct DamageTests {
+struct CorruptionTests {
   private static let log = "/data/node/log/"
   private static let first = log + "00000000000000000001.log"
 
@@ -113,7 +113,7 @@ struct DamageTests {
   }
 
   @Test("A flipped bit in any byte of a sealed log is reported as corruption, or is harmless")
-  func findsDamage() async throws {
+  func findsCorruption() async throws {
     let steps: [Step] = [
       .adopt(ClusterID(high: 3, low: 4)), .append(term: 1, sizes: [5, 6]), .vote(2),
       .append(term: 2, sizes: [7]),
@@ -138,7 +138,7 @@ struct DamageTests {
   // The start reads headers and indexes of complete segments. What is between is found when it is
   // read: entries at once, by whoever wants them, everything else when the log is verified.
   @Test("Corruption of any segment but the last is reported, wherever it is")
-  func findsDamageInEarlierSegment() async throws {
+  func findsCorruptionInEarlierSegment() async throws {
     let steps: [Step] = (1...6).map { _ in .append(term: 1, sizes: [60]) } + [.vote(2)]
     let (disk, model) = try await Self.disk(after: steps + steps, segmentSize: 600)
     let names = try disk.names(in: "/data/node/log")
@@ -214,8 +214,8 @@ struct DamageTests {
     #expect(try !disk.names(in: "/data/node/log").contains("00000000000000000001.log"))
   }
 
-  @Test("An entry damaged after the log was loaded is rejected when it is read, the others are not")
-  func findsDamageWhenReading() async throws {
+  @Test("An entry corrupt after the log was loaded is rejected when it is read, the others are not")
+  func findsCorruptionWhenReading() async throws {
     let steps: [Step] = (1...3).map { _ in .append(term: 1, sizes: [60]) }
     let (disk, model) = try await Self.disk(after: steps)
     let open = try await OpenStore.open(disk)

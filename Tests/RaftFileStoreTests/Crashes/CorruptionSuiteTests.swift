@@ -8,7 +8,7 @@ import Testing
 
 /// A part of this runs with all tests; `make crash-suite` runs the whole.
 @Suite("Crash suite: decay of every byte that holds the log together, and of any others", .longRun)
-struct DamageSuiteTests {
+struct CorruptionSuiteTests {
   /// The offsets of the records in a segment's file, by their content.
   private struct Map {
     /// Everything but the payloads of entries: headers, votes, indexes and what else there is.
@@ -84,9 +84,9 @@ struct DamageSuiteTests {
       let open = try await OpenStore.open(disk, segmentSize: 1400, allocation: allocation)
       do {
         #expect(try await open.contents() == model, "\(place) of \(path)")
-        let damage = try await open.store.log.verify().damage
-        #expect(damage.isEmpty == !vouched, "\(place) of \(path)")
-        #expect(damage.allSatisfy { $0.message.contains(path) }, "\(place) of \(path)")
+        let corruption = try await open.store.log.verify().damage
+        #expect(corruption.isEmpty == !vouched, "\(place) of \(path)")
+        #expect(corruption.allSatisfy { $0.message.contains(path) }, "\(place) of \(path)")
       } catch {
         await open.store.close()
         throw error

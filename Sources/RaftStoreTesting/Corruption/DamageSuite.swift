@@ -25,13 +25,13 @@ public enum DamageSuite {
       let before = bench.model
       bench.append(count: 1)
       try await bench.settle()
-      try await bench.expectLogDamageTold([bench.model, before])
+      try await bench.expectLogCorruptionReported([bench.model, before])
     },
     rule("Damage to a snapshot is an error, and is never returned as content") { bench in
       let meta = StoreBench.meta(at: 10)
       let content = StoreBench.content(700, seed: 1)
       try await bench.store(meta, pieces: StoreBench.pieces(content, [300]))
-      try await bench.expectSnapshotDamageTold(meta, content: content)
+      try await bench.expectSnapshotCorruptionReported(meta, content: content)
     },
   ]
 
@@ -46,10 +46,10 @@ public enum DamageSuite {
 
 extension StoreBench {
   /// The greatest number of changed bytes in one case.
-  private static let damagesMax = 600
+  private static let corruptionsMax = 600
 
   /// Corrupts the log, and expects an error or one of these models.
-  fileprivate func expectLogDamageTold(_ possible: [LogModel]) async throws {
+  fileprivate func expectLogCorruptionReported(_ possible: [LogModel]) async throws {
     try await self.expectTold(.log) { stores in
       let found = try await LogAfterPowerCut(stores.log)
       try found.expectOne(of: possible[...])
@@ -57,7 +57,9 @@ extension StoreBench {
   }
 
   /// Corrupts the snapshots, and expects an error or this snapshot.
-  fileprivate func expectSnapshotDamageTold(_ meta: SnapshotMeta, content: [UInt8]) async throws {
+  fileprivate func expectSnapshotCorruptionReported(_ meta: SnapshotMeta, content: [UInt8])
+    async throws
+  {
     try await self.expectTold(.snapshots) { stores in
       guard let latest = try await stores.snapshots.latest() else {
         throw ExpectationFailure(expected: "an error, or the snapshot", found: "no snapshot")
@@ -69,17 +71,17 @@ extension StoreBench {
   private func expectTold(
     _ medium: StoreMedium, _ look: (StorePair) async throws -> Void
   ) async throws {
-    guard let damage = self.device.damage else {
+    guard let corruption = self.device.corruption else {
       throw ExpectationFailure(expected: "a DamagingStoreFactory", found: "another one")
     }
     await self.close()
-    let byteCount = try damage.byteCount(medium)
+    let byteCount = try corruption.byteCount(medium)
     guard byteCount > 0 else {
       throw ExpectationFailure(expected: "bytes of the \(medium) to corrupt", found: "none")
     }
-    let step = (byteCount + Self.damagesMax - 1) / Self.damagesMax
+    let step = (byteCount + Self.corruptionsMax - 1) / Self.corruptionsMax
     for offset in stride(from: 0, to: byteCount, by: step) {
-      let copy = try damage.damaged(medium, offset)
+      let copy = try corruption.corrupt(medium, offset)
       do {
         try await Self.look(into: copy, look)
       } catch {
