@@ -93,7 +93,7 @@ extension ConnectionSecurity {
       "raft_certificate_expiry_seconds", self.timeUntilExpiry?.components.seconds,
       "The time until the certificate in use, or one of its issuers, expires.")
     page.gauge(
-      "raft_certificate_trouble", self.provider.hasTrouble ? 1 : 0,
+      "raft_certificate_trouble", self.provider.hasFault ? 1 : 0,
       "Whether the certificate is unusable, or its replacement was rejected.")
     return page.text
   }

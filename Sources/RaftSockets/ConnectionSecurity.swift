@@ -116,7 +116,7 @@ package protocol SecurityProvider: Sendable {
   func connect(to address: SocketAddress, member: UInt64?) -> any SecureChannel
   var timeUntilExpiry: Duration? { get }
   /// Whether the certificate in use has a fault, or its replacement was rejected.
-  var hasTrouble: Bool { get }
+  var hasFault: Bool { get }
   /// Checks the certificates for this server from now on; returns the key for ``withdraw(_:)``.
   func enroll(_ server: SecuredServer) -> Int
   func withdraw(_ key: Int)

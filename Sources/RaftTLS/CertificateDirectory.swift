@@ -64,7 +64,7 @@ struct CertificateDirectory: SecurityProvider {
 
   var timeUntilExpiry: Duration? { self.files.value.own?.validity.rest }
 
-  var hasTrouble: Bool {
+  var hasFault: Bool {
     !self.users.rules.faults(of: self.files.value).isEmpty || self.files.isRejected
   }
 

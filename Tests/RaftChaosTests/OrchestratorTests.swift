@@ -98,12 +98,12 @@ struct OrchestratorTests {
 
   @Test("A status is healthy only if exactly the deployed servers vote, without problems")
   func status() throws {
-    func leader(_ id: String = "2", voter: Bool = true, trouble: String = "null", of all: [String])
+    func leader(_ id: String = "2", voter: Bool = true, fault: String = "null", of all: [String])
       throws -> String?
     {
       let json = """
         {"leader":\(id),"nodes":[{"id":1,"raft_addr":"a"},{"id":2,"raft_addr":"b","members":[\
-        {"raft_addr":"a","voter":\(voter),"trouble":\(trouble)},\
+        {"raft_addr":"a","voter":\(voter),"trouble":\(fault)},\
         {"raft_addr":"b","voter":true,"trouble":null}]}]}
         """
       return try Deployment.healthyLeader(inStatus: json, of: all)
@@ -111,7 +111,7 @@ struct OrchestratorTests {
     #expect(try leader(of: ["b", "a"]) == "b")
     #expect(try leader("null", of: ["a", "b"]) == nil)
     #expect(try leader(voter: false, of: ["a", "b"]) == nil)
-    #expect(try leader(trouble: "\"its log is shorter\"", of: ["a", "b"]) == nil)
+    #expect(try leader(fault: "\"its log is shorter\"", of: ["a", "b"]) == nil)
     #expect(try leader(of: ["b"]) == nil)
     #expect(try leader(of: ["a", "b", "c"]) == nil)
   }

@@ -71,8 +71,8 @@ struct RefillTests {
       try await Program.command("/bin/mv", "\(data)-older", data)
       try await server.start()
 
-      let trouble = "node \(id) is not up to date: the peer lost entries"
-      #expect(try await Program.await { try await run("status").output.contains(trouble) })
+      let fault = "node \(id) is not up to date: the peer lost entries"
+      #expect(try await Program.await { try await run("status").output.contains(fault) })
       let refilled = try await run("refill", "\(id)")
       #expect(refilled.ending == .exited(0))
       #expect(refilled.output == "server \(id) may receive the lost entries again\n")

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("A service on the leader alone", .realTime, .timeLimit(.minutes(5)))
 struct LeaderServiceTests {
-  private struct Trouble: Error, Equatable {}
+  private struct Fault: Error, Equatable {}
 
   /// Runs each server with its service in a group of its own, and shuts all groups down after the
   /// body.
@@ -76,12 +76,12 @@ struct LeaderServiceTests {
   @Test("An error of the work ends it, and the group")
   func fails() async throws {
     try await Trio.with { trio in
-      let work = LeaderService(on: trio.servers[0].node) { _ in throw Trouble() }
+      let work = LeaderService(on: trio.servers[0].node) { _ in throw Fault() }
       try await trio.run(trio.servers[1...]) {
         let group = ServiceGroup(services: [trio.servers[0], work], logger: trio.loggers[0])
         let end = Task { try await group.run() }
         try await trio.servers[0].node.bootstrap(with: trio.servers.map(\.member))
-        await #expect(throws: Trouble()) { try await end.value }
+        await #expect(throws: Fault()) { try await end.value }
       }
     }
   }

@@ -227,7 +227,7 @@ struct ReadinessTests {
   }
 
   @Test("A host that serves its groups is ready without the directory's majority or a broken group")
-  func troubleElsewhere() async throws {
+  func faultElsewhere() async throws {
     try await HostGroup.with { hosts in
       try await hosts[1].createGroup("own", on: [1], within: Self.limit)
       try await hosts[1].createGroup("shared", within: Self.limit)

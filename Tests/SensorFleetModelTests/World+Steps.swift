@@ -14,7 +14,7 @@ extension World {
     let isRunning = self.processes[id]!.isRunning
     let isLed = !leaders.isEmpty
     if self.dice.roll(16) == 0 { self.merge(shard, at: id) }
-    if self.dice.roll(1000) < self.roughness { try self.trouble(shard, leader, id) }
+    if self.dice.roll(1000) < self.roughness { try self.injectFault(shard, leader, id) }
     switch self.dice.roll(1000) {
     case 0..<120 where isRunning: self.follow(id)
     case 120..<220 where isLed: try self.write(shard, at: leader)
@@ -27,13 +27,13 @@ extension World {
     case 900..<945 where isRunning: self.renew(id)
     case 945..<970 where isLed: try self.read(shard, at: leader)
     case 970..<980 where isLed: self.ask(shard, at: leader)
-    case 980..<984: try self.trouble(shard, leader, id)
+    case 980..<984: try self.injectFault(shard, leader, id)
     case 984..<992: try self.mend(id)
     default: try self.recall(shard)
     }
   }
 
-  private mutating func trouble(
+  private mutating func injectFault(
     _ shard: ShardID, _ leader: ServerID, _ id: ServerID
   ) throws(Breach) {
     switch self.dice.roll(10) {

@@ -3,7 +3,7 @@ extension EngineDriver {
   mutating func publish() {
     self.pruneDigests()
     self.closeForgottenLinks()
-    let trouble = self.presentStorageTrouble()
+    let fault = self.presentStorageFault()
     var isNews = false
     let clock = self.core.wallClock
     let picture = self.engine.picture()
@@ -12,10 +12,10 @@ extension EngineDriver {
       applied: self.engine.applied, contactEnd: picture.leaderContactEnd, at: self.now)
     var isRollbackNews = false
     let changed = self.core.board.update { metrics in
-      isNews = metrics.storageTrouble != trouble
+      isNews = metrics.storageTrouble != fault
       isRollbackNews = picture.isRolledBack && !metrics.isRolledBack
       var changed = metrics.show(
-        &self.engine, picture, durableVote: self.durableVote, trouble, self.states.divergences,
+        &self.engine, picture, durableVote: self.durableVote, fault, self.states.divergences,
         by: clock)
       Metrics.put(self.catchUp.dueIndex, &metrics.dueIndex, .committed, &changed)
       Metrics.put(self.catchUp.hasCaughtUp, &metrics.hasCaughtUp, .applied, &changed)
@@ -42,7 +42,7 @@ extension EngineDriver {
       core.hosting?.note(self.engine.vote, isLeader: self.engine.isLeader, pause: self.pause)
     }
     if self.isHosted, changed.contains(.membership) { self.noteMembership() }
-    if isNews, core.events.isWatched { self.tell([.storage(trouble)]) }
+    if isNews, core.events.isWatched { self.tell([.storage(fault)]) }
     guard self.isMeasuring || core.events.isWatched else { return }
     let metrics = core.board.latest
     if self.isMeasuring { self.setGauges(metrics, changed) }
@@ -56,7 +56,7 @@ extension Metrics {
   /// It runs in every turn, and few values change in one, so a value is written only if it differs.
   fileprivate mutating func show(
     _ engine: inout Engine, _ picture: EnginePicture, durableVote: Vote,
-    _ storageTrouble: StorageTrouble?, _ divergences: [StateDivergence], by clock: WallClock
+    _ storageFault: StorageTrouble?, _ divergences: [StateDivergence], by clock: WallClock
   ) -> MetricsParts {
     var changed: MetricsParts = []
     Self.put(engine.vote, &self.vote, .vote, &changed)
@@ -71,7 +71,7 @@ extension Metrics {
     Self.put(engine.log.purged, &self.purged, .log, &changed)
     Self.put(durableVote, &self.flushed.vote, .flushed, &changed)
     Self.put(picture.durableLogID, &self.flushed.logID, .flushed, &changed)
-    Self.put(storageTrouble, &self.storageTrouble, .flushed, &changed)
+    Self.put(storageFault, &self.storageTrouble, .flushed, &changed)
     Self.put(engine.committed, &self.committed, .committed, &changed)
     Self.put(engine.committedHeard, &self.committedHeard, .committed, &changed)
     Self.put(picture.clusterCommitIndex, &self.clusterCommitted, .committed, &changed)
@@ -147,7 +147,7 @@ extension Metrics.Replication {
     self.init(
       id: peer().id, matched: peer().matched.flatMap { log.logID(at: $0) },
       acknowledgedAt: peer().acknowledgedAt.map { clock.timestamp(of: $0) },
-      trouble: peer().trouble, phase: Metrics.Phase(peer().state),
+      trouble: peer().fault, phase: Metrics.Phase(peer().state),
       replacedBy: peer().replacedBy)
     guard let support = peer().support, support.isAnnounced else { return }
     self.machineVersion = Int(support.machineVersion)

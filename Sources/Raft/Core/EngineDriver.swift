@@ -241,7 +241,7 @@ struct EngineDriver {
   }
 
   /// The fault of the storage: a stalled or nearly full disk; `nil` if it is healthy.
-  mutating func presentStorageTrouble() -> StorageTrouble? {
+  mutating func presentStorageFault() -> StorageTrouble? {
     if let since = self.engine.stalledSinceNow() {
       return .stalled(since: self.core.timestamp(of: since))
     }

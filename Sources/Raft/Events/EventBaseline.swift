@@ -10,7 +10,7 @@ struct EventBaseline {
   private var committed = LoggedMembership.none
   private var removedAt: LogID?
   private var purged: LogID?
-  private var troubles: [NodeID: PeerTrouble] = [:]
+  private var faults: [NodeID: PeerTrouble] = [:]
 
   init() {}
 
@@ -25,11 +25,11 @@ struct EventBaseline {
     self.committed = engine.membership.committed
     self.removedAt = engine.removedAt
     self.purged = engine.log.purged
-    var troubles: [NodeID: PeerTrouble] = [:]
+    var faults: [NodeID: PeerTrouble] = [:]
     if let lead = engine.lead {
-      for progress in lead.progress { troubles[progress.id] = progress.trouble }
+      for progress in lead.progress { faults[progress.id] = progress.fault }
     }
-    self.troubles = troubles
+    self.faults = faults
   }
 
   /// Whether the engine is still in this state, as after most steps; it copies nothing.
@@ -42,14 +42,14 @@ struct EventBaseline {
       self.committed.logID == engine.membership.committed.logID,
       self.removedAt == picture.removedAt, self.purged == engine.log.purged
     else { return false }
-    guard !engine.leaderships.isEmpty else { return self.troubles.isEmpty }
+    guard !engine.leaderships.isEmpty else { return self.faults.isEmpty }
     var count = 0
     for place in engine.leaderships[0].progress.indices {
-      guard let trouble = engine.leaderships[0].progress[place].trouble else { continue }
-      guard self.troubles[engine.leaderships[0].progress[place].id] == trouble else { return false }
+      guard let fault = engine.leaderships[0].progress[place].fault else { continue }
+      guard self.faults[engine.leaderships[0].progress[place].id] == fault else { return false }
       count += 1
     }
-    return count == self.troubles.count
+    return count == self.faults.count
   }
 
   /// The changes since this state, causes before effects.
@@ -71,9 +71,9 @@ struct EventBaseline {
     if let entry = now.removedAt, self.removedAt != entry { changes.append(.removed(at: entry)) }
     if let logID = now.purged, self.purged != logID { changes.append(.logPurged(through: logID)) }
     if self.state == now.state {
-      for id in Set(self.troubles.keys).union(now.troubles.keys).sorted()
-      where self.troubles[id] != now.troubles[id] {
-        changes.append(.trouble(of: id, now.troubles[id]))
+      for id in Set(self.faults.keys).union(now.faults.keys).sorted()
+      where self.faults[id] != now.faults[id] {
+        changes.append(.trouble(of: id, now.faults[id]))
       }
     }
     return changes

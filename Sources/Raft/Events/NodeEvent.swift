@@ -119,7 +119,7 @@ extension NodeEvent.Change: CustomStringConvertible {
     case .membership(let membership): "membership \(membership)"
     case .membershipCommitted(let membership): "committed membership \(membership)"
     case .removed(let logID): "removed from the cluster at \(logID)"
-    case .trouble(let peer, let trouble?): "node \(peer): \(trouble)"
+    case .trouble(let peer, let fault?): "node \(peer): \(fault)"
     case .trouble(let peer, nil): "node \(peer): replication recovered"
     case .stateDiverged(let divergence): "\(divergence)"
     case .stateAgrees(let peer, let index): "node \(peer): the state agrees at \(index)"
@@ -136,7 +136,7 @@ extension NodeEvent.Change: CustomStringConvertible {
     case .snapshotInstalled(let logID): "snapshot installed through \(logID)"
     case .logTruncated(let logID): "log cut after \(text(logID))"
     case .logPurged(let logID): "log purged through \(logID)"
-    case .storage(let trouble?): "\(trouble)"
+    case .storage(let fault?): "\(fault)"
     case .storage(nil): "the log store has recovered"
     case .stopped(let failure): "stopped: \(failure)"
     }

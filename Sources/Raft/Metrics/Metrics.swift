@@ -157,14 +157,14 @@ extension Metrics: CustomStringConvertible {
       node \(self.id) \(self.state)\(self.role == .witness ? " (witness)" : "") \(self.vote) leader \
       \(self.leader.map(String.init(describing:)) ?? "-") last \(text(self.lastLogID)) committed \
       \(text(self.committed)) applied \(text(self.applied)) snapshot \(text(self.snapshot)) \
-      membership \(self.effectiveMembership)\(self.troubles)
+      membership \(self.effectiveMembership)\(self.faults)
       """
   }
 }
 
 extension Metrics {
   /// What an operator should know, with what to do.
-  private var troubles: String {
+  private var faults: String {
     var text = ""
     for peer in self.replication {
       guard let life = peer.replacedBy else { continue }
@@ -179,7 +179,7 @@ extension Metrics {
     }
     for skew in self.clockSkews { text += "; \(skew)" }
     if let pause = self.pause { text += "; \(pause)" }
-    if let trouble = self.storageTrouble { text += "; \(trouble)" }
+    if let fault = self.storageTrouble { text += "; \(fault)" }
     if let entry = self.removedAt { text += "; removed from the cluster at \(entry)" }
     if let failure = self.failure { text += "; \(failure)" }
     return text

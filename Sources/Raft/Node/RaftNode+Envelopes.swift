@@ -61,7 +61,7 @@ private struct EnvelopesRequest: Request {
     // A new leader first learns which libraries its peers have.
     let lacking = driver.engine.membersWithoutEnvelopes
     let isAwaited = driver.engine.lead?.progress.contains {
-      $0.support == nil && ($0.trouble == nil || lacking.contains($0.id))
+      $0.support == nil && ($0.fault == nil || lacking.contains($0.id))
     }
     guard isAwaited != true || !driver.expectsFirstResponses() else { return nil }
     guard lacking.isEmpty else { return lacking }

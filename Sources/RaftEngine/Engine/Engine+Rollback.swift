@@ -35,7 +35,7 @@ extension Engine {
   /// The position that a rolled-back peer lost, which heartbeats carry so that it detects the
   /// rollback; `nil` for other peers.
   func lostPosition(of progress: Progress) -> LogID? {
-    guard case .lostData(let confirmed)? = progress.trouble else { return nil }
+    guard case .lostData(let confirmed)? = progress.fault else { return nil }
     return self.log.logID(at: confirmed) ?? self.log.purged
   }
 

@@ -69,7 +69,7 @@ package struct Progress: Hashable, Sendable {
   /// How many requests in a row have failed.
   var failures = 0
   /// Why replication to the peer is failing.
-  package internal(set) var trouble: PeerTrouble?
+  package internal(set) var fault: PeerTrouble?
   /// For a peer that lost entries: the first entry that was appended after this became known.
   var refillFence: LogIndex?
   /// The most entries in one append, after the peer found one too large.
@@ -249,7 +249,7 @@ package struct Progress: Hashable, Sendable {
     guard self.pause?.cause != .tooLarge else { return }
     self.failures = 0
     self.pause = nil
-    if case .failing(let failure) = self.trouble, failure != .tooLarge { self.trouble = nil }
+    if case .failing(let failure) = self.fault, failure != .tooLarge { self.fault = nil }
   }
 
   /// Measures round trip and bandwidth; call it before the append is removed from those in flight.

@@ -31,13 +31,13 @@ extension MetricsReport: JSONShape {
       writer.member("committed_membership_config", self.committedMembership)
       self.writePeers("heartbeat", to: &writer) { $0.acknowledgedAt?.nanoseconds }
       self.writePeers("replication", to: &writer) { $0.matched }
-      self.writeTroubles(to: &writer)
+      self.writeFaults(to: &writer)
       if let cluster = self.cluster { writer.member("cluster", cluster) }
       writer.member("has_quorum_contact", self.hasQuorumContact)
       if let entry = self.removedAt { writer.member("removed_at", entry) }
       if let target = self.transferTarget { writer.member("transfer_target", target) }
       self.writeDivergences(to: &writer)
-      if let trouble = self.storageTrouble { writer.member("storage_trouble", trouble) }
+      if let fault = self.storageTrouble { writer.member("storage_trouble", fault) }
       if self.machineVersion > 1 { writer.member("machine_version", self.machineVersion) }
       if let pause = self.pause { writer.member("apply_pause", pause) }
       self.writeClockSkews(to: &writer)
@@ -70,14 +70,14 @@ extension MetricsReport: JSONShape {
     }
   }
 
-  private func writeTroubles(to writer: inout JSONWriter) {
-    let troubles = (self.rows ?? []).compactMap { peer in
+  private func writeFaults(to writer: inout JSONWriter) {
+    let faults = (self.rows ?? []).compactMap { peer in
       peer.trouble.map { (id: peer.id, text: $0) }
     }
-    guard !troubles.isEmpty else { return }
+    guard !faults.isEmpty else { return }
     writer.member("replication_troubles") { writer in
       writer.object { writer in
-        for trouble in troubles { writer.member(String(trouble.id.rawValue), trouble.text) }
+        for fault in faults { writer.member(String(fault.id.rawValue), fault.text) }
       }
     }
   }
@@ -122,7 +122,7 @@ extension MetricsReport: JSONShape {
       "committed_membership_config", as: LoggedMembership.self)
     let peers = try Self.peers(
       heartbeats: json.optional("heartbeat"), replication: json.optional("replication"),
-      troubles: json.optional("replication_troubles"), replaced: json.optional("replaced"))
+      faults: json.optional("replication_troubles"), replaced: json.optional("replaced"))
     // Servers of the first release do not list themselves.
     let id = self.id
     self.own = peers?.first { $0.id == id }
@@ -146,7 +146,7 @@ extension MetricsReport: JSONShape {
 
   /// Joins the tables by node number.
   private static func peers(
-    heartbeats: JSONNode?, replication: JSONNode?, troubles: JSONNode?, replaced: JSONNode?
+    heartbeats: JSONNode?, replication: JSONNode?, faults: JSONNode?, replaced: JSONNode?
   ) throws(JSONError) -> [Peer]? {
     guard heartbeats != nil || replication != nil else { return nil }
     var peers: [NodeID: Peer] = [:]
@@ -164,9 +164,9 @@ extension MetricsReport: JSONShape {
         peers[id, default: Peer(id: id, matched: nil, acknowledgedAt: nil)].matched = matched
       }
     }
-    if let troubles {
-      for (name, value) in try troubles.members() {
-        let id = try NodeID(name: name, of: troubles)
+    if let faults {
+      for (name, value) in try faults.members() {
+        let id = try NodeID(name: name, of: faults)
         peers[id]?.trouble = try value.string()
       }
     }

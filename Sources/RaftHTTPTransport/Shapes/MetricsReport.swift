@@ -145,8 +145,8 @@ public struct MetricsReport: Hashable, Sendable {
       self.peers = metrics.replication.map { peer in
         Peer(
           id: peer.id, matched: peer.matched, acknowledgedAt: peer.acknowledgedAt,
-          trouble: peer.trouble.map { trouble in
-            metrics.refusals[peer.id].map { "\(trouble); it says: \($0)" } ?? "\(trouble)"
+          trouble: peer.trouble.map { fault in
+            metrics.refusals[peer.id].map { "\(fault); it says: \($0)" } ?? "\(fault)"
           },
           replacedBy: peer.replacedBy)
       }

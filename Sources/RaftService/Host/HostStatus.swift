@@ -157,10 +157,10 @@ extension HostStatus.Group {
     } else if isMoving {
       self.problem = "its replicas are changing"
     } else if let peer = metrics?.replication.first(where: { $0.trouble != nil }),
-      let trouble = peer.trouble,
+      let fault = peer.trouble,
       !self.isSilent
     {
-      self.problem = "server \(peer.id): \(trouble)"
+      self.problem = "server \(peer.id): \(fault)"
     }
   }
 }

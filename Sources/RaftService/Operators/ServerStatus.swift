@@ -74,17 +74,17 @@ extension ServerStatus.MemberState {
     let peer = metrics.replication.first { $0.id == member.id }
     let isSelf = member.id == metrics.id && metrics.state == .leader
     let matched = isSelf ? metrics.lastLogID : peer?.replacedBy == nil ? peer?.matched : nil
-    let trouble: String? =
+    let fault: String? =
       if peer?.replacedBy != nil {
         "its data was replaced, so it does not count until it has joined again"
-      } else if let trouble = peer?.trouble {
-        metrics.refusals[member.id].map { "\($0)" } ?? "\(trouble)"
+      } else if let fault = peer?.trouble {
+        metrics.refusals[member.id].map { "\($0)" } ?? "\(fault)"
       } else {
         peer?.isPaused == true ? "it has paused applying" : nil
       }
     self.init(
       member: member, isVoter: metrics.effectiveMembership.membership?.isVoter(member.id) == true,
       lag: matched.map { max(0, $0.index.next.distance(to: metrics.lastLogID.nextIndex)) },
-      trouble: trouble)
+      trouble: fault)
   }
 }

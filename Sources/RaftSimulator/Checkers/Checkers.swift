@@ -126,7 +126,7 @@ struct Checkers {
     guard let lead = node.engine.lead,
       let progress = lead.progress(of: peer.id)
     else { return }
-    if case .lostData(let confirmed)? = progress.trouble {
+    if case .lostData(let confirmed)? = progress.fault {
       try self.progressSafety.missing(
         confirmed, at: peer.id, by: node.engine.vote.leader, hasLost: peer.hasBeenEmptied)
     }

@@ -6,13 +6,13 @@ import RaftEngine
 final class FailoverRun {
   private let world: World
   private let scenario: Scenario
-  private let trouble: FailoverTrouble
+  private let fault: FailoverTrouble
   /// How long the run looks on.
   private let span: Int64
 
-  init(_ study: FailoverStudy, _ trouble: FailoverTrouble, seed: UInt64) {
-    let nodeCount = max(study.nodeCount, trouble.nodesMin)
-    self.trouble = trouble
+  init(_ study: FailoverStudy, _ fault: FailoverTrouble, seed: UInt64) {
+    let nodeCount = max(study.nodeCount, fault.nodesMin)
+    self.fault = fault
     self.span = study.span.nanoseconds
     self.scenario = Scenario(seed: seed, profile: .calm, nodeCount: nodeCount)
     let delay = study.networkDelay.nanoseconds
@@ -28,7 +28,7 @@ final class FailoverRun {
       return try self.play()
     } catch {
       throw Violation(
-        property: error.property, evidence: "\(self.trouble): \(error.evidence)",
+        property: error.property, evidence: "\(self.fault): \(error.evidence)",
         scenario: self.scenario, step: self.world.steps, time: self.world.now)
     }
   }
@@ -63,7 +63,7 @@ final class FailoverRun {
   private func injectFault(at leader: SimulatedNode) throws(Finding) {
     let others = self.world.nodes.map(\.id).filter { $0 != leader.id }
     let one = others[self.world.dice.below(others.count)]
-    switch self.trouble {
+    switch self.fault {
     case .crash: self.world.losePower(leader, .someWrites)
     case .deaf: self.cut { $1 == one }
     case .mute: self.cut { from, _ in from == one }

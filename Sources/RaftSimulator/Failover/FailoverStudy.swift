@@ -77,12 +77,12 @@ public struct FailoverStudy: Sendable {
   ///
   /// - Throws: The ``Violation`` of the first run in which a checker complains.
   public func run(
-    _ trouble: FailoverTrouble, seeds: ClosedRange<UInt64>
+    _ fault: FailoverTrouble, seeds: ClosedRange<UInt64>
   ) throws(Violation) -> Result {
-    let bound = trouble.bound(isPreVoteEnabled: self.configuration.isPreVoteEnabled)
-    var result = Result(trouble: trouble, bound: bound, timeBound: self.time(of: bound))
+    let bound = fault.bound(isPreVoteEnabled: self.configuration.isPreVoteEnabled)
+    var result = Result(trouble: fault, bound: bound, timeBound: self.time(of: bound))
     for seed in seeds {
-      let run = FailoverRun(self, trouble, seed: seed)
+      let run = FailoverRun(self, fault, seed: seed)
       let (time, changes) = try run.outcome()
       result.times.append(.nanoseconds(time))
       result.changesMax = max(result.changesMax, changes)

@@ -31,7 +31,7 @@ extension World {
   /// Ends all faults and makes every node a voter again; then one fault sequence runs alone.
   func plotRespite() {
     guard self.now >= self.undisturbedUntil + 20_000 * milliseconds else { return }
-    self.liftTroubles()
+    self.liftFaults()
     self.trace(.fault, "a respite begins", mark: .troublesEnd)
     self.undisturbedUntil = self.now + 6000 * milliseconds
     self.schedule(.respite(.init()), in: 1000 * milliseconds)

@@ -2,7 +2,7 @@ import Raft
 
 /// Commands that inject or end a fault, or trigger an action of a node.
 extension TranscriptRunner {
-  func trouble(_ command: TranscriptCommand) throws(CommandError) {
+  func injectFault(_ command: TranscriptCommand) throws(CommandError) {
     switch command {
     case .elect(let id): self.cluster.elect(try self.running(id))
     case .snapshot(let id): self.cluster.buildSnapshot(try self.running(id))
@@ -26,7 +26,7 @@ extension TranscriptRunner {
       self.cluster.resume(id)
     case .fail(let id): self.cluster.failDisk(try self.running(id))
     default:
-      try self.troubleNetwork(command)
+      try self.injectNetworkFault(command)
     }
   }
 
@@ -43,7 +43,7 @@ extension TranscriptRunner {
     }
   }
 
-  private func troubleNetwork(_ command: TranscriptCommand) throws(CommandError) {
+  private func injectNetworkFault(_ command: TranscriptCommand) throws(CommandError) {
     switch command {
     case .cut(let one, let other, let ways):
       try self.set(true, one, other, ways)

@@ -215,7 +215,7 @@ final class TranscriptRunner {
       try self.checkUp(append.to)
       self.cluster.tell(append, call: self.call(label))
     default:
-      try self.trouble(command)
+      try self.injectFault(command)
     }
   }
 }

@@ -24,7 +24,7 @@ extension World {
   /// Clients go on at first; when fresh calls have succeeded they stop, and all members must reach
   /// the same state.
   func runThroughRecovery() throws(Finding) {
-    self.endTroubles()
+    self.endFaults()
     let fresh = self.calls.count
     try self.recover { () throws(Finding) in try self.checkServing(since: fresh) }
     self.phase = .quiet
@@ -58,14 +58,14 @@ extension World {
     }
   }
 
-  private func endTroubles() {
+  private func endFaults() {
     self.phase = .healing
-    self.liftTroubles()
+    self.liftFaults()
     self.trace(.fault, "the faults end", mark: .troublesEnd)
   }
 
   /// Ends all faults of the network, the nodes and the disks, and starts the nodes that are down.
-  func liftTroubles() {
+  func liftFaults() {
     self.network.heal()
     self.network.conditions = .init()
     self.releaseHeldPackets()

@@ -32,7 +32,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   /// How many connections were tried since the last response to a message.
   private var attempts = 0
   /// The reason of the last failure; the same reason is logged only once in a row.
-  private var lastTrouble: String?
+  private var lastFault: String?
   private var silence: ResettableDeadline?
   private let silenceMax: Duration?
   private var isEnded = false
@@ -208,8 +208,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   }
 
   private func report(_ reason: String) {
-    self.peer.report(reason, isNews: reason != self.lastTrouble)
-    self.lastTrouble = reason
+    self.peer.report(reason, isNews: reason != self.lastFault)
+    self.lastFault = reason
   }
 
   private func respondToWaiting(_ failure: LaneFailure) {
@@ -239,7 +239,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
         while let (header, body) = try self.reader.next(in: input, at: &offset) {
           let frame = try Frame(header, body: body)
           self.attempts = 0
-          self.lastTrouble = nil
+          self.lastFault = nil
           self.inFlight.removeValue(forKey: frame.exchange)?.response(.success(frame.message))
         }
         // The response may have closed the connection.
@@ -263,8 +263,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
       self.failed("no response to the request for frames: \(connection.error(for: reason))")
     case .open(let own) where own === connection:
       self.lost(
-        "\(connection.error(for: reason))", isTrouble: reason != .finished || !self.inFlight.isEmpty
-      )
+        "\(connection.error(for: reason))", isFault: reason != .finished || !self.inFlight.isEmpty)
     default:
       break
     }
@@ -286,16 +285,16 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
       self.failed(reason)
     case .open(let connection):
       connection.close()
-      self.lost(reason, isTrouble: true)
+      self.lost(reason, isFault: true)
     case .closed, .pausing, .dialing:
       break
     }
   }
 
   /// Handles the end of an open connection; the outcome of messages without a response is unknown.
-  private func lost(_ reason: String, isTrouble: Bool) {
+  private func lost(_ reason: String, isFault: Bool) {
     self.silence?.end()
-    if isTrouble { self.report(reason) }
+    if isFault { self.report(reason) }
     // Pause if the peer accepts connections but never responds.
     if self.attempts == 0 { self.stage = .closed } else { self.pause() }
     self.respondToAsked(.connectionLost(reason))

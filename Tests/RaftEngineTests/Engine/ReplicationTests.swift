@@ -202,7 +202,7 @@ struct ReplicationTests {
 
   @Test("The pause of an unreachable peer doubles up to a limit")
   func pauses() {
-    let pauses = TroubleTests.pauses(.unreachable, count: 8)
+    let pauses = ProblemTests.pauses(.unreachable, count: 8)
     #expect(pauses == [50, 100, 200, 400, 800, 1000, 1000, 1000])
   }
 

@@ -83,7 +83,7 @@ struct ReportShapeTests {
   }
 
   @Test("A leader's metrics show what keeps a peer from getting what it lacks")
-  func troubles() throws {
+  func faults() throws {
     var report = try read(MetricsReport.self, Self.follower)
     report.id = 1
     report.peers = [
@@ -139,7 +139,7 @@ struct ReportShapeTests {
   }
 
   @Test("Metrics say what makes the storage unfit to lead by, if anything does")
-  func storageTrouble() throws {
+  func storageFault() throws {
     var report = try read(MetricsReport.self, Self.follower)
     #expect(report.storageTrouble == nil)
     report.storageTrouble = "nearly full"

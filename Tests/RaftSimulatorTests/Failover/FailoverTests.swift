@@ -9,11 +9,11 @@ struct FailoverTests {
   @Test(
     "Under every fault a new leader comes in time, or none is made that nobody needs",
     arguments: FailoverTrouble.allCases, [true, false])
-  func isKept(_ trouble: FailoverTrouble, isPreVoteEnabled: Bool) throws {
+  func isKept(_ fault: FailoverTrouble, isPreVoteEnabled: Bool) throws {
     var configuration = Configuration()
     configuration.isPreVoteEnabled = isPreVoteEnabled
     let study = FailoverStudy(configuration, span: .seconds(4))
-    let result = try study.run(trouble, seeds: 1...2)
+    let result = try study.run(fault, seeds: 1...2)
     #expect(result.isKept, "\(result)")
     #expect(result.times.count == 2)
   }

@@ -14,7 +14,7 @@ struct LeadershipTests {
     func add(_ line: String) { self.lines.withLock { $0.append(line) } }
   }
 
-  struct Trouble: Error, Equatable {}
+  struct Fault: Error, Equatable {}
 
   /// A node that never ran, so that a test may show whatever metrics it likes.
   private static func show(_ leadership: LeaderID?, on node: RaftNode<GatedLedger>) {
@@ -81,10 +81,10 @@ struct LeadershipTests {
   func failure() async throws {
     let node = try SoloNode().node
     Self.show(LeaderID(term: 1, node: 1), on: node)
-    let watch = outcome { () async throws(Trouble) in
-      try await node.whileLeading { (_) async throws(Trouble) in throw Trouble() }
+    let watch = outcome { () async throws(Fault) in
+      try await node.whileLeading { (_) async throws(Fault) in throw Fault() }
     }
-    #expect(await watch.value.failure == Trouble())
+    #expect(await watch.value.failure == Fault())
   }
 
   @Test("Cancelling the watch cancels the work and waits for it")

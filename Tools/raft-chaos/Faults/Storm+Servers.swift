@@ -42,7 +42,7 @@ extension Storm {
       self.note(kind, "server \(server.id)")
       await self.sleep(0...800, &chance)
     default:
-      try await self.trouble(server, kind, &chance)
+      try await self.injectFault(server, kind, &chance)
     }
     try await self.cluster.start(server)
     if kind == .killed || kind == .powerCut || kind == .diskEmptied {
@@ -107,7 +107,7 @@ extension Storm {
   }
 
   /// Has the disk of a server reject, fail or hang.
-  private func trouble(
+  private func injectFault(
     _ server: ChaosServer, _ kind: FaultKind, _ chance: inout SeededGenerator
   ) async throws(Failure) {
     let control = server.control

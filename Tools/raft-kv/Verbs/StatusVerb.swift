@@ -75,7 +75,7 @@ struct StatusVerb {
       if leader.machineVersion > 1 { output += "machine version \(leader.machineVersion)\n" }
       for skew in leader.clockSkews { notes += "\(skew)\n" }
       for peer in leader.peers ?? [] {
-        if let trouble = peer.trouble { notes += "node \(peer.id) is not up to date: \(trouble)\n" }
+        if let problem = peer.trouble { notes += "node \(peer.id) is not up to date: \(problem)\n" }
       }
       for peer in leader.peers ?? [] where peer.replacedBy != nil {
         notes += "node \(peer.id): its data was replaced, it does not count: join it again\n"

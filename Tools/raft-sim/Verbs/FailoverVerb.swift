@@ -48,9 +48,9 @@ struct FailoverVerb: Equatable {
       configuration.isPreVoteEnabled = isPreVoteEnabled
       let study = FailoverStudy(
         configuration, nodeCount: self.nodeCount, networkDelay: .milliseconds(self.networkDelay))
-      for trouble in FailoverTrouble.allCases {
+      for fault in FailoverTrouble.allCases {
         do {
-          let result = try study.run(trouble, seeds: self.seeds)
+          let result = try study.run(fault, seeds: self.seeds)
           self.write(result, isPreVoteEnabled)
           isKept = isKept && result.isKept
         } catch {

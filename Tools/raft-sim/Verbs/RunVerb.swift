@@ -25,10 +25,10 @@ struct RunVerb {
       progress.show("\(tally.runCount) of \(count) runs, \(tally.speed) steps/s")
       return tally.violationCount < Self.violationsMax
     }
-    let trouble = runner.run()
+    let fault = runner.run()
     progress.clear()
-    if let trouble {
-      Output.writeError("raft-sim: \(trouble); try fewer --jobs\n")
+    if let fault {
+      Output.writeError("raft-sim: \(fault); try fewer --jobs\n")
       return 1
     }
     return self.finish(tally)

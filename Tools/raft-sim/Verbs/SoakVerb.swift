@@ -49,13 +49,13 @@ struct SoakVerb {
   private func soak(_ scenario: Scenario, _ seeds: ClosedRange<UInt64>) -> Int32? {
     var tally = Tally(scenario)
     var found: Violation?
-    let trouble = Runner(scenario: scenario, seeds: seeds, jobs: self.options.jobs) { report in
+    let fault = Runner(scenario: scenario, seeds: seeds, jobs: self.options.jobs) { report in
       tally.add(report)
       found = found ?? report.violation
       return found == nil
     }.run()
-    if let trouble {
-      Output.writeError("raft-sim: \(trouble); try fewer --jobs\n")
+    if let fault {
+      Output.writeError("raft-sim: \(fault); try fewer --jobs\n")
       return 1
     }
     if let found {

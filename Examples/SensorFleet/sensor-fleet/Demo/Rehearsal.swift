@@ -9,7 +9,7 @@ import SensorFleetModel
 /// One run of faults under load, after which all acknowledged readings must exist.
 struct Rehearsal: Sendable {
   /// The kinds of faults.
-  enum Trouble: String, CaseIterable, Sendable {
+  enum FaultKind: String, CaseIterable, Sendable {
     case primaryKilled = "primary killed"
     case backupKilled = "backup killed"
     case leaderKilled = "leader of the log killed"
@@ -24,7 +24,7 @@ struct Rehearsal: Sendable {
     /// Those of one run: the failures, and half of what operators do or meet.
     ///
     /// Two successive seeds have all of them.
-    static func troubles(of seed: UInt64) -> [Trouble] {
+    static func faults(of seed: UInt64) -> [FaultKind] {
       [.primaryKilled, .backupKilled, .leaderKilled, .primaryStopped, .partition, .wrongClock]
         + (seed % 2 == 0 ? [.left, .moved] : [.emptied, .diskFull])
     }
@@ -32,7 +32,7 @@ struct Rehearsal: Sendable {
 
   /// The results of a run.
   struct Tally: Sendable {
-    var troubles: [Trouble: Int] = [:]
+    var faults: [FaultKind: Int] = [:]
     var acknowledged = 0
     var unknown = 0
     var epochs = 0
@@ -63,9 +63,9 @@ struct Rehearsal: Sendable {
     var tally = Tally()
     do throws(Failure) {
       try await self.wait(until: ledger, has: 500)
-      for trouble in Trouble.troubles(of: self.seed).shuffled(using: &chance) {
-        try await self.play(trouble, &chance)
-        tally.troubles[trouble, default: 0] += 1
+      for fault in FaultKind.faults(of: self.seed).shuffled(using: &chance) {
+        try await self.play(fault, &chance)
+        tally.faults[fault, default: 0] += 1
         try await self.wait(until: ledger, has: ledger.count + 200)
       }
     } catch {
@@ -102,17 +102,17 @@ struct Rehearsal: Sendable {
 
   // MARK: Faults
 
-  private func play(_ trouble: Trouble, _ chance: inout SeededChance) async throws(Failure) {
+  private func play(_ fault: FaultKind, _ chance: inout SeededChance) async throws(Failure) {
     guard let fleet = await self.rig.configuration(),
       let shard = fleet.shards.filter({ $0.primary != nil && $0.inSync.count > 1 })
         .randomElement(using: &chance)
     else {
       // No shard is stable at the moment; wait and try again.
       try await self.rig.settle("something to disturb")
-      return try await self.play(trouble, &chance)
+      return try await self.play(fault, &chance)
     }
     let pause = Duration.milliseconds(.random(in: 300...2500, using: &chance))
-    switch trouble {
+    switch fault {
     case .primaryKilled:
       try await self.kill(shard.primary, "the primary of shard \(shard.shard)", pause)
     case .backupKilled:

@@ -30,7 +30,7 @@ struct VerifyVerb: Equatable, Sendable {
       }
       guard report.code == .done else { return report }
       let found = tally.withLock { $0 }
-      total.troubles.merge(found.troubles) { $0 + $1 }
+      total.faults.merge(found.faults) { $0 + $1 }
       total.acknowledged += found.acknowledged
       total.unknown += found.unknown
       total.epochs += found.epochs
@@ -41,7 +41,7 @@ struct VerifyVerb: Equatable, Sendable {
       ["readings of unknown outcome", "\(total.unknown)"],
       ["epochs with acknowledgements, each by one server", "\(total.epochs)"],
     ]
-    rows += Rehearsal.Trouble.allCases.map { [$0.rawValue, "\(total.troubles[$0] ?? 0)"] }
+    rows += Rehearsal.FaultKind.allCases.map { [$0.rawValue, "\(total.faults[$0] ?? 0)"] }
     return Report(output: TextTable.aligned(rows, left: 1))
   }
 }

@@ -27,7 +27,7 @@ extension FleetNode {
   private func runOwnershipRenewal(_ logger: NodeLogger) async {
     var told = ""
     var wasFull = false
-    var trouble = ""
+    var fault = ""
     while !Task.isCancelled {
       if await self.departIfRemoved() { return }
       if self.host.isFull != wasFull {
@@ -36,11 +36,11 @@ extension FleetNode {
           wasFull ? .error : .notice, wasFull ? "disk is full" : "disk has room again",
           ["directory": self.data])
       }
-      let present = self.host.store.tally.withLock { $0.trouble }
-      if present != trouble, !present.isEmpty {
+      let present = self.host.store.tally.withLock { $0.fault }
+      if present != fault, !present.isEmpty {
         logger.log(.error, "merging old readings failed", ["reason": present])
       }
-      trouble = present
+      fault = present
       do throws(LeaderError) {
         try await self.makeReachable()
         try await self.yieldIfFull()

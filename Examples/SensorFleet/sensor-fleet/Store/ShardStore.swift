@@ -17,7 +17,7 @@ final class ShardStore {
     /// Whether so many records wait in memory to be merged that new readings must wait.
     var isBacklogged = false
     /// Why records are not merged; empty if they are.
-    var trouble = ""
+    var fault = ""
   }
 
   /// How much room readings leave for the log of the cluster, and for the records that begin

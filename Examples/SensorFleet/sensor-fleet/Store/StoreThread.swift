@@ -186,13 +186,13 @@ final class StoreThread: Sendable {
   ) {
     self.threadState.isMerging = false
     do throws(StoreError) {
-      self.threadState.store.tally.trouble = ""
+      self.threadState.store.tally.fault = ""
       try self.threadState.store.install(
         try result.get(), of: round, durable: self.threadState.durable)
     } catch {
       guard error.isOwnMistake else { return self.fail(error) }
       // The log keeps what is not merged.
-      self.threadState.store.tally.trouble = error.description
+      self.threadState.store.tally.fault = error.description
       self.threadState.store.nextLook = SteadyClock.now + Self.mergingPause
     }
   }

@@ -51,7 +51,7 @@ final class NodeFaults: @unchecked Sendable {
     self.noteCutLinks()
     for station in self.cluster.stations {
       station.pausedUntil = self.world.now
-      station.machine = MachineTrouble()
+      station.machine = MachineFaults()
       station.disk.latency = self.world.profile.diskLatency
       station.disk.failsNextFlush = false
       station.disk.failsNextSnapshot = false
@@ -68,7 +68,7 @@ final class NodeFaults: @unchecked Sendable {
     case .wipe: self.wipe(station)
     case .restart: self.restart(station)
     case .isolation, .isolateLeader, .split, .oneWay, .loss, .slowNetwork:
-      self.troubleNetwork(fault, at: station)
+      self.injectNetworkFault(fault, at: station)
     case .brokenConnections:
       let peer = self.cluster.leader ?? station
       self.tell("its connections break, but it keeps running", peer)
@@ -217,7 +217,7 @@ final class NodeFaults: @unchecked Sendable {
 
   // MARK: Network
 
-  private func troubleNetwork(_ fault: NodeFault, at station: NodeStation) {
+  private func injectNetworkFault(_ fault: NodeFault, at station: NodeStation) {
     let network = self.cluster.network
     let others = self.cluster.stations.filter { $0.id != station.id }
     switch fault {

@@ -16,7 +16,7 @@ final class NodeStation: @unchecked Sendable {
   /// Until when the machine stands still.
   var pausedUntil: Int64 = 0
   /// How slow the state machine is, and whether it fails.
-  var machine = MachineTrouble()
+  var machine = MachineFaults()
 
   init(id: NodeID, world: NodeWorld) {
     self.id = id
@@ -63,7 +63,7 @@ final class NodeStation: @unchecked Sendable {
 }
 
 /// What is wrong with a state machine.
-struct MachineTrouble {
+struct MachineFaults {
   /// How long each apply takes at most, in nanoseconds.
   var delayMax: Int64 = 0
   /// Whether the next apply throws.

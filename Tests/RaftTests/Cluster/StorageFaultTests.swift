@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 @Suite("Leaders whose storage has a fault hand over", .timeLimit(.minutes(5)))
-struct StorageTroubleTests {
+struct StorageFaultTests {
   private static var configuration: Configuration {
     var configuration = TestCluster.configuration
     configuration.diskStallLimit = .milliseconds(500)
@@ -74,10 +74,10 @@ struct StorageTroubleTests {
       let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
       var told: [StorageTrouble?] = []
       for await event in stream {
-        guard case .storage(let trouble) = event.change else { continue }
-        told.append(trouble)
-        if trouble == nil { break }
-        #expect(solo.node.metrics.storageTrouble == trouble || solo.node.metrics.failure != nil)
+        guard case .storage(let fault) = event.change else { continue }
+        told.append(fault)
+        if fault == nil { break }
+        #expect(solo.node.metrics.storageTrouble == fault || solo.node.metrics.failure != nil)
         // A leader whom nobody could follow leads on.
         #expect(solo.node.metrics.state == .leader)
         solo.log.release()

@@ -25,15 +25,15 @@ extension Progress {
 
   /// Whether the peer's log lacks entries that it had acknowledged.
   package var hasLostData: Bool {
-    if case .lostData? = self.trouble { return true }
+    if case .lostData? = self.fault { return true }
     return false
   }
 
   /// Records a failed request as the peer's fault, unless a later request got a response.
   mutating func recordFailure(_ failure: PeerFailure, message: UInt64) {
     guard message > self.acknowledgedMessage else { return }
-    switch self.trouble {
-    case .failing?, nil: self.trouble = .failing(failure)
+    switch self.fault {
+    case .failing?, nil: self.fault = .failing(failure)
     case .entryTooLarge?, .lostData?: break
     }
   }
@@ -58,7 +58,7 @@ extension Progress {
       self.pause = Pause(until: now.advanced(byNanoseconds: backoff.longest), cause: failure)
     case .tooLarge:
       guard let append, append.first < append.through else {
-        if let append { self.trouble = .entryTooLarge(append.first) }
+        if let append { self.fault = .entryTooLarge(append.first) }
         self.pauseLonger(failure, at: now, backoff)
         return
       }
@@ -79,7 +79,7 @@ extension Progress {
     // Raises the entry limit slowly, because each attempt that is too large wastes a whole message.
     self.entriesMax = self.entriesMax.flatMap { $0 < 1 << 20 ? $0 + max(1, $0 / 8) : nil }
     guard !self.hasLostData else { return }
-    self.trouble = nil
+    self.fault = nil
     self.failures = 0
     self.pause = nil
   }
@@ -96,7 +96,7 @@ extension Progress {
   mutating func lostData() {
     guard let confirmed = self.matched else { return }
     self.becomeProbe()
-    self.trouble = .lostData(confirmed: confirmed)
+    self.fault = .lostData(confirmed: confirmed)
     self.matched = nil
     self.acknowledgedAt = nil
     self.acknowledgedMessage = 0

@@ -3,12 +3,12 @@ import Testing
 
 /// Requests that fail, and peers that lose data.
 @Suite("Faults of peers")
-struct TroubleTests {
+struct ProblemTests {
   private static let own = LeaderID.led(1, by: 1)
 
-  private func trouble(_ leader: Fixture, _ peer: NodeID = 2) -> PeerTrouble? {
+  private func fault(_ leader: Fixture, _ peer: NodeID = 2) -> PeerTrouble? {
     guard let lead = leader.engine.lead else { return nil }
-    return lead.progress(of: peer)?.trouble
+    return lead.progress(of: peer)?.fault
   }
 
   /// How long the leader waits, in milliseconds, after each of several such failures in a row.
@@ -68,11 +68,11 @@ struct TroubleTests {
       _ = leader.step(.elapsed)
     }
     _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[2]!))
-    #expect(self.trouble(leader) == .failing(.unreachable))
+    #expect(self.fault(leader) == .failing(.unreachable))
     leader.advance(by: 50)
     // The heartbeat gets through.
     #expect(leader.acknowledge(2, through: Self.own.at(1)).appends.count == 1)
-    #expect(self.trouble(leader) == nil)
+    #expect(self.fault(leader) == nil)
     // And the next failure is the first one again.
     _ = leader.step(.peerFailed(.unreachable, leader.sentAppends[2]!))
     #expect(leader.advance(by: 50).appends.contains { $0.hasPrefix("2:") })
@@ -84,11 +84,11 @@ struct TroubleTests {
     leader.advance(by: 50)
     let heartbeat = leader.sent[2]!
     #expect(leader.step(.peerFailed(.refused, heartbeat)) == [])
-    #expect(self.trouble(leader) == .failing(.refused))
+    #expect(self.fault(leader) == .failing(.refused))
     #expect(leader.propose().appends.first == "2: after T1-N1.1 through 2")
     _ = leader.acknowledge(2)
     #expect(leader.step(.peerFailed(.lost, heartbeat)) == [])
-    #expect(self.trouble(leader) == nil)
+    #expect(self.fault(leader) == nil)
   }
 
   private func rejectSize(_ leader: inout Fixture) -> [String] {
@@ -103,21 +103,21 @@ struct TroubleTests {
     #expect(half == ["2: after T1-N1.1 through 3"])
     let one = self.rejectSize(&leader)
     #expect(one == ["2: after T1-N1.1 through 2"])
-    #expect(self.trouble(leader) == .failing(.tooLarge))
+    #expect(self.fault(leader) == .failing(.tooLarge))
     let none = self.rejectSize(&leader)
     #expect(none == [])
-    #expect(self.trouble(leader) == .entryTooLarge(2))
+    #expect(self.fault(leader) == .entryTooLarge(2))
     // Heartbeats get through all the time, and do not hurry it.
     leader.time += 10
     _ = leader.step(.readRequested(.readIndex, leader.ticket()))
     #expect(leader.acknowledge(2, through: Self.own.at(1)).appends == [])
-    #expect(self.trouble(leader) == .entryTooLarge(2))
+    #expect(self.fault(leader) == .entryTooLarge(2))
     #expect(leader.advance(by: 50).appends.first == "2: after T1-N1.1 through 2")
     // Somebody raised the limit.
     let sent = leader.sentAppends[2]!
     let commands = leader.step(.appendResponded(.matched(through: Self.own.at(2)), sent))
     #expect(commands.appends == ["2: after T1-N1.2 through 4"])
-    #expect(self.trouble(leader) == nil)
+    #expect(self.fault(leader) == nil)
   }
 
   // MARK: Lost data
@@ -134,7 +134,7 @@ struct TroubleTests {
     var leader = Fixture.leader()
     let forgotten = self.forget(&leader)
     #expect(forgotten.appends == [])
-    #expect(self.trouble(leader) == .lostData(confirmed: 1))
+    #expect(self.fault(leader) == .lostData(confirmed: 1))
     #expect(leader.propose().appends == ["3: after T1-N1.1 through 2"])
     leader.replicate(to: 2)
     #expect(leader.engine.committed == Self.own.at(1))
@@ -144,7 +144,7 @@ struct TroubleTests {
     #expect(!leader.engine.hasQuorumContact)
     _ = leader.acknowledge(3)
     #expect(leader.engine.hasQuorumContact && leader.engine.committed == Self.own.at(2))
-    #expect(self.trouble(leader)?.description.contains("lost entries through 1") == true)
+    #expect(self.fault(leader)?.description.contains("lost entries through 1") == true)
   }
 
   @Test("If that is allowed the peer starts over; its earlier responses mean nothing any more")
@@ -161,7 +161,7 @@ struct TroubleTests {
         "2: after start through 1"
       ])
     #expect(leader.acknowledge(2).appends == [])
-    #expect(self.trouble(leader) == nil)
+    #expect(self.fault(leader) == nil)
   }
 
   @Test("Somebody may let one peer start over, once; only the leader, only if it lost something")
@@ -177,7 +177,7 @@ struct TroubleTests {
     let commands = leader.step(.reversionAllowed(2, ticket))
     #expect(commands.appends == ["2: after T0-N1.0 through 1"])
     #expect(commands.responses == [.reversionAllowed])
-    #expect(self.trouble(leader) == nil)
+    #expect(self.fault(leader) == nil)
     var follower = Fixture.follower()
     let asked = follower.ticket()
     #expect(
@@ -197,7 +197,7 @@ struct TroubleTests {
     _ = leader.step(.appendResponded(.matched(through: Self.own.at(1)), append))
     let rejection = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
     _ = leader.step(.appendResponded(rejection, heartbeat))
-    #expect(self.trouble(leader) == nil)
+    #expect(self.fault(leader) == nil)
     #expect(leader.propose().appends.contains("2: after T1-N1.1 through 2"))
   }
 }

@@ -2,13 +2,13 @@ import Raft
 import Testing
 
 @Suite("Clusters in one process report why replication to a peer fails")
-struct TroubleTests {
+struct ProblemTests {
   /// Waits until the leader says this of the peer.
   private func wait(
-    for trouble: PeerTrouble?, of peer: NodeID, at leader: TestCluster.Node
+    for fault: PeerTrouble?, of peer: NodeID, at leader: TestCluster.Node
   ) async throws {
     try await leader.until("fault of \(peer)") { metrics in
-      metrics.replication.contains { $0.id == peer && $0.trouble == trouble }
+      metrics.replication.contains { $0.id == peer && $0.trouble == fault }
     }
   }
 
