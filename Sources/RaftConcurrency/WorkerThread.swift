@@ -81,15 +81,15 @@ package final class WorkerThread: Sendable {
   }
 
   private static func serve(_ work: Monitor<Work>, whenIdle: (after: Int64, job: Job)?) {
-    var patience: Int64?
+    var timeout: Int64?
     while true {
-      switch work.wait(atMost: patience, for: self.nextAction) {
+      switch work.wait(atMost: timeout, for: self.nextAction) {
       case .jobs(let jobs):
         for job in jobs { job() }
-        patience = whenIdle?.after
+        timeout = whenIdle?.after
       case nil:
         whenIdle?.job()
-        patience = nil
+        timeout = nil
       case .end:
         let ending = work.withLock { work in
           work.hasEnded = true

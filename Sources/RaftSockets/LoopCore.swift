@@ -135,8 +135,8 @@ final class LoopCore {
   // MARK: Turns
 
   /// Waits for events until the next timer; with `.poll`, does not wait.
-  func pollEvents(_ patience: Patience) {
-    let timeout = patience == .poll ? 0 : self.patience()
+  func pollEvents(_ timeLimit: WaitLimit) {
+    let timeout = timeLimit == .poll ? 0 : self.timeout()
     let count = raft_wait(self.queue, self.events, Int32(Self.eventsMax), timeout)
     self.now = MonotonicClock.now()
     precondition(count >= 0 || errno == EINTR, "waiting for events failed: errno \(errno)")
@@ -154,12 +154,12 @@ final class LoopCore {
   }
 
   /// How long a turn may wait for events.
-  enum Patience {
+  enum WaitLimit {
     case poll
     case untilNextTimer
   }
 
-  private func patience() -> Int32 {
+  private func timeout() -> Int32 {
     guard self.deferToEndOfTurn.isEmpty else { return 0 }
     guard let deadline = self.timers.nextTime.map({ MonotonicTime($0) }) else { return -1 }
     let now = MonotonicClock.now()

@@ -121,10 +121,10 @@ struct ClientTests {
 
   @Test("Servers that send it in a circle get few requests, and the time ends it")
   func circle() async throws {
-    let patience = KVClient.Patience(
+    let timeout = KVClient.Timeouts(
       total: .milliseconds(400), attempt: .seconds(1), pause: .milliseconds(100))
     try await ScriptedServer.with(
-      [[Self.nobody], [Self.nobody]], patience: patience
+      [[Self.nobody], [Self.nobody]], timeout: timeout
     ) { servers, addresses, client in
       servers[0].respond([Self.forward(to: addresses[1])])
       servers[1].respond([Self.forward(to: addresses[0])])
@@ -152,16 +152,16 @@ struct ClientTests {
       }
       return place ?? 0 > 1 && leads.withLock { $0 } ? Self.written : Self.forward(to: leader)
     }
-    _ = try await KVClient([port.address], http: http, patience: .ample).write(Self.set)
+    _ = try await KVClient([port.address], http: http, timeout: .ample).write(Self.set)
     leads.withLock { $0 = false }
-    let patience = KVClient.Patience(
+    let timeout = KVClient.Timeouts(
       total: .seconds(1), attempt: .seconds(1), pause: .milliseconds(50))
     let end = ContinuousClock.now + .seconds(60).patient
     var isNamed = false
     // On a busy machine a client's second may be over before it has tried the leader.
     while !isNamed, ContinuousClock.now < end {
       let error = await #expect(throws: ClientError.self) {
-        try await KVClient([port.address], http: http, patience: patience).write(Self.set)
+        try await KVClient([port.address], http: http, timeout: timeout).write(Self.set)
       }
       isNamed = error?.description.contains("the leader at \(leader) was not reached") == true
     }
@@ -171,12 +171,12 @@ struct ClientTests {
 
   @Test("Where nobody listens, a write ends with what was tried")
   func nobodyListens() async throws {
-    let patience = KVClient.Patience(
+    let timeout = KVClient.Timeouts(
       total: .milliseconds(200), attempt: .seconds(1), pause: .milliseconds(50))
     let loop = try EventLoop.start(named: "test-nobody")
     // A privileged port that no service uses; a free one might be taken by another test.
     let address = SocketAddress.loopback(port: 1)
-    let client = KVClient([address], http: HTTPClient(on: loop), patience: patience)
+    let client = KVClient([address], http: HTTPClient(on: loop), timeout: timeout)
     let error = await #expect(throws: ClientError.self) { try await client.write(Self.swap) }
     #expect(error?.description.contains("nothing was changed") == true)
     #expect(error?.description.contains("\(address) is unreachable") == true)

@@ -93,9 +93,9 @@ struct DemoTests {
   private static func killAll(
     _ servers: ServerList<NodeID>, in directory: String, http: HTTPClient
   ) async throws {
-    let patience = KVClient.Patience(
+    let timeout = KVClient.Timeouts(
       total: .seconds(20).patient, attempt: .seconds(3).patient, pause: .milliseconds(100))
-    let client = KVClient(servers.all.map(\.api), http: http, patience: patience)
+    let client = KVClient(servers.all.map(\.api), http: http, timeout: timeout)
     let ledger = Ledger()
     let loader = Loader(
       client: client, source: try LineSource(path: "\(directory)/lines.txt"), concurrency: 32)

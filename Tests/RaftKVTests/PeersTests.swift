@@ -68,7 +68,7 @@ struct PeersTests {
         }
       }
       var stored: [String: UInt64] = [:]
-      let client = KVClient(trio.servers.map(\.api), http: trio.http, patience: .ample)
+      let client = KVClient(trio.servers.map(\.api), http: trio.http, timeout: .ample)
       try await client.list(under: Key("")) { stored[$0.key.text] = $0.value.version }
       // A write that was applied twice would have a later version.
       let versions = try acknowledged.withLock { $0 }.mapValues {
@@ -168,7 +168,7 @@ struct PeersTests {
       try await first.stop(within: .seconds(30).patient)
       try await first.start(with: ["--restore", file])
       var keys: [String] = []
-      try await KVClient(trio.servers.map(\.api), http: trio.http, patience: .ample)
+      try await KVClient(trio.servers.map(\.api), http: trio.http, timeout: .ample)
         .list(under: Key("")) { keys.append($0.key.text) }
       #expect(keys == ["a", "c"])
     }

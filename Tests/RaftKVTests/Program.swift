@@ -133,7 +133,7 @@ extension ServerList<NodeID> {
     var configuration = HTTPClient.Configuration()
     if let token { configuration.headers = { ["Authorization": "Bearer \(token)"] } }
     try await HTTPClient.with(configuration) { http in
-      let client = KVClient(self.all.map(\.api), http: http, patience: .ample)
+      let client = KVClient(self.all.map(\.api), http: http, timeout: .ample)
       try await client.found(at: self.all[0].api)
       for server in self.all.dropFirst() {
         try await client.join(server.id, api: server.api, raft: server.raft)

@@ -37,7 +37,7 @@ struct RocksDBTests {
         let line = try #require(await child.line(within: .seconds(60)))
         let api = try SocketAddress(
           parsing: try JSONDocument(line).root["ready"]["api_addr"].string())
-        let client = KVClient([api], http: http, patience: .ample)
+        let client = KVClient([api], http: http, timeout: .ample)
         if life == 0 { try await client.found(at: api) }
         for number in 0..<written {
           let value = try await client.read(Key("key-\(number)"))
@@ -79,7 +79,7 @@ struct RocksDBTests {
       let kept = ["--data", "\(directory)/three", "--store", "rocksdb"]
       let (first, one) = try await start(
         Self.serve(1, ["--data", "\(directory)/one", "--store", "rocksdb"]))
-      let client = KVClient([try address(one, "api_addr")], http: http, patience: .ample)
+      let client = KVClient([try address(one, "api_addr")], http: http, timeout: .ample)
       try await client.found(at: address(one, "api_addr"))
       for number in 0..<120 {
         _ = try await client.write(.set(key: Key("key-\(number)"), value: "value-\(number)"))

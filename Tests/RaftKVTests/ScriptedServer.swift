@@ -36,7 +36,7 @@ final class ScriptedServer: Sendable {
 
   /// Runs a server for each script while the body runs, with a client of them all.
   static func with(
-    _ scripts: [[HTTPResponse]], patience: KVClient.Patience = .ample,
+    _ scripts: [[HTTPResponse]], timeout: KVClient.Timeouts = .ample,
     _ body: ([ScriptedServer], [SocketAddress], KVClient) async throws -> Void
   ) async throws {
     try await EventLoop.with { loop in
@@ -48,14 +48,14 @@ final class ScriptedServer: Sendable {
         }
         addresses.append(port.address)
       }
-      let client = KVClient(addresses, http: HTTPClient(on: loop), patience: patience)
+      let client = KVClient(addresses, http: HTTPClient(on: loop), timeout: timeout)
       try await body(servers, addresses, client)
     }
   }
 }
 
-extension KVClient.Patience {
+extension KVClient.Timeouts {
   /// Enough for servers that respond at once, also on a machine that is busy with other tests.
-  static let ample = KVClient.Patience(
+  static let ample = KVClient.Timeouts(
     total: .seconds(60).patient, attempt: .seconds(30).patient, pause: .milliseconds(40))
 }

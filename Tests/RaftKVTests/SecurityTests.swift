@@ -54,7 +54,7 @@ struct SecurityTests {
       try await Program.withServers([1, 2], in: directory, options) { servers in
         let (leader, new) = (servers.all[0], servers.all[1])
         try await HTTPClient.with(configuration) {
-          try await KVClient([leader.api], http: $0, patience: .ample).found(at: leader.api)
+          try await KVClient([leader.api], http: $0, timeout: .ample).found(at: leader.api)
         }
         let outcome = try await Program.run(
           [
@@ -107,8 +107,8 @@ struct SecurityTests {
     var encrypted = HTTPClient.Configuration()
     encrypted.security = try certificates.issue(client: "writer")
     let addresses = servers.all.map(\.api)
-    let plain = KVClient(addresses, http: HTTPClient(on: loop), patience: .ample)
-    let safe = KVClient(addresses, http: HTTPClient(on: loop, encrypted), patience: .ample)
+    let plain = KVClient(addresses, http: HTTPClient(on: loop), timeout: .ample)
+    let safe = KVClient(addresses, http: HTTPClient(on: loop, encrypted), timeout: .ample)
     let writer = Writer(plain)
     async let written = writer.run()
     for mode in ConnectionSecurity.Mode.allCases {

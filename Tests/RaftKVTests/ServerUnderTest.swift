@@ -19,7 +19,7 @@ struct ServerUnderTest: Sendable {
   var api: SocketAddress { self.announcement.apiAddress }
 
   /// A new client that knows only this server.
-  func client() -> KVClient { KVClient([self.api], http: self.http, patience: .ample) }
+  func client() -> KVClient { KVClient([self.api], http: self.http, timeout: .ample) }
 
   /// Sends a request to the API; a body makes it a POST.
   func ask(_ path: String, _ body: String? = nil, headers: HTTPHeaders = [:]) async throws

@@ -32,7 +32,7 @@ struct WatchTests {
   func quiet() async throws {
     try await ServerUnderTest.withLeader { server in
       let client = KVClient(
-        [server.api], http: server.http, patience: .init(total: .milliseconds(20)))
+        [server.api], http: server.http, timeout: .init(total: .milliseconds(20)))
       let response: KVClient.Reply<ChangeHistory.Page> = try await client.ask(
         "/watch", Array(#"{"since":0,"wait_ms":200}"#.utf8), isRepeatable: true,
         wait: .seconds(60).patient

@@ -8,7 +8,7 @@ import Testing
 @Suite("Relays between ports", .realTime)
 struct RelayTests {
   private static let way = Way(from: 1, to: 2)
-  private static let patience: Int32 = 30_000
+  private static let timeout: Int32 = 30_000
 
   /// The two ends of a connection, which goes from 1 to 2 through the relay if there is one.
   private static func withConnection(
@@ -27,7 +27,7 @@ struct RelayTests {
   }
 
   private static func isReady(
-    _ socket: Int32, for event: Int32 = POLLIN, within milliseconds: Int32 = Self.patience
+    _ socket: Int32, for event: Int32 = POLLIN, within milliseconds: Int32 = Self.timeout
   ) -> Bool {
     var watched = pollfd(fd: socket, events: Int16(event), revents: 0)
     return poll(&watched, 1, milliseconds) > 0
@@ -39,7 +39,7 @@ struct RelayTests {
   }
 
   /// The next bytes: none at the end of the stream, and `nil` if nothing comes in time.
-  private static func take(from socket: Int32, within limit: Int32 = Self.patience) -> [UInt8]? {
+  private static func take(from socket: Int32, within limit: Int32 = Self.timeout) -> [UInt8]? {
     guard Self.isReady(socket, within: limit) else { return nil }
     return [UInt8](unsafeUninitializedCapacity: 1 << 16) { buffer, count in
       count = max(0, recv(socket, buffer.baseAddress, 1 << 16, 0))

@@ -1,6 +1,6 @@
 /// The timeouts for the pieces of a snapshot.
-package struct PiecePatience: Sendable {
-  package static let standard = PiecePatience()
+package struct PieceTimeouts: Sendable {
+  package static let standard = PieceTimeouts()
 
   /// How long a piece without a response is retried.
   ///
@@ -53,16 +53,16 @@ package struct SnapshotSender: Sendable {
     (PieceBody, _ limit: Duration) async throws(TransportError) -> PieceResponse
 
   private let pace: SnapshotRateLimiter
-  private let patience: PiecePatience
+  private let timeout: PieceTimeouts
   /// Whether this node has closed the connection.
   private let isClosed: @Sendable () -> Bool
 
   package init(
-    at pace: SnapshotRateLimiter, _ patience: PiecePatience = .standard,
+    at pace: SnapshotRateLimiter, _ timeout: PieceTimeouts = .standard,
     isClosed: @escaping @Sendable () -> Bool
   ) {
     self.pace = pace
-    self.patience = patience
+    self.timeout = timeout
     self.isClosed = isClosed
   }
 
@@ -108,16 +108,16 @@ package struct SnapshotSender: Sendable {
     _ piece: PieceBody, _ deadline: ContinuousClock.Instant, _ exchange: Exchange
   ) async throws(TransportError) -> PieceResponse {
     let clock = ContinuousClock()
-    let end = min(deadline, clock.now + self.patience.resumption)
+    let end = min(deadline, clock.now + self.timeout.resumption)
     while true {
       let limit = clock.now.duration(to: deadline)
       do throws(TransportError) {
-        return try await exchange(piece, piece.isLast ? limit : min(limit, self.patience.piece))
+        return try await exchange(piece, piece.isLast ? limit : min(limit, self.timeout.piece))
       } catch {
         guard error.isTransient, !self.isClosed(), !Task.isCancelled,
-          clock.now + self.patience.pause < end
+          clock.now + self.timeout.pause < end
         else { throw error }
-        try? await clock.sleep(for: self.patience.pause)
+        try? await clock.sleep(for: self.timeout.pause)
       }
     }
   }

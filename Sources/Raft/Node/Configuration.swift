@@ -271,7 +271,7 @@ public struct Configuration: Hashable, Sendable {
     engine.heartbeatMinInterval = self.heartbeatMinInterval.nanoseconds
     engine.commitNoticeDelay = self.commitNoticeDelay.nanoseconds
     engine.promise = self.effectivePromise.nanoseconds
-    engine.leaderPatience = (self.promise ?? self.electionTimeoutMin).nanoseconds
+    engine.leaderStickiness = (self.promise ?? self.electionTimeoutMin).nanoseconds
     engine.appendEntriesMax = self.appendEntriesMax
     engine.appendBytesMax = self.appendBytesMax
     engine.entryOverhead = EntryChunk.entryOverhead

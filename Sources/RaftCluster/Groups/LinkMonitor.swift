@@ -14,13 +14,13 @@ package struct LinkMonitor {
     var brokenAt: Instant?
   }
 
-  private let patience: Duration
+  private let timeout: Duration
   private var outages: [Set<NodeID>: Outage] = [:]
   private var reporters: Set<NodeID> = []
   private var now = Instant(nanoseconds: 0)
 
   /// - Parameter timeout: How long a server may take to respond to a host heartbeat.
-  package init(timeout: Duration) { self.patience = timeout * 2 + .seconds(1) }
+  package init(timeout: Duration) { self.timeout = timeout * 2 + .seconds(1) }
 
   /// Updates the links from the servers that this server reaches, and that the others report.
   package mutating func note(_ reports: [NodeID: [NodeID]], at now: Instant) {
@@ -33,8 +33,8 @@ package struct LinkMonitor {
     for link in down.union(self.outages.keys) {
       var outage = self.outages[link] ?? Outage()
       outage.since = down.contains(link) ? outage.since ?? now : nil
-      if let since = outage.since, since + self.patience <= now { outage.brokenAt = now }
-      let isRecent = outage.brokenAt.map { now < $0 + self.patience * 6 } ?? false
+      if let since = outage.since, since + self.timeout <= now { outage.brokenAt = now }
+      let isRecent = outage.brokenAt.map { now < $0 + self.timeout * 6 } ?? false
       self.outages[link] = outage.since != nil || isRecent ? outage : nil
     }
   }

@@ -237,13 +237,13 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
     let body = batch.bytes
     var (isFirst, obstacle) = (true, "")
     // Batches and their retries share the connection, so retries must not crowd out the rest.
-    var patience = 2 + min(body.count >> 15, 8) + body.count >> 20
-    let patienceMax = 4 * patience
+    var timeout = 2 + min(body.count >> 15, 8) + body.count >> 20
+    let timeoutMax = 4 * timeout
     repeat {
       do throws(TransportError) {
         let reply = try await self.caller.call(
           ForwardedBatch.call, body, at: address, member: leader,
-          within: self.node.configuration.appendTimeout * patience)
+          within: self.node.configuration.appendTimeout * timeout)
         switch ForwardedBatch.Reply(reply) {
         case .accepted: return nil
         case .rejected(let error): return error
@@ -255,7 +255,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         case .unreachable where isFirst: return ClusterError(.unavailable, obstacle)
         case .tooLarge where isFirst: return ClusterError(.tooLarge, obstacle)
         case .unsupported where isFirst: return .olderRelease([leader])
-        case .timedOut: patience = min(2 * patience, patienceMax)
+        case .timedOut: timeout = min(2 * timeout, timeoutMax)
         default: break
         }
       }

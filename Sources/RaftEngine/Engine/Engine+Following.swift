@@ -77,7 +77,7 @@ extension Engine {
     self.hasSeenLongerLog = false
     self.isNeededAsCandidate = false
     self.resetElectionTimer()
-    self.leaderExpectedUntil = self.now.advanced(byNanoseconds: self.configuration.leaderPatience)
+    self.leaderExpectedUntil = self.now.advanced(byNanoseconds: self.configuration.leaderStickiness)
     let until = self.now.advanced(byNanoseconds: duration)
     self.promise = Promise(holder: leader, until: max(until, self.promise?.until ?? until))
   }

@@ -66,7 +66,7 @@ extension Engine {
     let contactEnd = self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
     self.silence.trustedUntil = min(self.silence.trustedUntil, contactEnd)
     self.leaderExpectedUntil = self.leaderExpectedUntil.map {
-      min($0, self.now.advanced(byNanoseconds: self.configuration.leaderPatience))
+      min($0, self.now.advanced(byNanoseconds: self.configuration.leaderStickiness))
     }
     if self.isLeader {
       self.leaderships[0].heartbeatDue = self.now.advanced(

@@ -29,7 +29,7 @@ package struct EngineConfiguration: Hashable, Sendable {
   /// Leader stickiness: how long a follower rejects other candidates after a leader's message,
   /// unless their connection closes; at most `electionTimeoutMin`, and 0 to rely on the promise
   /// alone.
-  package var leaderPatience: Int64 = 0
+  package var leaderStickiness: Int64 = 0
   /// The largest error of a clock's rate, in millionths; less than a million.
   package var clockDriftPerMillion = 1000
   /// The most entries in one append.

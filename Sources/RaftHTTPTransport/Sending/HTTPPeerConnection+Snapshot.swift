@@ -12,7 +12,7 @@ extension HTTPPeerConnection {
       let bytesMax = max(1, min(bytesMax, self.bodyBytesMax / 2))
       let closing = self.closing
       let sender = SnapshotSender(
-        at: self.pace, self.patience, isClosed: { closing.current != nil })
+        at: self.pace, self.timeout, isClosed: { closing.current != nil })
       return try await sender.send(request, inPiecesOf: bytesMax, until: deadline) {
         (piece, limit) async throws(TransportError) in
         let reply = try await self.send(

@@ -13,12 +13,12 @@ final class HTTPPeerConnection: PeerConnection {
   let bodyBytesMax: Int
   let sending: SnapshotSending
   let pace: SnapshotRateLimiter
-  let patience: PiecePatience
+  let timeout: PieceTimeouts
   let closing = Promise<Void>()
 
   init(
     to member: Member, over client: any HTTPRequestSender, payloads: PayloadForm, bodyBytesMax: Int,
-    sending: SnapshotSending, pace: SnapshotRateLimiter, patience: PiecePatience = .standard
+    sending: SnapshotSending, pace: SnapshotRateLimiter, timeout: PieceTimeouts = .standard
   ) {
     self.member = member.id.rawValue
     self.address = Result { () throws(SocketAddressError) in
@@ -29,7 +29,7 @@ final class HTTPPeerConnection: PeerConnection {
     self.bodyBytesMax = bodyBytesMax
     self.sending = sending
     self.pace = pace
-    self.patience = patience
+    self.timeout = timeout
   }
 
   func append(

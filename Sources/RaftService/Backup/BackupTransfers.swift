@@ -6,7 +6,7 @@ import RaftConcurrency
 final class BackupTransfers: Sendable {
   static let countMax = 4
   /// How long a read waits for the snapshot, so that no call outlasts a client's timeout.
-  private static let patience = Duration.milliseconds(500)
+  private static let timeout = Duration.milliseconds(500)
 
   private final class Transfer: Sendable {
     struct State {
@@ -80,7 +80,7 @@ final class BackupTransfers: Sendable {
       throw ClusterError(.unavailable, "the backup has expired, or the server has restarted")
     }
     transfer.state.withLock { $0.usedAt = .now }
-    if transfer.prepared.current == nil { _ = await transfer.prepared.value(within: Self.patience) }
+    if transfer.prepared.current == nil { _ = await transfer.prepared.value(within: Self.timeout) }
     let (taken, last, failure) = transfer.state.withLock { ($0.source.take(), $0.last, $0.failure) }
     if let failure { throw failure }
     guard var source = taken else {

@@ -28,12 +28,12 @@ struct CampaignValidity {
   /// The shortest election timeout, in nanoseconds.
   private let electionTimeout: Int64
   /// How long a node considers its leader alive after a message, in nanoseconds.
-  private let patience: Int64
+  private let timeout: Int64
 
-  init(nodeCount: Int, electionTimeout: Int64, patience: Int64) {
+  init(nodeCount: Int, electionTimeout: Int64, timeout: Int64) {
     self.candidates = Array(repeating: Candidate(), count: nodeCount)
     self.electionTimeout = electionTimeout
-    self.patience = patience
+    self.timeout = timeout
   }
 
   /// A node took a message of its leader that asks for a promise.
@@ -78,7 +78,7 @@ struct CampaignValidity {
   ) throws(Finding) {
     if let leader = self.candidates[Int(voter.rawValue) - 1].leader, leader.vote == own,
       leader.vote.leader.node != vote.leader.node,
-      leader.heardAt.nanoseconds(to: now) < self.patience
+      leader.heardAt.nanoseconds(to: now) < self.timeout
     {
       throw Finding(
         .candidacies,

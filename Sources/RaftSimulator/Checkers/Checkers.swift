@@ -27,7 +27,7 @@ struct Checkers {
     self.voteSafety = VoteSafety(rule: plan.rule, nodeCount: plan.nodeCount)
     self.campaignValidity = CampaignValidity(
       nodeCount: plan.nodeCount, electionTimeout: plan.configuration.electionTimeoutMin,
-      patience: plan.configuration.leaderPatience)
+      timeout: plan.configuration.leaderStickiness)
     self.leaseSafety = LeaseSafety(nodeCount: plan.nodeCount)
     self.witnessSafety = WitnessSafety(witnesses: plan.witnesses)
     self.memoryBounds = MemoryBounds(

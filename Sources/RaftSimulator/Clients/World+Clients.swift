@@ -9,7 +9,7 @@ extension ClientCall {
 
 extension World {
   /// The longest that a client waits for a response.
-  private static let patience = 2000 * milliseconds
+  private static let timeout = 2000 * milliseconds
 
   func stepClients() throws(Finding) {
     if self.phase == .chaos {
@@ -122,7 +122,7 @@ extension World {
     var count = 0
     for call in self.openCalls {
       if self.calls[call].outcome == .pending {
-        guard self.calls[call].askedAt + Self.patience <= self.now else { break }
+        guard self.calls[call].askedAt + Self.timeout <= self.now else { break }
         self.respond(call, .unknown)
       }
       count += 1

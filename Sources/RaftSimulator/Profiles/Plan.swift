@@ -48,7 +48,7 @@ struct Plan {
     configuration.purgeBatch = dice.pick([1, 4])
     configuration.isPreVoteEnabled = dice.happens(perMille: 700)
     configuration.promise = dice.pick([20, 100, 150]) * milliseconds
-    configuration.leaderPatience = dice.pick([
+    configuration.leaderStickiness = dice.pick([
       configuration.promise, configuration.electionTimeoutMin,
     ])
     configuration.inflightBytesMax = dice.pick([8, 64, 1 << 20])

@@ -27,7 +27,7 @@ struct ScriptedPlay {
 
   /// How long node 1 waits for a leader; each other node half a second longer than the one before,
   /// so that it is always clear who stands first.
-  static func patience(of id: NodeID) -> Int64 {
+  static func timeout(of id: NodeID) -> Int64 {
     (4500 + 500 * Int64(id.rawValue)) * milliseconds
   }
 
@@ -36,8 +36,8 @@ struct ScriptedPlay {
 
   func configuration(of id: NodeID) -> Configuration {
     var configuration = Configuration()
-    configuration.electionTimeoutMin = .nanoseconds(Self.patience(of: id))
-    configuration.electionTimeoutMax = .nanoseconds(Self.patience(of: id) + milliseconds)
+    configuration.electionTimeoutMin = .nanoseconds(Self.timeout(of: id))
+    configuration.electionTimeoutMax = .nanoseconds(Self.timeout(of: id) + milliseconds)
     configuration.isPreVoteEnabled = self.isPreVoteEnabled
     configuration.heartbeatInterval = .milliseconds(50)
     configuration.promise = .milliseconds(100)

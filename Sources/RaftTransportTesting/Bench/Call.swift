@@ -6,16 +6,16 @@ internal import RaftStoreTesting
 /// It runs in a task of its own, so that a case can report a call that hangs.
 final class Call<Response: Sendable>: Sendable {
   private let results = Inbox<Result<Response, TransportError>>()
-  private let patience: Duration
+  private let timeout: Duration
   /// The message, with an article.
   let name: String
 
   init(
-    _ name: String, waitingAtMost patience: Duration,
+    _ name: String, waitingAtMost timeout: Duration,
     _ body: @escaping @Sendable () async throws(TransportError) -> Response
   ) {
     self.name = name
-    self.patience = patience
+    self.timeout = timeout
     let results = self.results
     Task {
       do throws(TransportError) {
@@ -31,7 +31,7 @@ final class Call<Response: Sendable>: Sendable {
 
   /// Waits for the end of the call; throws a deviation if it does not end.
   func result() async throws -> Result<Response, TransportError> {
-    guard let result = await self.results.next(within: self.patience) else {
+    guard let result = await self.results.next(within: self.timeout) else {
       throw ExpectationFailure(expected: "the end of \(self.name)", found: "it goes on and on")
     }
     return result

@@ -55,7 +55,7 @@ extension TransportBench {
   func call(
     _ kind: MessageKind, over connection: any PeerConnection, within limit: Duration? = nil
   ) -> Call<String> {
-    let limit = limit ?? self.patience
+    let limit = limit ?? self.timeout
     return self.call(kind.name) { () async throws(TransportError) in
       try await kind.send(over: connection, within: limit)
     }
@@ -68,7 +68,7 @@ extension TransportBench {
     var kinds = MessageKind.required
     for kind in [MessageKind.preVote, .readBarrier] {
       let call = self.call(kind, over: connection)
-      let end = ContinuousClock.now + self.patience
+      let end = ContinuousClock.now + self.timeout
       // Without such a message, the call ends at once.
       while !call.hasEnded, ContinuousClock.now < end {
         guard let arrival = await peer.next(after: .milliseconds(10)) else { continue }

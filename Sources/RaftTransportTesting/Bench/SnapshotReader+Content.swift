@@ -3,7 +3,7 @@ internal import RaftStoreTesting
 
 extension SnapshotReader {
   /// Reads all that is left; throws a deviation if it breaks off.
-  func content(waitingAtMost patience: Duration) async throws -> [UInt8] {
+  func content(waitingAtMost timeout: Duration) async throws -> [UInt8] {
     let read = Inbox<Result<[UInt8], StorageError>>()
     Task {
       do throws(StorageError) {
@@ -14,7 +14,7 @@ extension SnapshotReader {
         read.add(.failure(error))
       }
     }
-    switch await read.next(within: patience) {
+    switch await read.next(within: timeout) {
     case .success(let bytes)?: return bytes
     case .failure(let error)?:
       throw ExpectationFailure(expected: "the whole content of a snapshot", error: error)

@@ -13,11 +13,11 @@ final class TestServer: Sendable {
   /// All messages so far, to respond to them at the end; `nil` when the server stops.
   private let known: Guarded<[ReceivedMessage]?>
   private let task: Task<Void, Never>
-  private let patience: Duration
+  private let timeout: Duration
 
   /// Opens a server; its node sends no responses by itself.
   init(
-    _ id: NodeID, waitingAtMost patience: Duration,
+    _ id: NodeID, waitingAtMost timeout: Duration,
     opening open: (RaftNode<SilentMachine>) async throws -> TransportDoor
   ) async throws {
     let node = try RaftNode(
@@ -30,7 +30,7 @@ final class TestServer: Sendable {
     self.arrivals = arrivals
     self.ended = ended
     self.known = known
-    self.patience = patience
+    self.timeout = timeout
     self.task = node.forwardMessages { message in
       if case .connectionEnded(let peer) = message { ended.add(peer) }
       guard let arrival = ReceivedMessage(message) else { return }
@@ -61,7 +61,7 @@ final class TestServer: Sendable {
 
   /// Takes the message of this call; throws a deviation if it does not arrive.
   func next<Response>(of call: Call<Response>) async throws -> ReceivedMessage {
-    let end = ContinuousClock.now + self.patience
+    let end = ContinuousClock.now + self.timeout
     while ContinuousClock.now < end {
       if let arrival = await self.arrivals.next(within: .milliseconds(20)) { return arrival }
       // The message may have arrived just before the call ended.
@@ -75,7 +75,7 @@ final class TestServer: Sendable {
 
   /// Takes the next message; throws a deviation if none arrives.
   func next(_ expected: String) async throws -> ReceivedMessage {
-    guard let arrival = await self.arrivals.next(within: self.patience) else {
+    guard let arrival = await self.arrivals.next(within: self.timeout) else {
       throw ExpectationFailure(
         expected: "\(expected) arrives at the peer", found: "nothing arrives")
     }

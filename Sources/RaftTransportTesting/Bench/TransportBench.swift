@@ -7,7 +7,7 @@ final class TransportBench: Sendable {
     @Sendable (RaftNode<SilentMachine>, String?) async throws -> TransportDoor
 
   /// The longest wait for something that must happen.
-  let patience: Duration
+  let timeout: Duration
   /// The limit of the factory.
   let commandBytesMax: Int?
   /// Whether nodes learn of ended connections.
@@ -18,9 +18,9 @@ final class TransportBench: Sendable {
   private let servers = Guarded<[TestServer]>([])
 
   init<Factory: TransportFactory>(
-    of factory: Factory, in network: Factory.Network, waitingAtMost patience: Duration
+    of factory: Factory, in network: Factory.Network, waitingAtMost timeout: Duration
   ) {
-    self.patience = patience
+    self.timeout = timeout
     self.commandBytesMax = factory.commandBytesMax
     self.reportsEndedConnections = factory.reportsEndedConnections
     self.open = { try await factory.open($0, at: $1, in: network) }
@@ -29,7 +29,7 @@ final class TransportBench: Sendable {
 
   /// Opens a server, at this address if there is one.
   func server(_ id: NodeID, at address: String? = nil) async throws -> TestServer {
-    let server = try await TestServer(id, waitingAtMost: self.patience) {
+    let server = try await TestServer(id, waitingAtMost: self.timeout) {
       try await self.open($0, address)
     }
     self.servers.withLock { $0.append(server) }
@@ -47,7 +47,7 @@ final class TransportBench: Sendable {
   func call<Response: Sendable>(
     _ name: String, _ body: @escaping @Sendable () async throws(TransportError) -> Response
   ) -> Call<Response> {
-    Call(name, waitingAtMost: self.patience, body)
+    Call(name, waitingAtMost: self.timeout, body)
   }
 
   /// Stops a server before the end of the case.

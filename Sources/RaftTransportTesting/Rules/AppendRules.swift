@@ -99,7 +99,7 @@ enum AppendRules {
     ])
     for _ in 0..<2 {
       let call = bench.call("an append above the limit") { () async throws(TransportError) in
-        try await connection.append(tooLarge, within: bench.patience)
+        try await connection.append(tooLarge, within: bench.timeout)
       }
       let error = try await call.failure(because: "it has twice the largest length")
       guard case .tooLarge = error else {
@@ -119,7 +119,7 @@ enum AppendRules {
   ) async throws {
     let replies = Inbox<Result<AppendResponse, TransportError>>()
     connection.stream(tooLarge, reply: AppendReply { replies.add($0) })
-    let reply = await replies.next(within: bench.patience)
+    let reply = await replies.next(within: bench.timeout)
     guard case .failure(.tooLarge)? = reply else {
       throw ExpectationFailure(
         expected: "the error tooLarge of a streamed append",
@@ -134,7 +134,7 @@ enum AppendRules {
   ) async throws {
     let name = request.entries.isEmpty ? "a heartbeat" : "an append"
     let call = bench.call(name) { () async throws(TransportError) in
-      try await connection.append(request, within: bench.patience)
+      try await connection.append(request, within: bench.timeout)
     }
     let arrival = try await peer.next(of: call)
     guard case .append(let arrived, let reply) = arrival else {

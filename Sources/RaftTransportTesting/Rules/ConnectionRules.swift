@@ -15,7 +15,7 @@ enum ConnectionRules {
     let peer = try await bench.server(2)
     for kind in try await bench.kinds(over: own.connection(to: peer), to: peer) {
       let connection = own.connection(to: peer)
-      let call = bench.call(kind, over: connection, within: bench.patience * 4)
+      let call = bench.call(kind, over: connection, within: bench.timeout * 4)
       let arrival = try await peer.next(of: call)
       connection.close()
       let error = try await call.failure(because: "the connection was closed")
@@ -106,7 +106,7 @@ enum ConnectionRules {
     }
     try expect(peer.ended.count, is: 0, "ended connections while the peer runs")
     await bench.stop(own)
-    guard let ended = await peer.ended.next(within: bench.patience) else {
+    guard let ended = await peer.ended.next(within: bench.timeout) else {
       throw ExpectationFailure(
         expected: "connectionEnded(with: 1)",
         found: "no call; if the end of a process ends no connections, let the factory's "

@@ -20,7 +20,7 @@ enum IndependenceRules {
       bench.call("a vote request") { () async throws(TransportError) in
         try await connection.vote(
           VoteRequest(vote: vote(term), lastLogID: nil), contact: Samples.contact,
-          within: bench.patience)
+          within: bench.timeout)
       }
     }
     var responses: [(Vote, PendingResponse<VoteResponse>)] = []
@@ -47,7 +47,7 @@ enum IndependenceRules {
     let byteCount = min(bench.commandBytesMax ?? .max, 1 << 20)
     let request = Samples.append([Samples.entries(from: 1, [Samples.content(byteCount)])])
     let append = bench.call("an append") { () async throws(TransportError) in
-      try await connection.append(request, within: bench.patience * 4)
+      try await connection.append(request, within: bench.timeout * 4)
     }
     let stored = try await peer.next(of: append)
     try await Self.expectSignals(over: connection, to: peer, on: bench)
@@ -63,7 +63,7 @@ enum IndependenceRules {
     let content = Samples.content(3 << 20)
     let request = Samples.snapshot(content)
     let snapshot = bench.call("a snapshot") { () async throws(TransportError) in
-      try await connection.installSnapshot(request, within: bench.patience * 4)
+      try await connection.installSnapshot(request, within: bench.timeout * 4)
     }
     let arrival = try await peer.next(of: snapshot)
     guard case .snapshot(let arrived, _) = arrival else {
@@ -72,7 +72,7 @@ enum IndependenceRules {
     // The peer has not begun to read the content.
     try await Self.expectSignals(over: connection, to: peer, on: bench)
     try await Self.expectResponse(to: .append, over: connection, at: peer, on: bench)
-    let received = try await arrived.content.content(waitingAtMost: bench.patience)
+    let received = try await arrived.content.content(waitingAtMost: bench.timeout)
     guard received == content else {
       throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
     }
@@ -116,11 +116,11 @@ enum IndependenceRules {
     }
     // The way back, in the peer's name: a transport may know who sends.
     let back = peers[0].connection(to: own)
-    let patience = bench.patience
+    let timeout = bench.timeout
     let call = bench.call("a vote request") { () async throws(TransportError) in
       try await back.vote(
         VoteRequest(vote: Samples.vote.uncommitted, lastLogID: Samples.position(3)),
-        contact: Contact(cluster: nil, sender: 2, receiver: 1), within: patience)
+        contact: Contact(cluster: nil, sender: 2, receiver: 1), within: timeout)
     }
     let arrival = try await own.next(of: call)
     guard arrival.kind == MessageKind.vote.name else {

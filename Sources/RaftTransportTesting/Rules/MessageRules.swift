@@ -31,7 +31,7 @@ enum MessageRules {
       let connection = own.connection(to: peer)
       for (request, response) in zip(Self.voteRequests, Self.voteResponses) {
         let call = bench.call("a vote request") { () async throws(TransportError) in
-          try await connection.vote(request, contact: contact, within: bench.patience)
+          try await connection.vote(request, contact: contact, within: bench.timeout)
         }
         let arrival = try await peer.next(of: call)
         guard case .vote(let arrived, let header, let reply) = arrival else {
@@ -54,7 +54,7 @@ enum MessageRules {
     guard try await bench.kinds(over: connection, to: peer).contains(.preVote) else { return }
     for (request, response) in zip(Self.voteRequests, Self.voteResponses) {
       let call = bench.call("a pre-vote request") { () async throws(TransportError) in
-        try await connection.preVote(request, contact: Samples.contact, within: bench.patience)
+        try await connection.preVote(request, contact: Samples.contact, within: bench.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .preVote(let arrived, let header, let reply) = arrival else {
@@ -86,7 +86,7 @@ enum MessageRules {
     for (request, response) in exchanges {
       let call = bench.call("a transfer request") { () async throws(TransportError) in
         try await connection.transferLeadership(
-          request, contact: Samples.contact, within: bench.patience)
+          request, contact: Samples.contact, within: bench.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .transfer(let arrived, let header, let reply) = arrival else {
@@ -112,7 +112,7 @@ enum MessageRules {
     for (acceptsLease, response) in exchanges {
       let request = ReadBarrierRequest(acceptsLease: acceptsLease)
       let call = bench.call("the question for a read") { () async throws(TransportError) in
-        try await connection.readBarrier(request, contact: Samples.contact, within: bench.patience)
+        try await connection.readBarrier(request, contact: Samples.contact, within: bench.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .readBarrier(let arrived, let header, let reply) = arrival else {

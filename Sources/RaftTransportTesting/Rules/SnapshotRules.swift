@@ -16,7 +16,7 @@ enum SnapshotRules {
     for (content, form) in contents {
       let request = Samples.snapshot(content, form: form)
       let call = bench.call("a snapshot") { () async throws(TransportError) in
-        try await connection.installSnapshot(request, within: bench.patience)
+        try await connection.installSnapshot(request, within: bench.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .snapshot(let arrived, let reply) = arrival else {
@@ -25,7 +25,7 @@ enum SnapshotRules {
       try expect(arrived.contact, is: request.contact, "header of the snapshot")
       try expect(arrived.vote, is: request.vote, "vote of the snapshot")
       try expect(arrived.snapshot, is: request.snapshot, "description of the snapshot")
-      let received = try await arrived.content.content(waitingAtMost: bench.patience)
+      let received = try await arrived.content.content(waitingAtMost: bench.timeout)
       try expect(received.count, is: content.count, "bytes of the snapshot")
       guard received == content else {
         throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
@@ -47,7 +47,7 @@ enum SnapshotRules {
       guard case .snapshot(let request, let response) = arrival else { return }
       // As a node does: what breaks off is not installed.
       Task {
-        let content = try? await request.content.content(waitingAtMost: bench.patience)
+        let content = try? await request.content.content(waitingAtMost: bench.timeout)
         response(
           content?.count == 300_000
             ? .success(SnapshotResponse(vote: Samples.vote))

@@ -88,7 +88,7 @@ enum StreamRules {
   ) { bench, connection, peer, replies in
     await bench.stop(peer)
     try await Self.stream(1..<2, over: connection, replies, on: bench)
-    guard let reply = await replies.next(within: bench.patience) else {
+    guard let reply = await replies.next(within: bench.timeout) else {
       throw ExpectationFailure(expected: "a failure of the append", found: "no reply")
     }
     if case .success(let response) = reply.result {
@@ -105,7 +105,7 @@ enum StreamRules {
     let rejection = ContactRefusal.wrongNode(meant: 2, reached: 9)
     try await Self.stream(0..<1, over: connection, replies, on: bench)
     try await peer.next("an append").fail(.refused(rejection))
-    guard case .failure(let error)? = await replies.next(within: bench.patience)?.result else {
+    guard case .failure(let error)? = await replies.next(within: bench.timeout)?.result else {
       throw ExpectationFailure(expected: "the rejection", found: "no failure")
     }
     try expect(error, is: .refused(rejection), "error of the append")
@@ -125,11 +125,11 @@ enum StreamRules {
       }
       arrival.succeed()
       try expect(
-        await replies.next(within: bench.patience)?.number, is: number, "number of the next reply")
+        await replies.next(within: bench.timeout)?.number, is: number, "number of the next reply")
     }
     stored.succeed()
     try expect(
-      await replies.next(within: bench.patience)?.number, is: 0, "number of the last reply")
+      await replies.next(within: bench.timeout)?.number, is: 0, "number of the last reply")
   }
 
   private static let closing = Self.rule(
@@ -143,7 +143,7 @@ enum StreamRules {
     try await Self.stream(1..<2, over: connection, replies, on: bench)
     var missing: Set = [0, 1]
     while !missing.isEmpty {
-      guard let reply = await replies.next(within: bench.patience) else {
+      guard let reply = await replies.next(within: bench.timeout) else {
         throw ExpectationFailure(
           expected: "a reply for each append", found: "none for \(missing.sorted())")
       }
@@ -181,7 +181,7 @@ enum StreamRules {
   ) async throws {
     var missing = Set(0..<count)
     for _ in 0..<count {
-      guard let reply = await replies.next(within: bench.patience) else {
+      guard let reply = await replies.next(within: bench.timeout) else {
         throw ExpectationFailure(
           expected: "a reply for each of \(count) appends",
           found: "none for \(missing.sorted().prefix(10))")

@@ -66,7 +66,7 @@ enum TimeRules {
           VoteRequest(vote: vote, lastLogID: nil), contact: Samples.contact, within: limit)
       }
     }
-    let end = ContinuousClock.now + bench.patience
+    let end = ContinuousClock.now + bench.timeout
     var late: ReceivedMessage?
     while late == nil, ContinuousClock.now < end {
       // On a busy machine the time may be over before the message leaves.
@@ -81,7 +81,7 @@ enum TimeRules {
     let second = ask(2, within: .seconds(1))
     late.succeed()
     _ = try await second.failure(because: "only an earlier request got a response")
-    let third = ask(3, within: bench.patience)
+    let third = ask(3, within: bench.timeout)
     while true {
       let arrival = try await peer.next(of: third)
       guard case .vote(let request, _, let response) = arrival else {
@@ -121,7 +121,7 @@ enum TimeRules {
 extension TransportBench {
   /// Sends messages until one succeeds: a connection may need some attempts after a failure.
   func succeed(_ kind: MessageKind, over connection: any PeerConnection) async throws {
-    let end = ContinuousClock.now + self.patience
+    let end = ContinuousClock.now + self.timeout
     var outcome = "nothing"
     while ContinuousClock.now < end {
       switch try await self.call(kind, over: connection, within: .seconds(1)).result() {

@@ -12,7 +12,7 @@ struct ConnectionTests {
     var configuration = EngineConfiguration()
     configuration.heartbeatInterval = 100 * milliseconds
     configuration.promise = 300 * milliseconds
-    configuration.leaderPatience = 1500 * milliseconds
+    configuration.leaderStickiness = 1500 * milliseconds
     configuration.electionTimeoutMin = 1500 * milliseconds
     configuration.electionTimeoutMax = 3000 * milliseconds
     return configuration

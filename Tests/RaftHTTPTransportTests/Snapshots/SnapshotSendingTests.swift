@@ -46,7 +46,7 @@ struct SnapshotSendingTests {
         to: Member(id: 2, address: server.address.description), over: client, payloads: .base64,
         bodyBytesMax: 4000, sending: .pieces(bytesMax: 1000),
         pace: SnapshotRateLimiter(bytesPerSecondMax: bytesPerSecondMax),
-        patience: PiecePatience(
+        timeout: PieceTimeouts(
           resumption: .seconds(120), piece: pieceTime, pause: .milliseconds(1)))
       try await withCleanup {
         try await body(connection, receiver.contents)

@@ -66,7 +66,7 @@ struct CheckerTests {
 
   @Test("Candidacies: a leader campaigns again if a member voted for a rival of its term")
   func barredLeader() {
-    let checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
+    let checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, timeout: 150)
     let leadership = Vote(leader: vote(3, 1).leader, isCommitted: true)
     let barring = Vote(leader: vote(3, 2).leader, isCommitted: false)
     expectFinding(.candidacies) { try checker.goesOn(leadership, rejectedBehind: barring) }

@@ -12,7 +12,7 @@ struct ConductCheckerTests {
       _ grants: [(Vote, NodeID)], question: Vote? = nil, for own: Vote, asked: Membership?
     ) -> Property? {
       finding {
-        var checker = CampaignValidity(nodeCount: 5, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 5, electionTimeout: 150, timeout: 150)
         let now = Instant(nanoseconds: 0)
         try checker.asked(question ?? own, at: now)
         for (vote, voter) in grants {
@@ -41,7 +41,7 @@ struct ConductCheckerTests {
   func rejectedRounds() {
     func stands(in term: UInt64, restarted: Bool) -> Property? {
       finding {
-        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, timeout: 150)
         checker.rejected(4, by: 1)
         checker.rejected(2, by: 1)
         if restarted { checker.started(1) }
@@ -61,7 +61,7 @@ struct ConductCheckerTests {
       restarted: Bool = false
     ) -> Property? {
       finding {
-        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, timeout: 150)
         checker.heard(leader, by: 2, at: Instant(nanoseconds: 100))
         if let lost { checker.lost(lost, by: 2) }
         if restarted { checker.started(2) }
@@ -84,7 +84,7 @@ struct ConductCheckerTests {
       -> Property?
     {
       finding {
-        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, patience: 150)
+        var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, timeout: 150)
         for (place, moment) in moments.enumerated() {
           if place == moments.count - 1 { before(&checker) }
           try checker.asked(vote(2, 1), at: Instant(nanoseconds: moment))

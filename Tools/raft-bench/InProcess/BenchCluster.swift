@@ -10,7 +10,7 @@ struct BenchCluster {
     let run: Task<Void, any Error>
   }
 
-  private static let patience: Duration = .seconds(60)
+  private static let timeout: Duration = .seconds(60)
 
   private let network = InProcessNetwork()
   private let options: InProcessOptions
@@ -26,7 +26,7 @@ struct BenchCluster {
     try await self.servers[0].node.bootstrap(with: members)
     // By itself it would stand when its clock says so.
     if options.clockDivisor > 1 { self.servers[0].node.triggers.startElection() }
-    try await self.servers[0].node.wait(for: .servingLeader, within: Self.patience)
+    try await self.servers[0].node.wait(for: .servingLeader, within: Self.timeout)
   }
 
   private mutating func start(_ id: NodeID) throws {
@@ -84,7 +84,7 @@ struct BenchCluster {
     let isLed = WaitCondition("a leader among \(ids)") { metrics in
       metrics.leader.map(ids.contains) ?? false
     }
-    let metrics = try await self.servers[0].node.wait(for: isLed, within: Self.patience)
+    let metrics = try await self.servers[0].node.wait(for: isLed, within: Self.timeout)
     guard let server = self.servers.first(where: { $0.node.id == metrics.leader }) else {
       throw BenchFailure("node \(String(describing: metrics.leader)) leads and is unknown")
     }
@@ -122,7 +122,7 @@ struct BenchCluster {
     var states: [(id: NodeID, state: BenchMachine.State, tail: [LogID])] = []
     for server in self.servers {
       try await server.node.wait(
-        for: .applied(atLeast: barrier.index), within: Self.patience)
+        for: .applied(atLeast: barrier.index), within: Self.timeout)
       let state = try await server.node.read { $0.state }
       states.append((server.node.id, state, try await self.tail(of: server, from: barrier.index)))
     }

@@ -8,7 +8,7 @@ extension Storm {
   private static let votersMin = 3
   private static let membersMax = 6
   /// How long one change is asked for.
-  private static let patience: Duration = .seconds(8)
+  private static let timeout: Duration = .seconds(8)
 
   func change(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
     guard let membership = await self.membership() else { return }
@@ -34,7 +34,7 @@ extension Storm {
       let server = try await self.cluster.add()
       guard
         await self.cluster.client.administer(
-          "/join", Self.description(of: server), within: Self.patience)
+          "/join", Self.description(of: server), within: Self.timeout)
       else { return self.tell("server \(server.id) is not let in for \(victim.id)") }
       await self.remove(victim, kind)
     case .leaderTransferred:
@@ -60,7 +60,7 @@ extension Storm {
   private func attempt(
     _ kind: FaultKind, _ server: ChaosServer, _ path: String, _ body: JSON
   ) async {
-    if await self.cluster.client.administer(path, body, within: Self.patience) {
+    if await self.cluster.client.administer(path, body, within: Self.timeout) {
       self.note(kind, "server \(server.id)")
     } else {
       self.tell("server \(server.id) waits in vain: \(kind.rawValue)")
@@ -69,7 +69,7 @@ extension Storm {
 
   private func remove(_ server: ChaosServer, _ kind: FaultKind) async {
     let body: JSON = ["node_id": .number(JSONNumber(server.id.rawValue))]
-    guard await self.cluster.client.administer("/leave", body, within: Self.patience) else {
+    guard await self.cluster.client.administer("/leave", body, within: Self.timeout) else {
       return self.tell("server \(server.id) stays: \(kind.rawValue)")
     }
     await server.retire()

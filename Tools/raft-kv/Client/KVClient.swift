@@ -8,7 +8,7 @@ import RaftServing
 /// A client of the cluster: finds the leader, follows it, and retries until the time limit.
 final class KVClient: Sendable {
   /// The time limits of a client.
-  struct Patience: Sendable {
+  struct Timeouts: Sendable {
     /// The limit for one request with all its attempts.
     var total: Duration = .seconds(15)
     /// The timeout for the response of one server.
@@ -36,13 +36,13 @@ final class KVClient: Sendable {
   /// The known servers.
   let route: Route
   private let http: HTTPClient
-  private let patience: Patience
+  private let timeout: Timeouts
 
   /// A client of the cluster that these servers belong to.
-  init(_ cluster: [SocketAddress], http: HTTPClient, patience: Patience = Patience()) {
+  init(_ cluster: [SocketAddress], http: HTTPClient, timeout: Timeouts = Timeouts()) {
     self.route = Route(cluster)
     self.http = http
-    self.patience = patience
+    self.timeout = timeout
   }
 
   /// Writes; returns when the entry is committed and the leader has applied it.
@@ -125,7 +125,7 @@ final class KVClient: Sendable {
   func transferLeadership(to target: NodeID?) async throws(ClientError) -> NodeID {
     let response: Reply<NodeID> = try await self.ask(
       "/transfer-leader", TransferLeaderRequest(to: target).jsonBytes(),
-      isRepeatable: target != nil, attempt: self.patience.total
+      isRepeatable: target != nil, attempt: self.timeout.total
     ) { (error: TransferError) in
       switch error {
       case .notLeader(let hint): .askLeader(hint)
@@ -161,7 +161,7 @@ final class KVClient: Sendable {
     let request =
       body.map { HTTPRequest(.post, path, headers: Self.headers, body: $0) }
       ?? HTTPRequest(.get, path)
-    let reply = await self.send(request, to: address, within: self.patience.total)
+    let reply = await self.send(request, to: address, within: self.timeout.total)
     guard case .success(let response) = reply else { throw .rejected(Self.text(of: reply)) }
     guard response.status == .ok else {
       throw .rejected("\(address): \(response.status): \(response.text)")
@@ -194,7 +194,7 @@ final class KVClient: Sendable {
   /// The metrics of one server; asks no other server and does not retry.
   func metrics(of address: SocketAddress) async throws(ClientError) -> MetricsReport {
     let reply = await self.send(
-      HTTPRequest(.get, "/metrics"), to: address, within: self.patience.attempt)
+      HTTPRequest(.get, "/metrics"), to: address, within: self.timeout.attempt)
     guard case .success(let response) = reply else { throw .rejected(Self.text(of: reply)) }
     guard response.status == .ok,
       let document = try? JSONDocument(response.body),
@@ -206,7 +206,7 @@ final class KVClient: Sendable {
   private func administer(_ path: String, _ body: [UInt8]) async throws(ClientError) {
     // These requests name the desired membership, so a repetition does no harm.
     let _: Reply<ClientWriteResponse<JSON>> = try await self.ask(
-      path, body, isRepeatable: true, attempt: self.patience.total
+      path, body, isRepeatable: true, attempt: self.timeout.total
     ) { (error: AdmissionError) in
       switch error.error {
       case _ where error.reason != nil: .reject(error.description)
@@ -249,24 +249,24 @@ final class KVClient: Sendable {
     var request = HTTPRequest(
       .post, path, headers: Self.headers, body: body, repetition: .harmful)
     let clock = ContinuousClock()
-    var deadline = wait == .zero ? clock.now + self.patience.total : nil
+    var deadline = wait == .zero ? clock.now + self.timeout.total : nil
     var last = "none"
     /// Why the server that a hint named as the leader did not respond.
     var lostLeader: String?
     var isUnknown = false
-    var backoff = Backoff(upTo: self.patience.pause)
+    var backoff = Backoff(upTo: self.timeout.pause)
     var hints = 0
     while true {
-      let rest = deadline.map(clock.now.duration) ?? self.patience.total
+      let rest = deadline.map(clock.now.duration) ?? self.timeout.total
       if Task.isCancelled { throw isUnknown ? .outcomeUnknown(last: last) : .cancelled }
-      guard rest > min(Self.shortestAttempt, self.patience.total / 2) else {
+      guard rest > min(Self.shortestAttempt, self.timeout.total / 2) else {
         let why = [last, lostLeader].compactMap(\.self).joined(separator: "; ")
         throw isUnknown ? .outcomeUnknown(last: why) : .outOfTime(last: why)
       }
       let address = self.route.current
       let response = await self.send(
-        request, to: address, within: wait + min(rest, attempt ?? self.patience.attempt))
-      deadline = deadline ?? clock.now + self.patience.total
+        request, to: address, within: wait + min(rest, attempt ?? self.timeout.attempt))
+      deadline = deadline ?? clock.now + self.timeout.total
       if hints > 0, case .failure(let error) = response {
         lostLeader = "the leader at \(address) was not reached: \(error)"
       }

@@ -13,7 +13,7 @@ struct Demo: Sendable {
   private static let stepTimeout: Duration = .seconds(60)
   /// The time limits of clients: a request outlasts many failovers, and an attempt the 4 seconds for
   /// which a server forwards a write.
-  private static let patience = KVClient.Patience(
+  private static let timeout = KVClient.Timeouts(
     total: .seconds(40), attempt: .seconds(5), pause: .milliseconds(150))
 
   let servers: ServerList<NodeID>
@@ -61,7 +61,7 @@ struct Demo: Sendable {
       try await server.start(with: self.clusterOptions)
       self.announce(server)
     }
-    let client = KVClient(self.servers.all.map(\.api), http: self.http, patience: Self.patience)
+    let client = KVClient(self.servers.all.map(\.api), http: self.http, timeout: Self.timeout)
     let leader = try await self.leader(client)
     self.timeline.tell(
       "they form a cluster: voters 1, 2 and 3; node \(leader.id) leads in term \(leader.vote.term)")

@@ -110,10 +110,10 @@ struct KVServer: Sendable {
   {
     guard let rebuilder else { return }
     guard !self.options.rebuildFrom.isEmpty else { return await rebuilder.rejoin(server) }
-    var patience = KVClient.Patience()
+    var timeout = KVClient.Timeouts()
     // The next request continues the work of one that timed out.
-    patience.total = .seconds(20)
-    let client = KVClient(self.options.rebuildFrom, http: http, patience: patience)
+    timeout.total = .seconds(20)
+    let client = KVClient(self.options.rebuildFrom, http: http, timeout: timeout)
     var candidates = self.options.raft.advertised == nil ? [] : [member]
     await rebuilder.rejoin {
       if candidates.isEmpty {

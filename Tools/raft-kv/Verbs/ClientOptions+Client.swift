@@ -9,9 +9,9 @@ extension ClientOptions {
 
   /// Calls `body` with a client of the cluster, and closes the client afterwards.
   func withClient(_ body: (KVClient) async throws -> Report) async throws(Failure) -> Report {
-    let patience = KVClient.Patience(total: self.timeout, attempt: min(self.timeout, .seconds(5)))
+    let timeout = KVClient.Timeouts(total: self.timeout, attempt: min(self.timeout, .seconds(5)))
     return try await self.connect(.kv) {
-      try await body(KVClient(self.cluster, http: $0, patience: patience))
+      try await body(KVClient(self.cluster, http: $0, timeout: timeout))
     }
   }
 }

@@ -90,7 +90,7 @@ struct NumberedReadings: Equatable, Sendable {
 /// Clients that send all readings to the servers of a store, until each one is acknowledged.
 struct LineLoad: Sendable {
   /// How long one request is repeated, for instance while a shard changes its owner.
-  private static let patience: Duration = .seconds(90)
+  private static let timeout: Duration = .seconds(90)
   /// Longer than a server tries by itself.
   private static let attemptTimeout: Duration = .seconds(30)
   private static let pause: Duration = .milliseconds(50)
@@ -140,7 +140,7 @@ struct LineLoad: Sendable {
   private func send(
     _ numbers: Range<Int>, _ turn: Int, to store: any MeasuredStore
   ) async throws(Failure) {
-    let deadline = SteadyClock.now + Self.patience
+    let deadline = SteadyClock.now + Self.timeout
     var rest = Array(numbers)
     var turn = turn
     while true {

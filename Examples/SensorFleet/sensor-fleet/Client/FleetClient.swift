@@ -11,13 +11,13 @@ final class FleetClient: Sendable {
   private static let ingestTarget = "/ingest?time-unit=ms"
 
   let http: HTTPClient
-  private let patience: Duration
+  private let timeout: Duration
   /// The known servers.
   let route: Route
 
-  init(_ addresses: [SocketAddress], http: HTTPClient, patience: Duration) {
+  init(_ addresses: [SocketAddress], http: HTTPClient, timeout: Duration) {
     self.http = http
-    self.patience = patience
+    self.timeout = timeout
     self.route = Route(addresses)
   }
 
@@ -26,7 +26,7 @@ final class FleetClient: Sendable {
     var rest = readings
     var expired = 0
     var acceptances: Set<StoredReadings.Acceptance> = []
-    let deadline = SteadyClock.now + self.patience
+    let deadline = SteadyClock.now + self.timeout
     while !rest.isEmpty, SteadyClock.now < deadline, !Task.isCancelled {
       let response = try await self.ask(
         .post, Self.ingestTarget, Array(Self.lines(rest).utf8), until: deadline)
@@ -89,7 +89,7 @@ final class FleetClient: Sendable {
   func ask(
     _ method: HTTPMethod, _ target: String, _ body: [UInt8] = [], until end: Duration? = nil
   ) async throws(ClientError) -> HTTPResponse {
-    let deadline = end ?? SteadyClock.now + self.patience
+    let deadline = end ?? SteadyClock.now + self.timeout
     var last = "no server was asked"
     var backoff = Backoff(upTo: .milliseconds(150))
     while !Task.isCancelled {

@@ -28,7 +28,7 @@ final class LocalFleet: Sendable {
     self.directory = directory
     self.http = http
     self.timeline = timeline
-    self.client = FleetClient([.loopback(port: 1)], http: http, patience: .seconds(40))
+    self.client = FleetClient([.loopback(port: 1)], http: http, timeout: .seconds(40))
   }
 
   /// All servers that were started, in that order.

@@ -27,7 +27,7 @@ extension FleetAPI {
     }
     let isRouted = request.queryValue("routed") != nil
     let budget = isRouted ? self.workload.listedForPeers : self.workload.listed
-    return await budget.use(list.limit, within: Self.queryPatience) {
+    return await budget.use(list.limit, within: Self.queryTimeout) {
       isRouted
         ? await self.devicesHere(list, request)
         : await self.devicesOfFleet(list, isPartial: request.queryValue("partial") != nil)
@@ -43,7 +43,7 @@ extension FleetAPI {
     guard !waiting.isEmpty else { return Self.notFounded }
     var devices: [DeviceSummary] = []
     var hasMore = false
-    let deadline = SteadyClock.now + Self.queryPatience
+    let deadline = SteadyClock.now + Self.queryTimeout
     while true {
       for (shards, listing) in await self.ask(for: list, in: waiting) {
         switch listing {

@@ -7,7 +7,7 @@ import SensorFleetModel
 /// Handles readings of clients, which can be sent to any server.
 extension FleetAPI {
   /// For how long rows are sent to their owner again, while owners change.
-  private static let patience: Duration = .seconds(10)
+  private static let timeout: Duration = .seconds(10)
   private static let shardTimeout: Duration = .seconds(4)
   private static let pause: Duration = .milliseconds(40)
   /// The status for a disk without room, as WebDAV has it.
@@ -31,7 +31,7 @@ extension FleetAPI {
     }
     let count = self.fleet.host.configuration.shards.count
     let compared = self.fleet.hasComparedClocks
-    if count > 0, compared.current == nil, await compared.value(within: Self.patience) == nil {
+    if count > 0, compared.current == nil, await compared.value(within: Self.timeout) == nil {
       return .text(
         "this server has not reached a majority whose clocks agree\n", .serviceUnavailable)
     }
@@ -193,7 +193,7 @@ extension FleetAPI {
   private func store(
     _ block: SampleBlock, count: Int, in shard: ShardID
   ) async -> Result<StoredReadings.Acceptance, StorageProblem> {
-    let deadline = SteadyClock.now + Self.patience
+    let deadline = SteadyClock.now + Self.timeout
     var problem = "shard \(shard) has no owner now"
     let request = UInt64.random(in: 0...UInt64.max)
     var number = 1

@@ -4,7 +4,7 @@ import SensorFleetModel
 
 /// Handles queries of clients, which can be sent to any server.
 extension FleetAPI {
-  static let queryPatience: Duration = .seconds(8)
+  static let queryTimeout: Duration = .seconds(8)
   static let queryPause: Duration = .milliseconds(40)
 
   /// Forwards a query to the owner; a query that was already forwarded is not forwarded again.
@@ -21,7 +21,7 @@ extension FleetAPI {
       return Self.notFounded
     }
     let isPassedOn = request.queryValue("routed") != nil
-    let deadline = SteadyClock.now + Self.queryPatience
+    let deadline = SteadyClock.now + Self.queryTimeout
     repeat {
       if let response = await self.attempt(query, in: shard, request, isPassedOn) {
         guard response.status == .notFound, !isPassedOn, !isLastTry,

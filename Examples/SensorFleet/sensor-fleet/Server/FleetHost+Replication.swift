@@ -177,7 +177,7 @@ extension FleetHost {
           }
           let since = shard.behindSince[peer] ?? now
           shard.behindSince[peer] = since
-          if now - since > Self.patience {
+          if now - since > Self.timeout {
             wishes.append(.shrink(id, tenure.epoch, by: self.id, without: peer))
           }
         }

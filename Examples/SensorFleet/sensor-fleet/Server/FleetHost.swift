@@ -45,7 +45,7 @@ final class FleetHost: Sendable {
   /// How long ownership lasts after it was requested.
   static let ownershipLength: Duration = .milliseconds(1200)
   /// How long a replica may lag before the primary continues without it.
-  static let patience: Duration = .milliseconds(2500)
+  static let timeout: Duration = .milliseconds(2500)
   /// How long readings wait for the replicas.
   static let ingestTimeout: Duration = .seconds(8)
   /// How many batches of one shard may wait.

@@ -10,7 +10,7 @@ extension ClientOptions {
   /// Calls the body with a client of the fleet, and closes the client afterwards.
   func withClient(_ body: (FleetClient) async throws -> Report) async throws(Failure) -> Report {
     try await self.connect(.fleet) {
-      try await body(FleetClient(self.cluster, http: $0, patience: self.timeout))
+      try await body(FleetClient(self.cluster, http: $0, timeout: self.timeout))
     }
   }
 }

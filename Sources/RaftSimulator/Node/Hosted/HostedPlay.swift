@@ -16,7 +16,7 @@ final class HostedPlay: @unchecked Sendable {
   }
 
   /// Less than the interval of audits without a reason, which would hide what a trap is about.
-  private static let patience = Duration.seconds(20)
+  private static let timeout = Duration.seconds(20)
 
   private let play: NodePlay
   /// The members that are meant to be unable to take part.
@@ -86,7 +86,7 @@ final class HostedPlay: @unchecked Sendable {
       // The new leader stays awake, since it keeps trying a replica on a server that is present.
       guard
         await self.play.wait(
-          for: "a new leader", within: Self.patience, { self.cluster.leader != nil })
+          for: "a new leader", within: Self.timeout, { self.cluster.leader != nil })
       else { return false }
       self.excused = []
     case .leadersDiskHangs:
@@ -199,7 +199,7 @@ final class HostedPlay: @unchecked Sendable {
   /// Waits until the members follow one leader, have its log, and have been quiescent for a while.
   private func settle(_ cause: String) async -> Bool {
     var quiet = (messages: -1, since: self.world.now)
-    return await self.play.wait(for: "silence after \(cause)", within: Self.patience) {
+    return await self.play.wait(for: "silence after \(cause)", within: Self.timeout) {
       let isSettled = self.isSettled()
       if !isSettled || quiet.messages != self.world.coverage.messagesSent {
         quiet = (self.world.coverage.messagesSent, self.world.now)
