@@ -18,9 +18,9 @@ struct PowerCutTests {
     newer.replaceSubrange(600..<700, with: [UInt8](repeating: 2, count: 100))
     var outcomes: Set<[UInt8]> = []
     for seed in 0..<200 as Range<UInt64> {
-      var chance = SeededGenerator(seed: seed)
+      var random = SeededGenerator(seed: seed)
       var left = synced
-      let lost = PowerCut.merge(newer, into: &left, &chance)
+      let lost = PowerCut.merge(newer, into: &left, &random)
       #expect(left.count >= synced.count && left.count <= newer.count)
       for (place, byte) in left.enumerated() {
         let old = place < synced.count ? synced[place] : 0
@@ -37,9 +37,9 @@ struct PowerCutTests {
 
   @Test("Nothing changes where everything is synced")
   func nothingUnsynced() {
-    var chance = SeededGenerator(seed: 1)
+    var random = SeededGenerator(seed: 1)
     var left: [UInt8] = [1, 2, 3]
-    #expect(PowerCut.merge([1, 2, 3], into: &left, &chance) == 0)
+    #expect(PowerCut.merge([1, 2, 3], into: &left, &random) == 0)
     #expect(left == [1, 2, 3])
   }
 
@@ -58,8 +58,8 @@ struct PowerCutTests {
     #expect(link("\(medium)/objects/\(number)", "\(medium)/tree/log/a") == 0)
     #expect(link("\(data)/log/a", "\(medium)/live/\(number)") == 0)
     try self.write([9], to: "\(data)/log/b")
-    var chance = SeededGenerator(seed: seed)
-    _ = try PowerCut(data: data, medium: medium).apply(&chance)
+    var random = SeededGenerator(seed: seed)
+    _ = try PowerCut(data: data, medium: medium).apply(&random)
     #expect(try self.files.status(of: medium) == nil)
     return (
       try self.files.readFile(at: "\(data)/log/a"),
@@ -101,10 +101,10 @@ struct PowerCutTests {
     try self.write(header, to: last)
     let sealed = SealedData(in: directory.path)
     #expect(try sealed.segments() == [SealedData.Extent(path: first, length: 300)])
-    var chance = SeededGenerator(seed: 4)
+    var random = SeededGenerator(seed: 4)
     for _ in 0..<20 {
       let before = try self.files.readFile(at: first)
-      let flip = try #require(try sealed.flip(oneOf: sealed.segments(), &chance))
+      let flip = try #require(try sealed.flip(oneOf: sealed.segments(), &random))
       #expect(flip.path == first && flip.offset < 300)
       var expected = before
       expected[flip.offset] ^= 1 << flip.bit

@@ -199,33 +199,33 @@ struct SegmentTests {
     var model = StoreModel()
     var random = SystemRandomNumberGenerator()
     let seed = random.next()
-    var chance = SmallRandom(state: seed)
+    var generator = SmallRandom(state: seed)
     let open = try await OpenStore.open(
       disk, segmentSize: 1 << 20, allocation: .prewritten, tailSize: 1)
     for round in 1...400 {
       if round % 3 == 0, let last = model.last?.index.rawValue {
         try await open.take(
-          .truncate(after: LogIndex(last - min(last, chance.next(below: 12)))), updating: &model)
+          .truncate(after: LogIndex(last - min(last, generator.next(below: 12)))), updating: &model)
       }
-      let sizes = (0...chance.next(below: 6)).map { _ in Int(chance.next(below: 2500)) }
+      let sizes = (0...generator.next(below: 6)).map { _ in Int(generator.next(below: 2500)) }
       try await open.take(.append(term: UInt64(round), sizes: sizes), updating: &model)
     }
-    try await self.expectReads(open, model, &chance, seed)
+    try await self.expectReads(open, model, &generator, seed)
     await open.store.close()
     #expect(try disk.names(in: Self.log).count >= 2)
     let again = try await OpenStore.open(disk, segmentSize: 1 << 20, tailSize: 1)
-    try await self.expectReads(again, model, &chance, seed)
+    try await self.expectReads(again, model, &generator, seed)
     #expect(try await again.contents() == model)
     await again.store.close()
   }
 
   private func expectReads(
-    _ open: OpenStore, _ model: StoreModel, _ chance: inout SmallRandom, _ seed: UInt64
+    _ open: OpenStore, _ model: StoreModel, _ random: inout SmallRandom, _ seed: UInt64
   ) async throws {
     for _ in 0..<200 {
-      let first = Int(chance.next(below: UInt64(model.entries.count)))
-      let last = min(model.entries.count - 1, first + Int(chance.next(below: 60)))
-      let limit = Int(chance.next(below: 30_000))
+      let first = Int(random.next(below: UInt64(model.entries.count)))
+      let last = min(model.entries.count - 1, first + Int(random.next(below: 60)))
+      let limit = Int(random.next(below: 30_000))
       let found = try await open.store.log.entries(
         from: LogIndex(UInt64(first)), through: LogIndex(UInt64(last)), byteLimit: limit
       ).flatMap(StoreModel.items)

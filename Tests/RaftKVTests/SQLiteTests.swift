@@ -8,13 +8,13 @@ import Testing
 
 @Suite("The map in SQLite", .timeLimit(.minutes(5)))
 struct SQLiteTests {
-  private static func command(_ dice: inout SeededGenerator, at index: UInt64) -> KVCommand {
+  private static func command(_ random: inout SeededGenerator, at index: UInt64) -> KVCommand {
     let names = [
       "", "a", "a\0b", "e\u{301}", "\u{E9}", "a/1", "a/2", "10", "9", "\u{1F600}", "\u{FFFD}",
     ]
-    func key() -> Key { Key(names.randomElement(using: &dice) ?? "") }
-    let lifetime = [nil, 0, 7, 1 << 63, UInt64.max].randomElement(using: &dice) ?? nil
-    let version = index - min(index, .random(in: 1...8, using: &dice))
+    func key() -> Key { Key(names.randomElement(using: &random) ?? "") }
+    let lifetime = [nil, 0, 7, 1 << 63, UInt64.max].randomElement(using: &random) ?? nil
+    let version = index - min(index, .random(in: 1...8, using: &random))
     let operations: [KVTransaction.Operation] = [
       .get(key: key()), .set(key: key(), value: "0\(index)\0", lifetime: lifetime),
       .get(key: key()),
@@ -27,7 +27,7 @@ struct SQLiteTests {
       .transaction(
         KVTransaction(conditions: [.init(key: key(), version: nil)], alternatives: operations)),
     ]
-    return commands[.random(in: commands.indices, using: &dice)]
+    return commands[.random(in: commands.indices, using: &random)]
   }
 
   private static func copy(
@@ -45,14 +45,14 @@ struct SQLiteTests {
   func sameAsMemory() async throws {
     let directory = try TemporaryDirectory(prefix: "raft-kv-sqlite-")
     defer { directory.remove() }
-    var (dice, memory, stored) = (
+    var (random, memory, stored) = (
       SeededGenerator(seed: 1), KVMachine(), SQLiteMap(in: directory.path)
     )
     #expect(try await stored.recover() == nil)
     for index in 1...600 as ClosedRange<UInt64> {
       let context = ApplyContext(at: index, milliseconds: index)
       let position = context.logID
-      let command = Self.command(&dice, at: index)
+      let command = Self.command(&random, at: index)
       try #require(try stored.apply(command, in: context) == memory.apply(command, in: context))
       try stored.finishBatch()
       try stored.durableStore?.commit(through: position, notes: [])

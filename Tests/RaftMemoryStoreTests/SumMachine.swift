@@ -5,8 +5,8 @@ import RaftMemoryStore
 /// A way in which a state machine may break its contract.
 enum MachineFault: String, CaseIterable, Sendable {
   case ignoresCommands
-  case dependsOnChance
-  case dependsOnChanceSeldom
+  case isRandom
+  case isSeldomRandom
   case freezingClears
   case frozenStateIsShared
   case forgetsHalfInSnapshots
@@ -21,8 +21,8 @@ enum MachineFault: String, CaseIterable, Sendable {
   var finder: String {
     switch self {
     case .ignoresCommands: "Commands change the state, so that the suite sees something"
-    case .dependsOnChance: "A single command has the same effect on every machine"
-    case .dependsOnChanceSeldom: "Many commands have the same effect on every machine"
+    case .isRandom: "A single command has the same effect on every machine"
+    case .isSeldomRandom: "Many commands have the same effect on every machine"
     case .freezingClears: "Freezing leaves the state as it is"
     case .frozenStateIsShared: "A frozen state does not see later commands"
     case .forgetsHalfInSnapshots: "A snapshot restores the state on another machine"
@@ -58,8 +58,8 @@ struct SumMachine: StateMachine {
     guard self.fault != .ignoresCommands else { return 0 }
     var bytes = command
     switch self.fault {
-    case .dependsOnChance: bytes += (0..<8).map { _ in .random(in: 0...255) }
-    case .dependsOnChanceSeldom where context.logID.index > 30:
+    case .isRandom: bytes += (0..<8).map { _ in .random(in: 0...255) }
+    case .isSeldomRandom where context.logID.index > 30:
       bytes += (0..<8).map { _ in .random(in: 0...255) }
     case .restoreForgetsCount: bytes.append(UInt8(self.count))
     default: break

@@ -102,20 +102,20 @@ struct CommandTests {
     "Replicas that batch, restart and restore differently end equal",
     arguments: 0..<6 as Range<UInt64>)
   func batching(seed: UInt64) async throws {
-    var dice = SeededGenerator(seed: seed)
+    var random = SeededGenerator(seed: seed)
     let replicas = try [Replica(), Replica(), Replica()]
     for replica in replicas { try replica.run(Self.schema) }
     for step in 0..<250 {
       let command = SQLCommand(
-        (0...Int.random(in: 0...2, using: &dice)).map { _ in Self.statement(&dice) },
-        workLimit: [40, 200, 2500, 50_000, 50_000, 50_000].randomElement(using: &dice) ?? 0)
+        (0...Int.random(in: 0...2, using: &random)).map { _ in Self.statement(&random) },
+        workLimit: [40, 200, 2500, 50_000, 50_000, 50_000].randomElement(using: &random) ?? 0)
       let responses = try replicas.map { try $0.apply(command) }
       try #require(
         responses.allSatisfy { $0 == responses[0] }, "step \(step): \(command) \(responses)")
       try #require(Set(replicas.map(\.machine.digest)).count == 1, "step \(step): \(command)")
       // The first has one long batch, the second one for each command.
       try replicas[1].commit()
-      switch Int.random(in: 0..<40, using: &dice) {
+      switch Int.random(in: 0..<40, using: &random) {
       case 0..<8: try replicas[2].commit()
       case 8:
         let content = try await Replica.content(of: replicas[1].machine.freeze())
@@ -130,8 +130,8 @@ struct CommandTests {
     }
   }
 
-  private static func statement(_ dice: inout SeededGenerator) -> SQL {
-    let number = Int.random(in: 0..<40, using: &dice)
+  private static func statement(_ random: inout SeededGenerator) -> SQL {
+    let number = Int.random(in: 0..<40, using: &random)
     let name = ["e\u{301}", "\u{E9}", "n\(number)"][min(2, number)]
     let table = SQL(text: "extra\(number % 3)")
     let statements: [SQL] = [
@@ -151,7 +151,7 @@ struct CommandTests {
       "\(SQL(text: Self.endless)) SELECT count(*) FROM (SELECT x FROM n LIMIT \(number * 5))",
       SQL(text: Self.failures[number % Self.failures.count].0),
     ]
-    return statements[Int.random(in: statements.indices, using: &dice)]
+    return statements[Int.random(in: statements.indices, using: &random)]
   }
 
   @Test("The work of a statement is the same whether it is compiled anew or not")

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Replicas of a wrapped Codable machine are compared")
 struct ComparisonTests {
-  private struct Dice: StateMachine, Codable {
+  private struct RandomMachine: StateMachine, Codable {
     var roll: UInt64 = 0
 
     mutating func apply(_ command: Int, in context: ApplyContext) -> Int {
@@ -18,7 +18,7 @@ struct ComparisonTests {
 
   @Test("A machine that is not deterministic is reported while writes continue")
   func reported() async throws {
-    try await InProcessCluster.with(SessionMachine(Dice())) { cluster in
+    try await InProcessCluster.with(SessionMachine(RandomMachine())) { cluster in
       let deadline = cluster.clock.now() + Duration.seconds(30).patient
       while cluster.nodes.allSatisfy({ $0.metrics.divergences.isEmpty }) {
         try #require(cluster.clock.now() < deadline)

@@ -5,26 +5,26 @@ import Testing
 @Suite("Random commands in random order", .serialized)
 struct RandomCommandsTests {
   /// A command that somebody could ask for now, sensible or not.
-  private static func command(_ dice: inout SeededGenerator, for fleet: FleetConfiguration)
+  private static func command(_ random: inout SeededGenerator, for fleet: FleetConfiguration)
     -> FleetCommand
   {
-    let id = ServerID(UInt64(dice.roll(7) + 1))
-    let store = dice.roll(20) == 0 ? "other" : "store-\(id)"
-    let shard = dice.pick(fleet.shards) ?? ShardAssignment(ShardID(0))
-    let epoch = dice.roll(10) == 0 ? Epoch(UInt64(dice.roll(9))) : shard.epoch
-    let by = dice.roll(10) == 0 ? id : shard.primary ?? id
-    switch dice.roll(13) {
-    case 0: return .register(id, zone: "z\(dice.roll(3))", address: "a:\(id)", store: store)
+    let id = ServerID(UInt64(random.roll(7) + 1))
+    let store = random.roll(20) == 0 ? "other" : "store-\(id)"
+    let shard = random.pick(fleet.shards) ?? ShardAssignment(ShardID(0))
+    let epoch = random.roll(10) == 0 ? Epoch(UInt64(random.roll(9))) : shard.epoch
+    let by = random.roll(10) == 0 ? id : shard.primary ?? id
+    switch random.roll(13) {
+    case 0: return .register(id, zone: "z\(random.roll(3))", address: "a:\(id)", store: store)
     case 1, 2: return .started(id, store: store)
     case 3: return .lost(id, starts: fleet.server(id)?.starts ?? 0)
-    case 4: return dice.roll(3) == 0 ? .leave(id) : .balance
-    case 5: return .shrink(shard.shard, epoch, by: by, without: dice.pick(shard.inSync) ?? id)
+    case 4: return random.roll(3) == 0 ? .leave(id) : .balance
+    case 5: return .shrink(shard.shard, epoch, by: by, without: random.pick(shard.inSync) ?? id)
     case 6:
       var parameters = PlacementParameters()
-      parameters.replicas = dice.roll(5)
-      parameters.shardsInMotion = dice.roll(4)
+      parameters.replicas = random.roll(5)
+      parameters.shardsInMotion = random.roll(4)
       return .setParameters(parameters)
-    case 7: return .keep(days: dice.roll(3) == 0 ? nil : dice.roll(200) - 20)
+    case 7: return .keep(days: random.roll(3) == 0 ? nil : random.roll(200) - 20)
     default:
       return .filled(shard.shard, epoch, by: by, shard.filling.first?.server ?? id)
     }
@@ -69,14 +69,14 @@ struct RandomCommandsTests {
 
   @Test("The rules hold, and the same log gives the same assignment", arguments: 1...12)
   func invariants(seed: UInt64) async throws {
-    var dice = SeededGenerator(mixing: seed)
+    var random = SeededGenerator(mixing: seed)
     var fleet = try ConfigurationTests.fleet(of: 5, shards: 9, replicas: Int(seed % 3) + 1)
     var copy = fleet
     var taken = 0
     for index in 200..<600 as Range<UInt64> {
       // Other tests have their turns in between.
       await Task.yield()
-      let command = Self.command(&dice, for: fleet)
+      let command = Self.command(&random, for: fleet)
       let before = fleet
       do throws(FleetRejection) {
         try fleet.apply(command, at: index)

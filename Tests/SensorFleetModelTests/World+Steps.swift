@@ -3,19 +3,19 @@ import SensorFleetModel
 extension World {
   /// Lets one thing happen.
   mutating func step() throws(Breach) {
-    self.time += .microseconds(20 + self.dice.roll(400))
-    guard let id = self.dice.pick(self.ids) else { return }
-    let shard = ShardID(self.dice.roll(self.fleet.shards.count))
+    self.time += .microseconds(20 + self.random.roll(400))
+    guard let id = self.random.pick(self.ids) else { return }
+    let shard = ShardID(self.random.roll(self.fleet.shards.count))
     // What only primaries do is done by one, or by one that believes to be.
     let leaders = self.ids.filter {
       self.processes[$0]!.isRunning && self.processes[$0]!.replicas[shard]?.tenure != nil
     }
-    let leader = self.dice.pick(leaders) ?? id
+    let leader = self.random.pick(leaders) ?? id
     let isRunning = self.processes[id]!.isRunning
     let isLed = !leaders.isEmpty
-    if self.dice.roll(16) == 0 { self.merge(shard, at: id) }
-    if self.dice.roll(1000) < self.roughness { try self.injectFault(shard, leader, id) }
-    switch self.dice.roll(1000) {
+    if self.random.roll(16) == 0 { self.merge(shard, at: id) }
+    if self.random.roll(1000) < self.roughness { try self.injectFault(shard, leader, id) }
+    switch self.random.roll(1000) {
     case 0..<120 where isRunning: self.follow(id)
     case 120..<220 where isLed: try self.write(shard, at: leader)
     case 220..<340 where isLed: try self.sync(shard, at: leader)
@@ -36,7 +36,7 @@ extension World {
   private mutating func injectFault(
     _ shard: ShardID, _ leader: ServerID, _ id: ServerID
   ) throws(Breach) {
-    switch self.dice.roll(10) {
+    switch self.random.roll(10) {
     case 0: self.lose(id)
     case 1: self.stopOrGo(id)
     case 2: self.endOrBegin(id)
@@ -83,14 +83,14 @@ extension World {
     // The last responses are still on their way.
     for _ in 0..<4 { self.processes[id]!.renewals.append((self.log.count - 1, self.now(id))) }
     self.processes[id]!.isDeaf = true
-    self.processes[id]!.isPaused = self.dice.roll(3) == 0
+    self.processes[id]!.isPaused = self.random.roll(3) == 0
     self.propose(.lost(id, starts: self.fleet.server(id)?.starts ?? 0))
     // The next primary begins, and ends before its disk has anything, while this one goes on.
-    guard self.dice.roll(2) == 0, let next = self.fleet.shard(shard)?.primary,
+    guard self.random.roll(2) == 0, let next = self.fleet.shard(shard)?.primary,
       self.processes[next]!.isRunning
     else { return }
     for _ in 0..<4 { self.follow(next) }
-    self.processes[next]!.isDeaf = self.dice.roll(2) == 0
+    self.processes[next]!.isDeaf = self.random.roll(2) == 0
     try self.endAfterSending(shard, next)
   }
 
@@ -105,7 +105,7 @@ extension World {
         guard let tenure = replica.tenure else { continue }
         try self.sendAtOnce(replica, tenure, shard, from: id)
       }
-    } else if self.dice.roll(3) == 0 {
+    } else if self.random.roll(3) == 0 {
       self.processes[id]!.isDeaf = false
     }
     if !self.processes[id]!.isDeaf, self.fleet.server(id)?.state == .failed { self.lose(id) }
@@ -135,11 +135,11 @@ extension World {
 
   private mutating func send(_ shard: ShardID, from id: ServerID) {
     guard let replica = self.processes[id]?.replicas[shard], let tenure = replica.tenure,
-      let to = self.dice.pick(tenure.receivers)
+      let to = self.random.pick(tenure.receivers)
     else { return }
     let previous = replica.next[to] ?? replica.log.end
     guard let point = replica.log.shape.point(at: previous) else { return }
-    let records = replica.log.records(after: previous, atMost: self.dice.roll(5))
+    let records = replica.log.records(after: previous, atMost: self.random.roll(5))
     if self.messages.count == Self.messagesMax { self.messages.removeFirst() }
     self.messages.append(
       Message(
@@ -150,10 +150,10 @@ extension World {
   /// A message arrives, is lost, or arrives and comes again later.
   private mutating func receive() throws(Breach) {
     guard !self.messages.isEmpty else { return }
-    let place = self.dice.roll(self.messages.count)
+    let place = self.random.roll(self.messages.count)
     let message = self.messages[place]
-    if self.dice.roll(5) > 0 { self.messages.remove(at: place) }
-    if self.dice.roll(8) > 0 { try self.deliver(message) }
+    if self.random.roll(5) > 0 { self.messages.remove(at: place) }
+    if self.random.roll(8) > 0 { try self.deliver(message) }
   }
 
   private mutating func deliver(_ message: Message) throws(Breach) {
@@ -208,7 +208,7 @@ extension World {
 
   private mutating func hear() throws(Breach) {
     guard !self.responses.isEmpty else { return }
-    try self.hear(self.responses.remove(at: self.dice.roll(self.responses.count)))
+    try self.hear(self.responses.remove(at: self.random.roll(self.responses.count)))
   }
 
   private mutating func hear(_ response: Reply) throws(Breach) {
@@ -233,12 +233,12 @@ extension World {
     guard var tenure = self.processes[id]?.replicas[shard]?.tenure else { return }
     let assignment = tenure.assignment
     if let filling = assignment.filling.first?.server {
-      let isFlawed = self.flaw == .asksBeforeItAdmits && self.dice.roll(4) == 0
+      let isFlawed = self.flaw == .asksBeforeItAdmits && self.random.roll(4) == 0
       guard tenure.admit(filling) || isFlawed else { return }
       if !isFlawed { self.processes[id]!.replicas[shard]!.tenure = tenure }
       self.propose(.filled(shard, tenure.epoch, by: id, filling))
-    } else if self.flaw == .shrinksBeforeTheLogSaysSo || self.dice.roll(12) == 0,
-      let other = self.dice.pick(assignment.inSync), other != id
+    } else if self.flaw == .shrinksBeforeTheLogSaysSo || self.random.roll(12) == 0,
+      let other = self.random.pick(assignment.inSync), other != id
     {
       if self.flaw == .shrinksBeforeTheLogSaysSo {
         var alone = assignment
@@ -261,7 +261,7 @@ extension World {
 
   private mutating func stopOrGo(_ id: ServerID) {
     self.processes[id]!.isPaused.toggle()
-    if self.processes[id]!.isPaused, self.dice.roll(2) == 0 { self.time += Self.ownership }
+    if self.processes[id]!.isPaused, self.random.roll(2) == 0 { self.time += Self.ownership }
   }
 
   private mutating func endOrBegin(_ id: ServerID) {
@@ -276,11 +276,11 @@ extension World {
     self.processes[id]!.ownership = Ownership(length: Self.ownership)
     self.processes[id]!.renewals = []
     // Snapshot and log: it may receive again what it had applied.
-    self.processes[id]!.applied = max(0, self.processes[id]!.applied - self.dice.roll(3))
+    self.processes[id]!.applied = max(0, self.processes[id]!.applied - self.random.roll(3))
     for shard in self.processes[id]!.replicas.keys.sorted() {
       var replica = self.processes[id]!.replicas[shard]!
       // What was not synced may be there all the same.
-      if self.dice.roll(4) == 0 { replica.disk = replica.log }
+      if self.random.roll(4) == 0 { replica.disk = replica.log }
       replica.log = replica.disk.reopened
       replica.known = .zero
       replica.waiters = []

@@ -95,7 +95,7 @@ struct World {
   let flaw: Flaw?
   /// How many of 1000 steps bring more faults than usual; worlds differ.
   let roughness: Int
-  var dice: SeededGenerator
+  var random: SeededGenerator
   var time: Duration = .seconds(1)
   /// The committed configurations, one for each index of the log.
   var log: [FleetConfiguration]
@@ -111,14 +111,14 @@ struct World {
 
   init(seed: UInt64, flaw: Flaw? = nil) throws {
     self.flaw = flaw
-    self.dice = SeededGenerator(mixing: seed)
-    self.roughness = [0, 4, 12, 30][self.dice.roll(4)]
+    self.random = SeededGenerator(mixing: seed)
+    self.roughness = [0, 4, 12, 30][self.random.roll(4)]
     let fleet = try ConfigurationTests.fleet(
       of: 4, shards: 2, replicas: 1 + Int(seed % 3))
     self.log = [fleet]
     for server in fleet.servers {
       var process = Process(id: server.id)
-      process.drift = Double(995 + self.dice.roll(11)) / 1000
+      process.drift = Double(995 + self.random.roll(11)) / 1000
       self.processes[server.id] = process
       for shard in fleet.shards { self.assign(shard.shard, on: server.id, fleet) }
     }

@@ -106,9 +106,9 @@ extension World {
     if let tenure = replica.tenure { replica.log.acknowledge(through: tenure.acknowledged) }
     defer { self.processes[id]!.replicas[shard] = replica }
     let records = replica.log.records
-    guard let first = self.dice.pick(Array(records.indices)) else { return }
+    guard let first = self.random.pick(Array(records.indices)) else { return }
     let limit = self.flaw == .mergesWhatIsNotAcknowledged ? .max : replica.log.acknowledged
-    let count = records[first...].prefix(2 + self.dice.roll(6)).prefix {
+    let count = records[first...].prefix(2 + self.random.roll(6)).prefix {
       $0.point.epoch == records[first].point.epoch && $0.point.sequence <= limit
     }.count
     let places = first..<(first + count)

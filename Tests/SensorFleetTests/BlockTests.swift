@@ -41,31 +41,34 @@ struct BlockTests {
     return table
   }
 
-  /// Readings of all kinds: regular and not, with few decimals and with all, out of order and again.
+  /// Readings of all kinds: regular and not, with few decimals and with all, out of order and
+  /// again.
   private static func readings(seed: UInt64) -> [Reading] {
-    var dice = SeededGenerator(seed: seed)
-    let devices = Int.random(in: 1...20, using: &dice)
-    let kinds = (0..<4).map { _ in Int.random(in: 0...5, using: &dice) }
-    let step = Int64.random(in: 1...100_000, using: &dice)
-    return (0..<Int.random(in: 1...3000, using: &dice)).map { place in
+    var random = SeededGenerator(seed: seed)
+    let devices = Int.random(in: 1...20, using: &random)
+    let kinds = (0..<4).map { _ in Int.random(in: 0...5, using: &random) }
+    let step = Int64.random(in: 1...100_000, using: &random)
+    return (0..<Int.random(in: 1...3000, using: &random)).map { place in
       var time = 1_700_000_000_000 + Int64(place) * step
-      if dice.next() % 7 == 0 { time -= Int64.random(in: 0...20 * step, using: &dice) }
-      if dice.next() % 500 == 0 { time = [0, 1, 4_000_000_000_000].randomElement(using: &dice)! }
-      let names = kinds.indices.filter { _ in dice.next() % 9 > 0 }
+      if random.next() % 7 == 0 { time -= Int64.random(in: 0...20 * step, using: &random) }
+      if random.next() % 500 == 0 {
+        time = [0, 1, 4_000_000_000_000].randomElement(using: &random)!
+      }
+      let names = kinds.indices.filter { _ in random.next() % 9 > 0 }
       return Reading(
-        device: "device \(dice.next() % UInt64(devices))", time: time,
+        device: "device \(random.next() % UInt64(devices))", time: time,
         values: (names.isEmpty ? [0] : names).map { name in
           let value: Double =
             switch kinds[name] {
             case 0: 20
-            case 1: Double(Int.random(in: -2000...2000, using: &dice)) / 100
-            case 2: Double.random(in: -1...1, using: &dice)
-            case 3: Double(Float.random(in: 0...100, using: &dice))
+            case 1: Double(Int.random(in: -2000...2000, using: &random)) / 100
+            case 2: Double.random(in: -1...1, using: &random)
+            case 3: Double(Float.random(in: 0...100, using: &random))
             case 4:
-              Double(Int.random(in: -9_007_199_254_740_991...9_007_199_254_740_991, using: &dice))
+              Double(Int.random(in: -9_007_199_254_740_991...9_007_199_254_740_991, using: &random))
             default:
               [0, -0.0, .greatestFiniteMagnitude, .leastNonzeroMagnitude, 1e22, -1e-7, 0.1 + 0.2]
-                .randomElement(using: &dice)!
+                .randomElement(using: &random)!
             }
           return .init(name: "value \(name)", value: value)
         })

@@ -8,7 +8,7 @@ struct QuickLinesTests {
   private static let now: Int64 = 1_800_000_000_000
 
   /// A text of lines that repeat words, with all that may stand in one, right and wrong.
-  private static func text(_ dice: inout SeededGenerator) -> String {
+  private static func text(_ random: inout SeededGenerator) -> String {
     let devices = [
       "a", "device-1", "w,room=k\u{FC}che,floor=1", "w,floor=1,room=k\u{FC}che", "two\\ words",
       "b,", "#c",
@@ -29,26 +29,26 @@ struct QuickLinesTests {
     ]
     func one(_ words: [String]) -> String {
       // The first ones are common.
-      let place = Int.random(in: 0..<words.count, using: &dice)
-      return words[dice.next() % 3 == 0 ? place : place / 4]
+      let place = Int.random(in: 0..<words.count, using: &random)
+      return words[random.next() % 3 == 0 ? place : place / 4]
     }
     return (0..<60).map { _ in
-      let fields = (0...Int.random(in: 0...2, using: &dice)).map { _ in
+      let fields = (0...Int.random(in: 0...2, using: &random)).map { _ in
         "\(one(names))=\(one(numbers))"
       }
       let line = "\(one(devices)) \(fields.joined(separator: ","))"
-      return dice.next() % 12 == 0 ? line : "\(line) \(one(times))"
-    }.joined(separator: dice.next() % 5 == 0 ? "\r\n" : "\n")
+      return random.next() % 12 == 0 ? line : "\(line) \(one(times))"
+    }.joined(separator: random.next() % 5 == 0 ? "\r\n" : "\n")
   }
 
   @Test(
     "A line means the same, whether or not its words came before",
     arguments: 1...300 as ClosedRange<UInt64>)
   func sameMeaning(seed: UInt64) {
-    var dice = SeededGenerator(seed: seed)
+    var random = SeededGenerator(seed: seed)
     var moments = MomentReader()
-    moments.unit = [nil, nil, .s, .ms, .us, .ns].randomElement(using: &dice)!
-    let text = Self.text(&dice)
+    moments.unit = [nil, nil, .s, .ms, .us, .ns].randomElement(using: &random)!
+    let text = Self.text(&random)
     let careful = ReadingBatch(LineProtocol.parse(text, now: Self.now, moments))
     let quick = FastLineParser.parse(Array(text.utf8), now: Self.now, moments)
     #expect(quick.rejected == careful.rejected)

@@ -27,8 +27,8 @@ struct ScanTests {
     "However records overlap, each timestamp comes once, in order, with its last value",
     arguments: 1...50 as ClosedRange<UInt64>)
   func overlaps(seed: UInt64) throws {
-    var dice = SeededGenerator(seed: seed)
-    func number(_ range: Range<Int>) -> Int { Int.random(in: range, using: &dice) }
+    var random = SeededGenerator(seed: seed)
+    func number(_ range: Range<Int>) -> Int { Int.random(in: range, using: &random) }
     let batches = (0..<30).map { _ in
       let (start, length) = (number(0..<200), number(1..<60))
       return (0..<number(1..<20)).map { _ in

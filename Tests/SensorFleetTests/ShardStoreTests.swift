@@ -23,7 +23,7 @@ struct ShardStoreTests {
       segmentSize: 4 << 10, segmentAllocation: .asWritten, reserveSize: 0, tailSize: 1,
       sealDelay: nil, scrubRate: nil)
 
-    var dice: SeededGenerator
+    var random: SeededGenerator
     var files = SimulatedFileSystem()
     var store: ShardStore
     let durable = Guarded<UInt64>(0)
@@ -36,7 +36,7 @@ struct ShardStoreTests {
     var epoch: UInt64 = 1
 
     init(seed: UInt64) async throws {
-      self.dice = SeededGenerator(seed: seed)
+      self.random = SeededGenerator(seed: seed)
       self.store = try await ShardStore.open(
         "f", of: ServerID(1), self.files, log: Self.configuration)
       self.history[0] = self.truth
@@ -60,20 +60,20 @@ struct ShardStoreTests {
     }
 
     mutating func step() throws {
-      let place = Int.random(in: 0..<3, using: &self.dice)
+      let place = Int.random(in: 0..<3, using: &self.random)
       let log = try self.copy(place)
       let last = Int(log.shape.last.sequence)
-      switch Int.random(in: 0..<100, using: &self.dice) {
+      switch Int.random(in: 0..<100, using: &self.random) {
       case 0..<60: try self.write(place, after: last)
       case 60..<80:
         let through = Int.random(
-          in: self.acknowledged[place]...self.truth[place].count, using: &self.dice)
+          in: self.acknowledged[place]...self.truth[place].count, using: &self.random)
         self.acknowledged[place] = through
         log.acknowledge(through: UInt64(min(through, last)))
       case 80..<86 where self.acknowledged[place] < self.truth[place].count:
         // A later primary lacks what was not acknowledged.
         let kept = Int.random(
-          in: self.acknowledged[place]..<self.truth[place].count, using: &self.dice)
+          in: self.acknowledged[place]..<self.truth[place].count, using: &self.random)
         self.truth[place].removeSubrange(kept...)
         self.epoch += 1
         if last > kept { try self.store.truncate(ShardID(place), after: UInt64(kept)) }
@@ -92,8 +92,8 @@ struct ShardStoreTests {
           sequence: UInt64(self.truth[place].count + 1), epoch: Epoch(self.epoch))
         self.truth[place].append(
           Written(
-            point: point, time: Int64.random(in: 0..<60, using: &self.dice),
-            value: Double(self.dice.next() % 1000) / 10))
+            point: point, time: Int64.random(in: 0..<60, using: &self.random),
+            value: Double(self.random.next() % 1000) / 10))
       }
       let next = self.truth[place][last]
       let reading = Reading("d", at: next.time, ["v": next.value])
@@ -104,7 +104,7 @@ struct ShardStoreTests {
 
     mutating func merge() throws {
       self.store.nextLook = .zero
-      if self.dice.next() % 4 == 0 { self.store.nextSweep = .zero }
+      if self.random.next() % 4 == 0 { self.store.nextSweep = .zero }
       let durable = self.durable.withLock { $0 }
       guard let round = self.store.nextMergingRound(durable: durable) else { return }
       try self.store.install(try round.run(), of: round, durable: durable)
@@ -137,10 +137,10 @@ struct ShardStoreTests {
     mutating func crash() async throws {
       let mode: CrashMode =
         [
-          .dropUnsynced, .keepAll, .torn(seed: self.dice.next()),
-          .scattered(seed: self.dice.next()),
+          .dropUnsynced, .keepAll, .torn(seed: self.random.next()),
+          .scattered(seed: self.random.next()),
         ]
-        .randomElement(using: &self.dice)!
+        .randomElement(using: &self.random)!
       let durable = self.durable.withLock { $0 }
       let files = self.files.copy()
       await self.store.close()
@@ -176,7 +176,7 @@ struct ShardStoreTests {
   func powerCuts(seed: UInt64) async throws {
     var rig = try await Rig(seed: seed)
     for _ in 0..<8 {
-      for _ in 0..<Int.random(in: 1...150, using: &rig.dice) { try rig.step() }
+      for _ in 0..<Int.random(in: 1...150, using: &rig.random) { try rig.step() }
       for place in 0..<3 {
         let now = rig.history[rig.store.logEnd]?[place] ?? []
         #expect(try rig.isRight(place, now))

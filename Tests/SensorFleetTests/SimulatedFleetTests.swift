@@ -63,17 +63,17 @@ struct SimulatedFleetTests {
   }
 
   @Sendable
-  private static func wish(_ chance: inout Chance) -> SimulatedFleet.Wish {
-    let id = ServerID(UInt64(chance.number(in: 1...5)))
-    switch chance.number(in: 0...11) {
+  private static func wish(_ random: inout Chance) -> SimulatedFleet.Wish {
+    let id = ServerID(UInt64(random.number(in: 1...5)))
+    switch random.number(in: 0...11) {
     case 0:
       return .plain(.register(id, zone: "z\(id.rawValue % 3)", address: "a:\(id)", store: "s"))
     case 1, 2: return .plain(.started(id, store: "s"))
-    case 3: return .plain(.lost(id, starts: UInt64(chance.number(in: 0...8))))
+    case 3: return .plain(.lost(id, starts: UInt64(random.number(in: 0...8))))
     case 4: return .plain(.found(shardCount: 6, PlacementParameters()))
-    case 5: return .plain(chance.number(in: 0...3) == 0 ? .leave(id) : .balance)
-    case 6: return .shrink(chance.number(in: 0...20))
-    default: return .fill(chance.number(in: 0...20))
+    case 5: return .plain(random.number(in: 0...3) == 0 ? .leave(id) : .balance)
+    case 6: return .shrink(random.number(in: 0...20))
+    default: return .fill(random.number(in: 0...20))
     }
   }
 

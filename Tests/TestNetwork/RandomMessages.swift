@@ -69,7 +69,7 @@ extension RandomVocabulary {
 
   package mutating func voteResponse() -> VoteResponse {
     VoteResponse(
-      vote: self.vote(), isGranted: self.chance(), lastLogID: self.optionalLogID(),
+      vote: self.vote(), isGranted: self.oneIn(), lastLogID: self.optionalLogID(),
       incarnation: self.maybe { $0.incarnation() }, excludedBy: self.optionalLogID())
   }
 
@@ -129,7 +129,7 @@ extension RandomVocabulary {
       .transfer(
         TransferRequest(from: self.vote(), to: self.node(), lastLogID: self.optionalLogID()))
     case .transferReply: .transferReply(self.transferResponse())
-    case .readIndex: .readIndex(ReadIndexRequest(policy: self.chance() ? .readIndex : .lease))
+    case .readIndex: .readIndex(ReadIndexRequest(policy: self.oneIn() ? .readIndex : .lease))
     case .readIndexReply: .readIndexReply(self.readIndexReply())
     case .snapshotPiece: .snapshotPiece(self.snapshotPiece())
     case .call: .call(self.text(), self.bytes(30))

@@ -6,7 +6,7 @@ extension RandomVocabulary {
   package mutating func fullContact() -> Contact {
     var contact = self.contact()
     contact.protocolVersion = UInt32(self.count(3))
-    contact.leadershipRule = self.maybe { $0.chance() ? .manyPerTerm : .onePerTerm }
+    contact.leadershipRule = self.maybe { $0.oneIn() ? .manyPerTerm : .onePerTerm }
     return contact
   }
 
@@ -41,7 +41,7 @@ extension RandomVocabulary {
     for _ in 0..<self.number(1...5) {
       if !isBlank {
         let text = texts[Int(self.number(0...UInt64(texts.count - 1)))]
-        bytes += self.chance() ? Array(text.utf8) : self.bytes(40)
+        bytes += self.oneIn() ? Array(text.utf8) : self.bytes(40)
       }
       ends.append(UInt32(bytes.count))
     }

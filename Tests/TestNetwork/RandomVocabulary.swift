@@ -12,7 +12,7 @@ package struct RandomVocabulary {
     self.random = SeededGenerator(seed: seed)
   }
 
-  package mutating func chance(_ oneIn: Int = 2) -> Bool {
+  package mutating func oneIn(_ oneIn: Int = 2) -> Bool {
     Int.random(in: 0..<oneIn, using: &self.random) == 0
   }
 
@@ -35,7 +35,7 @@ package struct RandomVocabulary {
   }
 
   package mutating func maybe<Value>(_ draw: (inout Self) -> Value) -> Value? {
-    self.chance() ? draw(&self) : nil
+    self.oneIn() ? draw(&self) : nil
   }
 
   package mutating func list<Value>(_ limit: Int, _ draw: (inout Self) -> Value) -> [Value] {
@@ -54,7 +54,7 @@ package struct RandomVocabulary {
   package mutating func term() -> Term { Term(self.number(below: self.ordinalLimit)) }
   package mutating func index() -> LogIndex { LogIndex(self.number(below: self.ordinalLimit)) }
   package mutating func leader() -> LeaderID { LeaderID(term: self.term(), node: self.node()) }
-  package mutating func vote() -> Vote { Vote(leader: self.leader(), isCommitted: self.chance()) }
+  package mutating func vote() -> Vote { Vote(leader: self.leader(), isCommitted: self.oneIn()) }
   package mutating func logID() -> LogID { LogID(leader: self.leader(), index: self.index()) }
   package mutating func nanoseconds() -> Int64 { Int64(self.number(below: 1 << 63)) }
 
@@ -71,11 +71,11 @@ package struct RandomVocabulary {
   package mutating func member(_ id: NodeID) -> Member {
     var metadata: [String: String] = [:]
     for _ in 0..<self.count(4) { metadata[self.text()] = self.text() }
-    if self.chance() { metadata["api"] = self.text() }
+    if self.oneIn() { metadata["api"] = self.text() }
     return Member(
       id: id, address: self.text(), name: self.text(), metadata: metadata,
-      incarnation: self.maybe { $0.incarnation() }, role: self.chance() ? .replica : .witness,
-      isPromotedWhenCaughtUp: self.chance())
+      incarnation: self.maybe { $0.incarnation() }, role: self.oneIn() ? .replica : .witness,
+      isPromotedWhenCaughtUp: self.oneIn())
   }
 
   package mutating func membership() -> Membership {
@@ -86,12 +86,12 @@ package struct RandomVocabulary {
     }
     let terms = Membership.Terms(
       cluster: self.maybe { $0.cluster() },
-      leadershipRule: self.chance() ? .manyPerTerm : .onePerTerm,
+      leadershipRule: self.oneIn() ? .manyPerTerm : .onePerTerm,
       largestPromise: self.maybe { $0.nanoseconds() },
       featureLevel: UInt32(truncatingIfNeeded: self.number()))
     let rule: Membership.LeavingRule =
-      self.chance()
-      ? .retain : .drop(except: self.chance() ? configurations[0] : self.list(3) { $0.node() })
+      self.oneIn()
+      ? .retain : .drop(except: self.oneIn() ? configurations[0] : self.list(3) { $0.node() })
     do throws(MembershipError) {
       return try Membership(
         configurations: configurations, members: members, leavingRule: rule, terms: terms)
@@ -103,14 +103,14 @@ package struct RandomVocabulary {
   }
 
   package mutating func loggedMembership() -> LoggedMembership {
-    self.chance(3) ? .none : LoggedMembership(logID: self.logID(), membership: self.membership())
+    self.oneIn(3) ? .none : LoggedMembership(logID: self.logID(), membership: self.membership())
   }
 
   package mutating func snapshotMeta() -> SnapshotMeta {
     SnapshotMeta(
       lastLogID: self.logID(), membership: self.loggedMembership(),
       timestamp: Timestamp(nanoseconds: self.number()),
-      form: self.chance() ? .data : .handle, byteCount: self.number(), contentHash: self.number())
+      form: self.oneIn() ? .data : .handle, byteCount: self.number(), contentHash: self.number())
   }
 
   /// A block, which may be a part of a larger batch.
@@ -118,7 +118,7 @@ package struct RandomVocabulary {
     let leader = self.leader()
     let first = LogIndex(self.number(below: 1 << 62))
     let timestamp = Timestamp(nanoseconds: self.number())
-    if self.chance(4) {
+    if self.oneIn(4) {
       let run = EntryRun(
         leader: leader, first: first, count: 1, byteCount: 0, kind: .membership,
         timestamp: timestamp, membership: self.membership())
@@ -130,7 +130,7 @@ package struct RandomVocabulary {
       bytes += self.bytes(20)
       ends.append(UInt32(bytes.count))
     }
-    let lower = self.chance() ? 0 : self.count(ends.count - 1)
+    let lower = self.oneIn() ? 0 : self.count(ends.count - 1)
     let offsets = lower..<(lower + 1 + self.count(ends.count - 1 - lower))
     let start = lower == 0 ? 0 : ends[lower - 1]
     let run = EntryRun(

@@ -23,20 +23,20 @@ extension World {
 
   /// Clients look at the clock: some go away, and one may ask something later.
   private func pollClients() {
-    self.eventQueue.add(.client, at: self.now + self.dice.duration(upTo: self.plan.clientGap) + 1)
+    self.eventQueue.add(.client, at: self.now + self.random.duration(upTo: self.plan.clientGap) + 1)
     self.timeOutCalls()
   }
 
   private func clientsAsk() throws(Finding) {
     guard self.waitingCount < self.plan.callsMax else { return }
     // Most clients know who leads; while nobody does, few try.
-    let isLost = self.dice.happens(perMille: 50)
+    let isLost = self.random.happens(perMille: 50)
     guard let asked = isLost ? self.drawNode() : self.drawLeader(), asked.isUp else { return }
-    if self.dice.happens(perMille: 300) {
+    if self.random.happens(perMille: 300) {
       return try self.askRead(of: asked)
     }
     guard asked.pausedUntil <= self.now else { return }
-    let count = self.dice.number(in: 1...4)
+    let count = self.random.number(in: 1...4)
     for _ in 0..<count {
       asked.openBatch.append(self.call(self.drawWrite(), on: asked))
     }
@@ -47,12 +47,12 @@ extension World {
         timestamp: Timestamp(nanoseconds: UInt64(self.now))))
   }
 
-  func drawNode() -> SimulatedNode { self.dice.pick(self.nodes) }
+  func drawNode() -> SimulatedNode { self.random.pick(self.nodes) }
 
   /// One of the nodes that lead, or believe that they do.
   func drawLeader() -> SimulatedNode? {
     let count = self.nodes.count
-    let start = self.dice.below(count)
+    let start = self.random.below(count)
     for offset in 0..<count {
       let node = self.nodes[(start + offset) % count]
       if node.leads { return node }
@@ -61,14 +61,14 @@ extension World {
   }
 
   private func drawWrite() -> ClientCall.Kind {
-    guard self.dice.happens(perMille: 300) else { return .write }
+    guard self.random.happens(perMille: 300) else { return .write }
     // Often what a recent call wrote, so that some succeed.
-    let recent = self.calls.count - 1 - self.dice.below(min(8, self.calls.count))
+    let recent = self.calls.count - 1 - self.random.below(min(8, self.calls.count))
     return .compareAndSet(expected: recent > 0 ? self.calls[recent].value : 0)
   }
 
   private func call(_ kind: ClientCall.Kind, on node: SimulatedNode) -> Int {
-    var register = self.dice.below(self.plan.registerCount)
+    var register = self.random.below(self.plan.registerCount)
     if case .compareAndSet(let expected) = kind, expected > 0 {
       register = self.calls[Int(expected)].register
     }
@@ -175,13 +175,13 @@ extension World {
 
   private func drawReadWish() -> ReadWish {
     let timeout = 300 * milliseconds
-    return switch self.dice.below(4) {
+    return switch self.random.below(4) {
     case 0...1: ReadWish(ageMax: nil, isAsking: true, timeout: timeout)
     case 2: ReadWish(ageMax: .max, isAsking: true, timeout: timeout)
     default:
       ReadWish(
-        ageMax: self.dice.duration(upTo: 200 * milliseconds), isAsking: self.dice.isHeads(),
-        timeout: self.dice.isHeads() ? timeout : 0)
+        ageMax: self.random.duration(upTo: 200 * milliseconds), isAsking: self.random.isHeads(),
+        timeout: self.random.isHeads() ? timeout : 0)
     }
   }
 

@@ -14,7 +14,7 @@ extension World {
   private func startFlush(_ node: SimulatedNode) {
     guard !node.isFlushing, node.disk.pendingCount > 0 else { return }
     node.isFlushing = true
-    let time = max(node.stalledUntil, self.now) + self.dice.duration(upTo: self.flushDelay)
+    let time = max(node.stalledUntil, self.now) + self.random.duration(upTo: self.flushDelay)
     self.eventQueue.add(.flush(node.id, life: node.life), at: time)
   }
 
@@ -34,9 +34,9 @@ extension World {
     }
     node.isFlushing = false
     let pending = node.disk.pendingCount
-    let count = self.dice.happens(perMille: 300) ? self.dice.number(in: 1...pending) : pending
+    let count = self.random.happens(perMille: 300) ? self.random.number(in: 1...pending) : pending
     if let io = node.disk.flush(count) {
-      let delay = self.dice.duration(upTo: self.flushDelay)
+      let delay = self.random.duration(upTo: self.flushDelay)
       self.eventQueue.add(.flushed(node.id, life: node.life, io), at: self.now + delay)
     }
     self.startFlush(node)

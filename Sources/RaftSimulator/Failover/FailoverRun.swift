@@ -38,7 +38,7 @@ final class FailoverRun {
     try world.found()
     world.eventQueue.add(.client, at: world.now)
     try world.run { self.establishedLeader(after: nil) == nil && world.now < 60_000 * milliseconds }
-    try world.run(through: world.now + Int64(world.dice.number(in: 500...2500)) * milliseconds)
+    try world.run(through: world.now + Int64(world.random.number(in: 500...2500)) * milliseconds)
     guard let leader = self.establishedLeader(after: nil) else {
       throw Finding(.liveness, "no leader before the fault: \(world.nodes.map(\.summary))")
     }
@@ -62,7 +62,7 @@ final class FailoverRun {
 
   private func injectFault(at leader: SimulatedNode) throws(Finding) {
     let others = self.world.nodes.map(\.id).filter { $0 != leader.id }
-    let one = others[self.world.dice.below(others.count)]
+    let one = others[self.world.random.below(others.count)]
     switch self.fault {
     case .crash: self.world.losePower(leader, .someWrites)
     case .deaf: self.cut { $1 == one }

@@ -7,12 +7,13 @@ extension World {
     try self.play(
       .fault,
       always: {
-        self.eventQueue.add(.fault, at: self.now + self.dice.duration(upTo: self.plan.faultGap) + 1)
+        self.eventQueue.add(
+          .fault, at: self.now + self.random.duration(upTo: self.plan.faultGap) + 1)
       },
       { () throws(Finding) in
         guard self.undisturbedUntil <= self.now else { return }
         let weights = self.scenario.profile.weights
-        var drawn = self.dice.below(weights.reduce(0) { $0 + $1.weight })
+        var drawn = self.random.below(weights.reduce(0) { $0 + $1.weight })
         for weight in weights {
           drawn -= weight.weight
           guard drawn < 0 else { continue }
@@ -43,7 +44,7 @@ extension World {
     case .weather: self.changeNetworkConditions()
     case .crash:
       // A supervisor may be quicker than the promises that its node gave.
-      self.crash(node, restAtMost: (self.dice.isHeads() ? 20 : 800) * milliseconds)
+      self.crash(node, restAtMost: (self.random.isHeads() ? 20 : 800) * milliseconds)
     case .crashLeader: self.crash(leader ?? node)
     case .crashAll:
       for node in self.nodes { self.crash(node) }
@@ -90,7 +91,7 @@ extension World {
   private func split(_ direction: Direction) {
     self.coverage.partitions += 1
     self.network.heal()
-    let side = self.nodes.map { _ in self.dice.isHeads() }
+    let side = self.nodes.map { _ in self.random.isHeads() }
     for from in self.nodes.indices {
       for to in self.nodes.indices
       where side[from] != side[to] && (direction == .bothWays || !side[from]) {
@@ -118,19 +119,19 @@ extension World {
     guard one.id != other.id else { return }
     self.coverage.partitions += 1
     self.network.cut(from: one.id, to: other.id)
-    if self.dice.isHeads() { self.network.cut(from: other.id, to: one.id) }
+    if self.random.isHeads() { self.network.cut(from: other.id, to: one.id) }
     self.trace(.fault, one, "does not reach n\(other.id)", mark: .linksCut(self.network.cutLinks))
   }
 
   private func hold(_ one: SimulatedNode, _ other: SimulatedNode) {
     guard one.id != other.id else { return }
     self.network.hold(from: one.id, to: other.id)
-    if self.dice.isHeads() { self.network.hold(from: other.id, to: one.id) }
+    if self.random.isHeads() { self.network.hold(from: other.id, to: one.id) }
     self.trace(.fault, one, "its messages to n\(other.id) are held back")
   }
 
   private func slowDown(_ node: SimulatedNode) {
-    let delay = self.dice.duration(upTo: 100 * milliseconds)
+    let delay = self.random.duration(upTo: 100 * milliseconds)
     for other in self.nodes where other.id != node.id {
       self.network.slowDown(from: node.id, to: other.id, by: delay)
     }
@@ -145,19 +146,19 @@ extension World {
   private func changeNetworkConditions() {
     self.network.conditions = .init(
       lossPerMille: self.plan.lossPerMille, duplicatesPerMille: self.plan.duplicatesPerMille,
-      stragglersPerMille: self.dice.pick([0, 50, 300]), delay: self.plan.networkDelay)
+      stragglersPerMille: self.random.pick([0, 50, 300]), delay: self.plan.networkDelay)
     self.trace(.fault, "the weather of the network: \(ValueFormatter.of(self.network.conditions))")
   }
 
   /// An operator wants another leader, or two operators want two of them.
   private func transfer(from leader: SimulatedNode, to node: SimulatedNode) throws(Finding) {
     guard leader.isUp, leader.pausedUntil <= self.now else { return }
-    let target = self.dice.happens(perMille: 300) ? nil : node.id
+    let target = self.random.happens(perMille: 300) ? nil : node.id
     self.trace(.fault, leader, "shall hand over to \(target.map { "n\($0)" } ?? "anybody")")
     try self.step(
       leader, .transferWanted(to: target, within: nil, self.ticket(.handover, on: leader)))
-    if let target, self.dice.isHeads() { self.plotHandingOn(from: leader, to: target) }
-    guard self.dice.happens(perMille: 300) else { return }
+    if let target, self.random.isHeads() { self.plotHandingOn(from: leader, to: target) }
+    guard self.random.happens(perMille: 300) else { return }
     try self.step(
       leader,
       .transferWanted(to: self.drawNode().id, within: nil, self.ticket(.handover, on: leader)))
@@ -168,26 +169,26 @@ extension World {
   private func pause(_ node: SimulatedNode) {
     guard node.isUp else { return }
     self.coverage.pauses += 1
-    node.pausedUntil = self.now + self.dice.duration(upTo: 1000 * milliseconds)
+    node.pausedUntil = self.now + self.random.duration(upTo: 1000 * milliseconds)
     self.trace(.fault, node, "is paused", mark: .paused(until: node.pausedUntil))
   }
 
   func stall(_ node: SimulatedNode) {
     guard node.isUp else { return }
     self.coverage.diskStalls += 1
-    node.stalledUntil = self.now + self.dice.duration(upTo: 2000 * milliseconds)
+    node.stalledUntil = self.now + self.random.duration(upTo: 2000 * milliseconds)
     self.trace(.fault, node, "its disk stalls", mark: .diskStalls(until: node.stalledUntil))
   }
 
   /// Sometimes schedules a crash, pause or partition of a leader that begins a membership change.
   func scheduleTargetedFault(for node: SimulatedNode) {
-    guard self.phase == .chaos, self.dice.happens(perMille: 300),
+    guard self.phase == .chaos, self.random.happens(perMille: 300),
       self.scenario.profile.weights.contains(where: { $0.fault == .crashDuringChange })
     else { return }
     self.eventQueue.add(
       .ambush(node.id, life: node.life),
-      at: self.now + self.dice.duration(upTo: 4 * self.network.conditions.delay + 20 * milliseconds)
-    )
+      at: self.now
+        + self.random.duration(upTo: 4 * self.network.conditions.delay + 20 * milliseconds))
   }
 
   func ambush(_ id: NodeID, life: Int) throws(Finding) {
@@ -195,7 +196,7 @@ extension World {
     guard self.phase == .chaos, node.isUp, node.life == life else { return }
     try self.play(.ambush) {
       self.coverage.count(fault: "ambush")
-      switch self.dice.below(3) {
+      switch self.random.below(3) {
       case 0: self.crash(node)
       case 1: self.pause(node)
       default: self.isolate(node, bridge: nil)
@@ -208,12 +209,12 @@ extension World {
   private func changeMembership(_ node: SimulatedNode) throws(Finding) {
     guard node.isUp, node.pausedUntil <= self.now else { return }
     var all = self.nodes.map(\.id)
-    self.dice.shuffle(&all)
-    let ids = Array(all.prefix(self.dice.number(in: 1...3)))
+    self.random.shuffle(&all)
+    let ids = Array(all.prefix(self.random.number(in: 1...3)))
     let members = ids.map { self.plan.member($0) }
     let voters = node.engine.effective?.voters ?? []
     let change: MembershipChange =
-      switch self.dice.below(8) {
+      switch self.random.below(8) {
       case 0...1: .addLearners(members)
       case 2...3: .batch([.addLearners(members), .addVoters(ids)])
       case 4: .removeVoters(ids)
@@ -223,7 +224,7 @@ extension World {
       }
     guard self.isSensible(change, for: node) else { return }
     let expected = self.drawExpected(by: node)
-    try self.requestChange(change, of: node, retaining: self.dice.isHeads(), expected: expected)
+    try self.requestChange(change, of: node, retaining: self.random.isHeads(), expected: expected)
   }
 
   func requestChange(
@@ -241,7 +242,7 @@ extension World {
   /// The membership that an operator has seen, and means to change: the leader's own, or that of
   /// a node that may be behind, or none in particular.
   private func drawExpected(by leader: SimulatedNode) -> LogID? {
-    switch self.dice.below(6) {
+    switch self.random.below(6) {
     case 0: leader.engine.membership.effective.logID
     case 1: self.drawNode().engine.membership.committed.logID
     default: nil

@@ -46,9 +46,9 @@ extension World {
         try self.change(.batch([added, .addVoters(missing)]), by: leader)
       }
       self.schedule(
-        .respite(.init(act: .prologue)), in: self.dice.duration(upTo: 2000 * milliseconds))
+        .respite(.init(act: .prologue)), in: self.random.duration(upTo: 2000 * milliseconds))
     case .prologue:
-      try self.inject(self.dice.pick([.returningMember, .deafLeader]))
+      try self.inject(self.random.pick([.returningMember, .deafLeader]))
     }
   }
 
@@ -65,13 +65,13 @@ extension World {
       id != leader.id && (!membership.isVoter(id) || membership.voters.count > 2)
     }
     guard !peers.isEmpty else { return }
-    let peer = self.dice.pick(peers)
+    let peer = self.random.pick(peers)
     let plot = Plot.ReturningMember(
-      leader: leader.engine.vote.leader, peer: peer, losesDisk: self.dice.happens(perMille: 800),
+      leader: leader.engine.vote.leader, peer: peer, losesDisk: self.random.happens(perMille: 800),
       deadline: self.now + 3000 * milliseconds)
     self.network.hold(from: peer, to: leader.id)
     self.trace(.fault, leader, "the responses of n\(peer) are held back")
-    self.schedule(.returning(plot), in: self.dice.duration(upTo: 100 * milliseconds))
+    self.schedule(.returning(plot), in: self.random.duration(upTo: 100 * milliseconds))
   }
 
   private func advance(_ old: Plot.ReturningMember) throws(Finding) {
@@ -96,7 +96,7 @@ extension World {
       }
       let added = MembershipChange.addLearners([self.plan.member(plot.peer)])
       try self.change(
-        self.dice.isHeads() ? added : .batch([added, .addVoters([plot.peer])]), by: leader)
+        self.random.isHeads() ? added : .batch([added, .addVoters([plot.peer])]), by: leader)
       plot.act = .arrival
     case .arrival:
       guard state.effective.membership?.member(plot.peer) != nil else { break }
@@ -152,16 +152,16 @@ extension World {
     else { return }
     let others = self.nodes.filter { $0.id != leader.id && membership.member($0.id) != nil }
     guard !others.isEmpty else { return }
-    let node = self.dice.happens(perMille: 600) ? leader : self.dice.pick(others)
+    let node = self.random.happens(perMille: 600) ? leader : self.random.pick(others)
     for other in others where other.id != node.id {
       self.network.holdEntries(from: leader.id, to: other.id)
     }
     self.trace(.fault, leader, "its entries reach nobody but n\(node.id)")
-    if self.dice.isHeads() { self.stall(node) }
+    if self.random.isHeads() { self.stall(node) }
     let plot = Plot.DivergingTail(
       leader: leader.engine.vote.leader, node: node.id, deadline: self.now + 3000 * milliseconds)
     self.schedule(
-      .diverging(plot), in: 10 * milliseconds + self.dice.duration(upTo: 150 * milliseconds))
+      .diverging(plot), in: 10 * milliseconds + self.random.duration(upTo: 150 * milliseconds))
   }
 
   private func advance(_ old: Plot.DivergingTail) {
@@ -207,7 +207,7 @@ extension World {
       self.release(from: leader.id, to: plot.node)
     }
     let most = (turns % 2 == 0 ? 120 : 30) * milliseconds
-    self.schedule(.diverging(plot), in: self.dice.duration(upTo: most))
+    self.schedule(.diverging(plot), in: self.random.duration(upTo: most))
   }
 
   // MARK: A leader that is deaf
@@ -221,9 +221,9 @@ extension World {
     }
     self.trace(.fault, leader, "the responses that it waits for are held back")
     let plot = Plot.StaleLeader(leader: leader.engine.vote.leader)
-    self.schedule(.deaf(plot), in: self.dice.duration(upTo: 100 * milliseconds))
+    self.schedule(.deaf(plot), in: self.random.duration(upTo: 100 * milliseconds))
     // The responses to the round that this one sends will be among those that arrive late.
-    if self.dice.isHeads() { try self.askRead(of: leader, Self.askingEveryone) }
+    if self.random.isHeads() { try self.askRead(of: leader, Self.askingEveryone) }
   }
 
   private func advance(_ old: Plot.StaleLeader) throws(Finding) {
@@ -269,7 +269,7 @@ extension World {
     else { return }
     var others = membership.voters.filter { $0 != leader.id && $0 != successor }
     guard others.count > 1 else { return }
-    self.dice.shuffle(&others)
+    self.random.shuffle(&others)
     self.network.hold(from: successor, to: others[0])
     self.trace(.fault, self.node(successor), "its messages to n\(others[0]) are held back")
     let plot = Plot.ChainedTransfer(

@@ -25,7 +25,7 @@ extension World {
   private func startMachine(_ node: SimulatedNode) {
     guard !node.isMachineBusy, !node.machine.queue.isEmpty else { return }
     node.isMachineBusy = true
-    let delay = self.dice.duration(upTo: self.machineDelay)
+    let delay = self.random.duration(upTo: self.machineDelay)
     self.eventQueue.add(.machine(node.id, life: node.life), at: self.now + delay)
   }
 
@@ -103,7 +103,7 @@ extension World {
 
   /// One snapshot in ten comes to nothing.
   private func snapshotFails() -> Bool {
-    self.plan.script == nil && self.dice.happens(perMille: 100)
+    self.plan.script == nil && self.random.happens(perMille: 100)
   }
 
   private func keep(_ snapshot: SimulatedSnapshot, on node: SimulatedNode) {
@@ -113,7 +113,7 @@ extension World {
 
   func receiveSnapshot(_ ticket: Ticket, on node: SimulatedNode) {
     guard case .snapshot(_, _, _, let snapshot, _) = node.question(ticket) else { return }
-    let delay = self.dice.duration(upTo: 10 * self.network.conditions.delay)
+    let delay = self.random.duration(upTo: 10 * self.network.conditions.delay)
     self.eventQueue.add(
       .snapshotReceived(node.id, life: node.life, snapshot, ticket), at: self.now + delay)
   }

@@ -8,7 +8,7 @@ extension World {
     self.network.number(&packet)
     if self.isTraced { self.tracer.sent(packet, in: self) }
     guard !self.network.isCut(from: packet.from, to: packet.to),
-      !self.dice.happens(perMille: self.network.conditions.lossPerMille)
+      !self.random.happens(perMille: self.network.conditions.lossPerMille)
     else {
       self.coverage.messagesLost += 1
       return self.lost(packet)
@@ -29,14 +29,14 @@ extension World {
   /// Most messages are quick; some overtake others by far.
   func scheduleDelivery(_ packet: Packet) {
     let weather = self.network.conditions
-    let isStraggler = self.dice.happens(perMille: weather.stragglersPerMille)
+    let isStraggler = self.random.happens(perMille: weather.stragglersPerMille)
     let delay =
-      50_000 + self.dice.duration(upTo: weather.delay) * (isStraggler ? 8 : 1)
+      50_000 + self.random.duration(upTo: weather.delay) * (isStraggler ? 8 : 1)
       + self.network.extraDelay(from: packet.from, to: packet.to)
     self.eventQueue.add(.delivered(packet), at: self.now + delay)
-    if self.dice.happens(perMille: weather.duplicatesPerMille) {
+    if self.random.happens(perMille: weather.duplicatesPerMille) {
       self.coverage.messagesDuplicated += 1
-      let later = delay + self.dice.duration(upTo: 4 * weather.delay)
+      let later = delay + self.random.duration(upTo: 4 * weather.delay)
       self.eventQueue.add(.delivered(packet), at: self.now + later)
     }
   }
@@ -76,9 +76,9 @@ extension World {
 
   func reportFailure(to id: NodeID, life: Int, _ sent: SentRequest, _ certainty: FailureReporting) {
     let isScripted = self.plan.script != nil
-    guard certainty == .always || isScripted || self.dice.isHeads() else { return }
-    let delay = isScripted ? milliseconds : self.dice.duration(upTo: 200 * milliseconds)
-    let failure = isScripted ? .lost : self.dice.pick(PeerFailure.allCases)
+    guard certainty == .always || isScripted || self.random.isHeads() else { return }
+    let delay = isScripted ? milliseconds : self.random.duration(upTo: 200 * milliseconds)
+    let failure = isScripted ? .lost : self.random.pick(PeerFailure.allCases)
     self.eventQueue.add(.failed(id, life: life, failure, sent), at: self.now + delay)
   }
 
@@ -93,7 +93,7 @@ extension World {
     self.trace(.fault, node, "rejects n\(packet.from): \(rejection)")
     self.lost(packet)
     guard !self.network.isCut(from: node.id, to: packet.from) else { return }
-    let delay = self.dice.duration(upTo: 20 * milliseconds)
+    let delay = self.random.duration(upTo: 20 * milliseconds)
     self.eventQueue.add(
       .rejected(packet.from, life: packet.fromLife, by: node.id, reached), at: self.now + delay)
   }
@@ -101,8 +101,8 @@ extension World {
   private func reportLoss(
     of request: TransferRequest, to id: NodeID, life: Int, by peer: NodeID
   ) {
-    guard self.dice.isHeads() else { return }
-    let delay = self.dice.duration(upTo: 200 * milliseconds)
+    guard self.random.isHeads() else { return }
+    let delay = self.random.duration(upTo: 200 * milliseconds)
     self.eventQueue.add(
       .transferFailed(id, life: life, by: peer, under: request.from), at: self.now + delay)
   }

@@ -158,7 +158,7 @@ extension World {
         .sized(
           node.id, life: node.life, through: entries[entries.startIndex + count - 1].index,
           byteCount: SimulatedEntry.byteCount * count, sent),
-        at: self.now + self.dice.duration(upTo: 40_000))
+        at: self.now + self.random.duration(upTo: 40_000))
     }
     self.send(header, entries.prefix(count), to: peer, message, of: node)
   }

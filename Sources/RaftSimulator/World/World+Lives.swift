@@ -5,12 +5,12 @@ import RaftEngine
 extension World {
   /// One node founds the cluster, or several do so with the same membership.
   func found() throws(Finding) {
-    let founders = self.dice.happens(perMille: 300) ? self.plan.voterCount : 1
+    let founders = self.random.happens(perMille: 300) ? self.plan.voterCount : 1
     for node in self.nodes.prefix(founders) {
       try self.found(by: node)
     }
     // A founder may lose power between its first writes.
-    guard self.plan.script == nil, self.dice.happens(perMille: 200) else { return }
+    guard self.plan.script == nil, self.random.happens(perMille: 200) else { return }
     self.losePower(self.nodes[0], .someWrites)
     try self.start(self.nodes[0])
   }
@@ -39,7 +39,7 @@ extension World {
     guard node.isUp else { return }
     self.losePower(node, .someWrites)
     self.endConnections(of: node)
-    self.eventQueue.add(.started(node.id), at: self.now + self.dice.duration(upTo: rest))
+    self.eventQueue.add(.started(node.id), at: self.now + self.random.duration(upTo: rest))
   }
 
   /// What of the writes that are not known to be durable survives a loss of power.
@@ -74,7 +74,7 @@ extension World {
       switch survivors {
       case .someWrites:
         node.losePower(
-          keeping: self.dice.number(in: 0...pending), andEntries: self.dice.below(4))
+          keeping: self.random.number(in: 0...pending), andEntries: self.random.below(4))
       case .noWrite: node.losePower(keeping: 0, andEntries: 0)
       case .allWrites: node.losePower(keeping: pending, andEntries: 0)
       }
@@ -95,12 +95,12 @@ extension World {
     node.clock = self.drawClock()
     var configuration = self.plan.configuration(of: node.id)
     if !self.plan.otherPromises.isEmpty {
-      configuration.promise = self.dice.pick(self.plan.otherPromises)
+      configuration.promise = self.random.pick(self.plan.otherPromises)
     }
     node.start(
       Engine(
         id: node.id, configuration: configuration,
-        recovered: recovered, seed: self.dice.next(), at: node.clock.instant(at: self.now)))
+        recovered: recovered, seed: self.random.next(), at: node.clock.instant(at: self.now)))
     self.trace(.fault, node, "starts: \(node.engine)", mark: .cameUp)
     node.observed = node.disk.snapshot?.meta.lastLogID.index
     try self.checkers.started(node, clockBefore: clockBefore, at: self.now)

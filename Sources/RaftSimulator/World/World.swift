@@ -36,7 +36,7 @@ final class World {
 
   let scenario: Scenario
   let plan: Plan
-  var dice: Dice
+  var random: Random
   var now: Int64 = 0
   var steps = 0
   var phase = Phase.chaos
@@ -84,8 +84,8 @@ final class World {
     _ scenario: Scenario, plan: Plan? = nil, trace sink: ((TraceRecord) -> Void)? = nil
   ) {
     self.scenario = scenario
-    self.dice = Dice(seed: scenario.seed)
-    self.plan = plan ?? Plan(scenario, dice: &self.dice)
+    self.random = Random(seed: scenario.seed)
+    self.plan = plan ?? Plan(scenario, random: &self.random)
     self.network = SimulatedNetwork(nodeCount: self.plan.nodeCount)
     self.checkers = Checkers(self.plan)
     self.tracer = Tracer(sink: sink ?? { _ in })
@@ -97,7 +97,7 @@ final class World {
       recovered.incarnation = Incarnation(UInt64(number))
       let engine = Engine(
         id: id, configuration: self.plan.configuration(of: id), recovered: recovered,
-        seed: self.dice.next(), at: clock.instant(at: 0))
+        seed: self.random.next(), at: clock.instant(at: 0))
       self.nodes.append(
         SimulatedNode(
           id: id, incarnation: Incarnation(UInt64(number)), engine: engine, clock: clock,
@@ -110,12 +110,12 @@ final class World {
   /// A clock that begins anywhere and drifts as far as the plan allows.
   func drawClock() -> SimulatedClock {
     SimulatedClock(
-      startingAt: self.dice.duration(upTo: 1_000_000 * milliseconds), worldTime: self.now,
+      startingAt: self.random.duration(upTo: 1_000_000 * milliseconds), worldTime: self.now,
       drift: self.drawDrift())
   }
 
   func drawDrift() -> Int64 {
-    Int64(self.dice.number(in: -self.plan.drift...self.plan.drift))
+    Int64(self.random.number(in: -self.plan.drift...self.plan.drift))
   }
 
   func trace(

@@ -23,7 +23,7 @@ public enum CrashMode: Hashable, Sendable {
   /// Everything: the process ended, but the machine did not. The changes are still not durable.
   case keepAll
 
-  var chance: SeededGenerator {
+  var random: SeededGenerator {
     switch self {
     case .torn(let seed), .scattered(let seed), .prefix(let seed), .sectors(let seed):
       SeededGenerator(seed: seed)

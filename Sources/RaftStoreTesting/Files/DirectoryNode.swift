@@ -35,12 +35,12 @@ struct DirectoryNode {
   }
 
   /// Applies what this crash mode keeps of the unsynced changes.
-  mutating func crash(_ mode: CrashMode, _ chance: inout SeededGenerator) {
+  mutating func crash(_ mode: CrashMode, _ random: inout SeededGenerator) {
     let kept: Int
     switch mode {
     case .keepAll: return
     case .dropUnsynced: kept = 0
-    case .torn, .scattered, .prefix, .sectors: kept = chance.below(self.unsynced.count + 1)
+    case .torn, .scattered, .prefix, .sectors: kept = random.below(self.unsynced.count + 1)
     }
     for change in self.unsynced.prefix(kept) { change.apply(to: &self.durable) }
     self.unsynced = []

@@ -46,16 +46,16 @@ struct FileNode {
   }
 
   /// Applies what this crash mode keeps of the unsynced changes.
-  mutating func crash(_ mode: CrashMode, _ chance: inout SeededGenerator) {
+  mutating func crash(_ mode: CrashMode, _ random: inout SeededGenerator) {
     if mode == .keepAll { return }
     var changes = self.unsynced[...]
     if case .prefix = mode {
-      let kept = chance.below(changes.count + 1)
+      let kept = random.below(changes.count + 1)
       for change in changes.prefix(kept) { change.apply(to: &self.durable) }
       changes = changes.dropFirst(kept).prefix(1)
     }
     for change in changes {
-      for piece in change.survivors(of: mode, &chance) { piece.apply(to: &self.durable) }
+      for piece in change.survivors(of: mode, &random) { piece.apply(to: &self.durable) }
     }
     self.unsynced = []
     self.cached = self.durable
@@ -66,30 +66,30 @@ extension FileNode.Change {
   private static let page = 4096
   private static let sector = 512
 
-  fileprivate func survivors(of mode: CrashMode, _ chance: inout SeededGenerator) -> [Self] {
+  fileprivate func survivors(of mode: CrashMode, _ random: inout SeededGenerator) -> [Self] {
     switch (mode, self) {
     case (.keepAll, _): return [self]
     case (.dropUnsynced, _): return []
     case (.prefix, .resize): return []
     case (.prefix, .write(let bytes, let offset)):
-      return [.write(Array(bytes.prefix(chance.below(bytes.count))), at: offset)]
-    case (_, .resize): return chance.below(2) == 0 ? [self] : []
+      return [.write(Array(bytes.prefix(random.below(bytes.count))), at: offset)]
+    case (_, .resize): return random.below(2) == 0 ? [self] : []
     case (.torn, .write(let bytes, let offset)):
-      switch chance.below(3) {
+      switch random.below(3) {
       case 0: return [self]
       case 1: return []
-      default: return [.write(Array(bytes.prefix(chance.below(bytes.count))), at: offset)]
+      default: return [.write(Array(bytes.prefix(random.below(bytes.count))), at: offset)]
       }
     case (.scattered, .write(let bytes, let offset)):
       return Self.parts(of: bytes, at: offset, size: Self.page) { part in
-        chance.below(2) == 0 ? part.count : 0
+        random.below(2) == 0 ? part.count : 0
       }
     case (.sectors, .write(let bytes, let offset)):
       return Self.parts(of: bytes, at: offset, size: Self.sector) { part in
-        switch chance.below(5) {
+        switch random.below(5) {
         case 0, 1: part.count
         case 2, 3: 0
-        default: chance.below(part.count)
+        default: random.below(part.count)
         }
       }
     }

@@ -188,11 +188,11 @@ extension SimulatedDisk {
 extension SimulatedDisk {
   /// Invalidates all handles and locks, and keeps on the disk what this mode keeps.
   mutating func crash(_ mode: CrashMode) {
-    var chance = mode.chance
+    var random = mode.random
     for node in self.directories.keys.sorted() {
-      self.directories[node]!.crash(mode, &chance)
+      self.directories[node]!.crash(mode, &random)
     }
-    for node in self.files.keys.sorted() { self.files[node]!.crash(mode, &chance) }
+    for node in self.files.keys.sorted() { self.files[node]!.crash(mode, &random) }
     self.restart()
     self.collect()
     self.journal.record(.crashed(mode))

@@ -47,7 +47,7 @@ struct CorruptionSuiteTests {
         after: steps, segmentSize: 1400, allocation: allocation)
       let names = try disk.names(in: "/data/node/log").filter { $0.hasSuffix(".log") }
       #expect(names.count >= 2)
-      var chance = SmallRandom(state: 7)
+      var generator = SmallRandom(state: 7)
       for name in names {
         let path = "/data/node/log/" + name
         let bytes = try disk.readFile(at: path)
@@ -59,7 +59,7 @@ struct CorruptionSuiteTests {
         let random = CrashScale.count(part: 30, whole: 2000) / names.count + 1
         for _ in 0..<random {
           places.append(
-            (Int(chance.next(below: UInt64(bytes.count))), Int(chance.next(below: 8))))
+            (Int(generator.next(below: UInt64(bytes.count))), Int(generator.next(below: 8))))
         }
         for (offset, bit) in places {
           let copy = disk.copy()

@@ -2,7 +2,7 @@ import Raft
 
 /// Steps as a node might take them, drawn from a seed.
 struct RandomSteps {
-  private var chance: SmallRandom
+  private var random: SmallRandom
   private var model = StoreModel()
   private var term: UInt64 = 1
   private var committed: UInt64 = 0
@@ -17,11 +17,11 @@ struct RandomSteps {
   }
 
   private init(seed: UInt64) {
-    self.chance = SmallRandom(state: seed &* 0x9E37_79B9_7F4A_7C15)
+    self.random = SmallRandom(state: seed &* 0x9E37_79B9_7F4A_7C15)
   }
 
   private mutating func draw() {
-    switch self.chance.next(below: 20) {
+    switch self.random.next(below: 20) {
     case 0..<11: self.append()
     case 11, 12: self.elect()
     case 13, 14: self.commit()
@@ -32,7 +32,7 @@ struct RandomSteps {
   }
 
   private mutating func append() {
-    let sizes = (0...self.chance.next(below: 3)).map { _ in Int(self.chance.next(below: 260)) }
+    let sizes = (0...self.random.next(below: 3)).map { _ in Int(self.random.next(below: 260)) }
     self.take(.append(term: self.term, sizes: sizes))
   }
 
@@ -45,7 +45,7 @@ struct RandomSteps {
     let next = self.model.next.rawValue
     let start = max(self.committed, self.model.purged.map { $0.index.rawValue + 1 } ?? 0)
     guard start < next else { return }
-    self.committed = start + self.chance.next(below: next - start)
+    self.committed = start + self.random.next(below: next - start)
     self.take(.note(LogIndex(self.committed)))
   }
 
@@ -55,14 +55,14 @@ struct RandomSteps {
     let start = max(self.committed, self.model.purged.map { $0.index.rawValue + 1 } ?? 0)
     guard start < next else { return }
     self.elect()
-    self.take(.truncate(after: LogIndex(start + self.chance.next(below: next - start))))
+    self.take(.truncate(after: LogIndex(start + self.random.next(below: next - start))))
     self.append()
   }
 
   private mutating func compact() {
     let kept = self.model.entries.filter { $0.logID.index.rawValue <= self.committed }
     guard !kept.isEmpty else { return }
-    let last = kept[Int(self.chance.next(below: UInt64(kept.count)))].logID
+    let last = kept[Int(self.random.next(below: UInt64(kept.count)))].logID
     guard self.model.snapshot.map({ $0 < last }) ?? true else { return }
     self.take(.snapshot(last))
     self.take(.purge(through: last))
@@ -70,9 +70,9 @@ struct RandomSteps {
 
   /// A leader's snapshot takes the place of the whole log, and reaches further.
   private mutating func install() {
-    guard self.chance.next(below: 3) == 0 else { return }
+    guard self.random.next(below: 3) == 0 else { return }
     self.elect()
-    let index = self.model.next.rawValue + self.chance.next(below: 9)
+    let index = self.model.next.rawValue + self.random.next(below: 9)
     let last = LogID(term: Term(self.term), node: 1, index: LogIndex(index))
     self.take(.snapshot(last))
     self.take(.purge(through: last))

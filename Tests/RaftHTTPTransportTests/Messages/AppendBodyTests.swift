@@ -173,7 +173,7 @@ struct AppendBodyTests {
   func roundTrip(seed: UInt64) throws {
     var values = RandomVocabulary(seed: seed, forJSON: true)
     let request = values.appendRequest()
-    let body = try AppendBody(request, values.chance() ? .embedded : .base64).bytes()
+    let body = try AppendBody(request, values.oneIn() ? .embedded : .base64).bytes()
     let read = try AppendRequest(body: body, contact: request.contact)
     #expect(read.header == request.header)
     #expect(read.plainEntries == request.plainEntries)

@@ -85,10 +85,10 @@ struct OwnMachineTests {
     SimulatedExecutor.install()
     let workload = MachineWorkload(
       machine: machine,
-      command: { chance in
+      command: { random in
         Ledger.Transfer(
-          from: chance.number(in: 0...3), to: chance.number(in: 0...3),
-          amount: chance.number(in: 1...60))
+          from: random.number(in: 0...3), to: random.number(in: 0...3),
+          amount: random.number(in: 1...60))
       },
       state: { "\($0.accounts)" },
       invariant: { ledger in

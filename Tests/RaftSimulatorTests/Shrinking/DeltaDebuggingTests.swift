@@ -6,11 +6,11 @@ import Testing
 struct DeltaDebuggingTests {
   @Test("Finds exactly the things that fail together, wherever they stand")
   func minimal() {
-    var dice = Dice(seed: 1)
+    var random = Random(seed: 1)
     for size in [1, 2, 3, 7, 64, 301] {
       for count in [1, 2, 5] where count <= size {
         var all = Array(1...size)
-        dice.shuffle(&all)
+        random.shuffle(&all)
         let needed = all.prefix(count).sorted()
         let found = DeltaDebugging.minimal(Array(1...size)) { kept in
           needed.allSatisfy { kept.contains($0) }

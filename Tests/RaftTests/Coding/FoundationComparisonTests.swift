@@ -18,20 +18,22 @@ struct FoundationComparisonTests {
     case set(Set<Sample>)
     case maps([String: Sample?], [Int: Sample], [Sample: Int])
 
-    init(_ dice: inout SeededGenerator, depth: Int) {
-      let bytes = (0..<dice.below(30)).map { _ in dice.number() as UInt8 }
+    init(_ random: inout SeededGenerator, depth: Int) {
+      let bytes = (0..<random.below(30)).map { _ in random.number() as UInt8 }
       let text = String(decoding: bytes, as: UTF8.self)
-      let kind = depth == 0 ? dice.below(6) : 3 + dice.below(6)
-      let parts = (0..<(kind < 6 ? 0 : dice.below(4))).map { _ in Self(&dice, depth: depth - 1) }
+      let kind = depth == 0 ? random.below(6) : 3 + random.below(6)
+      let parts = (0..<(kind < 6 ? 0 : random.below(4))).map { _ in Self(&random, depth: depth - 1)
+      }
       switch kind {
       case 0: self = .empty
-      case 1: self = .small(dice.number(), dice.number(), dice.number(), bytes.count < 15)
+      case 1: self = .small(random.number(), random.number(), random.number(), bytes.count < 15)
       case 2:
-        let real = Double(dice.number() as Int) / 7
+        let real = Double(random.number() as Int) / 7
         self = .real(real, Float(real), Date(timeIntervalSince1970: real), .seconds(bytes.count))
       case 3:
         self = .large(
-          dice.number(), dice.number(), dice.number(), dice.number() as UInt128, [dice.number()])
+          random.number(), random.number(), random.number(), random.number() as UInt128,
+          [random.number()])
       case 4: self = .text(text, bytes.count < 15 ? nil : "\"é\n")
       case 5: self = .bytes(Data(bytes).dropFirst(), bytes, [nil, Data(bytes)])
       case 6: self = .list(parts + [nil])
@@ -47,8 +49,8 @@ struct FoundationComparisonTests {
   @Test("Random values come back equal in both, and equal ones have the same canonical bytes")
   func values() throws {
     for seed in 0..<300 as Range<UInt64> {
-      var dice = SeededGenerator(seed: seed)
-      let sample = Sample(&dice, depth: 3)
+      var random = SeededGenerator(seed: seed)
+      let sample = Sample(&random, depth: 3)
       let json = try JSONDecoder().decode(Sample.self, from: JSONEncoder().encode(sample))
       #expect(try CodingFixture.copy(sample) == json && json == sample, "seed \(seed)")
       let canonical = try CodingFixture.bytes(sample, canonical: true)
@@ -75,15 +77,15 @@ struct FoundationComparisonTests {
     let steps: Int
 
     func encode(to encoder: any Encoder) throws {
-      var dice = SeededGenerator(seed: self.seed)
+      var random = SeededGenerator(seed: self.seed)
       var maps = [encoder.container(keyedBy: Key.self)]
       var lists = [maps[0].nestedUnkeyedContainer(forKey: "list")]
       var late: [any Encoder] = []
       for step in 0..<self.steps {
-        let (map, list) = (dice.below(maps.count), dice.below(lists.count))
-        let key = Key(stringValue: "k\(dice.below(4))")
-        let part = Script(seed: dice.next(), steps: self.steps / 5)
-        switch dice.below(12) {
+        let (map, list) = (random.below(maps.count), random.below(lists.count))
+        let key = Key(stringValue: "k\(random.below(4))")
+        let part = Script(seed: random.next(), steps: self.steps / 5)
+        switch random.below(12) {
         case 0: try maps[map].encode(step, forKey: key)
         case 1: try maps[map].encode(part, forKey: key)
         case 2: try maps[map].encodeNil(forKey: key)

@@ -72,14 +72,14 @@ struct StreamedSnapshotTests {
 
     init(_ state: inout UInt64, depth: Int) {
       state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-      let (number, dice) = (Int(truncatingIfNeeded: state) >> (state >> 58), Int(state >> 33))
-      let kind = depth == 0 ? dice % 4 : 2 + dice % 7
-      let parts = (0..<(kind < 4 ? 0 : dice / 7 % 9)).map { _ in Self(&state, depth: depth - 1) }
+      let (number, random) = (Int(truncatingIfNeeded: state) >> (state >> 58), Int(state >> 33))
+      let kind = depth == 0 ? random % 4 : 2 + random % 7
+      let parts = (0..<(kind < 4 ? 0 : random / 7 % 9)).map { _ in Self(&state, depth: depth - 1) }
       switch kind {
       case 0: self = .number(number)
-      case 1: self = .text(String(repeating: "é", count: dice % 150))
+      case 1: self = .text(String(repeating: "é", count: random % 150))
       case 2: self = .data(Data("\(number)".utf8))
-      case 3: self = .set(Set((0..<dice % 40).map { $0 &* number }))
+      case 3: self = .set(Set((0..<random % 40).map { $0 &* number }))
       case 4: self = .list(parts + [nil])
       case 5: self = .names(.init(uniqueKeysWithValues: zip((0..<9).map { "k\($0)" }, parts)))
       case 6: self = .sorted(SortedMap(Dictionary(uniqueKeysWithValues: zip((-3)..., parts))))

@@ -31,7 +31,7 @@ struct CodableComparisonTests {
     }
   }
 
-  final class Dice: StateMachine, Codable, @unchecked Sendable {
+  final class RandomMachine: StateMachine, Codable, @unchecked Sendable {
     var rolls: [UInt64] = []
 
     func apply(_ command: Int, in context: ApplyContext) {
@@ -78,8 +78,8 @@ struct CodableComparisonTests {
   @Test("A machine that is a class is compared too")
   func object() async throws {
     try await TestCluster.withManualElections { cluster in
-      let leader = try await cluster.deploy(1, Dice())
-      try await cluster.deploy(2, Dice())
+      let leader = try await cluster.deploy(1, RandomMachine())
+      try await cluster.deploy(2, RandomMachine())
       try await cluster.form(at: leader)
       try await leader.write(1)
       try await leader.until { $0.divergences.map(\.node) == [2] }
@@ -130,10 +130,10 @@ struct CodableComparisonTests {
 
   @Test("A digest is followed by a rest of 100 times its cost, and avoids aligned entries")
   func rests() async throws {
-    let (clock, dice) = (SteppingClock(), Dice())
-    let machine = MachineBox(dice)
+    let (clock, random) = (SteppingClock(), RandomMachine())
+    let machine = MachineBox(random)
     let comparison = try #require(try await Self.comparison(of: machine, clock: clock))
-    dice.rolls = Array(0..<1000)
+    random.rolls = Array(0..<1000)
     #expect(comparison.begin(at: 256, of: machine) == nil)
     #expect(comparison.begin(at: 257, of: machine)?.index == 257)
     clock.time.withLock { $0 = $0 + .milliseconds(95) }
@@ -141,7 +141,7 @@ struct CodableComparisonTests {
     clock.time.withLock { $0 = $0 + .milliseconds(5) }
     #expect(comparison.begin(at: 259, of: machine)?.index == 259)
     // Commands do not wait for a large state that cannot be copied.
-    dice.rolls = Array(0..<40_000)
+    random.rolls = Array(0..<40_000)
     clock.time.withLock { $0 = $0 + .seconds(1) }
     #expect(comparison.begin(at: 260, of: machine) == nil)
   }

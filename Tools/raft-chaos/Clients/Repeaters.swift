@@ -61,7 +61,7 @@ final class Repeaters: Sendable {
     var session = Session(self, number)
     while !Task.isCancelled {
       let line = Ledger.Line(
-        key: "once\(number)-\(session.count)", value: "\(session.chance.next())")
+        key: "once\(number)-\(session.count)", value: "\(session.random.next())")
       self.ledger.begin(line)
       if let response = await session.write(line.transaction) {
         if response.isMet != true { self.find("\(line.key) was written twice") }
@@ -88,7 +88,7 @@ final class Repeaters: Sendable {
         }
         // Some work too long, and lose the lock meanwhile; some are not heard of again.
         await session.rest()
-        if session.chance.next() % 3 > 0 {
+        if session.random.next() % 3 > 0 {
           _ = await session.write(
             """
             {"Transaction":{"if":[{"key":"\(Self.lock)","version":\(token)}],\
@@ -110,13 +110,13 @@ final class Repeaters: Sendable {
   /// The session of one client, which has one command under way.
   private struct Session {
     let owner: Repeaters
-    var chance: SeededGenerator
+    var random: SeededGenerator
     var session: UInt64?
     var count = 0
 
     init(_ owner: Repeaters, _ number: Int) {
       self.owner = owner
-      self.chance = SeededGenerator(seed: owner.seed &* 139 &+ UInt64(number))
+      self.random = SeededGenerator(seed: owner.seed &* 139 &+ UInt64(number))
     }
 
     /// Writes a command once; returns `nil` if that cannot be known.
@@ -139,7 +139,7 @@ final class Repeaters: Sendable {
         return nil
       }
       self.owner.state.withLock { $0.commands += 1 }
-      if self.chance.next() % 4 == 0, let again = await self.repeat(text), again.rejection == nil {
+      if self.random.next() % 4 == 0, let again = await self.repeat(text), again.rejection == nil {
         self.owner.state.withLock { $0.repetitions += 1 }
         if again != response {
           self.owner.find("a command got the response \(response), and then \(again)")
@@ -152,7 +152,7 @@ final class Repeaters: Sendable {
     private mutating func `repeat`(_ command: String) async -> ServerClient.MapResponse? {
       while !Task.isCancelled {
         let client = self.owner.client
-        let address = self.chance.next() % 8 == 0 ? client.anybody : client.writer
+        let address = self.random.next() % 8 == 0 ? client.anybody : client.writer
         if case .done(let response) = await client.perform(command, at: address) { return response }
         self.owner.state.withLock { $0.repetitions += 1 }
         await self.rest()
@@ -161,7 +161,7 @@ final class Repeaters: Sendable {
     }
 
     mutating func rest() async {
-      let time = Duration.milliseconds(self.chance.next() % 40)
+      let time = Duration.milliseconds(self.random.next() % 40)
       try? await ContinuousClock().sleep(for: time)
     }
   }

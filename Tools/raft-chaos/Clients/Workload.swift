@@ -45,16 +45,16 @@ struct Workload: Sendable {
   }
 
   private func workOnRegisters(_ number: Int) async {
-    var chance = SeededGenerator(seed: self.seed &* 131 &+ UInt64(number))
+    var random = SeededGenerator(seed: self.seed &* 131 &+ UInt64(number))
     let start = ContinuousClock.now
     var lastVersions: [Int: UInt64] = [:]
     while !Task.isCancelled {
       let life = Int(start.duration(to: .now) / self.registerLife)
-      let key = life * self.registers + Int.random(in: 0..<self.registers, using: &chance)
-      let isAstray = Int.random(in: 0..<8, using: &chance) == 0
+      let key = life * self.registers + Int.random(in: 0..<self.registers, using: &random)
+      let isAstray = Int.random(in: 0..<8, using: &random) == 0
       let address = isAstray ? self.client.anybody : self.client.likelyLeader
       let writer = self.client.writesAnywhere ? self.client.anybody : address
-      switch Int.random(in: 0..<10, using: &chance) {
+      switch Int.random(in: 0..<10, using: &random) {
       case 0..<4:
         await self.history.set(key, byClient: number, with: self.client, at: writer)
       case 4:
@@ -62,26 +62,26 @@ struct Workload: Sendable {
         await self.history.compareAndSet(
           key, expecting: version, byClient: number, with: self.client, at: writer)
       default:
-        let isElsewhere = Int.random(in: 0..<3, using: &chance) == 0
+        let isElsewhere = Int.random(in: 0..<3, using: &random) == 0
         let reading: ServerClient.ReadMode =
           isElsewhere
           ? self.readsAreStale ? .local : .follower
-          : Bool.random(using: &chance) ? .lease : .linearizable
+          : Bool.random(using: &random) ? .lease : .linearizable
         let place = isElsewhere ? self.client.anybody : address
         let outcome = await self.history.read(
           key, reading, byClient: number, with: self.client, at: place)
         if case .done(let found?) = outcome { lastVersions[key] = found.version }
       }
-      await self.rest(&chance)
+      await self.rest(&random)
     }
   }
 
   private func fillLedger(_ number: Int) async {
-    var chance = SeededGenerator(seed: self.seed &* 137 &+ UInt64(number))
+    var random = SeededGenerator(seed: self.seed &* 137 &+ UInt64(number))
     var count = 0
     while !Task.isCancelled {
       let line = Ledger.Line(
-        key: "w\(number)-\(count)", value: "\(UInt64.random(in: .min ... .max, using: &chance))")
+        key: "w\(number)-\(count)", value: "\(UInt64.random(in: .min ... .max, using: &random))")
       count += 1
       self.ledger.begin(line)
       // A plain write that is applied twice shows in its version, but only if it is acknowledged.
@@ -90,12 +90,12 @@ struct Workload: Sendable {
         ? self.client.perform(line.transaction, at: self.client.writer).map(\.version)
         : self.client.set(line.key, line.value, at: self.client.writer)
       self.ledger.note(line, outcome)
-      await self.rest(&chance)
+      await self.rest(&random)
     }
   }
 
-  private func rest(_ chance: inout SeededGenerator) async {
-    let time = Duration.milliseconds(Int.random(in: 0...self.restMax, using: &chance))
+  private func rest(_ random: inout SeededGenerator) async {
+    let time = Duration.milliseconds(Int.random(in: 0...self.restMax, using: &random))
     try? await ContinuousClock().sleep(for: time)
   }
 }

@@ -127,10 +127,10 @@ final class ChaosCluster: Sendable {
   /// Takes a server of these for one who disturbs it, so that nobody else does; the leader in half
   /// of the cases.
   func claim(
-    _ chance: inout SeededGenerator, where isWanted: (ChaosServer) -> Bool = { _ in true }
+    _ random: inout SeededGenerator, where isWanted: (ChaosServer) -> Bool = { _ in true }
   ) async -> ChaosServer? {
-    let wantsLeader = Bool.random(using: &chance)
-    let order = self.servers.filter(isWanted).shuffled(using: &chance)
+    let wantsLeader = Bool.random(using: &random)
+    let order = self.servers.filter(isWanted).shuffled(using: &random)
     let leader = wantsLeader ? await self.leader()?.id : nil
     return self.state.withLock { state in
       let free = order.filter { !state.claimed.contains($0.id) }

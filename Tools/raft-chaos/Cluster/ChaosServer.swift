@@ -129,10 +129,10 @@ final class ChaosServer: Sendable {
 
   /// Does to the files of the ended server what a power cut would have done; returns how many bytes
   /// were lost.
-  func cutPower(_ chance: inout SeededGenerator) throws(Failure) -> Int {
+  func cutPower(_ random: inout SeededGenerator) throws(Failure) -> Int {
     precondition(!self.isRunning, "server \(self.id) runs without power")
     return try PowerCut(data: self.data, medium: self.medium, isTotal: self.launch.syncsLie)
-      .apply(&chance)
+      .apply(&random)
   }
 
   /// Kills it, and removes its data.

@@ -30,12 +30,12 @@ struct PowerCut {
   /// Replaces the directory by what is left; returns how many bytes were lost.
   ///
   /// - Throws: ``Failure`` if the files cannot be read or written.
-  func apply(_ chance: inout SeededGenerator) throws(Failure) -> Int {
+  func apply(_ random: inout SeededGenerator) throws(Failure) -> Int {
     let left = self.data + ".left"
     TemporaryDirectory(existing: left).remove()
     do throws(FileError) {
       guard try self.files.status(of: "\(self.medium)/tree") != nil else { return 0 }
-      let lost = try self.keep("", in: left, try self.objects(), &chance)
+      let lost = try self.keep("", in: left, try self.objects(), &random)
       TemporaryDirectory(existing: self.data).remove()
       TemporaryDirectory(existing: self.medium).remove()
       try self.files.rename(left, to: self.data)
@@ -57,20 +57,20 @@ struct PowerCut {
   /// Writes what is left of a directory, named by its path below the root, to another one.
   private func keep(
     _ directory: String, in left: String, _ objects: [UInt64: String],
-    _ chance: inout SeededGenerator
+    _ random: inout SeededGenerator
   ) throws(FileError) -> Int {
     let (tree, live) = ("\(self.medium)/tree\(directory)", "\(self.data)\(directory)")
     try self.files.createDirectory(left + directory)
     var lost = 0
     let isThere = try self.files.status(of: live)?.kind == .directory
-    let areNamesKept = isThere && !self.isTotal && Bool.random(using: &chance)
+    let areNamesKept = isThere && !self.isTotal && Bool.random(using: &random)
     for name in try self.files.names(in: areNamesKept ? live : tree) {
       let path = "\(directory)/\(name)"
       let place = areNamesKept ? "\(live)/\(name)" : "\(tree)/\(name)"
       guard let status = try self.files.status(of: place) else { continue }
       if status.kind == .directory {
         guard try self.files.status(of: self.medium + "/tree" + path) != nil else { continue }
-        lost += try self.keep(path, in: left, objects, &chance)
+        lost += try self.keep(path, in: left, objects, &random)
         continue
       }
       let identity = FileIdentity.of(place)
@@ -82,19 +82,19 @@ struct PowerCut {
       } else {
         pair = (place, objects[identity] ?? place)
       }
-      lost += try self.keep(synced: pair.synced, seen: pair.seen, as: left + path, &chance)
+      lost += try self.keep(synced: pair.synced, seen: pair.seen, as: left + path, &random)
     }
     return lost
   }
 
   /// Writes what is left of one file.
   private func keep(
-    synced: String?, seen: String, as path: String, _ chance: inout SeededGenerator
+    synced: String?, seen: String, as path: String, _ random: inout SeededGenerator
   ) throws(FileError) -> Int {
     var bytes =
       try synced.map { (path) throws(FileError) in try self.files.readFile(at: path) } ?? []
     let newer = try self.files.readFile(at: seen)
-    let lost = self.isTotal ? newer.count : Self.merge(newer, into: &bytes, &chance)
+    let lost = self.isTotal ? newer.count : Self.merge(newer, into: &bytes, &random)
     let file = try self.files.open(path, .createNew)
     defer { file.close() }
     try file.write(bytes, at: 0)
@@ -103,26 +103,26 @@ struct PowerCut {
 
   /// Lets some of the newer bytes survive; returns how many do not.
   static func merge(
-    _ newer: [UInt8], into bytes: inout [UInt8], _ chance: inout SeededGenerator
+    _ newer: [UInt8], into bytes: inout [UInt8], _ random: inout SeededGenerator
   ) -> Int {
     let sectors = stride(from: 0, to: max(newer.count, bytes.count), by: Self.sector).filter {
       newer[Self.range($0, in: newer)] != bytes[Self.range($0, in: bytes)]
     }
-    guard !sectors.isEmpty, let fate = UnsyncedOutcome.allCases.randomElement(using: &chance) else {
+    guard !sectors.isEmpty, let fate = UnsyncedOutcome.allCases.randomElement(using: &random) else {
       return 0
     }
     var kept: [Int]
     switch fate {
     case .nothing: kept = []
     case .everything: kept = sectors
-    case .beginning: kept = Array(sectors.prefix(.random(in: 0...sectors.count, using: &chance)))
-    case .sectors, .torn: kept = sectors.filter { _ in Bool.random(using: &chance) }
+    case .beginning: kept = Array(sectors.prefix(.random(in: 0...sectors.count, using: &random)))
+    case .sectors, .torn: kept = sectors.filter { _ in Bool.random(using: &random) }
     }
     let torn = fate == .torn ? kept.popLast() : nil
     for start in kept { Self.bring(newer[Self.range(start, in: newer)], to: start, &bytes) }
     if let torn {
       let part = newer[Self.range(torn, in: newer)]
-      Self.bring(part.prefix(.random(in: 0...part.count, using: &chance)), to: torn, &bytes)
+      Self.bring(part.prefix(.random(in: 0...part.count, using: &random)), to: torn, &bytes)
     }
     return (sectors.count - kept.count) * Self.sector
   }

@@ -60,12 +60,12 @@ struct SealedData {
 
   /// Changes one bit of one byte of these stretches, each byte as likely as the others.
   func flip(
-    oneOf stretches: [Extent], _ chance: inout SeededGenerator
+    oneOf stretches: [Extent], _ random: inout SeededGenerator
   ) throws(FileError) -> Flip? {
     let total = stretches.reduce(0) { $0 + $1.length }
     guard total > 0 else { return nil }
-    var place = Int.random(in: 0..<total, using: &chance)
-    let bit = Int.random(in: 0..<8, using: &chance)
+    var place = Int.random(in: 0..<total, using: &random)
+    let bit = Int.random(in: 0..<8, using: &random)
     for stretch in stretches {
       guard place >= stretch.length else {
         let file = try self.files.open(stretch.path, .readWrite)

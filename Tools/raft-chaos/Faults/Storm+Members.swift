@@ -10,7 +10,7 @@ extension Storm {
   /// How long one change is asked for.
   private static let timeout: Duration = .seconds(8)
 
-  func change(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
+  func change(_ kind: FaultKind, _ random: inout SeededGenerator) async throws(Failure) {
     guard let membership = await self.membership() else { return }
     let learners = membership.members.map(\.id).filter { !membership.isVoter($0) }
     let hasRoom = membership.members.count < Self.membersMax
@@ -21,15 +21,15 @@ extension Storm {
     case .serverJoined where self.cluster.servers.count < Self.membersMax:
       self.note(kind, "server \(try await self.cluster.add().id)")
     case .learnerPromoted:
-      guard let id = learners.randomElement(using: &chance), let server = self.cluster.server(id)
+      guard let id = learners.randomElement(using: &random), let server = self.cluster.server(id)
       else { return }
       await self.attempt(kind, server, "/join", Self.description(of: server))
     case .memberRemoved where membership.voters.count > Self.votersMin:
-      guard let victim = await self.victim(of: membership, &chance) else { return }
+      guard let victim = await self.victim(of: membership, &random) else { return }
       defer { self.cluster.release([victim]) }
       await self.remove(victim, kind)
     case .memberReplaced where hasRoom:
-      guard let victim = await self.victim(of: membership, &chance) else { return }
+      guard let victim = await self.victim(of: membership, &random) else { return }
       defer { self.cluster.release([victim]) }
       let server = try await self.cluster.add()
       guard
@@ -38,7 +38,7 @@ extension Storm {
       else { return self.tell("server \(server.id) is not let in for \(victim.id)") }
       await self.remove(victim, kind)
     case .leaderTransferred:
-      guard let id = membership.voters.randomElement(using: &chance) else { return }
+      guard let id = membership.voters.randomElement(using: &random) else { return }
       let number = JSON.number(JSONNumber(id.rawValue))
       if await self.cluster.client.administer(
         "/transfer-leader", ["to": number], within: .seconds(2))
@@ -52,9 +52,9 @@ extension Storm {
 
   /// A voter that can be taken out: one that is rebuilt would ask to be let in again.
   private func victim(
-    of membership: Membership, _ chance: inout SeededGenerator
+    of membership: Membership, _ random: inout SeededGenerator
   ) async -> ChaosServer? {
-    await self.cluster.claim(&chance) { membership.isVoter($0.id) && $0.flips.isEmpty }
+    await self.cluster.claim(&random) { membership.isVoter($0.id) && $0.flips.isEmpty }
   }
 
   private func attempt(

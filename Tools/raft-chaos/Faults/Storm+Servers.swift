@@ -16,49 +16,49 @@ extension Storm {
 
   /// Disturbs one server that runs, and has it run again.
   func disturb(
-    _ server: ChaosServer, _ kind: FaultKind, _ chance: inout SeededGenerator
+    _ server: ChaosServer, _ kind: FaultKind, _ random: inout SeededGenerator
   ) async throws(Failure) {
     switch kind {
     case .killed, .powerCut:
       await server.process.kill()
-      if kind == .powerCut { try self.cutPower(server, &chance) }
+      if kind == .powerCut { try self.cutPower(server, &random) }
       self.note(kind, "server \(server.id)")
-      await self.sleep(0...1500, &chance)
+      await self.sleep(0...1500, &random)
     case .stopped:
       server.process.child?.signal(SIGSTOP)
       self.note(kind, "server \(server.id)")
-      await self.sleep(Self.standstill, &chance)
+      await self.sleep(Self.standstill, &random)
       server.process.child?.signal(SIGCONT)
     case .terminated:
       self.note(kind, "server \(server.id)")
       if server.isRunning { try await server.process.stop(within: .seconds(30)) }
-      await self.sleep(0...800, &chance)
+      await self.sleep(0...800, &random)
     case .bytesFlipped:
-      try await self.flip(server, &chance)
+      try await self.flip(server, &random)
     case .diskEmptied:
       guard await self.canLoseData(of: server) else { return }
       await server.emptyDisk()
       self.emptied.withLock { _ = $0.insert(server.id) }
       self.note(kind, "server \(server.id)")
-      await self.sleep(0...800, &chance)
+      await self.sleep(0...800, &random)
     default:
-      try await self.injectFault(server, kind, &chance)
+      try await self.injectFault(server, kind, &random)
     }
     try await self.cluster.start(server)
     if kind == .killed || kind == .powerCut || kind == .diskEmptied {
-      try await self.interruptTransfer(to: server, &chance)
+      try await self.interruptTransfer(to: server, &random)
     }
   }
 
   /// Kills a server, or cuts its power, if it soon receives or restores a snapshot.
-  private func interruptTransfer(to server: ChaosServer, _ chance: inout SeededGenerator)
+  private func interruptTransfer(to server: ChaosServer, _ random: inout SeededGenerator)
     async throws(Failure)
   {
     guard self.cluster.launch.arguments.contains("sqlite") else {
       return
     }
     let (files, deadline) = (SystemFileSystem(), ContinuousClock.now + .seconds(2))
-    let isRestoreMeant = Bool.random(using: &chance)
+    let isRestoreMeant = Bool.random(using: &random)
     func isInTransfer() -> Bool {
       let names = try? files.names(in: server.data + (isRestoreMeant ? "" : "/snapshots"))
       return names?.contains { $0.hasSuffix(isRestoreMeant ? "-new" : ".new") } ?? false
@@ -68,7 +68,7 @@ extension Storm {
       try? await ContinuousClock().sleep(for: .microseconds(500))
     }
     await server.process.kill()
-    if Bool.random(using: &chance) { try self.cutPower(server, &chance) }
+    if Bool.random(using: &random) { try self.cutPower(server, &random) }
     let phase = isRestoreMeant ? "restored a snapshot" : "received a snapshot or stored a mark"
     self.tally.withLock { $0.count("servers killed while they \(phase)") }
     try await self.cluster.start(server)
@@ -88,27 +88,27 @@ extension Storm {
 
   /// Kills all of these at once, or cuts their power, and starts them again.
   func crash(
-    _ servers: [ChaosServer], _ kind: FaultKind, _ chance: inout SeededGenerator
+    _ servers: [ChaosServer], _ kind: FaultKind, _ random: inout SeededGenerator
   ) async throws(Failure) {
     await withTaskGroup { group in
       for server in servers { group.addTask { await server.process.kill() } }
     }
     if kind == .allPowerCut {
-      for server in servers { try self.cutPower(server, &chance) }
+      for server in servers { try self.cutPower(server, &random) }
     }
     self.note(kind, "servers \(servers.map(\.id))")
-    await self.sleep(0...500, &chance)
+    await self.sleep(0...500, &random)
     for server in servers { try await self.cluster.start(server) }
   }
 
-  private func cutPower(_ server: ChaosServer, _ chance: inout SeededGenerator) throws(Failure) {
-    let lost = try server.cutPower(&chance)
+  private func cutPower(_ server: ChaosServer, _ random: inout SeededGenerator) throws(Failure) {
+    let lost = try server.cutPower(&random)
     self.tally.withLock { $0.count("bytes lost by power cuts", lost) }
   }
 
   /// Has the disk of a server reject, fail or hang.
   private func injectFault(
-    _ server: ChaosServer, _ kind: FaultKind, _ chance: inout SeededGenerator
+    _ server: ChaosServer, _ kind: FaultKind, _ random: inout SeededGenerator
   ) async throws(Failure) {
     let control = server.control
     let seen: FaultControl.Word
@@ -117,7 +117,7 @@ extension Storm {
     case .diskFull:
       (seen, effect) = (.seenFull, "writes refused for lack of space")
       server.process.expectEnd()
-      control[.freeBytes] = Int64.random(in: 0...40_000, using: &chance)
+      control[.freeBytes] = Int64.random(in: 0...40_000, using: &random)
     case .writeFailed, .syncFailed:
       (seen, effect) = (.seenFailed, "writes and syncs failed")
       server.process.expectEnd()
@@ -129,7 +129,7 @@ extension Storm {
     let before = control[seen]
     self.note(kind, "server \(server.id)")
     if kind == .diskStalled {
-      await self.sleep(Self.standstill, &chance)
+      await self.sleep(Self.standstill, &random)
       control.repairDisk()
     } else {
       let deadline = ContinuousClock.now.advanced(by: Self.encounter)
@@ -151,7 +151,7 @@ extension Storm {
   /// Changes bytes of one server's sealed data, while it runs or stands still.
   ///
   /// One server at a time: it is to be rebuilt from the others.
-  private func flip(_ server: ChaosServer, _ chance: inout SeededGenerator) async throws(Failure) {
+  private func flip(_ server: ChaosServer, _ random: inout SeededGenerator) async throws(Failure) {
     guard await self.canLoseData(of: server) else { return }
     let isFree = self.corrupt.withLock { corrupt in
       guard corrupt == nil || corrupt == server.id else { return false }
@@ -159,21 +159,21 @@ extension Storm {
       return true
     }
     guard isFree, !server.isBeingRebuilt else { return }
-    let isStopped = Bool.random(using: &chance)
+    let isStopped = Bool.random(using: &random)
     if isStopped { await server.process.kill() }
-    guard let flip = try Self.flip(server, withSnapshot: isStopped, &chance) else { return }
+    guard let flip = try Self.flip(server, withSnapshot: isStopped, &random) else { return }
     self.note(.bytesFlipped, "server \(server.id), \(flip)")
   }
 
   /// Flips a bit of a server's sealed data; `nil` if it has none.
   static func flip(
-    _ server: ChaosServer, withSnapshot isSnapshotMeant: Bool, _ chance: inout SeededGenerator
+    _ server: ChaosServer, withSnapshot isSnapshotMeant: Bool, _ random: inout SeededGenerator
   ) throws(Failure) -> SealedData.Flip? {
     let sealed = SealedData(in: server.data)
     do throws(FileError) {
       var stretches = try sealed.segments()
       if isSnapshotMeant, let snapshot = try sealed.newestSnapshot() { stretches.append(snapshot) }
-      guard let flip = try sealed.flip(oneOf: stretches, &chance) else { return nil }
+      guard let flip = try sealed.flip(oneOf: stretches, &random) else { return nil }
       server.note(flip)
       return flip
     } catch {

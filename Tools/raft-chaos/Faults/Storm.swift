@@ -44,15 +44,15 @@ struct Storm: Sendable {
   }
 
   private func run(_ side: UInt64, until deadline: ContinuousClock.Instant) async -> Failure? {
-    var chance = SeededGenerator(seed: self.seed &* 3 &+ side)
+    var random = SeededGenerator(seed: self.seed &* 3 &+ side)
     let kinds = FaultKind.allCases.filter { self.kinds.contains($0) && $0.side == side }
       .flatMap { repeatElement($0, count: $0 == .diskEmptied ? 4 : 1) }
     do throws(Failure) {
       while !Task.isCancelled, ContinuousClock.now < deadline,
-        let kind = kinds.randomElement(using: &chance)
+        let kind = kinds.randomElement(using: &random)
       {
-        try await self.inject(kind, &chance)
-        await self.sleep(0...Self.restMax, &chance)
+        try await self.inject(kind, &random)
+        await self.sleep(0...Self.restMax, &random)
       }
       return nil
     } catch {
@@ -60,29 +60,29 @@ struct Storm: Sendable {
     }
   }
 
-  private func inject(_ kind: FaultKind, _ chance: inout SeededGenerator) async throws(Failure) {
+  private func inject(_ kind: FaultKind, _ random: inout SeededGenerator) async throws(Failure) {
     switch kind {
     case .killed, .stopped, .terminated, .powerCut, .diskFull, .writeFailed, .syncFailed,
       .diskStalled, .bytesFlipped, .diskEmptied:
-      guard let server = await self.cluster.claim(&chance, where: \.isRunning) else { return }
+      guard let server = await self.cluster.claim(&random, where: \.isRunning) else { return }
       defer { self.cluster.release([server]) }
-      try await self.disturb(server, kind, &chance)
+      try await self.disturb(server, kind, &random)
     case .allKilled, .allPowerCut:
       let servers = self.cluster.claimAll()
       defer { self.cluster.release(servers) }
-      try await self.crash(servers, kind, &chance)
+      try await self.crash(servers, kind, &random)
     case .split, .leaderIsolated, .oneWay, .partial:
-      try await self.partitionNetwork(kind, &chance)
+      try await self.partitionNetwork(kind, &random)
     case .clockJumped:
-      self.shiftClocks(&chance)
+      self.shiftClocks(&random)
     case .certificatesReplaced:
       for server in self.cluster.servers { try server.renewCertificate() }
       self.note(kind, "all servers")
     case .learnerAdded, .learnerPromoted, .memberRemoved, .memberReplaced, .serverJoined,
       .leaderTransferred:
-      try await self.change(kind, &chance)
+      try await self.change(kind, &random)
     case .groupMoved, .serverDrained:
-      await self.place(kind, &chance)
+      await self.place(kind, &random)
     }
   }
 
@@ -93,8 +93,8 @@ struct Storm: Sendable {
   }
 
   /// Waits for some time from a range of milliseconds.
-  func sleep(_ milliseconds: ClosedRange<Int>, _ chance: inout SeededGenerator) async {
-    let time = Duration.milliseconds(Int.random(in: milliseconds, using: &chance))
+  func sleep(_ milliseconds: ClosedRange<Int>, _ random: inout SeededGenerator) async {
+    let time = Duration.milliseconds(Int.random(in: milliseconds, using: &random))
     try? await ContinuousClock().sleep(for: time)
   }
 }

@@ -10,7 +10,7 @@ final class Orchestrator {
 
   let site: Site
   let production: Deployment
-  var chance = SeededGenerator(seed: 0)
+  var random = SeededGenerator(seed: 0)
   private(set) var round: PlannedRound
   /// Copies of the volumes from the cluster's first moments, by server.
   private var oldVolumes: [String: String] = [:]
@@ -32,7 +32,7 @@ final class Orchestrator {
 
   /// Performs an operation under load, and checks the cluster.
   func play(_ round: PlannedRound) async throws(Failure) {
-    (self.round, self.chance) = (round, SeededGenerator(seed: round.seed))
+    (self.round, self.random) = (round, SeededGenerator(seed: round.seed))
     try await self.production.clients.run {
       try await self.perform(round.kind)
       try await self.production.waitUntilReady()
@@ -58,9 +58,9 @@ final class Orchestrator {
     }
   }
 
-  func randomBool() -> Bool { Bool.random(using: &self.chance) }
+  func randomBool() -> Bool { Bool.random(using: &self.random) }
 
-  func shuffled() -> [Server] { self.production.servers.shuffled(using: &self.chance) }
+  func shuffled() -> [Server] { self.production.servers.shuffled(using: &self.random) }
 
   func tell(_ text: String) { self.site.timeline.tell("  \(text)") }
 

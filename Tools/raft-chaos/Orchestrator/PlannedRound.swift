@@ -19,12 +19,12 @@ struct PlannedRound: Equatable, Sendable {
 
   /// All rounds: the kinds come in shuffled passes, and each kind alternates between the gates.
   static func all(_ options: OrchestrateOptions) -> [PlannedRound] {
-    var chance = SeededGenerator(seed: options.shared.seed)
-    let namesFirst = Bool.random(using: &chance)
-    var asks = Set(options.kinds.filter { _ in Bool.random(using: &chance) })
+    var random = SeededGenerator(seed: options.shared.seed)
+    let namesFirst = Bool.random(using: &random)
+    var asks = Set(options.kinds.filter { _ in Bool.random(using: &random) })
     var pass: [OperationKind] = []
     return (0..<options.rounds).map { place in
-      if pass.isEmpty { pass = options.kinds.shuffled(using: &chance) }
+      if pass.isEmpty { pass = options.kinds.shuffled(using: &random) }
       let kind = pass.removeLast()
       asks.formSymmetricDifference([kind])
       let isNamed = (place / self.roundsPerCluster).isMultiple(of: 2) == namesFirst
@@ -32,7 +32,7 @@ struct PlannedRound: Equatable, Sendable {
         number: place + 1, kind: kind,
         asksCanStop: options.gate == .both ? asks.contains(kind) : options.gate == .canStop,
         hasClusterName: options.naming == .both ? isNamed : options.naming == .with,
-        seed: chance.next())
+        seed: random.next())
     }
   }
 }

@@ -30,11 +30,11 @@ struct FlipRound: Sendable {
     let loading = Task { await load.run() }
     var findings: [String] = []
     do throws(Failure) {
-      var chance = SeededGenerator(seed: self.seed)
-      let server = self.cluster.servers[Int.random(in: 0..<Self.voters, using: &chance)]
+      var random = SeededGenerator(seed: self.seed)
+      let server = self.cluster.servers[Int.random(in: 0..<Self.voters, using: &random)]
       for number in 1...self.count where findings.isEmpty {
         let before = ledger.acknowledged.count
-        if let finding = try await self.corrupt(server, number, tally, &chance) {
+        if let finding = try await self.corrupt(server, number, tally, &random) {
           findings.append(finding)
         } else if ledger.acknowledged.count == before {
           findings.append("no write was acknowledged while server \(server.id) was rebuilt")
@@ -62,18 +62,18 @@ struct FlipRound: Sendable {
 
   /// Flips one bit and waits until the server is whole again; returns what is wrong.
   private func corrupt(
-    _ server: ChaosServer, _ number: Int, _ tally: Guarded<Tally>, _ chance: inout SeededGenerator
+    _ server: ChaosServer, _ number: Int, _ tally: Guarded<Tally>, _ random: inout SeededGenerator
   ) async throws(Failure) -> String? {
     try await self.cluster.wait(for: "server \(server.id) to seal files of its log") {
       ((try? SealedData(in: server.data).segments().count) ?? 0) >= Self.segmentsMin
     }
     let rebuilt = server.rebuildCount
     let wordCount = server.wordsOnCorruption.count
-    let isStopped = Bool.random(using: &chance)
+    let isStopped = Bool.random(using: &random)
     if isStopped { await server.process.kill() }
-    guard let flip = try Storm.flip(server, withSnapshot: isStopped, &chance) else {
+    guard let flip = try Storm.flip(server, withSnapshot: isStopped, &random) else {
       try await self.cluster.start(server)
-      return try await self.corrupt(server, number, tally, &chance)
+      return try await self.corrupt(server, number, tally, &random)
     }
     let state = isStopped ? "is down" : "runs"
     self.timeline.tell("\(number): server \(server.id) \(state), flipped: \(flip)")

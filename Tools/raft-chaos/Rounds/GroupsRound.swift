@@ -104,10 +104,10 @@ struct GroupsRound: Sendable {
 
 extension Storm {
   /// Moves some groups to any three servers, or drains a server for a while.
-  func place(_ kind: FaultKind, _ chance: inout SeededGenerator) async {
+  func place(_ kind: FaultKind, _ random: inout SeededGenerator) async {
     let (client, ids) = (self.cluster.client, self.cluster.servers.map(\.number))
     guard kind == .groupMoved else {
-      let id = JSON.number(JSONNumber(ids.randomElement(using: &chance) ?? 1))
+      let id = JSON.number(JSONNumber(ids.randomElement(using: &random) ?? 1))
       if await client.request("/drain", id) != nil { self.note(kind, "server \(id.text())") }
       try? await self.cluster.wait(for: "", within: .seconds(10)) {
         await client.request("/resume", id) != nil
@@ -116,8 +116,8 @@ extension Storm {
     }
     await withDiscardingTaskGroup { group in
       for _ in 0..<8 {
-        let number = Int.random(in: 0..<(self.cluster.launch.groups ?? 1), using: &chance)
-        let servers = Array(ids.shuffled(using: &chance).prefix(3))
+        let number = Int.random(in: 0..<(self.cluster.launch.groups ?? 1), using: &random)
+        let servers = Array(ids.shuffled(using: &random).prefix(3))
         group.addTask {
           let body = JSON.array(([number] + servers).map { .number(JSONNumber($0)) })
           if await client.request("/move", body) != nil {

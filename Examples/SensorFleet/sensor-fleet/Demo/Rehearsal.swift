@@ -50,7 +50,7 @@ struct Rehearsal: Sendable {
   ///
   /// - Throws: ``Failure`` if an acknowledged reading is lost or servers contradict each other.
   func play() async throws(Failure) -> Tally {
-    var chance = SeededChance(seed: self.seed)
+    var random = SeededRandom(seed: self.seed)
     let replicas = 2 + Int(self.seed % 2)
     try await self.rig.form(servers: 5, shards: Self.shards, replicas: replicas, inMotion: 4)
     let ledger = FleetLedger()
@@ -63,8 +63,8 @@ struct Rehearsal: Sendable {
     var tally = Tally()
     do throws(Failure) {
       try await self.wait(until: ledger, has: 500)
-      for fault in FaultKind.faults(of: self.seed).shuffled(using: &chance) {
-        try await self.play(fault, &chance)
+      for fault in FaultKind.faults(of: self.seed).shuffled(using: &random) {
+        try await self.play(fault, &random)
         tally.faults[fault, default: 0] += 1
         try await self.wait(until: ledger, has: ledger.count + 200)
       }
@@ -102,16 +102,16 @@ struct Rehearsal: Sendable {
 
   // MARK: Faults
 
-  private func play(_ fault: FaultKind, _ chance: inout SeededChance) async throws(Failure) {
+  private func play(_ fault: FaultKind, _ random: inout SeededRandom) async throws(Failure) {
     guard let fleet = await self.rig.configuration(),
       let shard = fleet.shards.filter({ $0.primary != nil && $0.inSync.count > 1 })
-        .randomElement(using: &chance)
+        .randomElement(using: &random)
     else {
       // No shard is stable at the moment; wait and try again.
       try await self.rig.settle("something to disturb")
-      return try await self.play(fault, &chance)
+      return try await self.play(fault, &random)
     }
-    let pause = Duration.milliseconds(.random(in: 300...2500, using: &chance))
+    let pause = Duration.milliseconds(.random(in: 300...2500, using: &random))
     switch fault {
     case .primaryKilled:
       try await self.kill(shard.primary, "the primary of shard \(shard.shard)", pause)
@@ -128,9 +128,9 @@ struct Rehearsal: Sendable {
       server.child?.signal(SIGCONT)
       self.rig.timeline.tell("server \(server.id) continues")
     case .partition:
-      await self.partition(shard, fleet, &chance)
+      await self.partition(shard, fleet, &random)
     case .wrongClock:
-      try await self.shiftClock(shard, &chance)
+      try await self.shiftClock(shard, &random)
     case .left:
       try await self.leave(shard)
     case .diskFull:
@@ -171,7 +171,7 @@ struct Rehearsal: Sendable {
   /// Sets the clock of a primary or the leader so that all readings seem expired, or in the future.
   ///
   /// It stays wrong while the next fault begins.
-  private func shiftClock(_ shard: ShardAssignment, _ chance: inout SeededChance)
+  private func shiftClock(_ shard: ShardAssignment, _ random: inout SeededRandom)
     async throws(Failure)
   {
     let kept = Int((WallClock.now - ReadingSource.start) / 86_400_000) + 30
@@ -179,8 +179,8 @@ struct Rehearsal: Sendable {
       _ = try? await self.rig.client.ask(.post, "/keep", KeepVerb.request(days: kept))
       return await self.rig.configuration()?.retentionDays == kept
     }
-    let days = Bool.random(using: &chance) ? kept : -kept
-    let primary = Bool.random(using: &chance) ? shard.primary.flatMap(self.rig.server) : nil
+    let days = Bool.random(using: &random) ? kept : -kept
+    let primary = Bool.random(using: &random) ? shard.primary.flatMap(self.rig.server) : nil
     let server = if let primary { primary } else { try await self.rig.leader() }
     self.rig.timeline.tell("the clock of server \(server.id) is wrong by \(days) days")
     try await self.rig.wait(for: "server \(server.id) to notice its wrong clock") {
@@ -225,11 +225,11 @@ struct Rehearsal: Sendable {
 
   /// Separates two servers, one of them a primary, from the three others.
   private func partition(
-    _ shard: ShardAssignment, _ fleet: FleetConfiguration, _ chance: inout SeededChance
+    _ shard: ShardAssignment, _ fleet: FleetConfiguration, _ random: inout SeededRandom
   ) async {
     var few = [shard.primary ?? ServerID(1)]
     if let other = fleet.servers.map(\.id).filter({ !few.contains($0) })
-      .randomElement(using: &chance)
+      .randomElement(using: &random)
     {
       few.append(other)
     }
@@ -249,7 +249,7 @@ struct Rehearsal: Sendable {
 }
 
 /// Random numbers from a seed.
-struct SeededChance: RandomNumberGenerator {
+struct SeededRandom: RandomNumberGenerator {
   private var state: UInt64
 
   init(seed: UInt64) {

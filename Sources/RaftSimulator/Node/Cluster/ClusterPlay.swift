@@ -117,12 +117,12 @@ final class ClusterPlay: @unchecked Sendable {
     guard self.hasFaults else { return }
     self.world.pieces[.ambush] += 1
     let number = self.world.pieces[.ambush]
-    var dice = Dice(seed: self.world.scenario.seed, .ambush, number)
-    guard self.world.scenario.ambushes.admits(number), dice.happens(perMille: 300) else { return }
+    var random = Random(seed: self.world.scenario.seed, .ambush, number)
+    guard self.world.scenario.ambushes.admits(number), random.happens(perMille: 300) else { return }
     for station in self.cluster.stations
-    where dice.happens(perMille: station.id == founder ? 800 : 200) {
-      let losesDisk = dice.happens(perMille: 700)
-      self.world.executor.after(dice.draw(0...dice.pick([2, 20]) * milliseconds)) {
+    where random.happens(perMille: station.id == founder ? 800 : 200) {
+      let losesDisk = random.happens(perMille: 700)
+      self.world.executor.after(random.draw(0...random.pick([2, 20]) * milliseconds)) {
         guard self.world.isChaotic else { return }
         if losesDisk { self.wipe(station) }
         self.cluster.crash(station)

@@ -37,35 +37,35 @@ final class ForwardingClients: @unchecked Sendable {
 
   private func run(_ client: Int) async {
     for number in stride(from: client, to: .max, by: self.world.profile.clientCount) {
-      var dice = Dice(seed: self.world.scenario.seed, .request, number)
-      await self.world.sleep(for: dice.draw(0...100_000_000))
+      var random = Random(seed: self.world.scenario.seed, .request, number)
+      await self.world.sleep(for: random.draw(0...100_000_000))
       guard !self.shallEnd else { return }
       if self.world.isChaotic {
         self.world.pieces[.request] = max(self.world.pieces[.request], number)
         guard self.world.scenario.requests.admits(number) else { continue }
       }
-      guard let life = self.server(&dice) else { continue }
-      switch dice.below(10) {
+      guard let life = self.server(&random) else { continue }
+      switch random.below(10) {
       case 0..<4:
         // Concurrent writes share a batch.
-        for seed in (0..<dice.below(3)).map({ _ in dice.next() }) {
+        for seed in (0..<random.below(3)).map({ _ in random.next() }) {
           self.spawn { await self.write(by: client, at: life, seed: seed) }
         }
-        await self.write(by: client, at: life, seed: dice.next())
-      case 4..<8: await self.write(by: client, at: life, isKeyed: true, seed: dice.next())
-      case 8: await self.writeUnderLock(by: client, at: life, seed: dice.next())
+        await self.write(by: client, at: life, seed: random.next())
+      case 4..<8: await self.write(by: client, at: life, isKeyed: true, seed: random.next())
+      case 8: await self.writeUnderLock(by: client, at: life, seed: random.next())
       default:
         // A former holder that has not noticed the end of its lease.
-        guard let token = self.tokens.suffix(dice.number(in: 1...2)).first else { continue }
+        guard let token = self.tokens.suffix(random.number(in: 1...2)).first else { continue }
         await self.write(
-          by: client, at: life, isKeyed: dice.isHeads(), token: token, seed: dice.next())
+          by: client, at: life, isKeyed: random.isHeads(), token: token, seed: random.next())
       }
     }
   }
 
-  private func server(_ dice: inout Dice) -> NodeLife? {
+  private func server(_ random: inout Random) -> NodeLife? {
     let running = self.play.cluster.running
-    return running.isEmpty ? nil : dice.pick(running).life
+    return running.isEmpty ? nil : random.pick(running).life
   }
 
   private func writeUnderLock(by client: Int, at life: NodeLife, seed: UInt64) async {
@@ -82,15 +82,15 @@ final class ForwardingClients: @unchecked Sendable {
   private func write(
     by client: Int, at first: NodeLife, isKeyed: Bool = false, token: UInt64? = nil, seed: UInt64
   ) async {
-    var dice = Dice(seed: seed)
+    var random = Random(seed: seed)
     self.play.lastValue += 1
     let command = SimulatedCommand(
-      value: self.play.lastValue, key: dice.below(SimulatedMachine.keyCount), expected: nil)
+      value: self.play.lastValue, key: random.below(SimulatedMachine.keyCount), expected: nil)
     if let token { self.fences[command.value] = (token, self.tokens.max() ?? 0) }
     let call = self.play.history.begin(.write([command]), by: client, at: first.station.id)
     var (response, isUncertain): (SimulatedMachine.Response?, Bool) = (nil, false)
-    for attempt in 0..<(isKeyed ? dice.number(in: 1...3) : 1) {
-      guard let life = attempt == 0 ? first : self.server(&dice), let server = life.server else {
+    for attempt in 0..<(isKeyed ? random.number(in: 1...3) : 1) {
+      guard let life = attempt == 0 ? first : self.server(&random), let server = life.server else {
         continue
       }
       if attempt > 0 { self.world.coverage.requestsDoubled += 1 }
@@ -98,7 +98,7 @@ final class ForwardingClients: @unchecked Sendable {
         let new = try await server.replica.forwarding.write(
           command, key: isKeyed ? "key \(command.value)" : nil,
           fence: token.map { .init(name: Self.lock, token: $0) },
-          within: .milliseconds(dice.pick([10, 100, 500, 2000])))
+          within: .milliseconds(random.pick([10, 100, 500, 2000])))
         if let response, response != new {
           self.world.fail(.clientOracle, "\(command) returns \(response), and its retry \(new)")
         }

@@ -76,11 +76,11 @@ final class Rollbacks: @unchecked Sendable {
     self.world.note(.fault, station.id, "its disk is rolled back to \(copy.last.brief)")
     self.cluster.start(station)
     // Without the others, the leader must not refill it, and they ask for its vote.
-    var dice = Dice(seed: seed)
-    for other in self.cluster.stations where other !== station && dice.isHeads() {
+    var random = Random(seed: seed)
+    for other in self.cluster.stations where other !== station && random.isHeads() {
       self.cluster.network.change(between: vote.leader.node, and: other.id) { $0.isCut = true }
     }
-    await self.world.sleep(for: dice.draw(0...1_500_000_000))
+    await self.world.sleep(for: random.draw(0...1_500_000_000))
     self.cluster.network.heal()
   }
 

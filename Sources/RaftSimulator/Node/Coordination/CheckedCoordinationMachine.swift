@@ -35,10 +35,10 @@ struct CoordinationWorkload<Machine: CoordinationMachine>: UserWorkload {
   }
 
   /// A command without a session, as programs write them that know of none.
-  func command(_ chance: Chance) -> [UInt8] {
-    var chance = chance
-    let key = "plain/\(chance.number(in: 0...4))"
-    let value = UInt8(chance.number(in: 0...255))
+  func command(_ random: Chance) -> [UInt8] {
+    var random = random
+    let key = "plain/\(random.number(in: 0...4))"
+    let value = UInt8(random.number(in: 0...255))
     var writer = PayloadWriter()
     Machine.encode(.plain(.commit(.init([.put(key, [value])]))), into: &writer)
     return writer.bytes

@@ -6,12 +6,12 @@ final class ClientClock: NodeClock, @unchecked Sendable {
   private let clock: StationClock
   private var stoppedUntil: Int64 = 0
 
-  init(_ world: NodeWorld, _ dice: inout Dice) {
+  init(_ world: NodeWorld, _ random: inout Random) {
     self.world = world
     let drift = world.profile.driftPerMillion
     self.clock = StationClock(
-      world: world, origin: dice.draw(0...1_000_000_000_000),
-      driftPerMillion: dice.draw(-drift...drift), wallClockOffset: 0)
+      world: world, origin: random.draw(0...1_000_000_000_000),
+      driftPerMillion: random.draw(-drift...drift), wallClockOffset: 0)
   }
 
   func now() -> Instant { self.clock.now() }

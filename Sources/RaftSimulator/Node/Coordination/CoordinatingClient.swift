@@ -25,21 +25,22 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
     self.number = number
     self.play = play
     self.record = record
-    var dice = Dice(seed: play.world.scenario.seed ^ UInt64(number) << 32)
+    var random = Random(seed: play.world.scenario.seed ^ UInt64(number) << 32)
     self.writesMuch = play.world.scenario.seed % 8 == 3 && number.isMultiple(of: 2)
-    self.clock = ClientClock(play.world, &dice)
+    self.clock = ClientClock(play.world, &random)
     let route = ClientRoute(of: NodeClient(number: number, play: play), record, self.clock)
     self.routes = [route]
-    self.client = Self.client(over: route, record, self.clock, &dice)
+    self.client = Self.client(over: route, record, self.clock, &random)
     self.reader = WatchReader(
       number.isMultiple(of: 2) ? "" : "shared/", by: self.client, play.world, record)
   }
 
   private static func client(
-    over route: ClientRoute, _ record: CoordinationRecord, _ clock: ClientClock, _ dice: inout Dice
+    over route: ClientRoute, _ record: CoordinationRecord, _ clock: ClientClock,
+    _ random: inout Random
   ) -> CoordinationClient {
     let session = ClientSession<Coordination>(
-      lifetime: .milliseconds(dice.pick([500, 3000, 60_000])), clock: clock, seed: dice.next()
+      lifetime: .milliseconds(random.pick([500, 3000, 60_000])), clock: clock, seed: random.next()
     ) { id, command throws(WriteError) in
       try await route.write(command, to: id)
     }
@@ -64,39 +65,39 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
 
   // MARK: Turns
 
-  func turn(_ dice: inout Dice) async {
-    switch dice.below(100) {
-    case 0..<32: await self.hold(dice.pick(Self.names), &dice)
-    case 32..<40: await self.lead(&dice)
-    case 40..<70: await self.commit(&dice)
+  func turn(_ random: inout Random) async {
+    switch random.below(100) {
+    case 0..<32: await self.hold(random.pick(Self.names), &random)
+    case 32..<40: await self.lead(&random)
+    case 40..<70: await self.commit(&random)
     case 70..<75:
       // A session may have several commands under way.
-      let seeds = (0..<dice.number(in: 2...5)).map { _ in dice.next() }
+      let seeds = (0..<random.number(in: 2...5)).map { _ in random.next() }
       await withDiscardingTaskGroup { group in
         for seed in seeds {
           group.addTask {
-            var dice = Dice(seed: seed)
-            await self.commit(&dice)
+            var random = Random(seed: seed)
+            await self.commit(&random)
           }
         }
       }
     case 75..<95:
-      if self.writesMuch, dice.happens(perMille: 900) {
-        await self.commitMany(&dice)
+      if self.writesMuch, random.happens(perMille: 900) {
+        await self.commitMany(&random)
       } else {
-        await self.reader.read(for: dice.draw(0...500_000_000))
+        await self.reader.read(for: random.draw(0...500_000_000))
       }
-    default: self.restart(&dice)
+    default: self.restart(&random)
     }
   }
 
   /// Another process takes this one's place, and knows nothing of its session and claims.
-  private func restart(_ dice: inout Dice) {
+  private func restart(_ random: inout Random) {
     self.routes.last?.isCut = true
     let route = ClientRoute(
       of: NodeClient(number: self.number, play: self.play), self.record, self.clock)
     self.routes.append(route)
-    self.client = Self.client(over: route, self.record, self.clock, &dice)
+    self.client = Self.client(over: route, self.record, self.clock, &random)
     self.reader.move(to: self.client)
   }
 
@@ -107,22 +108,22 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
 
   // MARK: Keys
 
-  private func commit(_ dice: inout Dice) async {
-    let key = "shared/\(dice.below(6))"
-    let value = (0..<4).map { _ in UInt8(truncatingIfNeeded: dice.next()) }
+  private func commit(_ random: inout Random) async {
+    let key = "shared/\(random.below(6))"
+    let value = (0..<4).map { _ in UInt8(truncatingIfNeeded: random.next()) }
     var changes = [Coordination.Change.put(key, value), .put("own/\(self.number)", value)]
-    if dice.happens(perMille: 200) { changes.append(.delete("shared/\(dice.below(6))")) }
+    if random.happens(perMille: 200) { changes.append(.delete("shared/\(random.below(6))")) }
     var conditions: [Coordination.Condition] = []
-    if dice.happens(perMille: 300), let entry = try? await self.client.entry(at: key) {
+    if random.happens(perMille: 300), let entry = try? await self.client.entry(at: key) {
       conditions = [.init(key, version: entry.version)]
     }
     _ = try? await self.client.commit(.init(if: conditions, changes), within: .seconds(2))
   }
 
   /// Changes thousands of keys, as many at a time as a transaction may.
-  private func commitMany(_ dice: inout Dice) async {
+  private func commitMany(_ random: inout Random) async {
     for _ in 0..<25 {
-      let value = UInt8(truncatingIfNeeded: dice.next())
+      let value = UInt8(truncatingIfNeeded: random.next())
       let changes = (0..<128).map { Coordination.Change.put("shared/many/\($0)", [value]) }
       _ = try? await self.client.commit(.init(changes), within: .milliseconds(500))
     }
@@ -130,13 +131,13 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
 
   // MARK: Locks
 
-  private func hold(_ name: String, _ dice: inout Dice) async {
-    let lease = Duration.milliseconds(dice.number(in: 100...dice.pick([200, 2000])))
-    let limit = Duration.milliseconds(dice.pick([0, 300, 2000]))
-    let seed = dice.next()
+  private func hold(_ name: String, _ random: inout Random) async {
+    let lease = Duration.milliseconds(random.number(in: 100...random.pick([200, 2000])))
+    let limit = Duration.milliseconds(random.pick([0, 300, 2000]))
+    let seed = random.next()
     let permits = name == "semaphore" ? Self.permits : 1
     // The client disappears without releasing its lock, and gets no more responses.
-    let leaves = dice.happens(perMille: 100)
+    let leaves = random.happens(perMille: 100)
     let client = self.client
     do {
       try await client.withLock(
@@ -144,48 +145,48 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
       ) { token in
         self.world.coverage.permitsHeld += 1
         if leaves { self.routes.last?.isCut = true }
-        await self.work(with: token, of: name, Dice(seed: seed))
+        await self.work(with: token, of: name, Random(seed: seed))
       }
     } catch CoordinationError.leaseLost {
       self.world.coverage.leasesLost += 1
     } catch {}
-    if leaves { self.restart(&dice) }
+    if leaves { self.restart(&random) }
   }
 
   /// Works whenever it is elected, for a while.
-  private func lead(_ dice: inout Dice) async {
-    let lease = Duration.milliseconds(dice.number(in: 100...dice.pick([200, 2000])))
-    let seed = dice.next()
+  private func lead(_ random: inout Random) async {
+    let lease = Duration.milliseconds(random.number(in: 100...random.pick([200, 2000])))
+    let seed = random.next()
     let client = self.client
     let leading = Task {
       try await client.lead("lock/a", by: "client \(self.number)", lease: lease) { token in
         self.world.coverage.permitsHeld += 1
-        await self.work(with: token, of: "lock/a", Dice(seed: seed))
+        await self.work(with: token, of: "lock/a", Random(seed: seed))
       }
     }
-    await self.world.sleep(for: dice.draw(0...2_000_000_000))
+    await self.world.sleep(for: random.draw(0...2_000_000_000))
     leading.cancel()
     _ = await leading.result
   }
 
   /// Changes the resource behind a name now and then, until it is enough or the resource rejects.
-  private func work(with token: UInt64, of name: String, _ dice: Dice) async {
-    var dice = dice
+  private func work(with token: UInt64, of name: String, _ random: Random) async {
+    var random = random
     // One who does not notice that the lease is over.
-    let isStubborn = dice.happens(perMille: 200)
+    let isStubborn = random.happens(perMille: 200)
     var isCounted = !isStubborn && self.world.profile.wallClockError == 0
     if isCounted {
       self.judge { record throws(Finding) in try record.permits.workBegan(under: name) }
     }
     defer { if isCounted { self.record.permits.workEnded(under: name) } }
-    for _ in 0..<dice.number(in: 1...4) {
+    for _ in 0..<random.number(in: 1...4) {
       guard name == "semaphore" || self.isLetIn(with: token, of: name) else { return }
-      if self.world.isChaotic, dice.happens(perMille: 150) {
-        self.clock.stop(for: dice.draw(0...3_000_000_000))
+      if self.world.isChaotic, random.happens(perMille: 150) {
+        self.clock.stop(for: random.draw(0...3_000_000_000))
         if isCounted { self.record.permits.workEnded(under: name) }
         isCounted = false
       }
-      let pause = dice.draw(0...300_000_000)
+      let pause = random.draw(0...300_000_000)
       if isStubborn {
         await self.world.sleep(for: pause)
         await self.clock.untilAwake()

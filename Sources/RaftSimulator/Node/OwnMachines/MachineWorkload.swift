@@ -56,10 +56,10 @@ extension MachineWorkload: UserWorkload {
     (try? Machine.decode(PayloadReader(command))).map(Machine.version(of:)) ?? 1
   }
 
-  func command(_ chance: Chance) -> [UInt8] {
-    var chance = chance
+  func command(_ random: Chance) -> [UInt8] {
+    var random = random
     var writer = PayloadWriter()
-    Machine.encode(self.command(&chance), into: &writer)
+    Machine.encode(self.command(&random), into: &writer)
     return writer.bytes
   }
 

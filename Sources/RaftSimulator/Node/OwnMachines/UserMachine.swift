@@ -3,7 +3,7 @@ import Raft
 /// What a run must know of a workload, whatever its machine.
 protocol UserWorkload: Sendable {
   /// An encoded command, drawn with this generator.
-  func command(_ chance: Chance) -> [UInt8]
+  func command(_ random: Chance) -> [UInt8]
 
   /// The newest version of the machine.
   var version: Int { get }
@@ -30,7 +30,7 @@ extension UserWorkload {
 /// A client that knows what the user machine can do.
 protocol UserMachineClient {
   /// Makes one random request.
-  func turn(_ dice: inout Dice) async
+  func turn(_ random: inout Random) async
 
   /// Ends what is under way, after the last turn.
   func finish() async

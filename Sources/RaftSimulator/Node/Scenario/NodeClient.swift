@@ -18,46 +18,48 @@ struct NodeClient {
     while !self.play.clientsShallEnd {
       let number = turn * self.world.profile.clientCount + self.number
       turn += 1
-      var dice = Dice(seed: self.world.scenario.seed, .request, number)
-      await self.world.sleep(for: dice.draw(0...60_000_000))
+      var random = Random(seed: self.world.scenario.seed, .request, number)
+      await self.world.sleep(for: random.draw(0...60_000_000))
       if self.world.isChaotic {
         self.world.pieces[.request] = max(self.world.pieces[.request], number)
         guard self.world.scenario.requests.admits(number) else { continue }
       }
-      if let own { await own.turn(&dice) } else { await self.call(&dice) }
+      if let own { await own.turn(&random) } else { await self.call(&random) }
     }
     await own?.finish()
   }
 
-  private func call(_ dice: inout Dice) async {
+  private func call(_ random: inout Random) async {
     let cluster = self.play.cluster
-    let wanted = dice.happens(perMille: 750) ? cluster.leader : nil
+    let wanted = random.happens(perMille: 750) ? cluster.leader : nil
     let running = cluster.running
-    let chosen = running.isEmpty ? nil : dice.pick(running)
+    let chosen = running.isEmpty ? nil : random.pick(running)
     guard let station = wanted ?? chosen, let life = station.life else { return }
     await station.untilAwake()
-    switch dice.below(100) {
-    case 0..<45: await self.write(count: 1, at: life, &dice)
-    case 45..<55: await self.write(count: dice.number(in: 2...5), at: life, &dice)
-    case 55..<75: await self.compareAndSet(at: life, &dice)
-    case 75..<84: await self.read(key: self.key(&dice), at: life)
-    case 84..<88: await self.readBehindBarrier(key: self.key(&dice), at: life)
+    switch random.below(100) {
+    case 0..<45: await self.write(count: 1, at: life, &random)
+    case 45..<55: await self.write(count: random.number(in: 2...5), at: life, &random)
+    case 55..<75: await self.compareAndSet(at: life, &random)
+    case 75..<84: await self.read(key: self.key(&random), at: life)
+    case 84..<88: await self.readBehindBarrier(key: self.key(&random), at: life)
     case let place:
       let running = cluster.running
-      guard !running.isEmpty, let other = dice.pick(running).life else { return }
+      guard !running.isEmpty, let other = random.pick(running).life else { return }
       if place < 92 {
-        await self.read(key: self.key(&dice), at: other, barrierFrom: life)
+        await self.read(key: self.key(&random), at: other, barrierFrom: life)
       } else {
-        await self.readCurrent(key: self.key(&dice), at: other)
+        await self.readCurrent(key: self.key(&random), at: other)
       }
     }
   }
 
-  private func key(_ dice: inout Dice) -> Int { dice.below(SimulatedMachine.keyCount) }
+  private func key(_ random: inout Random) -> Int { random.below(SimulatedMachine.keyCount) }
 
-  private func command(expected: UInt64? = nil, key: Int, _ dice: inout Dice) -> SimulatedCommand {
+  private func command(expected: UInt64? = nil, key: Int, _ random: inout Random)
+    -> SimulatedCommand
+  {
     self.play.lastValue += 1
-    let guest = self.world.guests?.command(Chance(seed: dice.next())) ?? []
+    let guest = self.world.guests?.command(Chance(seed: random.next())) ?? []
     var version = self.world.guests?.version(of: guest) ?? 1
     // Now and then a command needs the next version.
     if self.play.lastValue.isMultiple(of: 20), self.world.isChaotic {
@@ -71,17 +73,17 @@ struct NodeClient {
 
   // MARK: Writes
 
-  private func write(count: Int, at life: NodeLife, _ dice: inout Dice) async {
+  private func write(count: Int, at life: NodeLife, _ random: inout Random) async {
     var commands: [SimulatedCommand] = []
-    for _ in 0..<count { commands.append(self.command(key: self.key(&dice), &dice)) }
-    await self.write(commands, at: life, dice.pick(WriteMethod.allCases))
+    for _ in 0..<count { commands.append(self.command(key: self.key(&random), &random)) }
+    await self.write(commands, at: life, random.pick(WriteMethod.allCases))
   }
 
-  private func compareAndSet(at life: NodeLife, _ dice: inout Dice) async {
-    let key = self.key(&dice)
+  private func compareAndSet(at life: NodeLife, _ random: inout Random) async {
+    let key = self.key(&random)
     // What the node shows without asking a quorum is often right, and sometimes not.
     guard let expected = try? await life.node.read({ $0.registers[key] }) else { return }
-    await self.write([self.command(expected: expected, key: key, &dice)], at: life)
+    await self.write([self.command(expected: expected, key: key, &random)], at: life)
   }
 
   /// How a single command is written.

@@ -31,11 +31,11 @@ final class NodeFaults: @unchecked Sendable {
       }
       self.world.pieces[.fault] += 1
       let number = self.world.pieces[.fault]
-      var dice = Dice(seed: self.world.scenario.seed, .fault, number)
-      await self.world.sleep(for: dice.draw(self.world.profile.faultPause))
-      let fault = dice.pick(kinds)
-      let station = dice.pick(self.cluster.stations)
-      self.world.play(number, with: dice) {
+      var random = Random(seed: self.world.scenario.seed, .fault, number)
+      await self.world.sleep(for: random.draw(self.world.profile.faultPause))
+      let fault = random.pick(kinds)
+      let station = random.pick(self.cluster.stations)
+      self.world.play(number, with: random) {
         self.world.coverage.count(fault: ValueFormatter.split("\(fault)"))
         self.inject(fault, at: station)
       }

@@ -13,7 +13,7 @@ final class NodeWorld: @unchecked Sendable {
   /// The user's own machines, if the run is one of those.
   let guests: (any UserWorkload)?
   /// Where choices come from that belong to no piece of the run.
-  private var dice: Dice
+  private var random: Random
   var coverage = Coverage()
   /// How many faults and requests have come before the faults end.
   var pieces = PieceCounts()
@@ -44,7 +44,7 @@ final class NodeWorld: @unchecked Sendable {
     if guests != nil || profile.wallClockError == 0 { profile.wrongClock = nil }
     self.profile = profile
     self.guests = guests
-    self.dice = Dice(seed: scenario.seed ^ 0x5EED_0F_7E57)
+    self.random = Random(seed: scenario.seed ^ 0x5EED_0F_7E57)
   }
 
   var now: Int64 { self.executor.now }
@@ -95,27 +95,27 @@ final class NodeWorld: @unchecked Sendable {
   // MARK: Choices
 
   /// Numbers a fault, and causes it with a generator of its own unless the scenario leaves it out.
-  func play(_ number: Int, with dice: Dice, _ body: () -> Void) {
+  func play(_ number: Int, with random: Random, _ body: () -> Void) {
     guard self.scenario.faults.admits(number) else { return }
-    let shared = self.dice
-    self.dice = dice
+    let shared = self.random
+    self.random = random
     self.fault = number
     body()
     self.fault = nil
-    self.dice = shared
+    self.random = shared
   }
 
-  func next() -> UInt64 { self.dice.next() }
+  func next() -> UInt64 { self.random.next() }
 
-  func draw(_ range: ClosedRange<Int64>) -> Int64 { self.dice.draw(range) }
+  func draw(_ range: ClosedRange<Int64>) -> Int64 { self.random.draw(range) }
 
-  func draw(_ range: ClosedRange<Int>) -> Int { self.dice.number(in: range) }
+  func draw(_ range: ClosedRange<Int>) -> Int { self.random.number(in: range) }
 
   /// True in so many of a thousand cases.
-  func happens(_ permille: Int) -> Bool { self.dice.happens(perMille: permille) }
+  func happens(_ permille: Int) -> Bool { self.random.happens(perMille: permille) }
 
   func pick<Element>(_ elements: [Element]) -> Element? {
-    elements.isEmpty ? nil : self.dice.pick(elements)
+    elements.isEmpty ? nil : self.random.pick(elements)
   }
 
   /// A node stores entries: a witness positions alone, a replica everything.
@@ -178,7 +178,7 @@ final class NodeWorld: @unchecked Sendable {
   }
 }
 
-extension Dice {
+extension Random {
   /// A number of this range.
   mutating func draw(_ range: ClosedRange<Int64>) -> Int64 {
     range.lowerBound + Int64(self.below(Int(range.upperBound - range.lowerBound) + 1))

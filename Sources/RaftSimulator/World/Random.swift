@@ -1,7 +1,7 @@
 import RaftEngine
 
 /// The only random number generator of a run; its output depends on the seed alone.
-struct Dice {
+struct Random {
   private var numbers: SeededGenerator
 
   init(seed: UInt64) {

@@ -1,4 +1,4 @@
-extension Dice {
+extension Random {
   /// The generator of one piece of a run; its output does not depend on any other piece.
   init(seed: UInt64, _ kind: Scenario.Piece, _ number: Int) {
     let place: UInt64 =
@@ -7,9 +7,9 @@ extension Dice {
       case .ambush: 2 << 56
       case .request: 3 << 56
       }
-    var mixer = Dice(seed: seed)
+    var mixer = Random(seed: seed)
     let base = mixer.next()
-    var second = Dice(seed: base ^ (place | UInt64(number)))
+    var second = Random(seed: base ^ (place | UInt64(number)))
     self.init(seed: second.next())
   }
 }
@@ -27,9 +27,9 @@ extension World {
     let number = self.pieces[kind]
     // A generator of its own, so that what it draws, or whether it is done at all, moves no other
     // draw.
-    let (shared, before) = (self.dice, self.piece)
-    defer { (self.dice, self.piece) = (shared, before) }
-    self.dice = Dice(seed: self.scenario.seed, kind, number)
+    let (shared, before) = (self.random, self.piece)
+    defer { (self.random, self.piece) = (shared, before) }
+    self.random = Random(seed: self.scenario.seed, kind, number)
     always()
     guard self.scenario[kind].admits(number) else { return }
     self.piece = (kind, number)
