@@ -13,7 +13,7 @@ extension NodeTranscriptCluster {
     _ call: Int, at id: NodeID,
     _ body: @escaping @Sendable (RaftNode<SimulatedMachine>) async -> String
   ) {
-    guard let life = self.station(id).life else { return self.onResponse(call, CallText.down) }
+    guard let life = self.server(id).life else { return self.onResponse(call, CallText.down) }
     self.perform {
       Task {
         let text = await body(life.node)
@@ -23,7 +23,7 @@ extension NodeTranscriptCluster {
   }
 
   func write(_ value: UInt64, to register: Int, at id: NodeID, call: Int) {
-    guard let life = self.station(id).life else { return self.onResponse(call, CallText.down) }
+    guard let life = self.server(id).life else { return self.onResponse(call, CallText.down) }
     let command = SimulatedCommand(value: value, key: register, expected: nil)
     let number = self.history.begin(.write([command]), by: call, at: id)
     self.perform {
@@ -55,7 +55,7 @@ extension NodeTranscriptCluster {
   }
 
   func read(_ register: Int, at id: NodeID, barrierFrom other: NodeID, call: Int) {
-    guard let life = self.station(id).life, let leader = self.node(other) else {
+    guard let life = self.server(id).life, let leader = self.node(other) else {
       return self.onResponse(call, CallText.down)
     }
     let number = self.history.begin(.read(key: register), by: call, at: id)
@@ -201,14 +201,14 @@ extension NodeTranscriptCluster {
   }
 
   func tell(_ append: TranscriptCommand.InjectedAppend, call: Int) {
-    guard let life = self.station(append.to).life else {
+    guard let life = self.server(append.to).life else {
       return self.onResponse(call, CallText.down)
     }
     let header = AppendHeader(
       vote: append.vote, previous: append.previous, committed: append.committed,
       promise: 100 * milliseconds, session: 0)
     let contact = self.contact(from: append.vote.leader.node, to: append.to)
-    let disks = self.cluster.stations.map(\.disk)
+    let disks = self.cluster.servers.map(\.disk)
     let role = self.world.profile.role(of: append.to)
     self.perform {
       Task {
@@ -271,35 +271,35 @@ extension NodeTranscriptCluster {
   }
 
   func crash(_ id: NodeID) {
-    self.perform { self.cluster.crash(self.station(id), .noWrite) }
-    self.station(id).disk.resume()
+    self.perform { self.cluster.crash(self.server(id), .noWrite) }
+    self.server(id).disk.resume()
   }
 
   func stop(_ id: NodeID) {
     self.perform {
-      Task { await self.cluster.stop(self.station(id)) }
+      Task { await self.cluster.stop(self.server(id)) }
     }
   }
 
   func start(_ id: NodeID) {
-    self.perform { self.cluster.start(self.station(id)) }
+    self.perform { self.cluster.start(self.server(id)) }
   }
 
-  func wipe(_ id: NodeID) { self.station(id).replaceDisk() }
+  func wipe(_ id: NodeID) { self.server(id).replaceDisk() }
 
   func pause(_ id: NodeID, for nanoseconds: Int64) {
-    self.station(id).pausedUntil = self.world.now + nanoseconds
+    self.server(id).pausedUntil = self.world.now + nanoseconds
   }
 
   func jumpClock(of id: NodeID, by nanoseconds: Int64) {
-    self.station(id).clock.jump(by: nanoseconds)
+    self.server(id).clock.jump(by: nanoseconds)
   }
 
-  func stall(_ id: NodeID) { self.station(id).disk.stall() }
+  func stall(_ id: NodeID) { self.server(id).disk.stall() }
 
   func resume(_ id: NodeID) {
-    self.perform { self.station(id).disk.resume() }
+    self.perform { self.server(id).disk.resume() }
   }
 
-  func failDisk(_ id: NodeID) { self.station(id).disk.failsNextFlush = true }
+  func failDisk(_ id: NodeID) { self.server(id).disk.failsNextFlush = true }
 }

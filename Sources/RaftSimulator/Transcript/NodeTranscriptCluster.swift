@@ -19,21 +19,21 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
       profile: NodeProfile(opening.play), guests: nil)
     self.cluster = NodeCluster(world: self.world, interposer: nil)
     self.history = CallHistory(world: self.world)
-    self.cluster.onEnd = { [unowned self] station, failure in
+    self.cluster.onEnd = { [unowned self] server, failure in
       switch failure {
       case nil, .shutdown: break
-      case .storage: self.onStop(station.id, "its disk failed")
+      case .storage: self.onStop(server.id, "its disk failed")
       case .protocolViolated(.diverged(let logID)):
-        self.onStop(station.id, "a leader contradicts \(logID)")
+        self.onStop(server.id, "a leader contradicts \(logID)")
       case .protocolViolated(.otherRole(let role)):
-        self.onStop(station.id, "the membership makes it no \(role)")
-      case .some(let failure): self.onStop(station.id, "\(failure)")
+        self.onStop(server.id, "the membership makes it no \(role)")
+      case .some(let failure): self.onStop(server.id, "\(failure)")
       }
     }
     self.perform {
-      for (station, disk) in zip(self.cluster.stations, opening.disks) {
-        if !disk.isSpare { self.prepare(station, disk) }
-        self.cluster.start(station)
+      for (server, disk) in zip(self.cluster.servers, opening.disks) {
+        if !disk.isSpare { self.prepare(server, disk) }
+        self.cluster.start(server)
       }
     }
   }
@@ -58,26 +58,26 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
       self.world.fail(.linearizability, "\(evidence)")
     }
     self.perform {
-      for station in self.cluster.stations { self.cluster.crash(station, .noWrite) }
+      for server in self.cluster.servers { self.cluster.crash(server, .noWrite) }
     }
     // Whatever waits for a time limit ends by it.
     _ = self.executor.settle(for: 100_000 * milliseconds)
   }
 
-  func station(_ id: NodeID) -> NodeStation { self.cluster.network.station(of: id) }
-  func node(_ id: NodeID) -> RaftNode<SimulatedMachine>? { self.station(id).life?.node }
+  func server(_ id: NodeID) -> NodeServer { self.cluster.network.server(of: id) }
+  func node(_ id: NodeID) -> RaftNode<SimulatedMachine>? { self.server(id).life?.node }
 
   // MARK: Preparing
 
-  private func prepare(_ station: NodeStation, _ disk: TranscriptSetup.Disk) {
-    station.disk.keep(.adopt(ScriptedPlay.cluster))
-    if let vote = disk.vote { station.disk.keep(.save(vote)) }
+  private func prepare(_ server: NodeServer, _ disk: TranscriptSetup.Disk) {
+    server.disk.keep(.adopt(ScriptedPlay.cluster))
+    if let vote = disk.vote { server.disk.keep(.save(vote)) }
     for entry in disk.entries {
-      let role = self.world.profile.role(of: station.id)
-      station.disk.keep(.append(EntrySlice(self.chunk(of: entry)).form(for: role)))
+      let role = self.world.profile.role(of: server.id)
+      server.disk.keep(.append(EntrySlice(self.chunk(of: entry)).form(for: role)))
     }
     if let index = disk.committed {
-      station.disk.keep(.note(disk.entries[Int(index.rawValue)].logID))
+      server.disk.keep(.note(disk.entries[Int(index.rawValue)].logID))
     }
   }
 
@@ -122,7 +122,7 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
 
   func disk(of id: NodeID) -> DiskContent {
     let found = ResultBox<DiskContent>()
-    let disk = self.station(id).disk
+    let disk = self.server(id).disk
     self.perform {
       Task { found.value = await Self.content(of: disk) }
     }

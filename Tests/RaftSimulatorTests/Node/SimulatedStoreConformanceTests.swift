@@ -26,7 +26,7 @@ struct SimulatedStoreConformanceTests {
   }
 }
 
-/// Simulated stores for the conformance suites, each on a station of its own.
+/// Simulated stores for the conformance suites, each on a server of its own.
 private struct SimulatedStores: FailingStoreFactory {
   let world: NodeWorld
   let retention = StoreRetention.acrossReopening
@@ -54,24 +54,24 @@ private struct SimulatedStores: FailingStoreFactory {
     return ending == .finished ? nil : "\(rule.name): the run ended as \(ending)"
   }
 
-  func makePlace() -> NodeStation {
-    let station = NodeStation(id: 1, world: self.world)
-    station.disk.latency = 1000...50_000
-    return station
+  func makePlace() -> NodeServer {
+    let server = NodeServer(id: 1, world: self.world)
+    server.disk.latency = 1000...50_000
+    return server
   }
 
-  func openStores(at place: NodeStation) -> StorePair {
+  func openStores(at place: NodeServer) -> StorePair {
     StorePair(log: SimulatedLogStore(place), snapshots: SimulatedSnapshotStore(place))
   }
 
-  func removePlace(_ place: NodeStation) {}
+  func removePlace(_ place: NodeServer) {}
 
-  func breakDevice(of place: NodeStation) {
+  func breakDevice(of place: NodeServer) {
     place.disk.failsNextFlush = true
     place.disk.failsNextSnapshot = true
   }
 
-  func repairDevice(of place: NodeStation) {
+  func repairDevice(of place: NodeServer) {
     place.disk.failsNextFlush = false
     place.disk.failsNextSnapshot = false
   }

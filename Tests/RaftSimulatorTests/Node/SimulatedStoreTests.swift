@@ -17,10 +17,10 @@ struct SimulatedStoreTests {
       let world = NodeWorld(
         executor: executor, trace: NodeTrace(nil), scenario: Scenario(seed: 1, of: .nodes),
         profile: NodeProfile(), guests: nil)
-      let station = NodeStation(id: 1, world: world)
-      station.disk.latency = 1000...1000
-      station.disk.failsNextFlush = true
-      let store = SimulatedLogStore(station)
+      let server = NodeServer(id: 1, world: world)
+      server.disk.latency = 1000...1000
+      server.disk.failsNextFlush = true
+      let store = SimulatedLogStore(server)
       let reports = Guarded<[StorageError?]>([])
       let vote = Vote(leader: LeaderID(term: 1, node: 1), isCommitted: false)
       let completion = IOCompletion(io: IOID(sequence: 1, vote: vote, logID: nil)) { _, error in
@@ -28,7 +28,7 @@ struct SimulatedStoreTests {
       }
       store.note(committed: LogID(term: 1, node: 1, index: 0))
       _ = store.save(vote, completion: completion)
-      withExtendedLifetime(station) { executor.advance(for: 1_000_000, probe: {}) }
+      withExtendedLifetime(server) { executor.advance(for: 1_000_000, probe: {}) }
       #expect(reports.withLock { $0.map { $0?.kind } } == [.io])
     }
   }

@@ -21,7 +21,7 @@ final class ClusterPlay: @unchecked Sendable {
   private var downAtRemoval: [NodeID: [NodeID: Int]] = [:]
   private var requestsUnderWay = 0
   /// The servers whose disks an operator replaces, one each time that all are ready.
-  private var toReplace: [NodeStation] = []
+  private var toReplace: [NodeServer] = []
   /// The disks that were bound to a cluster before any had committed.
   private var bound: Set<Incarnation> = []
 
@@ -41,19 +41,19 @@ final class ClusterPlay: @unchecked Sendable {
 
   func run() async {
     let faults = NodeFaults(self.play) { self.inject($0, at: $1) }
-    self.cluster.onChange = { station, new in
-      self.record.note(new, of: station)
+    self.cluster.onChange = { server, new in
+      self.record.note(new, of: server)
       if new.state == .leader { self.checkRemovals(by: new) }
       if new.cluster != nil, self.record.committed.membership == nil,
-        self.bound.insert(station.disk.incarnation).inserted
+        self.bound.insert(server.disk.incarnation).inserted
       {
         self.ambush(founder: new.vote.leader.node, isBootstrap: new.vote.leader.node == new.id)
       }
     }
     defer { self.cluster.onChange = nil }
-    for station in self.cluster.stations {
-      self.start(station, within: 1_000_000_000)
-      self.isolateSometimes(station)
+    for server in self.cluster.servers {
+      self.start(server, within: 1_000_000_000)
+      self.isolateSometimes(server)
     }
     self.clients.start()
     let probing = Task { await self.probes.run(whenAllReady: self.replaceDisk) }
@@ -69,32 +69,32 @@ final class ClusterPlay: @unchecked Sendable {
 
   // MARK: Faults
 
-  private func start(_ station: NodeStation, within limit: Int64) {
+  private func start(_ server: NodeServer, within limit: Int64) {
     self.world.executor.after(self.world.draw(0...limit)) {
-      if station.life == nil, self.world.isChaotic { self.cluster.start(station) }
+      if server.life == nil, self.world.isChaotic { self.cluster.start(server) }
     }
   }
 
   /// Causes a fault that differs from its form in other runs; returns `false` for the rest.
-  private func inject(_ fault: NodeFault, at station: NodeStation) -> Bool {
+  private func inject(_ fault: NodeFault, at server: NodeServer) -> Bool {
     // A bootstrap needs all peers at once, which the full rate of faults would rarely allow.
     if self.record.committed.membership == nil, self.world.happens(750) { return true }
     if self.record.committed.membership != nil {
-      if self.world.happens(60) { ForeignServer(beside: station, in: self.cluster).start() }
+      if self.world.happens(60) { ForeignServer(beside: server, in: self.cluster).start() }
       if self.hasOperator, self.world.happens(750) {
-        if self.world.happens(40) { self.toReplace = self.cluster.stations }
-        self.rollbacks.begin(at: station)
+        if self.world.happens(40) { self.toReplace = self.cluster.servers }
+        self.rollbacks.begin(at: server)
         return true
       }
     }
     switch fault {
     case .wipe:
-      self.wipe(station)
-      if let other = self.world.pick(self.cluster.stations), self.world.happens(300) {
+      self.wipe(server)
+      if let other = self.world.pick(self.cluster.servers), self.world.happens(300) {
         self.wipe(other)
       }
       guard self.isReckless, self.record.committed.membership != nil else { break }
-      for other in self.cluster.stations where self.world.happens(400) { self.wipe(other) }
+      for other in self.cluster.servers where self.world.happens(400) { self.wipe(other) }
     case .membership:
       // A cluster of one would make most other faults pointless.
       guard self.record.committed.membership?.voters.count ?? 0 > 2 else { break }
@@ -102,10 +102,10 @@ final class ClusterPlay: @unchecked Sendable {
         self.cluster.crash(other)
         self.start(other, within: 2_000_000_000)
       }
-      self.request(.remove(station.id))
+      self.request(.remove(server.id))
     case .transfer:
       self.request(
-        .transfer(to: self.world.happens(300) ? nil : station.id, from: self.cluster.leader?.id))
+        .transfer(to: self.world.happens(300) ? nil : server.id, from: self.cluster.leader?.id))
     default: return false
     }
     return true
@@ -119,28 +119,28 @@ final class ClusterPlay: @unchecked Sendable {
     let number = self.world.pieces[.ambush]
     var random = Random(seed: self.world.scenario.seed, .ambush, number)
     guard self.world.scenario.ambushes.admits(number), random.happens(perMille: 300) else { return }
-    for station in self.cluster.stations
-    where random.happens(perMille: station.id == founder ? 800 : 200) {
+    for server in self.cluster.servers
+    where random.happens(perMille: server.id == founder ? 800 : 200) {
       let losesDisk = random.happens(perMille: 700)
       self.world.executor.after(random.draw(0...random.pick([2, 20]) * milliseconds)) {
         guard self.world.isChaotic else { return }
-        if losesDisk { self.wipe(station) }
-        self.cluster.crash(station)
-        self.start(station, within: 500_000_000)
+        if losesDisk { self.wipe(server) }
+        self.cluster.crash(server)
+        self.start(server, within: 500_000_000)
       }
     }
   }
 
   /// Sometimes cuts an empty server off for longer than it waits for its peers.
-  private func isolateSometimes(_ station: NodeStation) {
+  private func isolateSometimes(_ server: NodeServer) {
     guard self.hasFaults, self.world.happens(100) else { return }
     let end = self.world.now + self.world.draw(1_000_000_000...10_000_000_000)
-    self.world.note(.fault, station.id, "is cut off for a long time")
+    self.world.note(.fault, server.id, "is cut off for a long time")
     Task {
       // The end of any other fault of the network mends all links.
       while self.world.now < end, self.world.isChaotic {
-        for other in self.cluster.stations where other !== station {
-          self.cluster.network.change(between: station.id, and: other.id) { $0.isCut = true }
+        for other in self.cluster.servers where other !== server {
+          self.cluster.network.change(between: server.id, and: other.id) { $0.isCut = true }
         }
         await self.world.sleep(for: 50_000_000)
       }
@@ -148,11 +148,11 @@ final class ClusterPlay: @unchecked Sendable {
     }
   }
 
-  private func wipe(_ station: NodeStation) {
+  private func wipe(_ server: NodeServer) {
     let memberships = self.record.logs.map(\.effectiveMembership) + [self.record.committed]
-    if self.isReckless || memberships.allSatisfy({ self.record.hasQuorum($0, without: station.id) })
+    if self.isReckless || memberships.allSatisfy({ self.record.hasQuorum($0, without: server.id) })
     {
-      self.loseDisk(station)
+      self.loseDisk(server)
     }
   }
 
@@ -161,24 +161,24 @@ final class ClusterPlay: @unchecked Sendable {
     let memberships = [self.record.committed, self.record.newest?.effectiveMembership]
     let sizes = memberships.flatMap { $0?.membership?.configurations ?? [] }.map(\.count)
     guard self.world.isChaotic, self.requestsUnderWay == 0, !self.rollbacks.isUnderWay,
-      sizes.min() ?? 0 >= 3, let station = self.toReplace.popLast()
+      sizes.min() ?? 0 >= 3, let server = self.toReplace.popLast()
     else { return }
-    if !self.record.hasQuorum(self.record.committed, without: station.id) {
-      self.world.fail(.invariant, "all are ready, but a majority needs the disk of \(station.id)")
+    if !self.record.hasQuorum(self.record.committed, without: server.id) {
+      self.world.fail(.invariant, "all are ready, but a majority needs the disk of \(server.id)")
     }
     self.world.coverage.replacementsWhenReady += 1
-    self.loseDisk(station)
+    self.loseDisk(server)
   }
 
-  private func loseDisk(_ station: NodeStation) {
+  private func loseDisk(_ server: NodeServer) {
     // A rolled-back server is not refilled unless the others have their disks.
-    guard self.record.isRemembered(without: station.id), !self.rollbacks.isUnderWay else { return }
-    self.cluster.crash(station)
-    station.replaceDisk()
+    guard self.record.isRemembered(without: server.id), !self.rollbacks.isUnderWay else { return }
+    self.cluster.crash(server)
+    server.replaceDisk()
     self.world.coverage.wipes += 1
-    self.world.note(.fault, station.id, "loses its disk")
-    self.isolateSometimes(station)
-    self.start(station, within: 1_000_000_000)
+    self.world.note(.fault, server.id, "loses its disk")
+    self.isolateSometimes(server)
+    self.start(server, within: 1_000_000_000)
   }
 
   /// An operator asks any server.
@@ -186,10 +186,10 @@ final class ClusterPlay: @unchecked Sendable {
     guard let life = self.world.pick(self.cluster.running)?.life, let server = life.server else {
       return
     }
-    self.world.note(.fault, life.station.id, "is asked to \(request)")
+    self.world.note(.fault, life.host.id, "is asked to \(request)")
     if case .remove(let id) = request {
       self.removals[id, default: 0] += 1
-      let down = self.cluster.stations.filter { $0.life == nil }.map { ($0.id, $0.lives) }
+      let down = self.cluster.servers.filter { $0.life == nil }.map { ($0.id, $0.lives) }
       if self.downAtRemoval[id] == nil {
         self.downAtRemoval[id] = .init(uniqueKeysWithValues: down)
       }
@@ -201,7 +201,7 @@ final class ClusterPlay: @unchecked Sendable {
         try await server.replica.administration.perform(request, within: .seconds(1))
         if case .transfer = request { self.world.coverage.transfersFinished += 1 }
       } catch {
-        self.world.note(.fault, life.station.id, "fails to \(request): \(error)")
+        self.world.note(.fault, life.host.id, "fails to \(request): \(error)")
         guard case .remove(let id) = request, !error.mayHaveTakenEffect else { return }
         self.removals[id, default: 0] -= 1
       }
@@ -215,7 +215,7 @@ final class ClusterPlay: @unchecked Sendable {
     else { return }
     for member in old.members where old.isVoter(member.id) && !rest.contains(member.id) {
       guard self.record.isIntact(member), let down = self.downAtRemoval[member.id] else { continue }
-      let running = rest.filter { down[$0] != self.cluster.network.station(of: $0).lives }
+      let running = rest.filter { down[$0] != self.cluster.network.server(of: $0).lives }
       guard running.count * 2 <= rest.count else { continue }
       self.world.fail(
         .invariant, "node \(member.id) is removed, but only \(running) of \(rest) run")
@@ -254,7 +254,7 @@ final class ClusterPlay: @unchecked Sendable {
 
   private func wait(for what: String, _ isMet: () -> Bool) async -> Bool {
     func obstacles() -> [String] {
-      self.cluster.stations.map { "node \($0.id): \($0.life?.server?.formation.obstacle ?? "-")" }
+      self.cluster.servers.map { "node \($0.id): \($0.life?.server?.formation.obstacle ?? "-")" }
     }
     return await self.play.wait(for: "\(what) (\(obstacles().joined(separator: "; ")))") {
       self.clearLostBootstrap()
@@ -265,30 +265,30 @@ final class ClusterPlay: @unchecked Sendable {
 
   /// The one case that needs an operator: servers have heard of a cluster whose only log is lost.
   private func clearLostBootstrap() {
-    let obstacles = self.cluster.stations.map { $0.life?.server?.formation.obstacle }
+    let obstacles = self.cluster.servers.map { $0.life?.server?.formation.obstacle }
     guard obstacles.allSatisfy({ $0?.hasPrefix("bootstrap lost") == true }) else { return }
     if !self.record.logs.isEmpty {
       self.world.fail(.invariant, "servers say that the bootstrap is lost, but one has entries")
     }
-    for station in self.cluster.stations where station.life?.node.metrics.cluster != nil {
-      self.world.note(.fault, station.id, "its directory is emptied")
-      self.cluster.crash(station)
-      station.replaceDisk()
+    for server in self.cluster.servers where server.life?.node.metrics.cluster != nil {
+      self.world.note(.fault, server.id, "its directory is emptied")
+      self.cluster.crash(server)
+      server.replaceDisk()
     }
   }
 
-  private var remaining: [NodeStation] {
-    self.cluster.stations.filter { !self.record.isRemoved($0) }
+  private var remaining: [NodeServer] {
+    self.cluster.servers.filter { !self.record.isRemoved($0) }
   }
 
   /// Whether each server that was not removed is a voter, takes writes and is ready.
   private var works: Bool {
     guard let membership = self.record.committed.membership else { return false }
-    return self.remaining.allSatisfy { station in
-      membership.isVoter(station.id)
-        && membership.acceptsIncarnation(station.disk.incarnation, as: station.id)
-        && self.clients.served.contains(station.id) && self.probes.ready.contains(station.id)
-        && station.life?.server?.formation.obstacle == nil
+    return self.remaining.allSatisfy { server in
+      membership.isVoter(server.id)
+        && membership.acceptsIncarnation(server.disk.incarnation, as: server.id)
+        && self.clients.served.contains(server.id) && self.probes.ready.contains(server.id)
+        && server.life?.server?.formation.obstacle == nil
     }
   }
 
@@ -306,11 +306,11 @@ final class ClusterPlay: @unchecked Sendable {
       SimulatedMachine.Line(index: $0.logID.index, command: $0.command, isEffective: true)
     }
     self.world.fail(self.clients.violation(in: lines))
-    for station in self.cluster.stations {
-      guard let own = try? await station.life?.node.read({ $0.lines }) else { continue }
-      let isCurrent = self.play.isConverged && !self.record.isRemoved(station)
+    for server in self.cluster.servers {
+      guard let own = try? await server.life?.node.read({ $0.lines }) else { continue }
+      let isCurrent = self.play.isConverged && !self.record.isRemoved(server)
       if isCurrent ? own != lines : !lines.starts(with: own) {
-        self.world.fail(.stateMachineSafety, "node \(station.id) skipped a command")
+        self.world.fail(.stateMachineSafety, "node \(server.id) skipped a command")
       }
     }
     for id in self.record.removedIDs where self.removals[id, default: 0] == 0 {

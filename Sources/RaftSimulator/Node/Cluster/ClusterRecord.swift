@@ -28,11 +28,11 @@ final class ClusterRecord {
     self.cluster = cluster
   }
 
-  func isRemoved(_ station: NodeStation) -> Bool { self.removed[station.disk.incarnation] != nil }
+  func isRemoved(_ server: NodeServer) -> Bool { self.removed[server.disk.incarnation] != nil }
 
   /// Notes the new state of a running node.
-  func note(_ metrics: Metrics, of station: NodeStation) {
-    let (disk, logged) = (station.disk.incarnation, metrics.committedMembership)
+  func note(_ metrics: Metrics, of server: NodeServer) {
+    let (disk, logged) = (server.disk.incarnation, metrics.committedMembership)
     if metrics.flushed.logID != nil { self.disks[disk] = metrics }
     guard metrics.committed != nil else { return }
     guard self.id ?? metrics.cluster == metrics.cluster else {
@@ -71,7 +71,7 @@ final class ClusterRecord {
   // MARK: Lost disks
 
   func isIntact(_ member: Member) -> Bool {
-    member.incarnation == self.cluster.network.station(of: member.id).disk.incarnation
+    member.incarnation == self.cluster.network.server(of: member.id).disk.incarnation
   }
 
   /// Whether a quorum still has its disks, not counting that of one more server.
@@ -81,7 +81,7 @@ final class ClusterRecord {
   }
 
   /// The last states of the present disks that have entries.
-  var logs: [Metrics] { self.cluster.stations.compactMap { self.disks[$0.disk.incarnation] } }
+  var logs: [Metrics] { self.cluster.servers.compactMap { self.disks[$0.disk.incarnation] } }
 
   /// The last state of the present disk with the newest log.
   var newest: Metrics? { self.logs.max { !$0.lastLogID.isAtLeast($1.lastLogID) } }

@@ -16,13 +16,13 @@ final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked 
     case otherName
   }
 
-  private let original: NodeStation
+  private let original: NodeServer
   private let cluster: NodeCluster
   private let kind: Kind
 
   private var world: NodeWorld { self.cluster.world }
 
-  init(beside original: NodeStation, in cluster: NodeCluster) {
+  init(beside original: NodeServer, in cluster: NodeCluster) {
     (self.original, self.cluster) = (original, cluster)
     self.kind = cluster.world.pick([.clone] + Kind.allCases) ?? .clone
   }
@@ -37,12 +37,12 @@ final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked 
 
   private func run() async throws {
     let id = self.original.id
-    let station = NodeStation(id: id, world: self.world)
-    let disk = try await DiskCopy(of: self.kind == .clone ? self.original : station)
+    let host = NodeServer(id: id, world: self.world)
+    let disk = try await DiskCopy(of: self.kind == .clone ? self.original : host)
     let node = try RaftNode(
-      id: id, machine: SimulatedMachine(station: station), logStore: disk.log,
+      id: id, machine: SimulatedMachine(server: host), logStore: disk.log,
       snapshotStore: disk.snapshots, transport: self,
-      configuration: self.world.profile.configuration(of: id), clock: station.clock,
+      configuration: self.world.profile.configuration(of: id), clock: host.clock,
       seed: self.world.next())
     let member = Member(id: id, address: "other-\(id)")
     let known = self.kind == .clone ? "other-b" : self.world.profile.member(id).address

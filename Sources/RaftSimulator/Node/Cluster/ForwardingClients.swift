@@ -87,7 +87,7 @@ final class ForwardingClients: @unchecked Sendable {
     let command = SimulatedCommand(
       value: self.play.lastValue, key: random.below(SimulatedMachine.keyCount), expected: nil)
     if let token { self.fences[command.value] = (token, self.tokens.max() ?? 0) }
-    let call = self.play.history.begin(.write([command]), by: client, at: first.station.id)
+    let call = self.play.history.begin(.write([command]), by: client, at: first.host.id)
     var (response, isUncertain): (SimulatedMachine.Response?, Bool) = (nil, false)
     for attempt in 0..<(isKeyed ? random.number(in: 1...3) : 1) {
       guard let life = attempt == 0 ? first : self.server(&random), let server = life.server else {
@@ -103,13 +103,13 @@ final class ForwardingClients: @unchecked Sendable {
           self.world.fail(.clientOracle, "\(command) returns \(response), and its retry \(new)")
         }
         response = new
-        self.served.insert(life.station.id)
+        self.served.insert(life.host.id)
       } catch {
         isUncertain = isUncertain || error.mayHaveTakenEffect
         switch error.kind {
         case .unavailable, .overloaded, .tooLarge, .outcomeUnknown: break
         case .lockLost where token != nil && response == nil: self.world.coverage.tokensRefused += 1
-        default: self.world.fail(.clientOracle, "\(command) at node \(life.station.id): \(error)")
+        default: self.world.fail(.clientOracle, "\(command) at node \(life.host.id): \(error)")
         }
       }
     }

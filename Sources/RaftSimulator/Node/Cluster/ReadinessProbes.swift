@@ -24,28 +24,28 @@ final class ReadinessProbes: @unchecked Sendable {
     while !Task.isCancelled {
       await self.world.sleep(for: 50 * milliseconds)
       var passed: [NodeLife] = []
-      for station in self.cluster.stations where !station.isPaused {
-        guard let life = station.life, let formation = life.server?.formation,
+      for server in self.cluster.servers where !server.isPaused {
+        guard let life = server.life, let formation = life.server?.formation,
           await life.node.notReadyReason(formation) == nil, !life.isDead
         else { continue }
         self.check(life)
         passed.append(life)
       }
-      self.ready = Set(passed.filter { !$0.isDead }.map(\.station.id))
-      let members = self.cluster.stations.filter { !self.record.isRemoved($0) }
+      self.ready = Set(passed.filter { !$0.isDead }.map(\.host.id))
+      let members = self.cluster.servers.filter { !self.record.isRemoved($0) }
       if members.allSatisfy({ self.ready.contains($0.id) }) { action() }
     }
   }
 
   private func check(_ life: NodeLife) {
-    let station = life.station
+    let server = life.host
     // The record has not yet seen what was committed in this step.
     self.cluster.checkInvariants()
-    if !self.record.voters.contains(station.disk.incarnation) {
-      self.world.fail(.invariant, "node \(station.id) is ready, but its disk has never had a vote")
+    if !self.record.voters.contains(server.disk.incarnation) {
+      self.world.fail(.invariant, "node \(server.id) is ready, but its disk has never had a vote")
     }
     // Messages wait for the end of a pause, also those to a former process.
-    guard station.pausedUntil == 0 || station.pausedUntil + Self.lagMax < self.world.now else {
+    guard server.pausedUntil == 0 || server.pausedUntil + Self.lagMax < self.world.now else {
       return
     }
     let time = max(life.startedAt, self.world.now - Self.lagMax) - Self.messageAgeMax
@@ -53,7 +53,7 @@ final class ReadinessProbes: @unchecked Sendable {
     guard applied.nextIndex < due else { return }
     self.world.fail(
       .invariant,
-      "node \(station.id) is ready at \(applied.brief), but the entries before \(due) were "
+      "node \(server.id) is ready at \(applied.brief), but the entries before \(due) were "
         + "committed \((self.world.now - time) / milliseconds) ms ago")
   }
 }

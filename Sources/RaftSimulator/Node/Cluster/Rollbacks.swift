@@ -8,7 +8,7 @@ final class Rollbacks: @unchecked Sendable {
   typealias Reply<Response> = @Sendable (Result<Response, RequestError>) -> Void
 
   private struct Rollback {
-    let station: NodeStation
+    let server: NodeServer
     /// The leader's vote.
     let vote: Vote
     /// The server is healed when its disk has an entry after this one.
@@ -31,23 +31,23 @@ final class Rollbacks: @unchecked Sendable {
 
   /// Whether a member has not been refilled since its rollback.
   var isUnderWay: Bool {
-    guard let last, !self.record.isRemoved(last.station) else { return false }
-    return last.station.disk.newest.map { last.end.isAtLeast($0) } ?? false
+    guard let last, !self.record.isRemoved(last.server) else { return false }
+    return last.server.disk.newest.map { last.end.isAtLeast($0) } ?? false
   }
 
   /// Copies the disk now, and restores the copy a little later if that is harmless.
-  func begin(at station: NodeStation) {
-    guard let life = station.life, case let old = life.node.metrics, old.state == .follower,
+  func begin(at server: NodeServer) {
+    guard let life = server.life, case let old = life.node.metrics, old.state == .follower,
       old.flushed.vote == old.vote, !self.isUnderWay,
       old.flushed.logID.nextIndex >= old.effectiveMembership.logID.nextIndex
     else { return }
     let (delay, seed) = (self.world.draw(20...400), self.world.next())
     Task {
-      guard let copy = try? await DiskCopy(of: station) else { return }
+      guard let copy = try? await DiskCopy(of: server) else { return }
       await self.world.sleep(for: Int64(delay) * milliseconds)
       for _ in 1...50 where self.world.isChaotic && !life.isDead && !self.isUnderWay {
-        if !copy.last.isAtLeast(station.disk.newest), self.isHarmless(at: life, since: old) {
-          return await self.restore(copy, at: station, under: old.vote, seed: seed)
+        if !copy.last.isAtLeast(server.disk.newest), self.isHarmless(at: life, since: old) {
+          return await self.restore(copy, at: server, under: old.vote, seed: seed)
         }
         await self.world.sleep(for: 5 * milliseconds)
       }
@@ -56,28 +56,28 @@ final class Rollbacks: @unchecked Sendable {
 
   private func isHarmless(at life: NodeLife, since old: Metrics) -> Bool {
     guard let membership = old.effectiveMembership.membership, !membership.isJoint,
-      let leader = self.cluster.leader?.life?.node.metrics, let lost = life.station.disk.newest,
+      let leader = self.cluster.leader?.life?.node.metrics, let lost = life.host.disk.newest,
       [leader, life.node.metrics].allSatisfy({
         $0.vote == old.vote && $0.effectiveMembership == old.effectiveMembership
       }), self.record.committed == old.effectiveMembership
     else { return false }
     return membership.members.allSatisfy { member in
-      let newest = self.cluster.network.station(of: member.id).disk.newest
+      let newest = self.cluster.network.server(of: member.id).disk.newest
       return self.record.isIntact(member) && newest?.leader == lost.leader && newest.isAtLeast(lost)
     }
   }
 
-  private func restore(_ copy: DiskCopy, at station: NodeStation, under vote: Vote, seed: UInt64)
+  private func restore(_ copy: DiskCopy, at server: NodeServer, under vote: Vote, seed: UInt64)
     async
   {
-    self.last = Rollback(station: station, vote: vote, end: station.disk.newest)
-    self.cluster.crash(station, .noWrite)
-    station.restore(copy)
-    self.world.note(.fault, station.id, "its disk is rolled back to \(copy.last.brief)")
-    self.cluster.start(station)
+    self.last = Rollback(server: server, vote: vote, end: server.disk.newest)
+    self.cluster.crash(server, .noWrite)
+    server.restore(copy)
+    self.world.note(.fault, server.id, "its disk is rolled back to \(copy.last.brief)")
+    self.cluster.start(server)
     // Without the others, the leader must not refill it, and they ask for its vote.
     var random = Random(seed: seed)
-    for other in self.cluster.stations where other !== station && random.isHeads() {
+    for other in self.cluster.servers where other !== server && random.isHeads() {
       self.cluster.network.change(between: vote.leader.node, and: other.id) { $0.isCut = true }
     }
     await self.world.sleep(for: random.draw(0...1_500_000_000))
@@ -90,8 +90,8 @@ final class Rollbacks: @unchecked Sendable {
   func watching(_ request: AppendRequest, _ reply: @escaping Reply<AppendResponse>)
     -> Reply<AppendResponse>
   {
-    guard let last, last.station.id == request.contact.receiver, last.vote == request.header.vote,
-      let life = last.station.life, self.isUnderWay
+    guard let last, last.server.id == request.contact.receiver, last.vote == request.header.vote,
+      let life = last.server.life, self.isUnderWay
     else { return reply }
     return { result in
       defer { reply(result) }
@@ -99,13 +99,13 @@ final class Rollbacks: @unchecked Sendable {
       if request.entries.isEmpty { life.toldLoss = request.header.previous }
       guard self.last?.session == nil else { return }
       self.last?.session = request.header.session
-      self.last?.end = self.cluster.network.station(of: request.contact.sender).disk.newest
+      self.last?.end = self.cluster.network.server(of: request.contact.sender).disk.newest
     }
   }
 
   /// Checks that a server which knows of its loss grants no vote before it has the entries again.
   func watchingVote(of id: NodeID, _ reply: @escaping Reply<VoteResponse>) -> Reply<VoteResponse> {
-    guard let life = self.cluster.network.station(of: id).life, let lost = life.toldLoss else {
+    guard let life = self.cluster.network.server(of: id).life, let lost = life.toldLoss else {
       return reply
     }
     return { result in
@@ -121,19 +121,19 @@ final class Rollbacks: @unchecked Sendable {
 
   /// Checks that a refill, which begins a new session, waits until the others block every quorum.
   func check(_ request: AppendRequest, sentBy leader: NodeLife) {
-    guard let last, !last.isRefilled, last.station.id == request.contact.receiver, !leader.isDead,
+    guard let last, !last.isRefilled, last.server.id == request.contact.receiver, !leader.isDead,
       last.vote == request.header.vote, request.header.session > last.session ?? .max
     else { return }
     self.last?.isRefilled = true
     self.world.coverage.refills += 1
     let metrics = leader.node.metrics
-    let unaware = self.cluster.stations.filter { last.end.isAtLeast($0.disk.newest) }.map(\.id)
+    let unaware = self.cluster.servers.filter { last.end.isAtLeast($0.disk.newest) }.map(\.id)
     let couldElect = [metrics.committedMembership, metrics.effectiveMembership].allSatisfy {
       $0.membership?.isQuorum(where: unaware.contains) == true
     }
     guard couldElect, self.isUnderWay else { return }
     self.world.fail(
       .invariant,
-      "node \(last.station.id) is refilled, but \(unaware) have no entry after \(last.end.brief)")
+      "node \(last.server.id) is refilled, but \(unaware) have no entry after \(last.end.brief)")
   }
 }

@@ -50,9 +50,9 @@ extension SimulatedTransport: ServiceCaller {
   ) async throws(TransportError) -> [UInt8] {
     let world = self.network.world
     let id = NodeID(UInt64(address.drop { !$0.isNumber }) ?? 0)
-    let station = self.network.station(of: id)
-    let isCut = self.life.life.map { self.network[$0.station.id, id].isCut } ?? true
-    if station.life == nil || isCut, world.happens(500) {
+    let host = self.network.server(of: id)
+    let isCut = self.life.life.map { self.network[$0.host.id, id].isCut } ?? true
+    if host.life == nil || isCut, world.happens(500) {
       await world.sleep(for: world.draw(world.profile.networkDelay))
       throw .unreachable("injected: no connection")
     }
@@ -62,7 +62,7 @@ extension SimulatedTransport: ServiceCaller {
     let response: Response = try await connection.exchange(
       .init(.read, "\(name) call", "\(body.count) bytes"), within: limit
     ) { _, reply in
-      guard let server = station.life?.server else { return }
+      guard let server = host.life?.server else { return }
       Task { reply(.success(await Self.deliver(request, to: server, world))) }
     }
     guard let bytes = response.bytes else { throw .connectionLost("injected: lost") }

@@ -3,13 +3,13 @@ import Raft
 /// The clock of a client's process, which may stand still for a while without noticing.
 final class ClientClock: NodeClock, @unchecked Sendable {
   private let world: NodeWorld
-  private let clock: StationClock
+  private let clock: ServerClock
   private var stoppedUntil: Int64 = 0
 
   init(_ world: NodeWorld, _ random: inout Random) {
     self.world = world
     let drift = world.profile.driftPerMillion
-    self.clock = StationClock(
+    self.clock = ServerClock(
       world: world, origin: random.draw(0...1_000_000_000_000),
       driftPerMillion: random.draw(-drift...drift), wallClockOffset: 0)
   }

@@ -106,7 +106,7 @@ final class ClientRoute: @unchecked Sendable {
     let response = try await life.node.read(query.consistency) {
       ($0.guest as? any CoordinationReplica)?.respond(query)
     }
-    await life.station.untilAwake()
+    await life.host.untilAwake()
     await self.clock.untilAwake()
     guard let response, !life.isDead else { throw ReadError.notLeader(nil) }
     return response

@@ -34,7 +34,7 @@ final class HostedPlay: @unchecked Sendable {
   }
 
   func run() async {
-    for station in self.cluster.stations { self.cluster.start(station) }
+    for server in self.cluster.servers { self.cluster.start(server) }
     guard await self.play.found() else { return }
     while self.world.executor.steps < self.world.scenario.steps {
       let faults = NodeFaults(self.play)
@@ -57,7 +57,7 @@ final class HostedPlay: @unchecked Sendable {
     guard await self.play.converge() else { return }
     self.play.enter("shutdown")
     await self.play.shutDown()
-    for station in self.cluster.stations { station.host.take()?.stop() }
+    for server in self.cluster.servers { server.host.take()?.stop() }
   }
 
   // MARK: Traps
@@ -66,7 +66,7 @@ final class HostedPlay: @unchecked Sendable {
   private func inject(_ trap: QuiescentFault) async -> Bool {
     guard let leader = self.cluster.leader, let voters = self.membership?.voters, voters.count > 2,
       let follower = self.world.pick(voters.filter { $0 != leader.id }).map(
-        self.cluster.network.station)
+        self.cluster.network.server)
     else { return true }
     let name = ValueFormatter.split("\(trap)")
     self.play.enter("trap: \(name)")
@@ -134,7 +134,7 @@ final class HostedPlay: @unchecked Sendable {
       self.cluster.start(follower)
     case .budgetIsSpent:
       // cockroachdb/cockroach#46699
-      let budgets = self.cluster.stations.compactMap { $0.host?.nodes.memory }
+      let budgets = self.cluster.servers.compactMap { $0.host?.nodes.memory }
       for budget in budgets { budget.add(budget.size) }
       await self.write(expecting: .overloaded)
       self.crash(leader)
@@ -145,17 +145,17 @@ final class HostedPlay: @unchecked Sendable {
     }
     guard await self.settle(name) else { return false }
     await self.write()
-    for station in self.cluster.stations { station.disk.resume() }
+    for server in self.cluster.servers { server.disk.resume() }
     self.excused = []
     return await self.settle("the end of the trap")
   }
 
   /// Cuts off a quiescent leader whose host goes on reporting all servers; its reads must not be
   /// stale.
-  private func misleadHost(of leader: NodeStation) async -> Bool {
+  private func misleadHost(of leader: NodeServer) async -> Bool {
     guard let life = leader.life else { return true }
     leader.host?.watch(false)
-    for other in self.cluster.stations where other !== leader {
+    for other in self.cluster.servers where other !== leader {
       self.cluster.network.change(between: leader.id, and: other.id) { $0.isCut = true }
     }
     self.excused = [leader.id]
@@ -168,9 +168,9 @@ final class HostedPlay: @unchecked Sendable {
     return true
   }
 
-  private func crash(_ station: NodeStation) {
-    self.cluster.crash(station)
-    self.excused.insert(station.id)
+  private func crash(_ server: NodeServer) {
+    self.cluster.crash(server)
+    self.excused.insert(server.id)
   }
 
   /// A leader that was quiescent takes a write at once.
@@ -215,15 +215,15 @@ final class HostedPlay: @unchecked Sendable {
     let members = leader?.effectiveMembership.membership?.members.map(\.id)
     self.lastMembers = members ?? self.lastMembers
     var isSettled = leader != nil && leader?.effectiveMembership == leader?.committedMembership
-    for station in self.cluster.stations where !self.excused.contains(station.id) {
-      guard members?.contains(station.id) != false else {
+    for server in self.cluster.servers where !self.excused.contains(server.id) {
+      guard members?.contains(server.id) != false else {
         // A host deletes the replica of a former member.
-        if isSettled { self.cluster.crash(station) }
+        if isSettled { self.cluster.crash(server) }
         continue
       }
-      guard let node = station.life?.node else {
-        if self.lastMembers.contains(station.id) || self.excused.isEmpty {
-          self.cluster.start(station)
+      guard let node = server.life?.node else {
+        if self.lastMembers.contains(server.id) || self.excused.isEmpty {
+          self.cluster.start(server)
         }
         isSettled = false
         continue

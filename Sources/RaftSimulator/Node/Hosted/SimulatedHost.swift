@@ -7,23 +7,23 @@ import RaftCluster
 final class SimulatedHost: ServiceCaller, @unchecked Sendable {
   let nodes: NodeHost
   private(set) var pulses: Pulses?
-  private let station: NodeStation
+  private let server: NodeServer
   private let network: NodeNetwork
 
-  private var world: NodeWorld { self.station.world }
+  private var world: NodeWorld { self.server.world }
 
-  init(at station: NodeStation, in network: NodeNetwork) {
-    (self.station, self.network) = (station, network)
+  init(at server: NodeServer, in network: NodeNetwork) {
+    (self.server, self.network) = (server, network)
     do {
       self.nodes = try NodeHost(
-        id: station.id, on: nil, clock: station.clock, memoryBytesMax: 4 << 20, flightRecords: 0)
+        id: server.id, on: nil, clock: server.clock, memoryBytesMax: 4 << 20, flightRecords: 0)
     } catch {
       fatalError("a host without a flight recorder fails: \(error)")
     }
     self.pulses = Pulses(
       self.nodes, caller: self, timeout: self.world.profile.configuration.electionTimeoutMax,
       seed: self.world.next()
-    ) { Pulses.Heartbeat(cluster: nil, isWorking: !station.disk.isStalled, takesLeaders: true) }
+    ) { Pulses.Heartbeat(cluster: nil, isWorking: !server.disk.isStalled, takesLeaders: true) }
   }
 
   /// Starts or stops asking the other servers; without that, the host's knowledge becomes wrong.
@@ -41,9 +41,9 @@ final class SimulatedHost: ServiceCaller, @unchecked Sendable {
   func call(
     _ name: String, _ body: [UInt8], at address: String, member: NodeID?, within limit: Duration
   ) async throws(TransportError) -> [UInt8] {
-    let (own, other) = (self.station.id, self.network.station(of: member ?? 1))
+    let (own, other) = (self.server.id, self.network.server(of: member ?? 1))
     let end = self.world.now + limit.nanoseconds
-    func travel(from: NodeID, to: NodeStation) async -> Bool {
+    func travel(from: NodeID, to: NodeServer) async -> Bool {
       await self.world.sleep(for: self.network.delay(from: from, to: to.id))
       await self.world.executor.wait(until: max(self.world.now, min(end, to.pausedUntil)))
       return self.world.now < end && !self.network.loses(from: from, to: to.id)
@@ -53,10 +53,10 @@ final class SimulatedHost: ServiceCaller, @unchecked Sendable {
         throw .unreachable("injected: no connection")
       }
       let response = try? other.host?.pulses?.respond(to: ServiceRequest(name: name, body: body))
-      if let response, await travel(from: other.id, to: self.station) { return response }
+      if let response, await travel(from: other.id, to: self.server) { return response }
     }
     await self.world.executor.wait(until: max(self.world.now, end))
-    await self.station.untilAwake()
+    await self.server.untilAwake()
     throw .timedOut
   }
 }

@@ -34,8 +34,8 @@ struct NodeClient {
     let wanted = random.happens(perMille: 750) ? cluster.leader : nil
     let running = cluster.running
     let chosen = running.isEmpty ? nil : random.pick(running)
-    guard let station = wanted ?? chosen, let life = station.life else { return }
-    await station.untilAwake()
+    guard let server = wanted ?? chosen, let life = server.life else { return }
+    await server.untilAwake()
     switch random.below(100) {
     case 0..<45: await self.write(count: 1, at: life, &random)
     case 45..<55: await self.write(count: random.number(in: 2...5), at: life, &random)
@@ -111,7 +111,7 @@ struct NodeClient {
   private func write(
     _ commands: [SimulatedCommand], at life: NodeLife, _ way: WriteMethod = .written
   ) async -> CallHistory.Outcome {
-    let call = self.history.begin(.write(commands), by: self.number, at: life.station.id)
+    let call = self.history.begin(.write(commands), by: self.number, at: life.host.id)
     let outcome: CallHistory.Outcome
     do throws(WriteError) {
       outcome =
@@ -123,7 +123,7 @@ struct NodeClient {
     } catch {
       outcome = .rejected(error)
     }
-    await life.station.untilAwake()
+    await life.host.untilAwake()
     self.history.end(call, outcome)
     return outcome
   }
@@ -171,9 +171,9 @@ struct NodeClient {
   private func recordRead(
     key: Int, at life: NodeLife, _ read: () async throws -> CallHistory.Outcome
   ) async {
-    let call = self.history.begin(.read(key: key), by: self.number, at: life.station.id)
+    let call = self.history.begin(.read(key: key), by: self.number, at: life.host.id)
     let outcome = (try? await read()) ?? .notRead
-    await life.station.untilAwake()
+    await life.host.untilAwake()
     self.history.end(call, outcome)
   }
 

@@ -4,7 +4,7 @@ import Raft
 final class NodeFaults: @unchecked Sendable {
   private let play: NodePlay
   /// Causes a fault in its own way, or returns `false`.
-  private let replacement: (NodeFault, NodeStation) -> Bool
+  private let replacement: (NodeFault, NodeServer) -> Bool
   private var isHealing = false
   private var underWay = 0
   /// How many calls for another membership are pending.
@@ -15,7 +15,7 @@ final class NodeFaults: @unchecked Sendable {
   private var world: NodeWorld { self.play.world }
   private var cluster: NodeCluster { self.play.cluster }
 
-  init(_ play: NodePlay, replacing: @escaping (NodeFault, NodeStation) -> Bool = { _, _ in false })
+  init(_ play: NodePlay, replacing: @escaping (NodeFault, NodeServer) -> Bool = { _, _ in false })
   {
     self.play = play
     self.replacement = replacing
@@ -34,10 +34,10 @@ final class NodeFaults: @unchecked Sendable {
       var random = Random(seed: self.world.scenario.seed, .fault, number)
       await self.world.sleep(for: random.draw(self.world.profile.faultPause))
       let fault = random.pick(kinds)
-      let station = random.pick(self.cluster.stations)
+      let server = random.pick(self.cluster.servers)
       self.world.play(number, with: random) {
         self.world.coverage.count(fault: ValueFormatter.split("\(fault)"))
-        self.inject(fault, at: station)
+        self.inject(fault, at: server)
       }
     }
     self.world.isChaotic = false
@@ -49,84 +49,84 @@ final class NodeFaults: @unchecked Sendable {
     self.cluster.network.heal()
     self.world.note(.fault, "the faults end", mark: .troublesEnd)
     self.noteCutLinks()
-    for station in self.cluster.stations {
-      station.pausedUntil = self.world.now
-      station.machine = MachineFaults()
-      station.disk.latency = self.world.profile.diskLatency
-      station.disk.failsNextFlush = false
-      station.disk.failsNextSnapshot = false
+    for server in self.cluster.servers {
+      server.pausedUntil = self.world.now
+      server.machine = MachineFaults()
+      server.disk.latency = self.world.profile.diskLatency
+      server.disk.failsNextFlush = false
+      server.disk.failsNextSnapshot = false
     }
     self.play.reviveAll()
   }
 
-  private func inject(_ fault: NodeFault, at chosen: NodeStation) {
-    let station = fault.isOfLeader ? self.cluster.leader ?? chosen : chosen
-    guard !self.replacement(fault, station) else { return }
+  private func inject(_ fault: NodeFault, at chosen: NodeServer) {
+    let server = fault.isOfLeader ? self.cluster.leader ?? chosen : chosen
+    guard !self.replacement(fault, server) else { return }
     switch fault {
-    case .crash, .crashLeader: self.crash(station)
-    case .powerCut: for station in self.cluster.stations { self.crash(station) }
-    case .wipe: self.wipe(station)
-    case .restart: self.restart(station)
+    case .crash, .crashLeader: self.crash(server)
+    case .powerCut: for server in self.cluster.servers { self.crash(server) }
+    case .wipe: self.wipe(server)
+    case .restart: self.restart(server)
     case .isolation, .isolateLeader, .split, .oneWay, .loss, .slowNetwork:
-      self.injectNetworkFault(fault, at: station)
+      self.injectNetworkFault(fault, at: server)
     case .brokenConnections:
-      let peer = self.cluster.leader ?? station
+      let peer = self.cluster.leader ?? server
       self.tell("its connections break, but it keeps running", peer)
       for _ in 1...self.world.draw(1...4) { self.cluster.endConnections(of: peer) }
-    case .pause, .pauseLeader: self.pause(station)
+    case .pause, .pauseLeader: self.pause(server)
     case .slowDisk:
       let longest: Int64 = self.world.draw(5_000_000...300_000_000)
-      station.disk.latency = 0...longest
+      server.disk.latency = 0...longest
       self.world.coverage.diskStalls += 1
-      self.tell("its disk takes up to \(longest / milliseconds) ms", station)
-      self.later { station.disk.latency = self.world.profile.diskLatency }
+      self.tell("its disk takes up to \(longest / milliseconds) ms", server)
+      self.later { server.disk.latency = self.world.profile.diskLatency }
     case .storeFailure:
-      station.disk.failsNextFlush = true
-      self.tell("its log store will fail", station)
-      self.reviveLater(station)
+      server.disk.failsNextFlush = true
+      self.tell("its log store will fail", server)
+      self.reviveLater(server)
     case .snapshotFailure:
-      station.disk.failsNextSnapshot = true
-      self.tell("its next snapshot will fail", station)
+      server.disk.failsNextSnapshot = true
+      self.tell("its next snapshot will fail", server)
     case .slowMachine:
-      station.machine.delayMax = self.world.draw(100_000...20_000_000)
-      self.tell("its machine is slow", station)
-      self.later { station.machine.delayMax = 0 }
+      server.machine.delayMax = self.world.draw(100_000...20_000_000)
+      self.tell("its machine is slow", server)
+      self.later { server.machine.delayMax = 0 }
     case .machineFailure:
-      station.machine.failsNext = true
-      self.tell("its machine will fail", station)
-      self.reviveLater(station)
+      server.machine.failsNext = true
+      self.tell("its machine will fail", server)
+      self.reviveLater(server)
     case .membership: self.changeMembership()
     case .snapshot:
-      self.tell("is asked for a snapshot", station)
-      let triggers = station.life?.node.triggers
+      self.tell("is asked for a snapshot", server)
+      let triggers = server.life?.node.triggers
       triggers?.buildSnapshot()
       // What the newest snapshot has goes, whoever may still need it.
       if self.world.happens(500) { triggers?.purgeLog(through: LogIndex(.max)) }
     case .election:
       self.world.coverage.electionsRequested += 1
-      self.tell("is asked to campaign", station)
-      station.life?.node.triggers
+      self.tell("is asked to campaign", server)
+      server.life?.node.triggers
         .startElection(self.world.happens(250) ? .atOnce : .whenPromising)
-    case .transfer: self.transfer(to: station)
+    case .transfer: self.transfer(to: server)
     case .wallClock:
       guard self.world.profile.wallClockError > 0 else { return }
       self.world.coverage.clockChanges += 1
-      let wrong = self.world.profile.wrongClock.map(self.cluster.network.station)
-      let (station, jump) =
-        wrong.map { ($0, 2 * StationClock.grossError) } ?? (station, 5_000_000_000)
-      station.clock.wallClockOffset += self.world.draw(-jump...jump)
-      self.tell("its wall clock jumps", station)
+      let wrong = self.world.profile.wrongClock.map(self.cluster.network.server)
+      let (server, jump) =
+        wrong.map { ($0, 2 * ServerClock.grossError) } ?? (server, 5_000_000_000)
+      server.clock.wallClockOffset += self.world.draw(-jump...jump)
+      self.tell("its wall clock jumps", server)
     }
   }
 
-  private func tell(_ text: String, _ station: NodeStation, mark: TraceMark? = nil) {
-    self.world.note(.fault, station.id, text, mark: mark)
+  private func tell(_ text: String, _ server: NodeServer, mark: TraceMark? = nil) {
+    self.world.note(.fault, server.id, text, mark: mark)
   }
 
-  private func pause(_ station: NodeStation) {
+  private func pause(_ server: NodeServer) {
     self.world.coverage.pauses += 1
-    station.pausedUntil = self.world.now + self.world.draw(1_000_000...2_000_000_000)
-    self.tell("is paused", station, mark: .paused(until: station.pausedUntil))
+    server.pausedUntil = self.world.now + self.world.draw(1_000_000...2_000_000_000)
+    self.tell("is paused", server, mark: .paused(until: server.pausedUntil))
   }
 
   /// Does something after a while, unless everything is healed before.
@@ -140,49 +140,49 @@ final class NodeFaults: @unchecked Sendable {
     }
   }
 
-  private func reviveLater(_ station: NodeStation) {
+  private func reviveLater(_ server: NodeServer) {
     self.later {
-      if station.life == nil { self.cluster.start(station) } else { self.reviveLater(station) }
+      if server.life == nil { self.cluster.start(server) } else { self.reviveLater(server) }
     }
   }
 
-  private func crash(_ station: NodeStation) {
-    guard station.life != nil else { return }
-    self.cluster.crash(station)
-    self.reviveLater(station)
+  private func crash(_ server: NodeServer) {
+    guard server.life != nil else { return }
+    self.cluster.crash(server)
+    self.reviveLater(server)
   }
 
-  private func restart(_ station: NodeStation) {
+  private func restart(_ server: NodeServer) {
     Task {
-      await self.cluster.stop(station)
-      if !self.isHealing { self.reviveLater(station) }
+      await self.cluster.stop(server)
+      if !self.isHealing { self.reviveLater(server) }
     }
   }
 
   // MARK: Disks
 
   /// A node loses its disk, comes back under its old number, and is brought in anew.
-  private func wipe(_ station: NodeStation) {
-    guard self.wiped == nil, self.changing == 0, self.canLoseDisk(station) else { return }
-    self.wiped = station.id
-    self.cluster.crash(station)
-    station.replaceDisk()
+  private func wipe(_ server: NodeServer) {
+    guard self.wiped == nil, self.changing == 0, self.canLoseDisk(server) else { return }
+    self.wiped = server.id
+    self.cluster.crash(server)
+    server.replaceDisk()
     self.world.coverage.wipes += 1
-    self.tell("loses its disk", station)
-    self.reviveLater(station)
-    Task { await self.rebuild(station.id) }
+    self.tell("loses its disk", server)
+    self.reviveLater(server)
+    Task { await self.rebuild(server.id) }
   }
 
   /// Whether all run, agree on who belongs to the cluster, and know each voter's incarnation; and
   /// enough voters are left.
-  private func canLoseDisk(_ station: NodeStation) -> Bool {
+  private func canLoseDisk(_ server: NodeServer) -> Bool {
     guard let membership = self.cluster.leader?.life?.node.metrics.committedMembership.membership,
-      !membership.isJoint, membership.isVoter(station.id),
+      !membership.isJoint, membership.isVoter(server.id),
       // Witnesses are no copies: what is lost here must be held by other replicas.
-      2 * membership.voters.count(where: { $0 != station.id && !membership.isWitness($0) })
+      2 * membership.voters.count(where: { $0 != server.id && !membership.isWitness($0) })
         > membership.voters.count
     else { return false }
-    return self.cluster.stations.allSatisfy { other in
+    return self.cluster.servers.allSatisfy { other in
       guard let metrics = other.life?.node.metrics,
         metrics.committedMembership == metrics.effectiveMembership,
         metrics.committedMembership.membership == membership,
@@ -192,7 +192,7 @@ final class NodeFaults: @unchecked Sendable {
       else { return membership.member(other.id) == nil && other.life == nil }
       return membership.voters.allSatisfy { id in
         membership.member(id)?.incarnation
-          == self.cluster.network.station(of: id).disk.incarnation
+          == self.cluster.network.server(of: id).disk.incarnation
       }
     }
   }
@@ -217,25 +217,25 @@ final class NodeFaults: @unchecked Sendable {
 
   // MARK: Network
 
-  private func injectNetworkFault(_ fault: NodeFault, at station: NodeStation) {
+  private func injectNetworkFault(_ fault: NodeFault, at server: NodeServer) {
     let network = self.cluster.network
-    let others = self.cluster.stations.filter { $0.id != station.id }
+    let others = self.cluster.servers.filter { $0.id != server.id }
     switch fault {
     case .isolation, .isolateLeader:
-      self.tell("is cut off", station)
-      for other in others { network.change(between: station.id, and: other.id) { $0.isCut = true } }
+      self.tell("is cut off", server)
+      for other in others { network.change(between: server.id, and: other.id) { $0.isCut = true } }
     case .split:
       self.world.note(.fault, "the network splits")
-      let side = Set(self.cluster.stations.filter { _ in self.world.happens(500) }.map(\.id))
-      for one in self.cluster.stations where side.contains(one.id) {
-        for other in self.cluster.stations where !side.contains(other.id) {
+      let side = Set(self.cluster.servers.filter { _ in self.world.happens(500) }.map(\.id))
+      for one in self.cluster.servers where side.contains(one.id) {
+        for other in self.cluster.servers where !side.contains(other.id) {
           network.change(between: one.id, and: other.id) { $0.isCut = true }
         }
       }
     case .oneWay:
       guard let other = self.world.pick(others) else { return }
-      network[station.id, other.id].isCut = true
-      self.tell("does not reach n\(other.id)", station)
+      network[server.id, other.id].isCut = true
+      self.tell("does not reach n\(other.id)", server)
     case .loss:
       let loss = self.world.draw(20...400)
       let twice = self.world.draw(0...200)
@@ -247,9 +247,9 @@ final class NodeFaults: @unchecked Sendable {
       }
     default:
       let longest: Int64 = self.world.draw(5_000_000...400_000_000)
-      self.tell("its messages take up to \(longest / milliseconds) ms", station)
+      self.tell("its messages take up to \(longest / milliseconds) ms", server)
       for other in others {
-        network.change(between: station.id, and: other.id) { $0.delay = 0...longest }
+        network.change(between: server.id, and: other.id) { $0.delay = 0...longest }
       }
     }
     self.noteCutLinks()
@@ -268,8 +268,8 @@ final class NodeFaults: @unchecked Sendable {
   }
 
   private func changeAll(_ body: (inout NodeNetwork.Link) -> Void) {
-    for one in self.cluster.stations {
-      for other in self.cluster.stations where one.id != other.id {
+    for one in self.cluster.servers {
+      for other in self.cluster.servers where one.id != other.id {
         body(&self.cluster.network[one.id, other.id])
       }
     }
@@ -278,9 +278,9 @@ final class NodeFaults: @unchecked Sendable {
   // MARK: Transfers
 
   /// An operator wants this node to lead, or just another one than now.
-  private func transfer(to station: NodeStation) {
+  private func transfer(to server: NodeServer) {
     guard let leader = self.cluster.leader?.life?.node else { return }
-    let target = self.world.happens(300) ? nil : station.id
+    let target = self.world.happens(300) ? nil : server.id
     let wish = "hand over to \(target.map { "n\($0)" } ?? "anybody")"
     self.world.note(.fault, leader.id, "shall \(wish)")
     let call = self.play.history.begin(.other(wish), by: 0, at: leader.id)
@@ -307,7 +307,7 @@ final class NodeFaults: @unchecked Sendable {
   private func changeMembership() {
     guard self.wiped == nil, let leader = self.cluster.leader?.life?.node,
       let membership = leader.metrics.effectiveMembership.membership,
-      let id = self.world.pick(self.cluster.stations)?.id
+      let id = self.world.pick(self.cluster.servers)?.id
     else { return }
     let call = self.play.history.begin(
       .other("change the membership \(membership) at n\(id)"), by: 0, at: leader.id)

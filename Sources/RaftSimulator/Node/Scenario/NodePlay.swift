@@ -20,7 +20,7 @@ final class NodePlay: @unchecked Sendable {
   /// Runs the whole scenario.
   func run() async {
     let faults = NodeFaults(self)
-    for station in self.cluster.stations { self.cluster.start(station) }
+    for server in self.cluster.servers { self.cluster.start(server) }
     guard await self.found() else { return }
     self.startClients()
     self.enter("chaos")
@@ -48,10 +48,10 @@ final class NodePlay: @unchecked Sendable {
 
   /// Starts what has stopped and upgrades what has paused, while faults are being healed.
   func reviveAll() {
-    for station in self.cluster.stations where station.life?.node.metrics.pause != nil {
-      self.cluster.crash(station)
+    for server in self.cluster.servers where server.life?.node.metrics.pause != nil {
+      self.cluster.crash(server)
     }
-    for station in self.cluster.stations where station.life == nil { self.cluster.start(station) }
+    for server in self.cluster.servers where server.life == nil { self.cluster.start(server) }
   }
 
   func enter(_ phase: String) {
@@ -76,8 +76,8 @@ final class NodePlay: @unchecked Sendable {
 
   /// The nodes in words.
   var state: String {
-    let nodes = self.cluster.stations.map { station in
-      station.life.map { "\($0.node.metrics)" } ?? "node \(station.id) is down"
+    let nodes = self.cluster.servers.map { server in
+      server.life.map { "\($0.node.metrics)" } ?? "node \(server.id) is down"
     }
     return "phase \(self.phase); \(nodes.joined(separator: "; "))"
   }
@@ -85,13 +85,13 @@ final class NodePlay: @unchecked Sendable {
   // MARK: Phases
 
   func found() async -> Bool {
-    let founders = self.cluster.stations.prefix(self.world.profile.founderCount)
+    let founders = self.cluster.servers.prefix(self.world.profile.founderCount)
     let members = founders.map { self.world.profile.member($0.id) }
     let cluster = ClusterID(high: self.world.next(), low: 1)
     // One founder is enough; more must do no harm if all say the same.
     let tellers = self.world.happens(300) ? Array(founders) : Array(founders.prefix(1))
-    for station in tellers {
-      guard let node = station.life?.node else { continue }
+    for server in tellers {
+      guard let node = server.life?.node else { continue }
       let rule = self.world.profile.leadershipRule
       Task {
         do throws(BootstrapError) {
@@ -145,15 +145,15 @@ final class NodePlay: @unchecked Sendable {
     do throws(ReadError) {
       try await leader.linearizableRead()
       let end = try await leader.read { ($0.lines, $0.guest?.state) }
-      for station in self.cluster.stations {
-        guard let node = station.life?.node,
-          self.world.profile.role(of: station.id) == .replica
+      for server in self.cluster.servers {
+        guard let node = server.life?.node,
+          self.world.profile.role(of: server.id) == .replica
         else { continue }
         let own = try await node.read { ($0.lines, $0.guest?.state) }
-        let isMember = membership.member(station.id) != nil
+        let isMember = membership.member(server.id) != nil
         guard isMember ? own == end : end.0.starts(with: own.0) else {
           self.world.fail(
-            .stateMachineSafety, "node \(station.id) ends with another state than the leader")
+            .stateMachineSafety, "node \(server.id) ends with another state than the leader")
           return false
         }
       }
@@ -186,15 +186,15 @@ final class NodePlay: @unchecked Sendable {
       let membership = leaders[0].effectiveMembership.membership, !membership.isJoint
     else { return false }
     return membership.members.allSatisfy { member in
-      let metrics = self.cluster.network.station(of: member.id).life?.node.metrics
+      let metrics = self.cluster.network.server(of: member.id).life?.node.metrics
       return metrics?.applied == leaders[0].lastLogID && metrics?.leader == leaders[0].id
     }
   }
 
   func shutDown() async {
     await withDiscardingTaskGroup { group in
-      for station in self.cluster.stations {
-        group.addTask { await self.cluster.stop(station) }
+      for server in self.cluster.servers {
+        group.addTask { await self.cluster.stop(server) }
       }
     }
     for life in self.cluster.lives { await life.untilEnded() }

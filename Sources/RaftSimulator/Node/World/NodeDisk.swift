@@ -119,16 +119,16 @@ final class NodeDisk: @unchecked Sendable {
   }
 }
 
-/// The durable log and the snapshot of a station at one time.
+/// The durable log and the snapshot of a server at one time.
 struct DiskCopy {
   let log: MemoryLogStore
   let snapshots = MemorySnapshotStore()
   let last: LogID?
 
-  init(of station: NodeStation) async throws(StorageError) {
-    self.log = try await station.disk.copy()
+  init(of server: NodeServer) async throws(StorageError) {
+    self.log = try await server.disk.copy()
     self.last = try await self.log.load().last
-    guard let snapshot = try await station.snapshots.latest() else { return }
+    guard let snapshot = try await server.snapshots.latest() else { return }
     let (reader, writer) = try await (snapshot.read(), self.snapshots.begin(snapshot.meta))
     while let bytes = try await reader.next() { try await writer.write(bytes) }
     _ = try await writer.commit()

@@ -19,7 +19,7 @@ final class NodeNetwork: @unchecked Sendable {
   /// Checks the appends and votes of a run with rollbacks.
   weak var rollbacks: Rollbacks?
   private var ways: [[Link]]
-  private var stations: [NodeStation] = []
+  private var servers: [NodeServer] = []
 
   init(world: NodeWorld, nodeCount: Int) {
     self.world = world
@@ -28,8 +28,8 @@ final class NodeNetwork: @unchecked Sendable {
   }
 
   /// Lets nodes be reached wherever they live.
-  func connect(_ stations: [NodeStation]) {
-    self.stations = stations
+  func connect(_ servers: [NodeServer]) {
+    self.servers = servers
   }
 
   subscript(from: NodeID, to: NodeID) -> Link {
@@ -46,8 +46,8 @@ final class NodeNetwork: @unchecked Sendable {
   /// All ways that carry nothing.
   var cutLinks: [TraceMark.Link] {
     var links: [TraceMark.Link] = []
-    for from in self.stations.map(\.id) {
-      for to in self.stations.map(\.id) where from != to && self[from, to].isCut {
+    for from in self.servers.map(\.id) {
+      for to in self.servers.map(\.id) where from != to && self[from, to].isCut {
         links.append(TraceMark.Link(from: from, to: to))
       }
     }
@@ -62,8 +62,8 @@ final class NodeNetwork: @unchecked Sendable {
     }
   }
 
-  func station(of id: NodeID) -> NodeStation {
-    self.stations[Int(id.rawValue) - 1]
+  func server(of id: NodeID) -> NodeServer {
+    self.servers[Int(id.rawValue) - 1]
   }
 
   /// Whether a message that is sent, or arrives, now is lost.

@@ -137,7 +137,7 @@ final class NodeWorld: @unchecked Sendable {
     where voters.count < 3 && voters.contains(wrong) {
       self.isWrongClockOutvoted = false
     }
-    let lead = Int64(run.timestamp.nanoseconds) - StationClock.start - self.now
+    let lead = Int64(run.timestamp.nanoseconds) - ServerClock.start - self.now
     guard self.isWrongClockOutvoted,
       lead > 1_000_000_000 + self.now / 1_000_000 * self.profile.driftPerMillion
     else { return }

@@ -20,7 +20,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   private var lastArrival: Int64 = 0
 
   private var world: NodeWorld { self.network.world }
-  private var from: NodeID { self.life.life?.station.id ?? 0 }
+  private var from: NodeID { self.life.life?.host.id ?? 0 }
 
   init(network: NodeNetwork, life: NodeLifeReference, to: NodeID) {
     self.network = network
@@ -210,9 +210,9 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     _ note: Note, _ call: SimulatedCall<Response>, _ delivery: @escaping Delivery<Response>,
     _ reply: @escaping @Sendable (Result<Response, RequestError>) -> Void
   ) {
-    let station = self.network.station(of: self.to)
-    station.whenAwake {
-      guard let life = station.life, !life.isDead else {
+    let server = self.network.server(of: self.to)
+    server.whenAwake {
+      guard let life = server.life, !life.isDead else {
         return self.lose(call, note)
       }
       note.arrived()
@@ -251,7 +251,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   private func carryBack<Response: Sendable>(
     _ result: Result<Response, RequestError>, to call: SimulatedCall<Response>, _ note: Note
   ) {
-    let asker = self.network.station(of: self.from)
+    let asker = self.network.server(of: self.from)
     self.world.executor.after(self.network.delay(from: self.to, to: self.from)) {
       asker.whenAwake {
         guard !self.life.isDead else {

@@ -17,7 +17,7 @@ final class SimulatedContent: SnapshotReader {
   }
 
   func next() async throws(StorageError) -> [UInt8]? {
-    let from = self.life.life?.station.id ?? 0
+    let from = self.life.life?.host.id ?? 0
     await self.network.world.sleep(for: self.network.delay(from: from, to: self.to))
     guard !self.life.isDead, !self.network.loses(from: from, to: self.to) else {
       throw StorageError(.io, "injected: the content broke off")

@@ -13,7 +13,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
   }
 
   private let disk: NodeDisk
-  private unowned let station: NodeStation
+  private unowned let server: NodeServer
   private var visible: MemoryLogStore
   /// Written, and not covered by the flush under way.
   private var waiting: [Write] = []
@@ -28,10 +28,10 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
 
   private var world: NodeWorld { self.disk.world }
 
-  init(_ station: NodeStation) {
-    self.station = station
-    self.disk = station.disk
-    self.visible = MemoryLogStore(incarnation: station.disk.incarnation)
+  init(_ server: NodeServer) {
+    self.server = server
+    self.disk = server.disk
+    self.visible = MemoryLogStore(incarnation: server.disk.incarnation)
   }
 
   /// What survives of the writes that no flush covered.
@@ -137,7 +137,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
     guard !self.isFlushing, !self.waiting.isEmpty, !self.isClosed else { return }
     self.isFlushing = true
     self.world.executor.after(self.world.draw(self.disk.latency)) {
-      self.station.whenAwake { self.disk.whenWorking { self.endFlush() } }
+      self.server.whenAwake { self.disk.whenWorking { self.endFlush() } }
     }
     swap(&self.flushing, &self.waiting)
   }
@@ -197,7 +197,7 @@ final class SimulatedLogStore: LogStore, @unchecked Sendable {
     if self.disk.latency.upperBound > 0 {
       await self.world.sleep(for: self.world.draw(self.disk.latency) / 4)
     }
-    await self.station.untilAwake()
+    await self.server.untilAwake()
   }
 
   private static let closed = StorageError(.closed, "injected: the power is gone")

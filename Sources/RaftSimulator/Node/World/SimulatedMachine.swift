@@ -39,7 +39,7 @@ struct SimulatedMachine: SynchronousStateMachine {
 
   static func version(of command: SimulatedCommand) -> Int { command.version }
 
-  let station: NodeStation
+  let server: NodeServer
   private let supported: Int
   private(set) var lines: [Line] = []
   private(set) var registers = [UInt64](repeating: 0, count: SimulatedMachine.keyCount)
@@ -49,26 +49,26 @@ struct SimulatedMachine: SynchronousStateMachine {
   private var lastTimestamp = Timestamp.epoch
   private var isRestored = false
 
-  init(station: NodeStation, supporting version: Int = 1) {
+  init(server: NodeServer, supporting version: Int = 1) {
     self.supported = version
-    self.station = station
-    self.guest = station.world.guests?.guest(of: station.id)
+    self.server = server
+    self.guest = server.world.guests?.guest(of: server.id)
   }
 
   mutating func apply(
     _ command: SimulatedCommand, in context: ApplyContext
   ) async throws -> Response {
-    let (station, world) = (self.station, self.station.world)
-    if station.machine.delayMax > 0 {
-      await world.sleep(for: world.draw(0...station.machine.delayMax))
+    let (server, world) = (self.server, self.server.world)
+    if server.machine.delayMax > 0 {
+      await world.sleep(for: world.draw(0...server.machine.delayMax))
     }
     let response = try self.take(command, in: context)
     if let wrong = try await self.guest?.apply(command.guest, in: context) {
       world.fail(
-        wrong.property, "node \(station.id) after \(context.logID): \(wrong.evidence)")
+        wrong.property, "node \(server.id) after \(context.logID): \(wrong.evidence)")
     }
     if let guest = self.guest {
-      world.noteState(guest.state, after: context.logID.index, on: station.id)
+      world.noteState(guest.state, after: context.logID.index, on: server.id)
     }
     return response
   }
@@ -82,23 +82,23 @@ struct SimulatedMachine: SynchronousStateMachine {
   private mutating func take(
     _ command: SimulatedCommand, in context: ApplyContext
   ) throws -> Response {
-    let (station, world) = (self.station, self.station.world)
-    if station.machine.failsNext {
-      station.machine.failsNext = false
+    let (server, world) = (self.server, self.server.world)
+    if server.machine.failsNext {
+      server.machine.failsNext = false
       throw Failure()
     }
     self.checkOrder(context)
     world.fail(MachineVersionTracker.check(command, in: context, supported: self.supported))
     world.noteApplied(
       AppliedCommand(logID: context.logID, command: command, version: context.version),
-      on: station.id)
-    world.note(.input, station.id, "applied (\(context.logID): \(command))")
+      on: server.id)
+    world.note(.input, server.id, "applied (\(context.logID): \(command))")
     let index = context.logID.index
     let found = self.registers[command.key]
     let isEffective = command.expected.map { $0 == found } ?? true
     if isEffective { self.registers[command.key] = command.value }
     self.add(Line(index: index, command: command, isEffective: isEffective))
-    if let stray = world.profile.stray, stray.node == station.id, stray.command == self.lines.count
+    if let stray = world.profile.stray, stray.node == server.id, stray.command == self.lines.count
     {
       // A planted fault: this machine takes the command for another one, and nobody sees it.
       self.fingerprint.add(1)
@@ -123,13 +123,13 @@ struct SimulatedMachine: SynchronousStateMachine {
   private mutating func checkOrder(_ context: ApplyContext) {
     let index = context.logID.index
     if let last = self.lines.last, last.index >= index {
-      self.station.world.fail(
-        .stateMachineSafety, "node \(self.station.id) applied \(index) after \(last.index)")
+      self.server.world.fail(
+        .stateMachineSafety, "node \(self.server.id) applied \(index) after \(last.index)")
     }
     if context.timestamp < self.lastTimestamp {
-      self.station.world.fail(
+      self.server.world.fail(
         .stateMachineSafety,
-        "node \(self.station.id) applied \(index) with a stamp that goes back")
+        "node \(self.server.id) applied \(index) with a stamp that goes back")
     }
     self.lastTimestamp = context.timestamp
   }
@@ -145,7 +145,7 @@ struct SimulatedMachine: SynchronousStateMachine {
     from snapshot: SnapshotMeta, reading content: any SnapshotReader
   ) async throws {
     if self.isRestored || !self.lines.isEmpty {
-      self.station.world.coverage.snapshotInstalls += 1
+      self.server.world.coverage.snapshotInstalls += 1
     }
     let (own, rest) = try await FrozenMachine.read(content)
     self.isRestored = true
@@ -160,7 +160,7 @@ struct SimulatedMachine: SynchronousStateMachine {
     try await self.guest?.restore(
       from: snapshot, reading: UserSnapshotReader(first: rest, rest: content))
     if let guest = self.guest, let last = self.lines.last {
-      self.station.world.noteState(guest.state, after: last.index, on: self.station.id)
+      self.server.world.noteState(guest.state, after: last.index, on: self.server.id)
     }
   }
 }

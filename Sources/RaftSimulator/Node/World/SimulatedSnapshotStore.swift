@@ -6,12 +6,12 @@ import RaftMemoryStore
 /// A snapshot that was committed is durable; a crash before loses it as a whole.
 final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
   private let base: MemorySnapshotStore
-  fileprivate unowned let station: NodeStation
+  fileprivate unowned let server: NodeServer
   fileprivate var isClosed = false
 
-  init(_ station: NodeStation) {
-    self.station = station
-    self.base = station.snapshots
+  init(_ server: NodeServer) {
+    self.server = server
+    self.base = server.snapshots
   }
 
   /// The power is gone.
@@ -32,10 +32,10 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
 
   /// Takes the time of a call, and rejects it if the power is gone.
   fileprivate func work() async throws(StorageError) {
-    let world = self.station.world
-    let latency = self.station.disk.latency
+    let world = self.server.world
+    let latency = self.server.disk.latency
     if latency.upperBound > 0 { await world.sleep(for: world.draw(latency)) }
-    await self.station.untilAwake()
+    await self.server.untilAwake()
     if self.isClosed { throw StorageError(.closed, "injected: the power is gone") }
   }
 
@@ -81,15 +81,15 @@ final class SimulatedSnapshotStore: SnapshotStore, @unchecked Sendable {
 
     func commit() async throws(StorageError) -> any StoredSnapshot {
       try await self.store.work()
-      let station = self.store.station
-      if station.disk.failsNextSnapshot {
-        station.disk.failsNextSnapshot = false
+      let server = self.store.server
+      if server.disk.failsNextSnapshot {
+        server.disk.failsNextSnapshot = false
         throw StorageError(.full, "injected: no space is left")
       }
       let stored = try await self.base.commit()
-      station.world.coverage.snapshotsBuilt += 1
-      station.world.note(
-        .input, station.id, "snapshot stored (through \(stored.meta.lastLogID))")
+      server.world.coverage.snapshotsBuilt += 1
+      server.world.note(
+        .input, server.id, "snapshot stored (through \(stored.meta.lastLogID))")
       return Stored(meta: stored.meta, base: stored, store: self.store)
     }
 

@@ -2,10 +2,10 @@ import Raft
 import RaftMemoryStore
 
 /// A simulated server: its disk and its clock outlast the processes that run on it.
-final class NodeStation: @unchecked Sendable {
+final class NodeServer: @unchecked Sendable {
   let id: NodeID
   let world: NodeWorld
-  let clock: StationClock
+  let clock: ServerClock
   let disk: NodeDisk
   private(set) var snapshots = MemorySnapshotStore()
   /// The process that runs; `nil` while none does.
@@ -22,14 +22,14 @@ final class NodeStation: @unchecked Sendable {
     self.id = id
     self.world = world
     let drift = world.profile.driftPerMillion
-    self.clock = StationClock(
+    self.clock = ServerClock(
       world: world, origin: world.draw(0...1_000_000_000_000),
       driftPerMillion: world.draw(-drift...drift),
       wallClockOffset: world.draw(-world.profile.wallClockError...world.profile.wallClockError))
     self.disk = NodeDisk(world: world, id: id)
-    self.clock.station = self
+    self.clock.server = self
     if let wrong = world.profile.wrongClock {
-      self.clock.wallClockOffset = wrong == id ? StationClock.grossError : 0
+      self.clock.wallClockOffset = wrong == id ? ServerClock.grossError : 0
     }
   }
 
@@ -72,7 +72,7 @@ struct MachineFaults {
 
 /// One run of a node's process, from start to crash or end.
 final class NodeLife: @unchecked Sendable {
-  let station: NodeStation
+  let host: NodeServer
   let number: Int
   let startedAt: Int64
   let node: RaftNode<SimulatedMachine>
@@ -90,10 +90,10 @@ final class NodeLife: @unchecked Sendable {
   /// Who waits for the end of `run()`.
   private var waiters: [UnsafeContinuation<Void, Never>] = []
 
-  init(station: NodeStation, number: Int, node: RaftNode<SimulatedMachine>) {
-    self.station = station
+  init(server: NodeServer, number: Int, node: RaftNode<SimulatedMachine>) {
+    self.host = server
     self.number = number
-    self.startedAt = station.world.now
+    self.startedAt = server.world.now
     self.node = node
   }
 

@@ -2,13 +2,13 @@ import Raft
 
 /// A node's clock in a simulated run: virtual time with a random origin and drift, which keeps
 /// running while the node is paused.
-final class StationClock: NodeClock, @unchecked Sendable {
+final class ServerClock: NodeClock, @unchecked Sendable {
   private let world: NodeWorld
   private var origin: Int64
   private let driftPerMillion: Int64
   /// What to add to virtual time to get the node's idea of the wall clock; may jump.
   var wallClockOffset: Int64
-  weak var station: NodeStation?
+  weak var server: NodeServer?
 
   init(world: NodeWorld, origin: Int64, driftPerMillion: Int64, wallClockOffset: Int64) {
     self.world = world
@@ -48,7 +48,7 @@ final class StationClock: NodeClock, @unchecked Sendable {
       let virtual = rest / (1_000_000 + self.driftPerMillion) * 1_000_000
       let exact = rest % (1_000_000 + self.driftPerMillion)
       await self.world.executor.sleep(until: self.world.now + virtual + exact + 1)
-      await self.station?.untilAwake()
+      await self.server?.untilAwake()
     }
   }
 }
