@@ -46,8 +46,8 @@ struct Decoder {
   init(_ name: String, oneOf choices: [Decoder]) {
     self.name = name
     self.corpus = {
-      choices.enumerated().flatMap { place, choice in
-        choice.corpus().map { [UInt8(place)] + $0 }
+      choices.enumerated().flatMap { index, choice in
+        choice.corpus().map { [UInt8(index)] + $0 }
       }
     }
     self.accepts = { bytes in
@@ -68,15 +68,15 @@ struct Rejected: Error {}
 
 /// Numbers in bytes, to make checksums right: a fuzzer does not guess them.
 extension [UInt8] {
-  func number<Number: FixedWidthInteger>(_ type: Number.Type, at place: Int) -> Number {
+  func number<Number: FixedWidthInteger>(_ type: Number.Type, at index: Int) -> Number {
     self.withUnsafeBytes {
-      Number(littleEndian: $0.loadUnaligned(fromByteOffset: place, as: Number.self))
+      Number(littleEndian: $0.loadUnaligned(fromByteOffset: index, as: Number.self))
     }
   }
 
-  mutating func store(_ number: some FixedWidthInteger, at place: Int) {
+  mutating func store(_ number: some FixedWidthInteger, at index: Int) {
     self.withUnsafeMutableBytes {
-      $0.storeBytes(of: number.littleEndian, toByteOffset: place, as: type(of: number))
+      $0.storeBytes(of: number.littleEndian, toByteOffset: index, as: type(of: number))
     }
   }
 }

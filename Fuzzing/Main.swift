@@ -29,9 +29,9 @@ enum Main {
     }
     self.decoder = decoder
     if URL(filePath: path, directoryHint: .checkFileSystem).hasDirectoryPath {
-      for (place, bytes) in decoder.corpus().enumerated() {
+      for (index, bytes) in decoder.corpus().enumerated() {
         guard decoder.accepts(bytes) else { fatalError("\(name) rejects its own \(bytes)") }
-        try Data(bytes).write(to: URL(filePath: "\(path)/own-\(place)"))
+        try Data(bytes).write(to: URL(filePath: "\(path)/own-\(index)"))
       }
     }
     var arguments = ([CommandLine.arguments[0]] + words + [path]).map { strdup($0) } + [nil]

@@ -264,8 +264,8 @@ extension Decoder {
 
   private static let configuration = {
     var configuration = FleetConfiguration()
-    for (place, command) in Self.commands.enumerated() {
-      try? configuration.apply(command, at: UInt64(place + 1))
+    for (index, command) in Self.commands.enumerated() {
+      try? configuration.apply(command, at: UInt64(index + 1))
     }
     return configuration
   }()

@@ -20,11 +20,11 @@ package final class Permits: Sendable {
       turn.keep(())
     }
     if await turn.value() != nil { return self }
-    let place = self.state.withLock { state in
+    let index = self.state.withLock { state in
       state.waiting.firstIndex { $0 === turn }.map { state.waiting.remove(at: $0) }
     }
     // The permit came together with the cancellation.
-    if place == nil { self.release() }
+    if index == nil { self.release() }
     throw CancellationError()
   }
 

@@ -14,7 +14,7 @@ struct LockTable: Sendable, Codable {
     /// The fencing token; `nil` while the claim waits.
     var token: UInt64?
 
-    var place: End { .init(time: self.end, number: self.number) }
+    var index: End { .init(time: self.end, number: self.number) }
   }
 
   struct Lock: Sendable, Codable {
@@ -26,8 +26,8 @@ struct LockTable: Sendable, Codable {
     func bytes(of claim: Claim) -> Int { self.name.utf8.count + claim.owner.utf8.count }
 
     /// The response for the owner of the claim at this index.
-    func response(at place: Int) -> Coordination.Response {
-      let claim = self.claims[place]
+    func response(at index: Int) -> Coordination.Response {
+      let claim = self.claims[index]
       return claim.token.map { .holds(claim: claim.number, token: $0) }
         ?? .waits(claim: claim.number)
     }
@@ -99,20 +99,20 @@ struct LockTable: Sendable, Codable {
   {
     guard Coordination.Limits.leases.contains(lease) else { return .refused(.leaseOutOfRange) }
     return self.change(name) { table, lock in
-      guard let place = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
-      table.ends[lock.claims[place].place] = nil
-      lock.claims[place].lease = UInt64(lease.nanoseconds)
+      guard let index = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
+      table.ends[lock.claims[index].index] = nil
+      lock.claims[index].lease = UInt64(lease.nanoseconds)
       // A request that was long on its way takes no time away.
-      lock.claims[place].end = max(lock.claims[place].end, table.end(after: lease))
-      table.ends[lock.claims[place].place] = lock.name
-      return lock.response(at: place)
+      lock.claims[index].end = max(lock.claims[index].end, table.end(after: lease))
+      table.ends[lock.claims[index].index] = lock.name
+      return lock.response(at: index)
     }
   }
 
   mutating func release(_ name: String, _ number: UInt64) -> Coordination.Response {
     self.change(name) { table, lock in
-      guard let place = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
-      table.forget(lock.claims.remove(at: place), of: lock)
+      guard let index = lock.claims.firstIndex(where: { $0.number == number }) else { return .lost }
+      table.forget(lock.claims.remove(at: index), of: lock)
       table.grant(&lock)
       return .released
     }
@@ -160,23 +160,23 @@ struct LockTable: Sendable, Codable {
   }
 
   private mutating func note(_ claim: Claim, of lock: Lock) {
-    self.ends[claim.place] = lock.name
+    self.ends[claim.index] = lock.name
     self.bytes += lock.bytes(of: claim)
   }
 
   private mutating func forget(_ claim: Claim, of lock: Lock) {
-    self.ends[claim.place] = nil
+    self.ends[claim.index] = nil
     self.bytes -= lock.bytes(of: claim)
   }
 
   /// Gives free permits to the claims that have waited longest.
   private mutating func grant(_ lock: inout Lock) {
     var free = lock.permits - lock.claims.count { $0.token != nil }
-    for place in lock.claims.indices where free > 0 && lock.claims[place].token == nil {
-      self.ends[lock.claims[place].place] = nil
-      lock.claims[place].token = self.nextNumber()
-      lock.claims[place].end = self.end(after: .nanoseconds(Int64(lock.claims[place].lease)))
-      self.ends[lock.claims[place].place] = lock.name
+    for index in lock.claims.indices where free > 0 && lock.claims[index].token == nil {
+      self.ends[lock.claims[index].index] = nil
+      lock.claims[index].token = self.nextNumber()
+      lock.claims[index].end = self.end(after: .nanoseconds(Int64(lock.claims[index].lease)))
+      self.ends[lock.claims[index].index] = lock.name
       free -= 1
     }
   }

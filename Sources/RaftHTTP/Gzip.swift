@@ -130,7 +130,7 @@ package struct Gzip {
 
   private mutating func bits(_ count: Int) throws(Fault) -> Int {
     var value = 0
-    for place in 0..<count { value |= try self.bit() << place }
+    for index in 0..<count { value |= try self.bit() << index }
     return value
   }
 

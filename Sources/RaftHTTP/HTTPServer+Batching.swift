@@ -57,14 +57,14 @@ final class RequestBatch {
   private func deliver(_ responses: [HTTPResponse?]) {
     precondition(
       responses.count == self.senders.count, "a batch needs one element for each request")
-    for (place, sender) in self.senders.enumerated() {
+    for (index, sender) in self.senders.enumerated() {
       let connection = sender.connection
-      if responses[place] == nil, connection.awaitsResponse(to: sender.number) {
-        connection.callHandler(self.requests[place], sender.use)
+      if responses[index] == nil, connection.awaitsResponse(to: sender.number) {
+        connection.callHandler(self.requests[index], sender.use)
         continue
       }
       connection.core.admission.end(sender.use, of: connection.share)
-      if let response = responses[place] { connection.respond(response, to: sender.number) }
+      if let response = responses[index] { connection.respond(response, to: sender.number) }
     }
   }
 }

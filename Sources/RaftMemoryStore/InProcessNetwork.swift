@@ -97,8 +97,8 @@ public final class InProcessNetwork: Sendable {
   func openDoor(of id: NodeID, from: NodeID) -> NodeDoor? {
     self.state.withLock { state -> NodeDoor? in
       guard state.cut.isEmpty || !state.cut.contains(Link(from: from, to: id)) else { return nil }
-      for place in state.doors.indices where state.doors[place].id == id {
-        return state.doors[place]
+      for index in state.doors.indices where state.doors[index].id == id {
+        return state.doors[index]
       }
       return nil
     }

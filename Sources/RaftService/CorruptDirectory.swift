@@ -64,8 +64,8 @@ struct CorruptDirectory: Sendable {
   ///
   /// After an interruption the directory is still rejected as corrupt, and the next call continues.
   func setAside() throws(StorageError) -> String {
-    let place = self.realPath
-    if !Self.holdsWorkingDirectory(place), let renamed = try self.renameAside(place) {
+    let location = self.realPath
+    if !Self.holdsWorkingDirectory(location), let renamed = try self.renameAside(location) {
       return renamed
     }
     return try self.moveContentsAside()
@@ -74,15 +74,15 @@ struct CorruptDirectory: Sendable {
   // MARK: Renaming
 
   /// Renames the directory and creates an empty one in its place; `nil` if it cannot be renamed.
-  private func renameAside(_ place: String) throws(StorageError) -> String? {
+  private func renameAside(_ index: String) throws(StorageError) -> String? {
     guard (try? SystemFileSystem().replaceFile(at: self.marks[0], with: [])) != nil else {
       return nil
     }
-    let evidence = Self.freeName(place + ".damaged-")
-    guard rename(place, evidence) == 0 else {
+    let evidence = Self.freeName(index + ".damaged-")
+    guard rename(index, evidence) == 0 else {
       let problem = errno
       guard [EBUSY, EXDEV, EACCES, EPERM, EROFS].contains(problem) else {
-        throw Self.failure(place, evidence, problem)
+        throw Self.failure(index, evidence, problem)
       }
       return nil
     }
@@ -90,8 +90,8 @@ struct CorruptDirectory: Sendable {
     let isReachedByLink = lstat(self.path, &link) == 0
     try Self.durably { files throws(FileError) in
       // The symbolic link must not dangle.
-      if isReachedByLink { try files.createDirectory(place) }
-      try files.syncDirectory(FilePath.parent(of: place))
+      if isReachedByLink { try files.createDirectory(index) }
+      try files.syncDirectory(FilePath.parent(of: index))
     }
     return evidence
   }
@@ -145,10 +145,10 @@ struct CorruptDirectory: Sendable {
 
   /// Whether the working directory of this process is in the directory: after a rename, relative paths
   /// would still lead to the old data.
-  private static func holdsWorkingDirectory(_ place: String) -> Bool {
+  private static func holdsWorkingDirectory(_ location: String) -> Bool {
     guard let current = getcwd(nil, 0) else { return false }
     defer { free(current) }
-    return "\(String(cString: current))/".hasPrefix("\(place)/")
+    return "\(String(cString: current))/".hasPrefix("\(location)/")
   }
 
   private static func freeName(_ start: String) -> String {

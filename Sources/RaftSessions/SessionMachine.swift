@@ -105,12 +105,12 @@ where Machine.Response: Codable {
 
   // MARK: Steps
 
-  @usableFromInline typealias Place = SessionCommand<Machine.Command>.Place
+  @usableFromInline typealias Position = SessionCommand<Machine.Command>.Place
 
   @usableFromInline
   enum Step {
     case respond(SessionResponse<Machine.Response>)
-    case apply(Machine.Command, Place?)
+    case apply(Machine.Command, Position?)
   }
 
   @inlinable
@@ -147,7 +147,7 @@ where Machine.Response: Codable {
 
   @inlinable
   mutating func finish(
-    _ response: Machine.Response, _ place: Place?, _ context: ApplyContext
+    _ response: Machine.Response, _ place: Position?, _ context: ApplyContext
   ) -> SessionResponse<Machine.Response> {
     if let place {
       self.table.keep(.some(response), at: place)

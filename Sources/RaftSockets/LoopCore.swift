@@ -141,8 +141,8 @@ final class LoopCore {
     self.now = MonotonicClock.now()
     precondition(count >= 0 || errno == EINTR, "waiting for events failed: errno \(errno)")
     guard count > 0 else { return }
-    for place in 0..<Int(count) {
-      let event = self.events + place
+    for index in 0..<Int(count) {
+      let event = self.events + index
       let name = raft_event_name(event)
       guard name != RAFT_WAKE_NAME else { continue }
       let slot = Int(truncatingIfNeeded: name & 0xffff_ffff)

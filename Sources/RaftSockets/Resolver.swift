@@ -84,9 +84,9 @@ final class Resolver: Sendable {
     let question = self.state.withLock { state in
       let question = state.questions[ticket.host]?.removeValue(forKey: ticket.number)
       if state.questions[ticket.host]?.isEmpty == true,
-        let place = state.waiting.firstIndex(of: ticket.host)
+        let index = state.waiting.firstIndex(of: ticket.host)
       {
-        state.questions[state.waiting.remove(at: place)] = nil
+        state.questions[state.waiting.remove(at: index)] = nil
       }
       return question
     }
@@ -124,12 +124,12 @@ final class Resolver: Sendable {
   private func next() -> String? {
     self.state.withLock { state in
       let mayRetry = state.retrying.count < self.threadsMax / 2
-      guard let place = state.waiting.firstIndex(where: { mayRetry || !state.failed.contains($0) })
+      guard let index = state.waiting.firstIndex(where: { mayRetry || !state.failed.contains($0) })
       else {
         state.threads -= 1
         return nil
       }
-      let host = state.waiting.remove(at: place)
+      let host = state.waiting.remove(at: index)
       if state.failed.contains(host) { state.retrying.insert(host) }
       return host
     }

@@ -11,7 +11,7 @@ struct HostProblem: Error {
 
 extension SocketAddress {
   /// Reads a host: an IPv4 address, an IPv6 address in brackets, or a name.
-  static func place(parsing host: Substring) throws(HostProblem) -> Place {
+  static func location(parsing host: Substring) throws(HostProblem) -> Location {
     let bytes = host.utf8
     guard !bytes.isEmpty else { throw HostProblem("the host is missing") }
     if bytes.first == UInt8(ascii: "[") {
@@ -36,7 +36,7 @@ extension SocketAddress {
     return .name(String(host))
   }
 
-  private static func ipv6(parsing text: Substring) throws(HostProblem) -> Place {
+  private static func ipv6(parsing text: Substring) throws(HostProblem) -> Location {
     let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
     var address = in6_addr()
     guard inet_pton(AF_INET6, String(parts[0]), &address) == 1 else {
@@ -107,7 +107,7 @@ extension SocketAddress {
   func withSystemAddress<Result>(
     _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
   ) -> Result? {
-    switch self.place {
+    switch self.location {
     case .name:
       return nil
     case .ipv4(let value):
@@ -138,13 +138,13 @@ extension SocketAddress {
     case AF_INET:
       let inet = bytes.loadUnaligned(as: sockaddr_in.self)
       self.init(
-        place: .ipv4(UInt32(bigEndian: inet.sin_addr.s_addr)),
+        location: .ipv4(UInt32(bigEndian: inet.sin_addr.s_addr)),
         port: UInt16(bigEndian: inet.sin_port))
     case AF_INET6:
       let inet = bytes.loadUnaligned(as: sockaddr_in6.self)
       let (high, low) = SocketAddress.words(of: inet.sin6_addr)
       self.init(
-        place: .ipv6(high: high, low: low, scope: inet.sin6_scope_id),
+        location: .ipv6(high: high, low: low, scope: inet.sin6_scope_id),
         port: UInt16(bigEndian: inet.sin6_port))
     default:
       return nil
@@ -153,7 +153,7 @@ extension SocketAddress {
 
   /// The address family for a socket; `nil` for a name.
   var family: Int32? {
-    switch self.place {
+    switch self.location {
     case .ipv4: AF_INET
     case .ipv6: AF_INET6
     case .name: nil

@@ -7,22 +7,22 @@ import RaftPlatform
 public struct SocketAddress: Hashable, Sendable {
   /// The port, 0 to 65535; when listening, 0 lets the system choose.
   public let port: UInt16
-  let place: Place
+  let location: Location
 
-  enum Place: Hashable, Sendable {
+  enum Location: Hashable, Sendable {
     case ipv4(UInt32)
     case ipv6(high: UInt64, low: UInt64, scope: UInt32)
     case name(String)
   }
 
-  init(place: Place, port: UInt16) {
-    self.place = place
+  init(location: Location, port: UInt16) {
+    self.location = location
     self.port = port
   }
 
   /// The address 127.0.0.1 with this port; when listening, 0 lets the system choose.
   public static func loopback(port: UInt16) -> SocketAddress {
-    SocketAddress(place: .ipv4(0x7f00_0001), port: port)
+    SocketAddress(location: .ipv4(0x7f00_0001), port: port)
   }
 
   /// Reads `host:port`; an IPv6 address must be in brackets.
@@ -45,7 +45,7 @@ public struct SocketAddress: Hashable, Sendable {
       throw SocketAddressError(text, problem: "the port must be a number from 0 to 65535")
     }
     do {
-      self.init(place: try SocketAddress.place(parsing: host), port: port)
+      self.init(location: try SocketAddress.location(parsing: host), port: port)
     } catch {
       throw SocketAddressError(text, problem: error.text)
     }
@@ -57,8 +57,8 @@ public struct SocketAddress: Hashable, Sendable {
   public init(host: String, port: UInt16) throws(SocketAddressError) {
     do {
       let bare = host.utf8.contains(UInt8(ascii: ":")) && host.utf8.first != UInt8(ascii: "[")
-      let place = try SocketAddress.place(parsing: bare ? "[\(host)]" : Substring(host))
-      self.init(place: place, port: port)
+      let location = try SocketAddress.location(parsing: bare ? "[\(host)]" : Substring(host))
+      self.init(location: location, port: port)
     } catch {
       throw SocketAddressError(host, problem: error.text)
     }
@@ -66,7 +66,7 @@ public struct SocketAddress: Hashable, Sendable {
 
   /// The host without brackets: an IP address in its shortest form, or the name.
   public var host: String {
-    switch self.place {
+    switch self.location {
     case .ipv4(let value):
       return "\(value >> 24).\(value >> 16 & 255).\(value >> 8 & 255).\(value & 255)"
     case .ipv6(let high, let low, let scope):
@@ -79,12 +79,12 @@ public struct SocketAddress: Hashable, Sendable {
 
   /// Whether this is an IP address, not a name.
   public var isResolved: Bool {
-    if case .name = self.place { false } else { true }
+    if case .name = self.location { false } else { true }
   }
 
   /// Whether this is `0.0.0.0` or `[::]`, which mean all addresses of the machine when listening.
   package var isUnspecified: Bool {
-    switch self.place {
+    switch self.location {
     case .ipv4(let value): value == 0
     case .ipv6(let high, let low, _): high == 0 && (low == 0 || low == 0xffff_0000_0000)
     case .name: false
@@ -93,7 +93,7 @@ public struct SocketAddress: Hashable, Sendable {
 
   /// Whether this address is only reachable from this machine: `127.0.0.0/8` and `[::1]`.
   package var isLoopback: Bool {
-    switch self.place {
+    switch self.location {
     case .ipv4(let value): value >> 24 == 127
     case .ipv6(let high, let low, _): high == 0 && (low == 1 || low >> 24 == 0xffff_7f)
     case .name: false
@@ -102,20 +102,20 @@ public struct SocketAddress: Hashable, Sendable {
 
   /// The same address without an IPv6 zone, which is only valid on this machine.
   package var withoutZone: SocketAddress {
-    guard case .ipv6(let high, let low, _) = self.place else { return self }
-    return SocketAddress(place: .ipv6(high: high, low: low, scope: 0), port: self.port)
+    guard case .ipv6(let high, let low, _) = self.location else { return self }
+    return SocketAddress(location: .ipv6(high: high, low: low, scope: 0), port: self.port)
   }
 
   /// The same host with another port.
   public func withPort(_ port: UInt16) -> SocketAddress {
-    SocketAddress(place: self.place, port: port)
+    SocketAddress(location: self.location, port: port)
   }
 }
 
 extension SocketAddress: CustomStringConvertible {
   /// The text form that `init(parsing:)` reads.
   public var description: String {
-    if case .ipv6 = self.place {
+    if case .ipv6 = self.location {
       "[\(self.host)]:\(self.port)"
     } else {
       "\(self.host):\(self.port)"

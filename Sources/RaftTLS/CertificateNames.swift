@@ -60,9 +60,9 @@ struct CertificateNames {
 
   private static func common(of certificate: OpaquePointer) -> String? {
     let subject = X509_get_subject_name(certificate)
-    let place = X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
-    guard place >= 0 else { return nil }
-    let text = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, place))
+    let index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1)
+    guard index >= 0 else { return nil }
+    let text = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index))
     var utf8: UnsafeMutablePointer<UInt8>?
     let count = ASN1_STRING_to_UTF8(&utf8, text)
     guard count >= 0, let utf8 else { return nil }
@@ -79,9 +79,9 @@ struct CertificateNames {
       return []
     }
     defer { raft_tls_free_names(names) }
-    return (0..<raft_tls_count_names(names)).compactMap { place in
+    return (0..<raft_tls_count_names(names)).compactMap { index in
       var count: Int32 = 0
-      guard let name = raft_tls_name(names, place, kind, &count) else { return nil }
+      guard let name = raft_tls_name(names, index, kind, &count) else { return nil }
       return Array(UnsafeBufferPointer(start: name, count: Int(count)))
     }
   }

@@ -22,9 +22,9 @@ struct PowerCutTests {
       var left = synced
       let lost = PowerCut.merge(newer, into: &left, &random)
       #expect(left.count >= synced.count && left.count <= newer.count)
-      for (place, byte) in left.enumerated() {
-        let old = place < synced.count ? synced[place] : 0
-        #expect(byte == old || byte == newer[place])
+      for (index, byte) in left.enumerated() {
+        let old = index < synced.count ? synced[index] : 0
+        #expect(byte == old || byte == newer[index])
       }
       #expect(Array(left[..<Self.sector]) == Array(synced[..<Self.sector]))
       #expect((lost == 0) == (left == newer) || lost > 0)

@@ -28,9 +28,9 @@ struct DirectoryUnderTest {
     await Self.write {
       store.log.append(EntrySlice(EntryChunk(emptyPayloads: founding)), completion: $0)
     }
-    for (place, payload) in payloads.enumerated() {
+    for (index, payload) in payloads.enumerated() {
       let run = EntryRun(
-        leader: leader, first: LogIndex(UInt64(place + 1)), count: 1, byteCount: payload.count,
+        leader: leader, first: LogIndex(UInt64(index + 1)), count: 1, byteCount: payload.count,
         kind: .command, timestamp: .epoch)
       let chunk = EntryChunk(run: run, bytes: payload, ends: [UInt32(payload.count)])
       await Self.write { store.log.append(EntrySlice(chunk), completion: $0) }

@@ -23,11 +23,11 @@ private struct Model {
 
   mutating func settle(at now: UInt64) {
     self.claims.removeAll { $0.end <= now }
-    for place in self.claims.indices where !self.claims[place].holds {
-      let name = self.claims[place].name
+    for index in self.claims.indices where !self.claims[index].holds {
+      let name = self.claims[index].name
       guard self.holders(of: name).count < Self.permits(of: name) else { continue }
-      self.claims[place].holds = true
-      self.claims[place].end = now + self.claims[place].lease
+      self.claims[index].holds = true
+      self.claims[index].end = now + self.claims[index].lease
     }
   }
 
@@ -123,19 +123,19 @@ struct ModelTests {
     let lease = UInt64.random(in: 1...8, using: &generator) * 1_000_000_000
     // Also claims that have ended.
     let claim = UInt64.random(in: max(trial.index, 12) - 12...trial.index, using: &generator)
-    let place = model.claims.firstIndex { $0.number == claim && $0.name == name }
+    let index = model.claims.firstIndex { $0.number == claim && $0.name == name }
     switch Int.random(in: 0..<4, using: &generator) {
     case 0:
       let response = try trial.apply(.release(name: name, claim: claim))
-      #expect(response == (place == nil ? .lost : .released))
-      if let place { model.claims.remove(at: place) }
+      #expect(response == (index == nil ? .lost : .released))
+      if let index { model.claims.remove(at: index) }
     case 1:
       let response = try trial.apply(
         .renew(name: name, claim: claim, lease: .nanoseconds(Int64(lease))))
-      #expect((response == .lost) == (place == nil))
-      guard let place else { return }
-      let former = model.claims[place]
-      model.claims[place] = .init(
+      #expect((response == .lost) == (index == nil))
+      guard let index else { return }
+      let former = model.claims[index]
+      model.claims[index] = .init(
         name: name, number: claim, lease: lease, end: max(former.end, trial.now + lease),
         holds: former.holds)
     default:

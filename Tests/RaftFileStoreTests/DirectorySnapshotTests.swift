@@ -102,9 +102,9 @@ struct DirectorySnapshotTests {
     try disk.replaceFile(at: "/state/b/c", with: [4])
     let bytes = try await Self.pack(disk)
     var streams: [[UInt8]] = bytes.indices.map { Array(bytes[..<$0]) } + [bytes + [0]]
-    for place in bytes.indices {
+    for index in bytes.indices {
       var changed = bytes
-      changed[place] ^= 0x10
+      changed[index] ^= 0x10
       streams.append(changed)
     }
     for stream in streams {

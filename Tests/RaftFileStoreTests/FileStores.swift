@@ -11,13 +11,13 @@ struct SystemFileStores: StoreFactory {
 
   func makePlace() -> String { makeTemporaryDirectory() }
 
-  func openStores(at place: String) async throws -> StorePair {
+  func openStores(at location: String) async throws -> StorePair {
     let store = try await FileStore.open(
-      directory: place, node: 7, configuration: self.configuration)
+      directory: location, node: 7, configuration: self.configuration)
     return StorePair(log: store.log, snapshots: store.snapshots)
   }
 
-  func removePlace(_ place: String) throws { try SystemFileSystem().removeAll(place) }
+  func removePlace(_ location: String) throws { try SystemFileSystem().removeAll(location) }
 }
 
 /// File stores on simulated disks, whose power can be cut, whose devices can fail, and whose bytes
@@ -30,36 +30,36 @@ struct SimulatedFileStores: CrashingStoreFactory, FailingStoreFactory, DamagingS
 
   func makePlace() -> SimulatedFileSystem { SimulatedFileSystem(journal: .nothing) }
 
-  func openStores(at place: SimulatedFileSystem) async throws -> StorePair {
+  func openStores(at index: SimulatedFileSystem) async throws -> StorePair {
     guard !self.isShared else {
-      return try await GroupBesideAnother.open(on: place, self.configuration)
+      return try await GroupBesideAnother.open(on: index, self.configuration)
     }
     let store = try await FileStore.open(
-      directory: "/data/node", node: 7, fileSystem: place, configuration: self.configuration)
+      directory: "/data/node", node: 7, fileSystem: index, configuration: self.configuration)
     return StorePair(log: store.log, snapshots: store.snapshots)
   }
 
-  func removePlace(_ place: SimulatedFileSystem) {}
+  func removePlace(_ index: SimulatedFileSystem) {}
 
-  func remains(of place: SimulatedFileSystem, seed: UInt64) -> SimulatedFileSystem {
+  func remains(of location: SimulatedFileSystem, seed: UInt64) -> SimulatedFileSystem {
     let modes: [CrashMode] = [.dropUnsynced, .keepAll, .torn(seed: seed), .scattered(seed: seed)]
-    let copy = place.copy()
+    let copy = location.copy()
     copy.crash(modes[Int(seed % 4)])
     return copy
   }
 
-  func breakDevice(of place: SimulatedFileSystem) { place.failEverything(with: .ioError) }
+  func breakDevice(of location: SimulatedFileSystem) { location.failEverything(with: .ioError) }
 
-  func repairDevice(of place: SimulatedFileSystem) { place.failEverything(with: nil) }
+  func repairDevice(of location: SimulatedFileSystem) { location.failEverything(with: nil) }
 
-  func byteCount(of medium: StoreMedium, at place: SimulatedFileSystem) throws -> Int {
-    try Self.files(of: medium, at: place).reduce(0) { $0 + $1.size }
+  func byteCount(of medium: StoreMedium, at index: SimulatedFileSystem) throws -> Int {
+    try Self.files(of: medium, at: index).reduce(0) { $0 + $1.size }
   }
 
   func copy(
-    of place: SimulatedFileSystem, damaging medium: StoreMedium, at offset: Int
+    of location: SimulatedFileSystem, damaging medium: StoreMedium, at offset: Int
   ) throws -> SimulatedFileSystem {
-    let copy = place.copy()
+    let copy = location.copy()
     var rest = offset
     for (path, size) in try Self.files(of: medium, at: copy) {
       guard rest >= size else {
@@ -76,12 +76,12 @@ struct SimulatedFileStores: CrashingStoreFactory, FailingStoreFactory, DamagingS
 
   /// The files that hold what was reported, in an order that stays.
   private static func files(
-    of medium: StoreMedium, at place: SimulatedFileSystem
+    of medium: StoreMedium, at location: SimulatedFileSystem
   ) throws -> [(path: String, size: Int)] {
     func files(at path: String) throws -> [(path: String, size: Int)] {
-      guard let status = try place.status(of: path) else { return [] }
+      guard let status = try location.status(of: path) else { return [] }
       guard status.kind == .directory else { return [(path, status.size)] }
-      return try place.names(in: path).flatMap { try files(at: FilePath.joining(path, $0)) }
+      return try location.names(in: path).flatMap { try files(at: FilePath.joining(path, $0)) }
     }
     return try files(at: "/data/node/" + (medium == .log ? "log" : "snapshots"))
   }

@@ -66,8 +66,8 @@ enum Step: Hashable, Sendable {
     guard case .append(let term, let sizes) = self else { return nil }
     var bytes: [UInt8] = []
     var ends: [UInt32] = []
-    for (place, size) in sizes.enumerated() {
-      let mark = UInt8(truncatingIfNeeded: first.rawValue + UInt64(place) + 31 * term)
+    for (index, size) in sizes.enumerated() {
+      let mark = UInt8(truncatingIfNeeded: first.rawValue + UInt64(index) + 31 * term)
       for start in stride(from: 0, to: size, by: 256) {
         bytes += Self.patterns[Int(mark)].prefix(size - start)
       }

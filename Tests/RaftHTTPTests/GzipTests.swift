@@ -23,12 +23,12 @@ struct GzipTests {
   func corrupt() throws {
     #expect(try Gzip.decompress(Self.golden, limit: 1000) == Self.text)
     #expect(Gzip.statedLength(of: Self.golden) == Self.text.count)
-    for place in Self.golden.indices {
+    for index in Self.golden.indices {
       #expect(throws: Gzip.Fault.corrupt) {
-        try Gzip.decompress(Array(Self.golden[..<place]), limit: 1000)
+        try Gzip.decompress(Array(Self.golden[..<index]), limit: 1000)
       }
       var bytes = Self.golden
-      bytes[place] ^= 1 << (place % 8)
+      bytes[index] ^= 1 << (index % 8)
       #expect((try? Gzip.decompress(bytes, limit: 1000)) ?? Self.text == Self.text)
     }
     #expect(throws: Gzip.Fault.corrupt) { try Gzip.decompress(Self.golden + [1], limit: 1000) }
@@ -56,9 +56,9 @@ private struct RandomGzip {
   mutating func pick(_ limit: Int) -> Int { Int(self.random.next() % UInt64(limit)) }
 
   mutating func put(_ value: Int, _ bits: Int) {
-    for place in 0..<bits {
+    for index in 0..<bits {
       if self.count % 8 == 0 { self.bytes.append(0) }
-      self.bytes[self.count / 8] |= UInt8(value >> place & 1) << (self.count % 8)
+      self.bytes[self.count / 8] |= UInt8(value >> index & 1) << (self.count % 8)
       self.count += 1
     }
   }
@@ -70,7 +70,7 @@ private struct RandomGzip {
     for other in lengths.indices where (lengths[other], other) < (own, symbol) {
       code += 1 << (own - lengths[other])
     }
-    for place in (0..<own).reversed() { self.put(code >> place, 1) }
+    for index in (0..<own).reversed() { self.put(code >> index, 1) }
   }
 
   mutating func member() -> [UInt8] {
@@ -105,9 +105,9 @@ private struct RandomGzip {
     let distances = [Int](repeating: 5, count: 30)
     if isDynamic {
       literals.removeLast(2)
-      for place in literals.indices { literals.swapAt(place, self.pick(place + 1)) }
+      for index in literals.indices { literals.swapAt(index, self.pick(index + 1)) }
       self.put(29 | 29 << 5 | 15 << 10, 14)
-      for place in 0..<19 { self.put(place < 3 ? 0 : 4, 3) }
+      for index in 0..<19 { self.put(index < 3 ? 0 : 4, 3) }
       for length in literals + distances { self.put(length, of: Array(repeating: 4, count: 16)) }
     }
     for _ in 0...self.pick(40) {

@@ -146,11 +146,11 @@ struct ClientTests {
     // Each connection has a server of its own behind it; the third one's leads, if one does.
     let (seen, leads) = (Guarded<[SocketAddress?]>([]), Guarded(true))
     let port = try await HTTPServer.bind(to: .loopback(port: 0), on: loop) { request in
-      let place = seen.withLock { seen in
+      let index = seen.withLock { seen in
         if !seen.contains(request.peer) { seen.append(request.peer) }
         return seen.firstIndex(of: request.peer)
       }
-      return place ?? 0 > 1 && leads.withLock { $0 } ? Self.written : Self.forward(to: leader)
+      return index ?? 0 > 1 && leads.withLock { $0 } ? Self.written : Self.forward(to: leader)
     }
     _ = try await KVClient([port.address], http: http, timeout: .ample).write(Self.set)
     leads.withLock { $0 = false }

@@ -41,30 +41,30 @@ struct PeersTests {
           group.addTask {
             for number in 0... {
               guard isOver.current == nil else { return }
-              let (place, key) = ((client + number) % 3, "\(client)/\(number)")
-              guard case let phase = phases.withLock({ $0[place] }), phase % 2 == 0 else {
+              let (index, key) = ((client + number) % 3, "\(client)/\(number)")
+              guard case let phase = phases.withLock({ $0[index] }), phase % 2 == 0 else {
                 continue
               }
-              let response = await trio.set(key, at: trio.servers[place])
+              let response = await trio.set(key, at: trio.servers[index])
               if response.hasPrefix(#"{"Ok":"#) {
                 acknowledged.withLock { $0[key] = response }
               } else {
                 // Only a closed port may fail a write, and only before it has any effect.
                 #expect(
-                  phases.withLock { $0[place] } != phase && !response.hasPrefix("{"), "\(response)")
+                  phases.withLock { $0[index] } != phase && !response.hasPrefix("{"), "\(response)")
                 turnedAway.withLock { $0.append(key) }
               }
             }
           }
         }
-        for (place, server) in trio.servers.enumerated() {
+        for (index, server) in trio.servers.enumerated() {
           let count = acknowledged.withLock { $0.count } + 20
           try #require(try await Program.await { acknowledged.withLock { $0.count } >= count })
-          phases.withLock { $0[place] += 1 }
+          phases.withLock { $0[index] += 1 }
           try await server.stop(within: .seconds(30).patient)
           try await server.start()
           try await trio.awaitReady(server)
-          phases.withLock { $0[place] += 1 }
+          phases.withLock { $0[index] += 1 }
         }
       }
       var stored: [String: UInt64] = [:]
@@ -120,8 +120,8 @@ struct PeersTests {
   func pendingInit() async throws {
     try await Trio.with { trio in
       let servers = trio.servers.prefix(2).enumerated().map { number, server in
-        let place = ServerPlace(api: server.api, raft: server.raft, data: server.data)
-        return ServerProcess(number + 1, at: place) { $0.serve(Program.path, id: number + 1) }
+        let location = ServerLocation(api: server.api, raft: server.raft, data: server.data)
+        return ServerProcess(number + 1, at: location) { $0.serve(Program.path, id: number + 1) }
       }
       let members = trio.servers.enumerated().map {
         #"[\#($0 + 1),{"raft_addr":"\#($1.raft)","data":"\#($1.api)"}]"#
@@ -160,7 +160,7 @@ struct PeersTests {
       // A cut file is no corruption of the server's own data.
       #expect(Output.write("", toFile: "\(file).cut"))
       let cut = try await Program.run(
-        ServerPlace(data: first.data).serve("", id: 1).dropFirst()
+        ServerLocation(data: first.data).serve("", id: 1).dropFirst()
           + ["--peers", "\(first.raft),\(trio.servers[1].raft)", "--restore", "\(file).cut"])
       #expect(cut.ending == .exited(1) && cut.errors.contains("truncated"), "\(cut.errors)")
       try await trio.start(["--restore", file])

@@ -23,7 +23,7 @@ struct RemedyTests {
       try await trio.run("transfer", "1")
       await trio.servers[2].kill()
       #expect(try await trio.run("leave", "2", ending: 1).contains("too few voters"))
-      let unused = try ServerPlace(data: "")
+      let unused = try ServerLocation(data: "")
       let join = try await trio.run("join", "2", "\(unused.api)", "\(unused.raft)", ending: 1)
       #expect(join.contains("too few voters"))
       // Earlier clients know this error.
@@ -60,19 +60,19 @@ struct RemedyTests {
   @Test(
     "Corrupt data is recovered as far as it is intact", arguments: Self.stores,
     ["in place", "set aside", "named"])
-  func salvage(store: String, place: String) async throws {
+  func salvage(store: String, location: String) async throws {
     try await Trio.withKeys(store: store) { trio in
       try await trio.stop()
       let (first, data) = (trio.servers[0], trio.servers[0].data)
       for server in trio.servers { try trio.corrupt("middle", at: server) }
-      if place != "in place" {
+      if location != "in place" {
         // As earlier releases leave it, with a new empty store.
         try trio.files.rename(data, to: data + ".damaged-1")
         try await first.start()
         try await first.stop(within: .seconds(30).patient)
         #expect(Output.write("", toFile: data + ".rebuilding"))
       }
-      if place == "named" { first.data += ".damaged-1" }
+      if location == "named" { first.data += ".damaged-1" }
       let look = try await trio.recover(first.data)
       #expect(look.contains("corrupt: ") && look.contains("lost: any entries"), "\(look)")
       #expect(access(first.data + ".rebuilding", F_OK) != 0)

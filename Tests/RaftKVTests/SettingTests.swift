@@ -122,10 +122,10 @@ struct SettingTests {
     let configuration = try self.configuration(words)
     #expect(configuration.heartbeatInterval == .milliseconds(heartbeat))
     #expect(configuration.effectivePromise == .milliseconds(promise))
-    for place in stride(from: 0, to: words.count, by: 2) where words[place + 1] != "0" {
-      let setting = Setting.all.first { "--\($0.option.name)" == words[place] }
+    for index in stride(from: 0, to: words.count, by: 2) where words[index + 1] != "0" {
+      let setting = Setting.all.first { "--\($0.option.name)" == words[index] }
       let field = self.fields(configuration)[try #require(setting).field]
-      let value = Duration.milliseconds(try #require(Int(words[place + 1])))
+      let value = Duration.milliseconds(try #require(Int(words[index + 1])))
       #expect(field == "\(value)" || field == "Optional(\(value))")
     }
   }

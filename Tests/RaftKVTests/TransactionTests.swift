@@ -164,8 +164,8 @@ struct TransactionTests {
           #"[2,{"a":{"value":"1","version":1},"b":{"value":"2","version":2,"expires_ms":7}}]"#.utf8)
     )
     #expect(try apply(.open(lifetime: .seconds(60)), 3).response.addition == .session(.init(3)))
-    let place = SessionCommand<KVCommand>.Place(.init(3), serial: 0, settled: 0)
-    let first = try apply(.once(.set(key: Key("c"), value: "3"), place), 4)
+    let location = SessionCommand<KVCommand>.Place(.init(3), serial: 0, settled: 0)
+    let first = try apply(.once(.set(key: Key("c"), value: "3"), location), 4)
 
     for size in [1, 2, 3, 9, 4000] {
       let content = try await replica.freeze().bytes()
@@ -178,7 +178,7 @@ struct TransactionTests {
       #expect(try copy.map?.nextExpiry() == 7)
       #expect(try await copy.freeze().bytes() == content)
       let again = try copy.apply(
-        .once(.set(key: Key("c"), value: "3"), place),
+        .once(.set(key: Key("c"), value: "3"), location),
         in: ApplyContext(at: 5))
       #expect(again == first)
       for end in [content.count - 1, content.count - 2] {

@@ -16,11 +16,11 @@ struct Trio: Sendable {
     _ options: [String] = [], isNumbered: Bool = false, _ body: (Trio) async throws -> Void
   ) async throws {
     try await Program.withDirectory { directory in
-      let places = try (1...3).map { try ServerPlace(data: "\(directory)/n\($0)") }
-      let peers = places.map { "\($0.raft)" }.joined(separator: ",")
-      let servers = places.enumerated().map { number, place in
-        ServerProcess(number + 1, at: place) { place in
-          var words = place.serve(Program.path, id: number + 1)
+      let locations = try (1...3).map { try ServerLocation(data: "\(directory)/n\($0)") }
+      let peers = locations.map { "\($0.raft)" }.joined(separator: ",")
+      let servers = locations.enumerated().map { number, location in
+        ServerProcess(number + 1, at: location) { location in
+          var words = location.serve(Program.path, id: number + 1)
           if !isNumbered { words.removeSubrange(2...3) }
           return words + ["--peers", peers, "--forward-writes", "--segment-size", "64k"] + options
         }

@@ -10,7 +10,7 @@ struct MemoryStores: StoreFactory {
     StorePair(log: MemoryLogStore(), snapshots: MemorySnapshotStore())
   }
 
-  func openStores(at place: StorePair) -> StorePair { place }
+  func openStores(at index: StorePair) -> StorePair { index }
 
-  func removePlace(_ place: StorePair) {}
+  func removePlace(_ index: StorePair) {}
 }

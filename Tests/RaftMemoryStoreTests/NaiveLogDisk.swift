@@ -96,18 +96,18 @@ struct NaiveLogDisk: Sendable {
     self.borders.insert(slice.first)
     let whole = self.fault == .storesTheWholeChunk ? EntrySlice(slice.chunk) : slice
     // Faults may have lost or left something: entries stand where the store believes its end is.
-    var place = self.fault == .oldEntriesHideNewOnes ? slice.first : self.end
+    var index = self.fault == .oldEntriesHideNewOnes ? slice.first : self.end
     if self.fault == .truncatesOneTooFew || self.fault == .truncationIsIgnored {
-      place = slice.first
+      index = slice.first
     }
     for offset in whole.offsets {
       let entry = EntrySlice(whole.chunk, offsets: offset..<(offset + 1))
       if self.fault == .emptyPayloadsVanish, entry.byteCount == 0 { continue }
-      if self.fault != .oldEntriesHideNewOnes || self.entries[place] == nil {
-        self.entries[place] = self.fault?.garbled(entry) ?? entry
-        self.lastIndex = max(self.lastIndex ?? place, place)
+      if self.fault != .oldEntriesHideNewOnes || self.entries[index] == nil {
+        self.entries[index] = self.fault?.garbled(entry) ?? entry
+        self.lastIndex = max(self.lastIndex ?? index, index)
       }
-      place = place.next
+      index = index.next
     }
   }
 

@@ -16,49 +16,51 @@ struct NaiveStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFact
   let retention = StoreRetention.acrossReopening
 
   func makePlace() -> Place {
-    self.place(
+    self.location(
       NaiveLogDisk(fault: self.logFault), NaiveSnapshotDisk(fault: self.snapshotFault))
   }
 
-  private func place(_ log: NaiveLogDisk, _ snapshots: NaiveSnapshotDisk) -> Place {
+  private func location(_ log: NaiveLogDisk, _ snapshots: NaiveSnapshotDisk) -> Place {
     Place(log: Guarded(log), power: Guarded(NaivePower(log)), snapshots: Guarded(snapshots))
   }
 
-  func openStores(at place: Place) -> StorePair {
+  func openStores(at location: Place) -> StorePair {
     StorePair(
-      log: NaiveLogStore(place.log, place.power), snapshots: NaiveSnapshotStore(place.snapshots))
+      log: NaiveLogStore(location.log, location.power),
+      snapshots: NaiveSnapshotStore(location.snapshots))
   }
 
-  func remains(of place: Place, seed: UInt64) -> Place {
-    self.place(place.power.withLock { $0.remains() }, place.snapshots.withLock { $0.remains() })
+  func remains(of location: Place, seed: UInt64) -> Place {
+    self.location(
+      location.power.withLock { $0.remains() }, location.snapshots.withLock { $0.remains() })
   }
 
-  func breakDevice(of place: Place) {
-    place.power.withLock { $0.isBroken = true }
-    place.snapshots.withLock { $0.isBroken = true }
+  func breakDevice(of location: Place) {
+    location.power.withLock { $0.isBroken = true }
+    location.snapshots.withLock { $0.isBroken = true }
   }
 
-  func repairDevice(of place: Place) {
-    place.power.withLock { $0.isBroken = false }
-    place.snapshots.withLock { $0.isBroken = false }
+  func repairDevice(of location: Place) {
+    location.power.withLock { $0.isBroken = false }
+    location.snapshots.withLock { $0.isBroken = false }
   }
 
   /// One byte for each entry, and one for all snapshots.
-  func byteCount(of medium: StoreMedium, at place: Place) -> Int {
-    medium == .log ? place.log.withLock { $0.entries.count } : 1
+  func byteCount(of medium: StoreMedium, at location: Place) -> Int {
+    medium == .log ? location.log.withLock { $0.entries.count } : 1
   }
 
-  func copy(of place: Place, damaging medium: StoreMedium, at offset: Int) -> Place {
-    var log = place.log.withLock { $0 }
-    var snapshots = place.snapshots.withLock { $0 }
+  func copy(of location: Place, damaging medium: StoreMedium, at offset: Int) -> Place {
+    var log = location.log.withLock { $0 }
+    var snapshots = location.snapshots.withLock { $0 }
     switch medium {
     case .log: log.corruption = LogIndex(UInt64(offset))
     case .snapshots: snapshots.isCorrupt = true
     }
-    return self.place(log, snapshots)
+    return self.location(log, snapshots)
   }
 
-  func removePlace(_ place: Place) {}
+  func removePlace(_ location: Place) {}
 
   /// What the case with this name finds in these stores; `nil` if they keep the rule.
   func finding(of name: String) async -> StoreFinding? {

@@ -32,8 +32,8 @@ private final class Bench {
       let count = raft_wait(self.queue, events.baseAddress, 8, milliseconds)
       precondition(count >= 0, "errno \(errno)")
       var reports: [UInt64: UInt32] = [:]
-      for place in 0..<Int(count) {
-        guard let event = events.baseAddress.map({ $0 + place }) else { continue }
+      for index in 0..<Int(count) {
+        guard let event = events.baseAddress.map({ $0 + index }) else { continue }
         reports[raft_event_name(event), default: 0] |= raft_event_readiness(event)
       }
       return reports

@@ -9,11 +9,11 @@ private struct StrayError: Error {}
 struct ThreadTests {
   @Test("Each thread sees its own mark")
   func marksAreSeparate() async throws {
-    var place: UInt8 = 0
-    let isOwn = withUnsafeMutablePointer(to: &place) { place in
-      raft_set_thread_mark(place)
+    var index: UInt8 = 0
+    let isOwn = withUnsafeMutablePointer(to: &index) { index in
+      raft_set_thread_mark(index)
       defer { raft_set_thread_mark(nil) }
-      return raft_thread_mark() == UnsafeMutableRawPointer(place)
+      return raft_thread_mark() == UnsafeMutableRawPointer(index)
     }
     #expect(isOwn)
     let worker = try WorkerThread(named: "marks")

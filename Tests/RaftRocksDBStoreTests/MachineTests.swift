@@ -10,9 +10,9 @@ import Testing
 struct MachineTests {
   private static let suite = StateMachineSuite(
     makingMachine: {
-      let place = ScopedDirectory()
+      let location = ScopedDirectory()
       return PersistentMap(
-        store: try await RocksDBStore.open(directory: place.path, node: 1), place: place)
+        store: try await RocksDBStore.open(directory: location.path, node: 1), index: location)
     },
     makingCommand: { number in
       PersistentMap.Command(

@@ -21,7 +21,7 @@ struct PersistentMap: StateMachine {
 
   let store: RocksDBStore
   /// Where the store lies, if that goes with the map.
-  var place: ScopedDirectory?
+  var index: ScopedDirectory?
   var table: RocksDBMachineTable { self.store.machine }
 
   static func encode(_ command: Command, into writer: inout PayloadWriter) {

@@ -15,28 +15,28 @@ struct RocksDBStores: CrashingStoreFactory, DamagingStoreFactory {
 
   func makePlace() -> String { makeTemporaryDirectory() }
 
-  func openStores(at place: String) async throws -> StorePair {
+  func openStores(at location: String) async throws -> StorePair {
     let store = try await RocksDBStore.open(
-      directory: place, node: 7, configuration: self.configuration)
+      directory: location, node: 7, configuration: self.configuration)
     return StorePair(log: store.log, snapshots: store.snapshots)
   }
 
-  func removePlace(_ place: String) throws { try SystemFileSystem().removeAll(place) }
+  func removePlace(_ location: String) throws { try SystemFileSystem().removeAll(location) }
 
-  func remains(of place: String, seed: UInt64) throws -> String {
+  func remains(of location: String, seed: UInt64) throws -> String {
     let copy = makeTemporaryDirectory()
-    try copyFiles(from: place, to: copy)
+    try copyFiles(from: location, to: copy)
     return copy
   }
 
-  func byteCount(of medium: StoreMedium, at place: String) throws -> Int {
-    try Self.files(at: place).reduce(0) { $0 + $1.size }
+  func byteCount(of medium: StoreMedium, at location: String) throws -> Int {
+    try Self.files(at: location).reduce(0) { $0 + $1.size }
   }
 
   func copy(
-    of place: String, damaging medium: StoreMedium, at offset: Int
+    of location: String, damaging medium: StoreMedium, at offset: Int
   ) throws -> String {
-    let copy = try self.remains(of: place, seed: 0)
+    let copy = try self.remains(of: location, seed: 0)
     var rest = offset
     for (path, size) in try Self.files(at: copy) {
       guard rest >= size else {
@@ -49,14 +49,14 @@ struct RocksDBStores: CrashingStoreFactory, DamagingStoreFactory {
   }
 
   /// The files that hold what was reported; log and snapshots share them.
-  private static func files(at place: String) throws -> [(path: String, size: Int)] {
+  private static func files(at location: String) throws -> [(path: String, size: Int)] {
     let disk = SystemFileSystem()
-    return try disk.names(in: place).compactMap { name in
+    return try disk.names(in: location).compactMap { name in
       guard
         name == "CURRENT" || name.hasPrefix("MANIFEST-") || name.hasSuffix(".log")
           || name.hasSuffix(".sst")
       else { return nil }
-      let path = FilePath.joining(place, name)
+      let path = FilePath.joining(location, name)
       return try disk.status(of: path).map { (path, $0.size) }
     }
   }

@@ -15,10 +15,10 @@ struct ClusterTests {
   private static let insert: SQL = "INSERT INTO t DEFAULT VALUES"
 
   private static func start(
-    _ name: String, at place: Int, _ site: BackupSite, restoring backup: String? = nil
+    _ name: String, at index: Int, _ site: BackupSite, restoring backup: String? = nil
   ) async throws -> RaftServer<SQLMachine> {
     try await site.start(
-      SQLMachine(in: site.directory(name, at: place)), in: name, at: place, of: 3
+      SQLMachine(in: site.directory(name, at: index)), in: name, at: index, of: 3
     ) {
       $0.configuration.snapshotAfter = 5
       $0.configuration.entriesKept = 0
@@ -31,8 +31,8 @@ struct ClusterTests {
     async throws -> [RaftServer<SQLMachine>]
   {
     var servers: [RaftServer<SQLMachine>] = []
-    for place in 0..<3 {
-      servers.append(try await Self.start(name, at: place, site, restoring: backup))
+    for index in 0..<3 {
+      servers.append(try await Self.start(name, at: index, site, restoring: backup))
     }
     for server in servers { try await server.waitUntilReady(within: Self.limit) }
     return servers

@@ -73,7 +73,7 @@ struct HostRecoveryTests {
         }
       }
       if isCorrupt { try Self.corrupt(path) }
-      for place in 1...2 { try SystemFileSystem().removeAll("\(site.directory)/\(place)") }
+      for index in 1...2 { try SystemFileSystem().removeAll("\(site.directory)/\(index)") }
       let store = try await FileStore.open(directory: site.directory + "/0/directory", node: 1)
       let registry = try await UnsafeRecovery.examine(
         1, logStore: store.log, snapshotStore: store.snapshots)

@@ -11,9 +11,9 @@ struct RestartTests {
     try await BackupSite.with { site in
       func start(_ count: Int) async throws -> RaftServer<SQLMachine> {
         var servers: [RaftServer<SQLMachine>] = []
-        for place in 0..<count {
-          let machine = SQLMachine(in: site.directory("a", at: place))
-          servers.append(try await site.start(machine, in: "a", at: place, of: 2).server)
+        for index in 0..<count {
+          let machine = SQLMachine(in: site.directory("a", at: index))
+          servers.append(try await site.start(machine, in: "a", at: index, of: 2).server)
         }
         return servers[0]
       }

@@ -120,9 +120,9 @@ struct BackupFormatTests {
   }
 
   @Test("A newer version or flag is not taken for corruption", arguments: [4, 5])
-  func newer(place: Int) {
+  func newer(index: Int) {
     var writer = ByteWriter()
-    writer.write(bytes: Self.golden[..<place] + [2] + Self.golden[place + 1..<96])
+    writer.write(bytes: Self.golden[..<index] + [2] + Self.golden[index + 1..<96])
     writer.write(CRC32C.checksum(of: writer.bytes))
     let error = #expect(throws: StorageError.self) {
       try Self.decode(writer.bytes + Self.golden[100...])

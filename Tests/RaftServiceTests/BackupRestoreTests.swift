@@ -63,8 +63,8 @@ struct BackupRestoreTests {
       await site.stopAll()
 
       // Servers with data ignore the option, and an old server stays outside.
-      for place in 0..<2 {
-        _ = try await site.start(Journal(), in: "new", at: place, of: 3) { $0.restore = "missing" }
+      for index in 0..<2 {
+        _ = try await site.start(Journal(), in: "new", at: index, of: 3) { $0.restore = "missing" }
       }
       let stranger = try await site.start(Journal(), in: "old", at: 2, of: 3).server
       try await BackupSite.until { site.count(ofMessage: "backup is ignored") == 2 }
@@ -210,9 +210,9 @@ struct BackupRestoreTests {
     try await BackupSite.with { site in
       let info = try await Self.backUp(at: site)
       var others: [RaftServer<Journal>] = []
-      for place in 1...2 {
+      for index in 1...2 {
         others.append(
-          try await site.start(Journal(), in: "new", at: place, of: 3) {
+          try await site.start(Journal(), in: "new", at: index, of: 3) {
             $0.restore = site.file
           }.server)
       }

@@ -14,16 +14,16 @@ struct DistanceTests {
     let relay = try Relay(delay: LinkDelay(roundTrip: 150, jitter: 50))
     defer { relay.stop() }
     try await PeerGroup.with(starting: 0) { group in
-      let far = try (0..<3).map { place in
-        let port = try SocketAddress(parsing: group.addresses[place]).port
-        return "127.0.0.1:\(try relay.listen(for: Way(from: 9, to: place), to: port))"
+      let far = try (0..<3).map { index in
+        let port = try SocketAddress(parsing: group.addresses[index]).port
+        return "127.0.0.1:\(try relay.listen(for: Way(from: 9, to: index), to: port))"
       }
-      for place in 0..<3 {
-        try await group.start(place) { ($0.peers, $0.advertisedAddress) = (far, far[place]) }
+      for index in 0..<3 {
+        try await group.start(index) { ($0.peers, $0.advertisedAddress) = (far, far[index]) }
       }
-      for place in 0..<3 {
-        try await group[place].waitUntilReady(within: PeerGroup.limit)
-        #expect(try await group[place].write(place, within: PeerGroup.limit) == place + 1)
+      for index in 0..<3 {
+        try await group[index].waitUntilReady(within: PeerGroup.limit)
+        #expect(try await group[index].write(index, within: PeerGroup.limit) == index + 1)
       }
       #expect(try await group[1].read(within: PeerGroup.limit) { $0.numbers } == [0, 1, 2])
     }

@@ -84,12 +84,12 @@ struct DurableMachineTests {
   private static let limit = BackupSite.limit
 
   private static func start(
-    _ disk: Disk, at site: BackupSite, place: Int = 0,
+    _ disk: Disk, at site: BackupSite, index: Int = 0,
     _ configure: (inout ServerOptions) -> Void = { _ in }
   ) async throws -> (server: Server, end: Task<Void, any Error>, store: any SnapshotStore) {
     var store: (any SnapshotStore)?
     let (server, end) = try await site.start(
-      SessionMachine(Numbers(disk: disk)), in: "data", at: place
+      SessionMachine(Numbers(disk: disk)), in: "data", at: index
     ) {
       $0.configuration.entriesKept = 0
       $0.configuration.purgeBatch = 1
@@ -224,7 +224,7 @@ struct DurableMachineTests {
         _ = try await leader.node.write(contentsOf: (0..<50).map { .plain(part * $0) })
       }
       try await Self.mark(leader)
-      let (member, _, store) = try await Self.start(second, at: site, place: 1, hurried)
+      let (member, _, store) = try await Self.start(second, at: site, index: 1, hurried)
       try await BackupSite.until {
         _ = try await Self.write(.plain(-1), to: leader)
         try await Self.mark(leader)

@@ -12,7 +12,7 @@ struct FormationTests {
   @Test("One cluster forms when the last peer starts, and a further server joins and leaves it")
   func formsAndGrows() async throws {
     try await PeerGroup.with(starting: 0) { group in
-      for place in [3, 2, 0] { try await group.start(place) }
+      for index in [3, 2, 0] { try await group.start(index) }
       try await group.expect(0, isNotReady: "waiting for peers: \(group.addresses[1])")
       #expect(try group[0].liveness.passes)
       let error = await #expect(throws: ClusterError.self) {
@@ -21,9 +21,9 @@ struct FormationTests {
       #expect(error?.kind == .unavailable)
 
       try await group.start(1)
-      for place in 0...3 {
-        try await group[place].waitUntilReady(within: Self.limit)
-        #expect(try await group[place].write(place, within: Self.limit) == place + 1)
+      for index in 0...3 {
+        try await group[index].waitUntilReady(within: Self.limit)
+        #expect(try await group[index].write(index, within: Self.limit) == index + 1)
       }
       #expect(group.count(ofMessage: "cluster bootstrapped") == 1)
       let further = try group[3].node.id
@@ -55,9 +55,9 @@ struct FormationTests {
       #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [7])
       try await group[1].node.wait(for: .voters([1, 2, 3]), within: Self.limit)
 
-      for place in 0...1 { try await group.stop(place, losingDisk: true) }
-      for place in 0...1 { try await group.start(place) }
-      for place in 0...2 { try await group.expect(place, isNotReady: "node 1 and node 2 is gone") }
+      for index in 0...1 { try await group.stop(index, losingDisk: true) }
+      for index in 0...1 { try await group.start(index) }
+      for index in 0...2 { try await group.expect(index, isNotReady: "node 1 and node 2 is gone") }
       let error = await #expect(throws: ClusterError.self) {
         try await group[2].write(8, within: .zero)
       }
@@ -70,11 +70,11 @@ struct FormationTests {
   func outgrown() async throws {
     try await PeerGroup.with { group in
       try await group[0].write(7, within: Self.limit)
-      for place in 3...6 { try await group.start(place) { $0.peers = group.addresses } }
+      for index in 3...6 { try await group.start(index) { $0.peers = group.addresses } }
       try await group[3].node.wait(for: .voters((1...7).map { NodeID($0) }), within: Self.limit)
       try await group[3].transferLeadership(to: 4, within: Self.limit)
-      for place in 0...2 { try await group.stop(place, losingDisk: true) }
-      for place in 0...2 { try await group.start(place) }
+      for index in 0...2 { try await group.stop(index, losingDisk: true) }
+      for index in 0...2 { try await group.start(index) }
       #expect(try await group[0].read(within: Self.limit) { $0.numbers } == [7])
       #expect(group.count(ofMessage: "cluster bootstrapped") == 1)
     }
@@ -84,13 +84,13 @@ struct FormationTests {
   func requested() async throws {
     try await PeerGroup.with(starting: 0) { group in
       let members = (0...2).map { Member(id: NodeID(UInt64($0 + 1)), address: group.addresses[$0]) }
-      func bootstrap(_ places: [Int]) async throws -> ClusterID? {
-        for place in places {
-          let server = try await group.start(place, id: members[place].id)
+      func bootstrap(_ indices: [Int]) async throws -> ClusterID? {
+        for index in indices {
+          let server = try await group.start(index, id: members[index].id)
           // A server that hears of the cluster first rejects the request.
           _ = Task { try await server.bootstrap(with: members) }
         }
-        for place in places { try await group[place].waitUntilReady(within: Self.limit) }
+        for index in indices { try await group[index].waitUntilReady(within: Self.limit) }
         return try group[0].node.metrics.cluster
       }
       let first = try await bootstrap([2, 1, 0])
@@ -100,7 +100,7 @@ struct FormationTests {
         try await group.start(0, id: 1).bootstrap(with: members)
       }
       // With the same ID, the third server would mix the logs of both clusters.
-      for place in 0...2 { try await group.stop(place, losingDisk: place < 2) }
+      for index in 0...2 { try await group.stop(index, losingDisk: index < 2) }
       #expect(try await bootstrap([0, 1]) != first)
     }
   }
@@ -109,8 +109,8 @@ struct FormationTests {
   func wrongRequest() async throws {
     try await PeerGroup.with(starting: 0) { group in
       let all = (0...6).map { Member(id: NodeID(UInt64($0 + 1)), address: group.addresses[$0]) }
-      for place in 0...2 { try await group.start(place, id: all[place].id) }
-      for place in [0, 1] { #expect(try await !group[place].bootstrap(with: all)) }
+      for index in 0...2 { try await group.start(index, id: all[index].id) }
+      for index in [0, 1] { #expect(try await !group[index].bootstrap(with: all)) }
       _ = try await group[1].bootstrap(with: Array(all.prefix(3)))
       try await group[0].waitUntilReady(within: Self.limit)
       #expect(try group[0].node.voterIDs == [1, 2, 3])
@@ -123,21 +123,21 @@ struct FormationTests {
       $0.stopsOnCorruption = true
     } body: { group in
       try await group[0].transferLeadership(to: 1, within: Self.limit)
-      for place in 1...2 { try group[place].corruption.keep(StorageError(.corrupted, "a flip")) }
+      for index in 1...2 { try group[index].corruption.keep(StorageError(.corrupted, "a flip")) }
       func stopped() throws -> [NodeID] {
         try (1...2).map { try group[$0].node.metrics }.filter { $0.failure != nil }.map(\.id)
       }
       try await PeerGroup.until { try !stopped().isEmpty }
       #expect(try await group[0].write(1, within: Self.limit) == 1)
       #expect(try stopped().allSatisfy { try !group[0].node.voterIDs.contains($0) })
-      for place in 1...2 { try? await group.stop(place) }
+      for index in 1...2 { try? await group.stop(index) }
     }
   }
 
   @Test("A server that is being rebuilt starts no cluster with empty peers")
   func rebuilding() async throws {
     try await PeerGroup.with(starting: 0) { group in
-      for place in 0...2 { try await group.start(place) { $0.isRebuilding = place == 2 } }
+      for index in 0...2 { try await group.start(index) { $0.isRebuilding = index == 2 } }
       try await group.expect(0, isNotReady: "no peer has a copy")
     }
   }
@@ -161,7 +161,7 @@ struct FormationTests {
   @Test("Peers that disagree form nothing, and say why")
   func disagreement() async throws {
     try await PeerGroup.with(starting: 0) { group in
-      for place in 0...1 { try await group.start(place) }
+      for index in 0...1 { try await group.start(index) }
       try await group.start(2) { $0.peers.reverse() }
       try await group.expect(1, isNotReady: "both have the node ID 1")
       try await group.stop(2, losingDisk: true)

@@ -28,7 +28,7 @@ struct GroupReplicaTests {
   ) async throws {
     let directory = try TemporaryDirectory(prefix: "raft-replica-tests-")
     defer { directory.remove() }
-    let address = "\(try ServerPlace(data: "").raft)"
+    let address = "\(try ServerLocation(data: "").raft)"
     let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in
       Sum()
     } configure: {

@@ -79,7 +79,7 @@ struct HostFailureTests {
   func slowWork() async throws {
     let directory = try TemporaryDirectory(prefix: "raft-host-tests-")
     defer { directory.remove() }
-    let address = "\(try ServerPlace(data: "").raft)"
+    let address = "\(try ServerLocation(data: "").raft)"
     let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { _ in
       Entries()
     } configure: {

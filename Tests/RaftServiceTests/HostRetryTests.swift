@@ -127,7 +127,7 @@ struct HostRetryTests {
   ) async throws {
     let directory = try TemporaryDirectory(prefix: "raft-host-tests-")
     defer { directory.remove() }
-    let address = "\(try ServerPlace(data: "").raft)"
+    let address = "\(try ServerLocation(data: "").raft)"
     let host = try await RaftHost(at: address, in: directory.path, peers: [address]) { replica in
       try prepare(replica)
       return Entries()

@@ -29,7 +29,7 @@ struct HostTests {
       let backup = "\(hosts.directory)/backup"
       _ = try await hosts[2].group("a").backUp(to: backup)
       try await hosts[3].createGroup("copy", restoring: backup)
-      let address = "\(try ServerPlace(data: "").raft)"
+      let address = "\(try ServerLocation(data: "").raft)"
       let single = try await RaftServer(
         Entries(), at: address, in: "\(hosts.directory)/single", peers: [address])
       try await single.run {
@@ -40,7 +40,7 @@ struct HostTests {
       #expect(try await hosts.write(8, to: "single", at: 2) == 2)
       try await hosts[1].group("a").withLock("job") { _ = try await $0.write(4) }
       for id in 1...3 { try await hosts.stop(id) }
-      let moved = Member(id: 3, address: "\(try ServerPlace(data: "").raft)")
+      let moved = Member(id: 3, address: "\(try ServerLocation(data: "").raft)")
       for id in 1...3 { try await hosts.start(id, moving: moved) }
       #expect(try await hosts.read("a", at: 3) == [1, 2, 3, 4])
       #expect(try await hosts.read("copy", at: 1) == [1, 2, 3])

@@ -93,16 +93,16 @@ struct KeyTests {
     try await PeerGroup.with {
       $0.keyCountMax = 3
     } body: { group in
-      for place in 0...2 {
-        try await group[place].write(place, key: "\(place)", within: Self.limit)
+      for index in 0...2 {
+        try await group[index].write(index, key: "\(index)", within: Self.limit)
       }
-      for place in 0...2 {
+      for index in 0...2 {
         let error = await #expect(throws: ClusterError.self) {
-          try await group[place].write(3, key: "3", within: Self.limit)
+          try await group[index].write(3, key: "3", within: Self.limit)
         }
         #expect(error?.kind == .overloaded)
-        #expect(try await group[place].write(0, key: "0", within: Self.limit) == 1)
-        let text = try await group[place].prometheusText
+        #expect(try await group[index].write(0, key: "0", within: Self.limit) == 1)
+        let text = try await group[index].prometheusText
         for line in ["keys 3", "keys_max 3", "keys_used_percent 100"] {
           #expect(text.contains("\nraft_idempotency_\(line)\n"))
         }
@@ -173,8 +173,8 @@ struct KeyTests {
           }
           try await writers.waitForAll()
         }
-        for place in 0...2 {
-          let server = try group[place]
+        for index in 0...2 {
+          let server = try group[index]
           #expect(
             try await server.read(within: Self.limit) { $0.numbers.count } == 40 * (round + 1))
           try await PeerGroup.until { server.forwarding.sweeper.withLock { $0.task == nil } }

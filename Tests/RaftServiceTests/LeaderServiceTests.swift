@@ -49,8 +49,8 @@ struct LeaderServiceTests {
       for id in 1...3 {
         let own = lines.filter { $0.hasPrefix("\(id)") }
         #expect(own.count >= [4, 2, 0][id - 1] && own.count.isMultiple(of: 2))
-        for (place, line) in own.enumerated() {
-          #expect(line == (place.isMultiple(of: 2) ? "\(id) begins" : "\(id) ends"), "\(lines)")
+        for (index, line) in own.enumerated() {
+          #expect(line == (index.isMultiple(of: 2) ? "\(id) begins" : "\(id) ends"), "\(lines)")
         }
       }
     }

@@ -27,7 +27,7 @@ extension PeerGroup {
     body: (PeerGroup) async throws -> Void
   ) async throws {
     try await self.run(addresses: 7) { group in
-      for place in 0..<count { try await group.start(place, configure) }
+      for index in 0..<count { try await group.start(index, configure) }
       try await group.waitUntilReady()
       try await body(group)
     }
@@ -36,12 +36,12 @@ extension PeerGroup {
   /// Starts a server; one with a node ID has no peers.
   @discardableResult
   func start(
-    _ place: Int, id: NodeID? = nil, _ configure: (inout ServerOptions) -> Void = { _ in },
+    _ index: Int, id: NodeID? = nil, _ configure: (inout ServerOptions) -> Void = { _ in },
     work: @escaping @Sendable (Server) async throws -> Void = { _ in
       _ = await Promise<Void>().value()
     }
   ) async throws -> Server {
-    let (address, directory) = (self.addresses[place], "\(self.directory)/\(place)")
+    let (address, directory) = (self.addresses[index], "\(self.directory)/\(index)")
     let server =
       if let id {
         try await Server(id: id, machine: Entries(), at: address, in: directory) { _ in }
@@ -51,13 +51,13 @@ extension PeerGroup {
           configure(&$0)
         }
       }
-    self.launch(server, as: place) { try await server.run { try await work(server) } }
+    self.launch(server, as: index) { try await server.run { try await work(server) } }
     return server
   }
 
   /// Waits until the server is not ready for this reason.
-  func expect(_ place: Int, isNotReady reason: String) async throws {
-    try await Self.until { try await self[place].readiness.description.contains(reason) }
-    #expect(try await self[place].readiness.httpStatus == 503)
+  func expect(_ index: Int, isNotReady reason: String) async throws {
+    try await Self.until { try await self[index].readiness.description.contains(reason) }
+    #expect(try await self[index].readiness.httpStatus == 503)
   }
 }

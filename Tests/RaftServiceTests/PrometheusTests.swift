@@ -18,20 +18,20 @@ struct PrometheusTests {
   }
 
   @Test("Each measure has its own index, and a help line")
-  func places() {
+  func indices() {
     let board = MetricsCollector()
     var lines: [String] = []
-    for (place, counter) in Measure.Counter.allCases.enumerated() {
-      board.add(100 + place, to: counter)
-      lines.append("\(counter.rawValue) \(100 + place)")
+    for (index, counter) in Measure.Counter.allCases.enumerated() {
+      board.add(100 + index, to: counter)
+      lines.append("\(counter.rawValue) \(100 + index)")
     }
-    for (place, gauge) in Measure.Gauge.allCases.enumerated() {
-      board.set(gauge, to: UInt64(200 + place))
-      lines.append("\(gauge.rawValue) \(200 + place)")
+    for (index, gauge) in Measure.Gauge.allCases.enumerated() {
+      board.set(gauge, to: UInt64(200 + index))
+      lines.append("\(gauge.rawValue) \(200 + index)")
     }
-    for (place, histogram) in Measure.Histogram.allCases.enumerated() {
-      board.record(300 + place, in: histogram)
-      lines.append("\(histogram.rawValue)_sum \(300 + place)")
+    for (index, histogram) in Measure.Histogram.allCases.enumerated() {
+      board.record(300 + index, in: histogram)
+      lines.append("\(histogram.rawValue)_sum \(300 + index)")
     }
     let text = board.text.split(separator: "\n")
     for line in lines { #expect(text.contains(Substring(line.map { $0 == "." ? "_" : $0 }))) }

@@ -112,10 +112,10 @@ struct ReadinessTests {
       try await group.stop(2)
       try files.copyDirectory(data, to: "\(data)-copy")
       try await group.start(2).waitUntilReady(within: Self.limit)
-      for place in [0, 1] {
-        try await group.stop(place, losingDisk: true)
-        try await group.start(place).write(place, within: Self.limit)
-        for place in 0..<3 { try await group[place].waitUntilReady(within: Self.limit) }
+      for index in [0, 1] {
+        try await group.stop(index, losingDisk: true)
+        try await group.start(index).write(index, within: Self.limit)
+        for index in 0..<3 { try await group[index].waitUntilReady(within: Self.limit) }
       }
       try await group.stop(2, losingDisk: true)
       try files.copyDirectory("\(data)-copy", to: data)

@@ -13,17 +13,17 @@ struct RebuilderWaitingTests {
     try await PeerGroup.with { group in
       let files = SystemFileSystem()
       try await group[2].write(1, within: PeerGroup.limit)
-      for place in 0..<3 { try await group.stop(place) }
+      for index in 0..<3 { try await group.stop(index) }
       func swap(from old: String, to new: String) throws {
-        for place in 0..<3 {
-          let path = "\(group.directory)/\(place)"
+        for index in 0..<3 {
+          let path = "\(group.directory)/\(index)"
           try files.rename(path, to: path + old)
           try? files.rename(path + new, to: path)
         }
       }
       try swap(from: "-own", to: "-none")
-      for place in 0..<3 { try await group.start(place) }
-      for place in 0..<3 { try await group[place].waitUntilReady(within: PeerGroup.limit) }
+      for index in 0..<3 { try await group.start(index) }
+      for index in 0..<3 { try await group[index].waitUntilReady(within: PeerGroup.limit) }
       try await group.stop(2)
 
       let data = "\(group.directory)/corrupt"
@@ -47,7 +47,7 @@ struct RebuilderWaitingTests {
         try await Salvage.prepare(directory: data, node: 3)
       }
 
-      for place in 0..<2 { try await group.stop(place) }
+      for index in 0..<2 { try await group.stop(index) }
       try swap(from: "-strange", to: "-own")
       try await group.start(0)
       try await PeerGroup.until { rebuilder.obstacle?.contains("has no leader") == true }

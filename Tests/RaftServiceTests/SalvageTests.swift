@@ -76,9 +76,9 @@ struct SalvageTests {
   private func corrupt(_ records: [Int], at offset: Int, in path: String) throws {
     let name = try #require(try self.files.names(in: "\(path)/log").min())
     var bytes = try self.files.readFile(at: "\(path)/log/\(name)")
-    let places = bytes.ranges(of: [0xF5, 0x52, 0x45, 0x43]).map(\.lowerBound)
+    let indices = bytes.ranges(of: [0xF5, 0x52, 0x45, 0x43]).map(\.lowerBound)
       .filter { (1...3).contains(bytes[$0 + 5]) }
-    for record in records { bytes[places[record] + offset] ^= 1 }
+    for record in records { bytes[indices[record] + offset] ^= 1 }
     try self.files.replaceFile(at: "\(path)/log/\(name)", with: bytes)
   }
 

@@ -22,8 +22,8 @@ struct Trio: Sendable {
 
   private init(in directory: String) async throws {
     self.logs = (1...3).map { _ in InMemoryLogHandler() }
-    self.loggers = self.logs.enumerated().map { place, log in
-      var logger = Logger(label: "server-\(place + 1)") { _ in log }
+    self.loggers = self.logs.enumerated().map { index, log in
+      var logger = Logger(label: "server-\(index + 1)") { _ in log }
       logger.logLevel = .debug
       return logger
     }
@@ -31,11 +31,11 @@ struct Trio: Sendable {
     // A write without a quorum delays the end of the work that waits for it.
     configuration.abandonWritesAfter = .milliseconds(600)
     var servers: [RaftServer<RecordingMachine>] = []
-    for (place, logger) in self.loggers.enumerated() {
+    for (index, logger) in self.loggers.enumerated() {
       servers.append(
         try await RaftServer(
-          id: NodeID(UInt64(place + 1)), machine: RecordingMachine(), at: "127.0.0.1:0",
-          in: "\(directory)/\(place)", configuration: configuration, logger: logger))
+          id: NodeID(UInt64(index + 1)), machine: RecordingMachine(), at: "127.0.0.1:0",
+          in: "\(directory)/\(index)", configuration: configuration, logger: logger))
     }
     self.servers = servers
   }

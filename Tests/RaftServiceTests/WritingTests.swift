@@ -23,9 +23,9 @@ struct WritingTests {
           }
         }
         defer { isOver.keep(()) }
-        for place in 0..<4 {
-          try await group[place % 3].transferLeadership(within: Self.limit)
-          try await group[place % 3].write(1 << 40 + place, within: Self.limit)
+        for index in 0..<4 {
+          try await group[index % 3].transferLeadership(within: Self.limit)
+          try await group[index % 3].write(1 << 40 + index, within: Self.limit)
         }
         isOver.keep(())
         try await writers.waitForAll()
@@ -47,8 +47,8 @@ struct WritingTests {
             let response = try await group[0].write(number, within: Self.limit)
             responses.withLock { $0[number] = response }
             // Only the leader takes these.
-            for place in 0...2 {
-              let pair = try? await group[place].node.write(contentsOf: [number + 1, number + 2])
+            for index in 0...2 {
+              let pair = try? await group[index].node.write(contentsOf: [number + 1, number + 2])
               guard let pair else { continue }
               return responses.withLock { ($0[number + 1], $0[number + 2]) = (pair[0], pair[1]) }
             }
@@ -65,8 +65,8 @@ struct WritingTests {
   @Test("A key returns the first response at any server, also after a snapshot and a restart")
   func keys() async throws {
     try await PeerGroup.with { group in
-      for place in 0...2 {
-        #expect(try await group[place].write(5, key: "order", within: Self.limit) == 1)
+      for index in 0...2 {
+        #expect(try await group[index].write(5, key: "order", within: Self.limit) == 1)
       }
       let reused = await #expect(throws: ClusterError.self) {
         try await group[1].write(6, key: "order", within: Self.limit)
@@ -172,7 +172,7 @@ struct WritingTests {
   func shutdownOrder() async throws {
     try await PeerGroup.with(starting: 0) { group in
       let (steps, holders) = (Guarded<[String]>([]), Guarded<[NodeID]>([]))
-      for place in 1...2 { try await group.start(place) }
+      for index in 1...2 { try await group.start(index) }
       let first = try await group.start(0, { $0.drainTimeout = .seconds(Int.max) }) { server in
         _ = await Promise<Void>().value()
         let readiness = await server.readiness

@@ -11,13 +11,13 @@ struct ToolkitTests {
   func process() async throws {
     let directory = try TemporaryDirectory(prefix: "server-process-")
     defer { directory.remove() }
-    let place = try ServerPlace(data: "\(directory.path)/data")
-    let server = ServerProcess(7, at: place) { _ in ["/bin/sh", "-c"] }
-    let script = "mkdir '\(place.data)' && exit 2; echo ready; exec tail -f /dev/null"
+    let location = try ServerLocation(data: "\(directory.path)/data")
+    let server = ServerProcess(7, at: location) { _ in ["/bin/sh", "-c"] }
+    let script = "mkdir '\(location.data)' && exit 2; echo ready; exec tail -f /dev/null"
     try await server.startOnFreePorts(with: [script])
     let api = server.api
     await server.kill()
-    #expect(!server.isRunning && server.failures.isEmpty && api != place.api)
+    #expect(!server.isRunning && server.failures.isEmpty && api != location.api)
     let child = try await server.launch(with: ["exit 3"])
     #expect(await child.end(within: .seconds(30).patient) == .exited(3))
     await server.kill()

@@ -101,7 +101,7 @@ struct ClientSessionTests {
     let session = ClientSession<Sum> { _, command throws(WriteError) in
       switch command {
       case .open: return .opened(SessionID(await opened.next()))
-      case .once(let step, let place) where place.session == SessionID(2): return .done(step)
+      case .once(let step, let location) where location.session == SessionID(2): return .done(step)
       default: return .refused(.unknownSession)
       }
     }

@@ -37,9 +37,11 @@ struct Replica<Machine: SynchronousStateMachine> where Machine.Response: Codable
   mutating func once(
     _ command: Machine.Command, _ serial: Int, in session: Int = 1, settled: Int = 0
   ) throws -> SessionRefusal? {
-    let place = SessionCommand<Machine.Command>.Place(
+    let location = SessionCommand<Machine.Command>.Place(
       SessionID(UInt64(session)), serial: UInt64(serial), settled: UInt64(settled))
-    guard case .refused(let rejection) = try self.apply(.once(command, place)) else { return nil }
+    guard case .refused(let rejection) = try self.apply(.once(command, location)) else {
+      return nil
+    }
     return rejection
   }
 

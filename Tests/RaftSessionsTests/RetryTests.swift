@@ -74,10 +74,10 @@ struct RetryTests {
 
   @Test("A lookup applies nothing, and begins like the end of an impossible session")
   func lookup() throws {
-    var place = SessionCommand<Int>.Place(SessionID(1), serial: 3, settled: 2)
-    place.isLookup = true
+    var location = SessionCommand<Int>.Place(SessionID(1), serial: 3, settled: 2)
+    location.isLookup = true
     var writer = PayloadWriter()
-    SessionMachine<Sum>.encode(.once(7, place), into: &writer)
+    SessionMachine<Sum>.encode(.once(7, location), into: &writer)
     let hex = """
       f553455353494f4e 03 ffffffffffffffff 0100000000000000 0300000000000000 0200000000000000 0107
       """
@@ -94,10 +94,10 @@ struct RetryTests {
     let (gate, opening) = AsyncStream.makeStream(of: Never.self)
     let (serials, sent) = AsyncStream.makeStream(of: UInt64.self)
     let session = ClientSession<Sum> { _, command throws(WriteError) in
-      if case .once(_, let place) = command {
-        #expect(place.serial < place.settled + 64)
-        sent.yield(place.serial)
-        if place.serial == 0 { for await _ in gate {} }
+      if case .once(_, let location) = command {
+        #expect(location.serial < location.settled + 64)
+        sent.yield(location.serial)
+        if location.serial == 0 { for await _ in gate {} }
       }
       return (try? replica.withLock { try $0.apply(command) }) ?? .closed
     }

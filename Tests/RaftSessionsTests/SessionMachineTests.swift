@@ -47,8 +47,8 @@ private struct Desk {
     _ step: Int, _ session: SessionID, _ serial: UInt64, settled: UInt64 = 0,
     after time: Duration = .zero
   ) throws -> String {
-    let place = SessionCommand<Int>.Place(session, serial: serial, settled: settled)
-    switch try self.apply(.once(step, place), after: time) {
+    let location = SessionCommand<Int>.Place(session, serial: serial, settled: settled)
+    switch try self.apply(.once(step, location), after: time) {
     case .done(let sum): return "\(sum)"
     case .refused(let rejection): return rejection.rawValue
     case .opened, .closed: return "?"
@@ -217,8 +217,10 @@ struct SessionMachineTests {
       var reader = PayloadReader(writer.bytes)
       return try reader.decode()
     }
-    let place = SessionCommand<Int>.Place(SessionID(1), serial: 2, settled: 1)
-    for command in [.plain(1), .open(lifetime: .seconds(1)), .once(1, place), .close(SessionID(1))]
+    let location = SessionCommand<Int>.Place(SessionID(1), serial: 2, settled: 1)
+    for command in [
+      .plain(1), .open(lifetime: .seconds(1)), .once(1, location), .close(SessionID(1)),
+    ]
       as [SessionCommand<Int>]
     { #expect("\(try copy(command))" == "\(command)") }
     for response in [.done(1), .opened(SessionID(1)), .closed, .refused(.serialReused)]

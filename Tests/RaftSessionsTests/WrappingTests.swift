@@ -55,12 +55,12 @@ struct WrappingTests {
   @Test("Versions and validation are those of the wrapped machine")
   func versions() throws {
     typealias Machine = SessionMachine<Wrapped>
-    let place = SessionCommand<Int>.Place(SessionID(1), serial: 0, settled: 0)
+    let location = SessionCommand<Int>.Place(SessionID(1), serial: 0, settled: 0)
     #expect(Machine.version == 5 && Machine.retiredFields == ["old"])
-    let commands: [SessionCommand<Int>] = [.plain(2), .once(3, place), .close(SessionID(1))]
+    let commands: [SessionCommand<Int>] = [.plain(2), .once(3, location), .close(SessionID(1))]
     #expect(commands.map(Machine.version(of:)) == [2, 3, 1])
     for command in commands { try Machine.validate(command) }
-    for command in [SessionCommand.plain(-1), .once(-1, place)] {
+    for command in [SessionCommand.plain(-1), .once(-1, location)] {
       #expect(throws: Wrapped.Negative.self) { try Machine.validate(command) }
     }
   }

@@ -8,17 +8,17 @@ struct ExecutorTests {
   @Test("A task that prefers a loop runs on its thread, also after it has waited")
   func thread() async throws {
     let loop = try EventLoop.start()
-    let places = await Task(executorPreference: loop) {
-      var places = [loop.isCurrent]
+    let locations = await Task(executorPreference: loop) {
+      var locations = [loop.isCurrent]
       await Task.yield()
-      places.append(loop.isCurrent)
+      locations.append(loop.isCurrent)
       await loop.sleep(nanoseconds: 1_000_000)
-      places.append(loop.isCurrent)
+      locations.append(loop.isCurrent)
       _ = try? await loop.run { 1 }
-      places.append(loop.isCurrent)
-      return places
+      locations.append(loop.isCurrent)
+      return locations
     }.value
-    #expect(places == [true, true, true, true])
+    #expect(locations == [true, true, true, true])
     await loop.shutdown()
   }
 

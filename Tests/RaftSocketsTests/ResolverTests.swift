@@ -43,8 +43,8 @@ struct ResolverTests {
     let dead = try (0..<6000).map { try self.ask("dead\($0 % 6)", port: UInt16($0)).response }
     #expect(try await self.ask("alive", port: 7).response.value() == .success([.loopback(port: 7)]))
     self.names.set(isOpen: true)
-    for (place, response) in dead.enumerated() {
-      let error = SocketError.unresolved(host: "dead\(place % 6)", reason: "no such name")
+    for (index, response) in dead.enumerated() {
+      let error = SocketError.unresolved(host: "dead\(index % 6)", reason: "no such name")
       #expect(await response.value() == .failure(error))
     }
     #expect(self.names.asked.count == 7)

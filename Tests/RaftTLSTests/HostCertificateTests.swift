@@ -46,7 +46,7 @@ struct HostCertificateTests {
   }
 
   private static func address(_ host: String) throws -> String {
-    "\(host):\(try ServerPlace(data: "").raft.port)"
+    "\(host):\(try ServerLocation(data: "").raft.port)"
   }
 
   @Test(
@@ -59,16 +59,16 @@ struct HostCertificateTests {
         "first", for: isShared ? "DNS:localhost,IP:127.0.0.1" : "DNS:localhost")
       let rest = isShared ? first : try await openssl.make("rest", for: "IP:127.0.0.1")
       var servers: [RaftServer<Sum>] = []
-      for (place, address) in peers.enumerated() {
+      for (index, address) in peers.enumerated() {
         servers.append(
           try await Self.server(
-            NodeID(UInt64(place + 1)), at: address, place == 0 ? first : rest,
+            NodeID(UInt64(index + 1)), at: address, index == 0 ? first : rest,
             .dns(members: ["*.raft.example"]), peers: peers, usesFrames: isShared))
       }
       try await Self.running(servers) {
-        for (place, server) in servers.enumerated() {
+        for (index, server) in servers.enumerated() {
           try await server.waitUntilReady(within: Self.limit)
-          #expect(try await server.write(1, within: Self.limit) == place + 1)
+          #expect(try await server.write(1, within: Self.limit) == index + 1)
         }
         try await Self.checkRights(at: SocketAddress(parsing: peers[1]), openssl)
       }

@@ -21,7 +21,7 @@ struct OperatorRightsTests {
     let directory = try TemporaryDirectory(prefix: "raft-tls-")
     defer { directory.remove() }
     let certificates = try Certificates(in: directory)
-    let peers = try (0..<3).map { _ in "\(try ServerPlace(data: "").raft)" }
+    let peers = try (0..<3).map { _ in "\(try ServerLocation(data: "").raft)" }
     let list = "\(directory.path)/access"
     try SystemFileSystem().replaceFile(
       at: list,
@@ -55,8 +55,8 @@ struct OperatorRightsTests {
   @Test("They form a cluster and forward writes, and an operator operates it")
   func cluster() async throws {
     try await Self.withCluster { servers, certificates, loop in
-      for (place, server) in servers.enumerated() {
-        #expect(try await server.write(1, within: Self.limit) == place + 1)
+      for (index, server) in servers.enumerated() {
+        #expect(try await server.write(1, within: Self.limit) == index + 1)
       }
       let http = HTTPClient(on: loop, try certificates.client("admin"))
       let address = servers[1].member.address

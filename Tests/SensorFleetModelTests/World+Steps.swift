@@ -150,9 +150,9 @@ extension World {
   /// A message arrives, is lost, or arrives and comes again later.
   private mutating func receive() throws(Breach) {
     guard !self.messages.isEmpty else { return }
-    let place = self.random.roll(self.messages.count)
-    let message = self.messages[place]
-    if self.random.roll(5) > 0 { self.messages.remove(at: place) }
+    let index = self.random.roll(self.messages.count)
+    let message = self.messages[index]
+    if self.random.roll(5) > 0 { self.messages.remove(at: index) }
     if self.random.roll(8) > 0 { try self.deliver(message) }
   }
 

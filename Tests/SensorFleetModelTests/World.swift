@@ -154,9 +154,9 @@ struct World {
   /// A response of the leader comes in; it counts once the server has applied what it names.
   mutating func renew(_ id: ServerID) {
     let applied = self.processes[id]!.applied
-    guard let place = self.processes[id]!.renewals.firstIndex(where: { $0.index <= applied })
+    guard let index = self.processes[id]!.renewals.firstIndex(where: { $0.index <= applied })
     else { return }
-    let renewal = self.processes[id]!.renewals.remove(at: place)
+    let renewal = self.processes[id]!.renewals.remove(at: index)
     self.processes[id]!.ownership.renew(
       askedAt: self.flaw == .ownsFromTheResponseOn ? self.now(id) : renewal.askedAt)
   }

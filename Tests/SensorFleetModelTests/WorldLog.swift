@@ -38,8 +38,8 @@ extension World {
 
     /// The next records for a replica that has everything through this number.
     func records(after sequence: UInt64, atMost count: Int = .max) -> [Record] {
-      let place = self.records.firstIndex { $0.point.sequence > sequence }
-      return self.records[(place ?? self.records.count)...].prefix(count).map {
+      let index = self.records.firstIndex { $0.point.sequence > sequence }
+      return self.records[(index ?? self.records.count)...].prefix(count).map {
         $0.after(sequence)
       }
     }
@@ -78,12 +78,12 @@ extension World {
     }
 
     /// Merges the records at these indexes.
-    mutating func merge(_ places: Range<Int>) {
-      let parts = self.records[places]
+    mutating func merge(_ indices: Range<Int>) {
+      let parts = self.records[indices]
       let merged = Record(
-        first: parts[places.lowerBound].first, point: parts[places.upperBound - 1].point,
+        first: parts[indices.lowerBound].first, point: parts[indices.upperBound - 1].point,
         values: Set(parts.flatMap(\.values)).sorted())
-      self.records.replaceSubrange(places, with: [merged])
+      self.records.replaceSubrange(indices, with: [merged])
       // Only what is acknowledged is merged, so the merged record says it, too.
       self.noted = max(self.noted, merged.point.sequence)
     }
@@ -111,12 +111,12 @@ extension World {
     let count = records[first...].prefix(2 + self.random.roll(6)).prefix {
       $0.point.epoch == records[first].point.epoch && $0.point.sequence <= limit
     }.count
-    let places = first..<(first + count)
-    guard count > 1, replica.disk.records.count >= places.upperBound,
-      replica.disk.records[places] == records[places]
+    let indices = first..<(first + count)
+    guard count > 1, replica.disk.records.count >= indices.upperBound,
+      replica.disk.records[indices] == records[indices]
     else { return }
-    replica.log.merge(places)
-    replica.disk.merge(places)
+    replica.log.merge(indices)
+    replica.disk.merge(indices)
     self.mergedCount += 1
   }
 }

@@ -48,8 +48,8 @@ struct BlockTests {
     let devices = Int.random(in: 1...20, using: &random)
     let kinds = (0..<4).map { _ in Int.random(in: 0...5, using: &random) }
     let step = Int64.random(in: 1...100_000, using: &random)
-    return (0..<Int.random(in: 1...3000, using: &random)).map { place in
-      var time = 1_700_000_000_000 + Int64(place) * step
+    return (0..<Int.random(in: 1...3000, using: &random)).map { index in
+      var time = 1_700_000_000_000 + Int64(index) * step
       if random.next() % 7 == 0 { time -= Int64.random(in: 0...20 * step, using: &random) }
       if random.next() % 500 == 0 {
         time = [0, 1, 4_000_000_000_000].randomElement(using: &random)!
@@ -102,10 +102,10 @@ struct BlockTests {
   @Test("Readings at regular intervals with two decimals take little")
   func size() {
     var table = SeriesTable()
-    for place in 0..<10_000 {
-      let value = (place * 7919) % 2000
+    for index in 0..<10_000 {
+      let value = (index * 7919) % 2000
       table.add(
-        Reading("a", at: 1_700_000_000_000 + Int64(place) * 1000, ["t": Double(1500 + value) / 100])
+        Reading("a", at: 1_700_000_000_000 + Int64(index) * 1000, ["t": Double(1500 + value) / 100])
       )
     }
     // 11 bits each, and little more.
@@ -121,10 +121,10 @@ struct BlockTests {
     for count in 0..<bytes.count {
       #expect(throws: MalformedBlock.self) { try SampleBlock(Array(bytes[..<count])) }
     }
-    for place in bytes.indices {
+    for index in bytes.indices {
       for bit in 0..<8 {
         var changed = bytes
-        changed[place] ^= 1 << bit
+        changed[index] ^= 1 << bit
         _ = try? SampleBlock(changed)
       }
     }

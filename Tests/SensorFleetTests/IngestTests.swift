@@ -58,21 +58,21 @@ struct IngestTests {
       ["ingest", path, "--cluster", server, "--batch", "20", "--concurrency", "8"])
     #expect(report.code == .done)
     #expect(report.output.hasPrefix("1800 readings stored in "))
-    for (place, device) in devices.enumerated() {
+    for (index, device) in devices.enumerated() {
       let response = try await RigFixture.perform([
         "query", device, "--from", "2023-11-14 22:13:20", "--to", "1700000100", "--cluster", server,
       ])
       let numbers = response.output.split(separator: "\n").dropFirst().map { line in
         line.split(separator: " ").last.flatMap { Double($0) }
       }
-      #expect(numbers == (0..<100).map { Double(5000 + $0 * 3 + place) + 0.5 })
+      #expect(numbers == (0..<100).map { Double(5000 + $0 * 3 + index) + 0.5 })
     }
   }
 
   @Test(
     "A time zone has its daylight saving time; skipped and repeated hours are rejected",
     .enabled(if: access("/usr/share/zoneinfo/Europe/Paris", R_OK) == 0))
-  func places() async throws {
+  func indices() async throws {
     let directory = try TemporaryDirectory(prefix: "sensor-fleet-tests-")
     defer { directory.remove() }
     let path = "\(directory.path)/clocks.csv"

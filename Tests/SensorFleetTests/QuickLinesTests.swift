@@ -29,8 +29,8 @@ struct QuickLinesTests {
     ]
     func one(_ words: [String]) -> String {
       // The first ones are common.
-      let place = Int.random(in: 0..<words.count, using: &random)
-      return words[random.next() % 3 == 0 ? place : place / 4]
+      let index = Int.random(in: 0..<words.count, using: &random)
+      return words[random.next() % 3 == 0 ? index : index / 4]
     }
     return (0..<60).map { _ in
       let fields = (0...Int.random(in: 0...2, using: &random)).map { _ in

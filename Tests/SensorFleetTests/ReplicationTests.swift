@@ -38,9 +38,9 @@ struct ReplicationTests {
     for count in 0..<bytes.count {
       #expect(throws: DecodingError.self) { try ReplicationMessage(Array(bytes[..<count])) }
     }
-    for place in bytes.indices {
+    for index in bytes.indices {
       var changed = bytes
-      changed[place] ^= 4
+      changed[index] ^= 4
       #expect(throws: DecodingError.self) { try ReplicationMessage(changed) }
     }
     let response = ReplicationResponse([

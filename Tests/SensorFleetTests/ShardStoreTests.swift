@@ -51,55 +51,55 @@ struct ShardStoreTests {
       self.store.recentBytesMax = 1000
     }
 
-    func copy(_ place: Int) throws -> ShardLog { try self.store.log(of: ShardID(place)) }
+    func copy(_ index: Int) throws -> ShardLog { try self.store.log(of: ShardID(index)) }
 
-    mutating func note(_ place: Int, _ copy: [Written]) {
+    mutating func note(_ index: Int, _ copy: [Written]) {
       var state = self.history[self.history.keys.max() ?? 0] ?? []
-      state[place] = copy
+      state[index] = copy
       self.history[self.store.logEnd] = state
     }
 
     mutating func step() throws {
-      let place = Int.random(in: 0..<3, using: &self.random)
-      let log = try self.copy(place)
+      let index = Int.random(in: 0..<3, using: &self.random)
+      let log = try self.copy(index)
       let last = Int(log.shape.last.sequence)
       switch Int.random(in: 0..<100, using: &self.random) {
-      case 0..<60: try self.write(place, after: last)
+      case 0..<60: try self.write(index, after: last)
       case 60..<80:
         let through = Int.random(
-          in: self.acknowledged[place]...self.truth[place].count, using: &self.random)
-        self.acknowledged[place] = through
+          in: self.acknowledged[index]...self.truth[index].count, using: &self.random)
+        self.acknowledged[index] = through
         log.acknowledge(through: UInt64(min(through, last)))
-      case 80..<86 where self.acknowledged[place] < self.truth[place].count:
+      case 80..<86 where self.acknowledged[index] < self.truth[index].count:
         // A later primary lacks what was not acknowledged.
         let kept = Int.random(
-          in: self.acknowledged[place]..<self.truth[place].count, using: &self.random)
-        self.truth[place].removeSubrange(kept...)
+          in: self.acknowledged[index]..<self.truth[index].count, using: &self.random)
+        self.truth[index].removeSubrange(kept...)
         self.epoch += 1
-        if last > kept { try self.store.truncate(ShardID(place), after: UInt64(kept)) }
-        try self.write(place, after: min(last, kept))
+        if last > kept { try self.store.truncate(ShardID(index), after: UInt64(kept)) }
+        try self.write(index, after: min(last, kept))
       case 86..<88 where last > 0:
-        self.store.drop(ShardID(place))
-        self.note(place, [])
+        self.store.drop(ShardID(index))
+        self.note(index, [])
       default: try self.merge()
       }
     }
 
     /// The copy gets the next record, which may be new.
-    mutating func write(_ place: Int, after last: Int) throws {
-      while self.truth[place].count <= last {
+    mutating func write(_ index: Int, after last: Int) throws {
+      while self.truth[index].count <= last {
         let point = LogPoint(
-          sequence: UInt64(self.truth[place].count + 1), epoch: Epoch(self.epoch))
-        self.truth[place].append(
+          sequence: UInt64(self.truth[index].count + 1), epoch: Epoch(self.epoch))
+        self.truth[index].append(
           Written(
             point: point, time: Int64.random(in: 0..<60, using: &self.random),
             value: Double(self.random.next() % 1000) / 10))
       }
-      let next = self.truth[place][last]
+      let next = self.truth[index][last]
       let reading = Reading("d", at: next.time, ["v": next.value])
       let record = ShardRecord(point: next.point, payload: SampleBlock(of: [reading]).bytes)
-      #expect(try self.store.append([record], to: ShardID(place)))
-      self.note(place, Array(self.truth[place][...last]))
+      #expect(try self.store.append([record], to: ShardID(index)))
+      self.note(index, Array(self.truth[index][...last]))
     }
 
     mutating func merge() throws {
@@ -111,8 +111,8 @@ struct ShardStoreTests {
     }
 
     /// What a copy has: how many records, of which epoch, and the last value of each timestamp.
-    func content(_ place: Int) throws -> (last: LogPoint, values: [Int64: Double]) {
-      let log = try self.copy(place)
+    func content(_ index: Int) throws -> (last: LogPoint, values: [Int64: Double]) {
+      let log = try self.copy(index)
       let last = log.shape.last
       let content = log.content(through: last.sequence)
       let samples = try content.samples()
@@ -124,13 +124,13 @@ struct ShardStoreTests {
     }
 
     /// Whether a copy is as it was, or has acknowledged records of a copy that was given up.
-    func isRight(_ place: Int, _ expected: [Written]) throws -> Bool {
-      let (last, values) = try self.content(place)
+    func isRight(_ index: Int, _ expected: [Written]) throws -> Bool {
+      let (last, values) = try self.content(index)
       if last == expected.last?.point ?? .start, values == Self.values(expected) { return true }
       let count = Int(last.sequence)
-      return count > expected.count && count <= self.acknowledged[place]
-        && last == self.truth[place][count - 1].point
-        && values == Self.values(self.truth[place][..<count])
+      return count > expected.count && count <= self.acknowledged[index]
+        && last == self.truth[index][count - 1].point
+        && values == Self.values(self.truth[index][..<count])
     }
 
     /// The power fails, and the server starts again.
@@ -152,21 +152,21 @@ struct ShardStoreTests {
       let end = self.store.logEnd
       #expect(end >= durable)
       let expected = try #require(self.history[end])
-      for place in 0..<3 { #expect(try self.isRight(place, expected[place]), "\(mode)") }
+      for index in 0..<3 { #expect(try self.isRight(index, expected[index]), "\(mode)") }
       self.history = [end: expected]
       self.durable.withLock { $0 = end }
-      for place in 0..<3 { try self.reconcile(place) }
+      for index in 0..<3 { try self.reconcile(index) }
     }
 
     /// The copy meets a primary that contradicts the end of what it has.
-    mutating func reconcile(_ place: Int) throws {
-      let shape = try self.copy(place).shape
-      let agreed = self.truth[place].prefix { shape.point(at: $0.point.sequence) == $0.point }.count
+    mutating func reconcile(_ index: Int) throws {
+      let shape = try self.copy(index).shape
+      let agreed = self.truth[index].prefix { shape.point(at: $0.point.sequence) == $0.point }.count
       guard agreed < shape.last.sequence else {
-        return self.note(place, Array(self.truth[place][..<agreed]))
+        return self.note(index, Array(self.truth[index][..<agreed]))
       }
-      try self.store.truncate(ShardID(place), after: UInt64(agreed))
-      try self.write(place, after: agreed)
+      try self.store.truncate(ShardID(index), after: UInt64(agreed))
+      try self.write(index, after: agreed)
     }
   }
 
@@ -177,9 +177,9 @@ struct ShardStoreTests {
     var rig = try await Rig(seed: seed)
     for _ in 0..<8 {
       for _ in 0..<Int.random(in: 1...150, using: &rig.random) { try rig.step() }
-      for place in 0..<3 {
-        let now = rig.history[rig.store.logEnd]?[place] ?? []
-        #expect(try rig.isRight(place, now))
+      for index in 0..<3 {
+        let now = rig.history[rig.store.logEnd]?[index] ?? []
+        #expect(try rig.isRight(index, now))
       }
       try await rig.crash()
     }

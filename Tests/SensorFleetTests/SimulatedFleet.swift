@@ -90,20 +90,20 @@ struct SimulatedFleet: StateMachine {
   /// Does what the mistake does.
   private mutating func err(_ command: FleetCommand, after before: FleetConfiguration) {
     var fleet = self.machine.configuration
-    for place in fleet.shards.indices where place < before.shards.count {
+    for index in fleet.shards.indices where index < before.shards.count {
       switch (self.flaw, command) {
       case (.promotesOutsiders, .lost):
-        guard let outsider = fleet.shards[place].filling.first?.server else { continue }
-        fleet.shards[place].primary = outsider
-      case (.givesUpTheLast, .lost(let id, _)) where fleet.shards[place].inSync == [id]:
-        fleet.shards[place].inSync = []
-      case (.keepsTheEpoch, .started) where fleet.shards[place] != before.shards[place]:
-        fleet.shards[place].epoch = before.shards[place].epoch
+        guard let outsider = fleet.shards[index].filling.first?.server else { continue }
+        fleet.shards[index].primary = outsider
+      case (.givesUpTheLast, .lost(let id, _)) where fleet.shards[index].inSync == [id]:
+        fleet.shards[index].inSync = []
+      case (.keepsTheEpoch, .started) where fleet.shards[index] != before.shards[index]:
+        fleet.shards[index].epoch = before.shards[index].epoch
         fleet.history.removeAll {
-          $0.assignment.shard.rawValue == place && $0.assignment.epoch > before.shards[place].epoch
+          $0.assignment.shard.rawValue == index && $0.assignment.epoch > before.shards[index].epoch
         }
         fleet.history.append(
-          EpochChange(index: 0, cause: "mistake", assignment: fleet.shards[place]))
+          EpochChange(index: 0, cause: "mistake", assignment: fleet.shards[index]))
       default: continue
       }
     }
@@ -117,8 +117,8 @@ struct SimulatedFleet: StateMachine {
   ) async throws {
     try await self.machine.restore(from: snapshot, reading: content)
     guard self.flaw == .forgetsInSnapshots else { return }
-    for place in self.machine.configuration.servers.indices {
-      self.machine.configuration.servers[place].starts = 0
+    for index in self.machine.configuration.servers.indices {
+      self.machine.configuration.servers[index].starts = 0
     }
   }
 }

@@ -11,21 +11,21 @@ public struct RealTime: SuiteTrait, TestScoping {
   /// How long a turn takes at most where there is room.
   private static let turnMax: Duration = .milliseconds(20)
   private static let waitMax: Duration = .seconds(120).patient
-  private static let places = Places(4)
+  private static let slots = Slots(4)
 
   /// Waits for a free slot and for a responsive thread pool, then runs the suite.
   public func provideScope(
     for test: Test, testCase: Test.Case?,
     performing function: @concurrent @Sendable () async throws -> Void
   ) async throws {
-    await Self.places.take()
-    defer { Self.places.leave() }
+    await Self.slots.take()
+    defer { Self.slots.leave() }
     await Self.room(before: ContinuousClock.now.advanced(by: Self.waitMax))
     try await function()
   }
 
   /// A number of suites that may run at once.
-  private final class Places: Sendable {
+  private final class Slots: Sendable {
     private struct State {
       var free: Int
       var waiting: [CheckedContinuation<Void, Never>] = []

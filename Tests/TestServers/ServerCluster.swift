@@ -45,7 +45,7 @@ package final class ServerCluster<Server>: Sendable {
     _ configureHost: @escaping @Sendable (inout RaftHostOptions) -> Void
   ) throws {
     (self.directory, self.configureHost) = (directory, configureHost)
-    self.addresses = try (0..<count).map { _ in "\(try ServerPlace(data: "").raft)" }
+    self.addresses = try (0..<count).map { _ in "\(try ServerLocation(data: "").raft)" }
   }
 
   /// Calls the body with so many free addresses, and stops all servers afterwards.
@@ -153,25 +153,25 @@ extension BackupSite {
   package var file: String { "\(self.directory)/state.backup" }
 
   /// The directory of the server at an index.
-  package func directory(_ name: String, at place: Int = 0) -> String {
-    "\(self.directory)/\(name)-\(place + 1)"
+  package func directory(_ name: String, at index: Int = 0) -> String {
+    "\(self.directory)/\(name)-\(index + 1)"
   }
 
   /// Starts the server at an index, among so many peers.
   package func start<Machine: StateMachine>(
-    _ machine: Machine, in name: String, at place: Int = 0, of count: Int = 1,
+    _ machine: Machine, in name: String, at index: Int = 0, of count: Int = 1,
     _ configure: (inout ServerOptions) -> Void = { _ in },
     snapshots: (any SnapshotStore) -> any SnapshotStore = { $0 }
   ) async throws -> (server: RaftServer<Machine>, end: Task<Void, any Error>) {
-    var options = ServerOptions(address: self.addresses[place])
+    var options = ServerOptions(address: self.addresses[index])
     (options.peers, options.logger) = (Array(self.addresses.prefix(count)), self.logger)
     configure(&options)
-    let id = NodeID(UInt64(place + 1))
-    let store = try await FileStore.open(directory: self.directory(name, at: place), node: id)
+    let id = NodeID(UInt64(index + 1))
+    let store = try await FileStore.open(directory: self.directory(name, at: index), node: id)
     let server = try await RaftServer(
       id: id, machine: machine, logStore: store.log, snapshotStore: snapshots(store.snapshots),
       options: options)
-    return (server, self.launch(server, as: place, mayFail: true))
+    return (server, self.launch(server, as: index, mayFail: true))
   }
 
   /// Starts servers, and waits until they are ready.
@@ -180,9 +180,9 @@ extension BackupSite {
     _ configure: (inout ServerOptions) -> Void = { _ in }
   ) async throws -> [RaftServer<Machine>] {
     var servers: [RaftServer<Machine>] = []
-    for place in 0..<count {
+    for index in 0..<count {
       servers.append(
-        try await self.start(machine, in: name, at: place, of: count, configure).server)
+        try await self.start(machine, in: name, at: index, of: count, configure).server)
     }
     for server in servers { try await server.waitUntilReady(within: Self.limit) }
     return servers

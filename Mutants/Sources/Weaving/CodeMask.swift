@@ -15,56 +15,56 @@ struct CodeMask {
     self.blankDescriptions()
   }
 
-  private func has(_ text: StaticString, at place: Int) -> Bool {
+  private func has(_ text: StaticString, at index: Int) -> Bool {
     text.withUTF8Buffer { wanted in
-      place + wanted.count <= self.bytes.count
-        && self.bytes[place..<(place + wanted.count)].elementsEqual(wanted)
+      index + wanted.count <= self.bytes.count
+        && self.bytes[index..<(index + wanted.count)].elementsEqual(wanted)
     }
   }
 
   private mutating func blank(_ range: Range<Int>) {
-    for place in range where self.bytes[place] != UInt8(ascii: "\n") {
-      self.bytes[place] = UInt8(ascii: " ")
+    for index in range where self.bytes[index] != UInt8(ascii: "\n") {
+      self.bytes[index] = UInt8(ascii: " ")
     }
   }
 
   // MARK: Blanks
 
   private mutating func blankCommentsAndLiterals() {
-    var place = 0
-    while place < self.bytes.count {
-      let start = place
-      if self.has("//", at: place) {
-        while place < self.bytes.count, self.bytes[place] != UInt8(ascii: "\n") { place += 1 }
-      } else if self.has("\"\"\"", at: place) {
-        place += 3
-        while place < self.bytes.count, !self.has("\"\"\"", at: place) { place += 1 }
-        place = min(place + 3, self.bytes.count)
-      } else if self.bytes[place] == UInt8(ascii: "\"") {
-        place += 1
-        while place < self.bytes.count, self.bytes[place] != UInt8(ascii: "\"") {
-          place += self.bytes[place] == UInt8(ascii: "\\") ? 2 : 1
+    var index = 0
+    while index < self.bytes.count {
+      let start = index
+      if self.has("//", at: index) {
+        while index < self.bytes.count, self.bytes[index] != UInt8(ascii: "\n") { index += 1 }
+      } else if self.has("\"\"\"", at: index) {
+        index += 3
+        while index < self.bytes.count, !self.has("\"\"\"", at: index) { index += 1 }
+        index = min(index + 3, self.bytes.count)
+      } else if self.bytes[index] == UInt8(ascii: "\"") {
+        index += 1
+        while index < self.bytes.count, self.bytes[index] != UInt8(ascii: "\"") {
+          index += self.bytes[index] == UInt8(ascii: "\\") ? 2 : 1
         }
-        place = min(place + 1, self.bytes.count)
+        index = min(index + 1, self.bytes.count)
       } else {
-        place += 1
+        index += 1
         continue
       }
-      self.blank(start..<place)
+      self.blank(start..<index)
     }
   }
 
   /// The engine's own checks are no part of what it does.
   private mutating func blankPreconditions() {
-    var place = 0
-    while place < self.bytes.count {
-      guard self.has("precondition(", at: place) else {
-        place += 1
+    var index = 0
+    while index < self.bytes.count {
+      guard self.has("precondition(", at: index) else {
+        index += 1
         continue
       }
-      let end = self.end(ofBracketAt: place + 12)
-      self.blank(place..<end)
-      place = end
+      let end = self.end(ofBracketAt: index + 12)
+      self.blank(index..<end)
+      index = end
     }
   }
 
@@ -82,15 +82,15 @@ struct CodeMask {
   /// The offset behind the bracket that closes this one.
   private func end(ofBracketAt start: Int) -> Int {
     var depth = 0
-    for place in start..<self.bytes.count {
-      depth += self.depthChange(at: place)
-      if depth == 0 { return place + 1 }
+    for index in start..<self.bytes.count {
+      depth += self.depthChange(at: index)
+      if depth == 0 { return index + 1 }
     }
     return self.bytes.count
   }
 
-  private func depthChange(at place: Int) -> Int {
-    switch self.bytes[place] {
+  private func depthChange(at index: Int) -> Int {
+    switch self.bytes[index] {
     case UInt8(ascii: "("), UInt8(ascii: "["), UInt8(ascii: "{"): 1
     case UInt8(ascii: ")"), UInt8(ascii: "]"), UInt8(ascii: "}"): -1
     default: 0
@@ -102,17 +102,17 @@ struct CodeMask {
   /// All operators that have white space on both sides, as the house style wants it.
   func operators() -> [(Range<Int>, MechanicalMutant.Operation)] {
     var found: [(Range<Int>, MechanicalMutant.Operation)] = []
-    for place in self.bytes.indices.dropFirst()
-    where SourceText.isSpace(self.bytes[place - 1]) && !self.isDeclaration(place) {
+    for index in self.bytes.indices.dropFirst()
+    where SourceText.isSpace(self.bytes[index - 1]) && !self.isDeclaration(index) {
       for operation in MechanicalMutant.Operation.allCases {
         let wanted = Array(operation.rawValue.utf8)
-        let end = place + wanted.count
-        guard end < self.bytes.count, self.bytes[place..<end].elementsEqual(wanted),
+        let end = index + wanted.count
+        guard end < self.bytes.count, self.bytes[index..<end].elementsEqual(wanted),
           operation.isOfOne ? !self.isWord(self.bytes[end]) : SourceText.isSpace(self.bytes[end])
         else { continue }
         // Of `+ 1` only the sign is exchanged.
         let length = operation.isOfOne ? 1 : wanted.count
-        found.append((place..<(place + length), operation))
+        found.append((index..<(index + length), operation))
       }
     }
     return found
@@ -124,20 +124,20 @@ struct CodeMask {
   }
 
   /// Whether the line declares a function, perhaps this very operator.
-  private func isDeclaration(_ place: Int) -> Bool {
-    let start = self.bytes[..<place].lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? 0
-    return String(decoding: self.bytes[start..<place], as: UTF8.self).contains("func ")
+  private func isDeclaration(_ index: Int) -> Bool {
+    let start = self.bytes[..<index].lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? 0
+    return String(decoding: self.bytes[start..<index], as: UTF8.self).contains("func ")
   }
 
   /// All conditions of `guard` and `if` but those that bind names or match patterns.
   func conditions() -> [Condition] {
     var found: [Condition] = []
-    for place in self.bytes.indices.dropFirst() where SourceText.isSpace(self.bytes[place - 1]) {
-      if self.has("guard ", at: place) {
-        found += self.clauses(from: place + 6) { $0.has("else ", at: $1) }
+    for index in self.bytes.indices.dropFirst() where SourceText.isSpace(self.bytes[index - 1]) {
+      if self.has("guard ", at: index) {
+        found += self.clauses(from: index + 6) { $0.has("else ", at: $1) }
           .map { Condition(range: $0, isGuard: true) }
-      } else if self.has("if ", at: place) {
-        found += self.clauses(from: place + 3) { $0.has("{", at: $1) }
+      } else if self.has("if ", at: index) {
+        found += self.clauses(from: index + 3) { $0.has("{", at: $1) }
           .map { Condition(range: $0, isGuard: false) }
       }
     }
@@ -147,21 +147,21 @@ struct CodeMask {
   private func clauses(from start: Int, until isEnd: (CodeMask, Int) -> Bool) -> [Range<Int>] {
     var clauses: [Range<Int>] = []
     var first = start
-    var place = start
+    var index = start
     var depth = 0
-    while place < self.bytes.count {
-      let isOver = depth == 0 && isEnd(self, place)
-      if isOver || depth == 0 && self.bytes[place] == UInt8(ascii: ",") {
-        let clause = self.trimmed(first..<place)
+    while index < self.bytes.count {
+      let isOver = depth == 0 && isEnd(self, index)
+      if isOver || depth == 0 && self.bytes[index] == UInt8(ascii: ",") {
+        let clause = self.trimmed(first..<index)
         let isPlain =
           !self.has("let ", at: clause.lowerBound)
           && !self.has("case ", at: clause.lowerBound) && !self.has("var ", at: clause.lowerBound)
         if isPlain, !clause.isEmpty { clauses.append(clause) }
         if isOver { break }
-        first = place + 1
+        first = index + 1
       }
-      depth += self.depthChange(at: place)
-      place += 1
+      depth += self.depthChange(at: index)
+      index += 1
     }
     return clauses
   }

@@ -84,7 +84,7 @@ package enum Loom {
     _ grafts: ArraySlice<Graft>, into text: SourceText, _ range: Range<Int>
   ) throws(MutantError) -> String {
     var woven = ""
-    var place = range.lowerBound
+    var index = range.lowerBound
     var rest = grafts
     while let graft = rest.popFirst() {
       let inner = rest.prefix { $0.range.lowerBound < graft.range.upperBound }
@@ -94,10 +94,10 @@ package enum Loom {
             + "two mutants change overlapping texts; make one of them contain the other")
       }
       rest = rest.dropFirst(inner.count)
-      woven += text[place..<graft.range.lowerBound]
+      woven += text[index..<graft.range.lowerBound]
       woven += graft.woven(try Self.weave(inner, into: text, graft.range))
-      place = graft.range.upperBound
+      index = graft.range.upperBound
     }
-    return woven + text[place..<range.upperBound]
+    return woven + text[index..<range.upperBound]
   }
 }

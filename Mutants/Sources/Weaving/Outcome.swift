@@ -77,8 +77,8 @@ package struct Findings: Equatable {
   package var finders: [String] {
     var counts: [(name: String, count: Int)] = []
     for outcome in self.outcomes where outcome.finder != .nobody {
-      if let place = counts.firstIndex(where: { $0.name == outcome.finder.name }) {
-        counts[place].count += 1
+      if let index = counts.firstIndex(where: { $0.name == outcome.finder.name }) {
+        counts[index].count += 1
       } else {
         counts.append((outcome.finder.name, 1))
       }

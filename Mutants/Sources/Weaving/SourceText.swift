@@ -4,13 +4,13 @@ package struct SourceText {
   package let bytes: [UInt8]
   /// The bytes that are not white space, and where each of them stands.
   private let dense: [UInt8]
-  private let places: [Int]
+  private let indices: [Int]
 
   package init(path: String, text: String) {
     self.path = path
     self.bytes = Array(text.utf8)
-    self.places = self.bytes.indices.filter { [bytes = self.bytes] in !Self.isSpace(bytes[$0]) }
-    self.dense = self.places.map { [bytes = self.bytes] in bytes[$0] }
+    self.indices = self.bytes.indices.filter { [bytes = self.bytes] in !Self.isSpace(bytes[$0]) }
+    self.dense = self.indices.map { [bytes = self.bytes] in bytes[$0] }
   }
 
   static func isSpace(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x0A || byte == 0x09 }
@@ -20,31 +20,31 @@ package struct SourceText {
   }
 
   /// Where the text stands; with an anchor, its first place behind that.
-  package func place(of text: String, after anchor: String?) throws(MutantError) -> Range<Int> {
+  package func index(of text: String, after anchor: String?) throws(MutantError) -> Range<Int> {
     var start = 0
     if let anchor {
-      guard let place = try self.only(anchor) else {
+      guard let index = try self.only(anchor) else {
         throw MutantError("\(self.path) does not contain '\(anchor)' any more")
       }
-      start = place.upperBound
+      start = index.upperBound
     }
     let found =
       anchor == nil ? try self.only(text) : self.matches(text, from: start, atMost: 1).first
     guard let found else {
       throw MutantError("\(self.path) does not contain '\(Self.oneLine(text))' any more")
     }
-    return self.places[found.lowerBound]..<(self.places[found.upperBound - 1] + 1)
+    return self.indices[found.lowerBound]..<(self.indices[found.upperBound - 1] + 1)
   }
 
   /// The number of the line on which a byte stands, from 1.
-  package func line(of place: Int) -> Int {
-    self.bytes[..<place].reduce(1) { $0 + ($1 == 0x0A ? 1 : 0) }
+  package func line(of index: Int) -> Int {
+    self.bytes[..<index].reduce(1) { $0 + ($1 == 0x0A ? 1 : 0) }
   }
 
   /// What stands on the line of a byte, without indentation.
-  package func lineText(at place: Int) -> String {
-    let start = self.bytes[..<place].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
-    let end = self.bytes[place...].firstIndex(of: 0x0A) ?? self.bytes.count
+  package func lineText(at index: Int) -> String {
+    let start = self.bytes[..<index].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
+    let end = self.bytes[index...].firstIndex(of: 0x0A) ?? self.bytes.count
     return String(self[start..<end].drop(while: \.isWhitespace))
   }
 
@@ -65,14 +65,14 @@ package struct SourceText {
     let wanted = text.utf8.filter { !Self.isSpace($0) }
     guard !wanted.isEmpty, wanted.count <= self.dense.count else { return [] }
     var found: [Range<Int>] = []
-    var place = start
-    while place + wanted.count <= self.dense.count, found.count < most {
-      let range = place..<(place + wanted.count)
-      if self.dense[place] == wanted[0], self.dense[range].elementsEqual(wanted) {
+    var index = start
+    while index + wanted.count <= self.dense.count, found.count < most {
+      let range = index..<(index + wanted.count)
+      if self.dense[index] == wanted[0], self.dense[range].elementsEqual(wanted) {
         found.append(range)
-        place = range.upperBound
+        index = range.upperBound
       } else {
-        place += 1
+        index += 1
       }
     }
     return found

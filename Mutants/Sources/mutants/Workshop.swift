@@ -48,8 +48,8 @@ struct Workshop {
           name: String(file.dropLast(7)), text: try Files.text(of: "\(directory)/\(file)")))
     }
     self.known = known
-    for (place, mutant) in known.enumerated() {
-      for edit in mutant.edits { try self.graft(edit, of: mutant.name, number: place + 1) }
+    for (index, mutant) in known.enumerated() {
+      for edit in mutant.edits { try self.graft(edit, of: mutant.name, number: index + 1) }
     }
     for (path, grafts) in self.grafts {
       _ = try Loom.weave(grafts, into: try self.text(path))
@@ -67,7 +67,7 @@ struct Workshop {
     _ edit: KnownMutant.Edit, of name: String, number: Int
   ) throws(MutantError) {
     do {
-      let range = try self.text(edit.file).place(of: edit.original, after: edit.anchor)
+      let range = try self.text(edit.file).index(of: edit.original, after: edit.anchor)
       let change: Graft.Change =
         edit.form == .expression ? .expression(edit.replacement) : .statements(edit.replacement)
       self.grafts[edit.file, default: []].append(
@@ -104,7 +104,7 @@ struct Workshop {
   }
 
   /// The number of the mechanical mutant at this index.
-  func number(of place: Int) -> Int { self.known.count + 1 + place }
+  func number(of index: Int) -> Int { self.known.count + 1 + index }
 
   private func writeCopy() throws(MutantError) {
     try Files.write(
@@ -112,11 +112,11 @@ struct Workshop {
       to: "\(self.directory)/Package.swift")
     var grafts = self.grafts
     var operations: [(Int, MechanicalMutant.Operation)] = []
-    for (place, mutant) in self.mechanical.enumerated() {
+    for (index, mutant) in self.mechanical.enumerated() {
       grafts[mutant.file, default: []].append(
-        Graft(number: self.number(of: place), range: mutant.range, change: mutant.change))
+        Graft(number: self.number(of: index), range: mutant.range, change: mutant.change))
       if case .operation(_, let operation) = mutant.change {
-        operations.append((self.number(of: place), operation))
+        operations.append((self.number(of: index), operation))
       }
     }
     for module in Self.modules {

@@ -15,23 +15,23 @@ struct WeavingTests {
       """)
 
   @Test("A text is found behind its anchor, whatever its line breaks are")
-  func places() throws {
-    let place = try self.text.place(of: "a < b && c", after: "func two()")
-    #expect(self.text[place] == "a < b\n    && c")
-    #expect(self.text.line(of: place.lowerBound) == 3)
-    #expect(self.text.lineText(at: place.lowerBound) == "a < b")
+  func indices() throws {
+    let index = try self.text.index(of: "a < b && c", after: "func two()")
+    #expect(self.text[index] == "a < b\n    && c")
+    #expect(self.text.line(of: index.lowerBound) == 3)
+    #expect(self.text.lineText(at: index.lowerBound) == "a < b")
   }
 
   @Test("A text that is gone or stands there twice is rejected, with the file's name")
   func missing() {
     #expect(throws: MutantError("A.swift does not contain 'a > b' any more")) {
-      try self.text.place(of: "a > b", after: nil)
+      try self.text.index(of: "a > b", after: nil)
     }
     #expect(throws: MutantError("A.swift contains 'a < b' more than once")) {
-      try self.text.place(of: "a < b", after: nil)
+      try self.text.index(of: "a < b", after: nil)
     }
     #expect(throws: MutantError("A.swift does not contain 'func three()' any more")) {
-      try self.text.place(of: "a < b", after: "func three()")
+      try self.text.index(of: "a < b", after: "func three()")
     }
   }
 

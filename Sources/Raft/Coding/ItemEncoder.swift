@@ -1,29 +1,29 @@
 /// Passes the parts of a `Codable` value to an ``ItemWriter``.
 struct ItemEncoder: Encoder {
   let items: ItemWriter
-  let place: ItemWriter.Place
+  let slot: ItemWriter.SlotReference
 
-  var codingPath: [any CodingKey] { self.items.path(to: self.place) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.slot) }
   var userInfo: [CodingUserInfoKey: Any] { [:] }
 
   func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedEncodingContainer<Key> {
-    self.items.open(.map, at: self.place)
+    self.items.open(.map, at: self.slot)
     // A wrapper can call a dictionary's `encode(to:)` itself.
     if self.items.isCanonical, type == SpecialTypes.dictionaryKey {
-      self.items.sort(self.place, inGroupsOf: 1)
+      self.items.sort(self.slot, inGroupsOf: 1)
     }
-    return KeyedEncodingContainer(MapEncoder(items: self.items, place: self.place))
+    return KeyedEncodingContainer(MapEncoder(items: self.items, slot: self.slot))
   }
 
   func unkeyedContainer() -> any UnkeyedEncodingContainer {
-    self.items.open(.array, at: self.place)
-    return ArrayEncoder(items: self.items, place: self.place)
+    self.items.open(.array, at: self.slot)
+    return ArrayEncoder(items: self.items, slot: self.slot)
   }
 
   func singleValueContainer() -> any SingleValueEncodingContainer { self }
 
   private func write(_ body: (inout [UInt8]) -> Void) throws {
-    try self.items.write(at: self.place, body)
+    try self.items.write(at: self.slot, body)
   }
 
   private func integer(_ number: some FixedWidthInteger) throws {
@@ -92,32 +92,32 @@ extension ItemEncoder: SingleValueEncodingContainer {
     }
     try self.items.check()
     if self.items.isCanonical, let type = Value.self as? any UnorderedCollection.Type {
-      self.items.sort(self.place, inGroupsOf: type.itemsPerMember)
+      self.items.sort(self.slot, inGroupsOf: type.itemsPerMember)
     }
-    if self.items.depth(at: self.place) > ItemLayout.depthMax, Value.self is AnyObject.Type {
+    if self.items.depth(at: self.slot) > ItemLayout.depthMax, Value.self is AnyObject.Type {
       return try self.object(value)
     }
-    if let parts = self.items.parts, !(parts.isBatch && self.place.slot == 0),
-      let collection = parts.collectionType(Value.self), self.items.canDefer(at: self.place)
+    if let parts = self.items.parts, !(parts.isBatch && self.slot.slot == 0),
+      let collection = parts.collectionType(Value.self), self.items.canDefer(at: self.slot)
     {
       return try collection.encode(value, to: self, deferringTo: parts)
     }
     try value.encode(to: self)
-    self.items.noteNilLevel(of: value, at: self.place)
+    self.items.noteNilLevel(of: value, at: self.slot)
   }
 }
 
 /// The elements of a map.
 private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   let items: ItemWriter
-  let place: ItemWriter.Place
+  let slot: ItemWriter.SlotReference
 
-  var codingPath: [any CodingKey] { self.items.path(to: self.place) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.slot) }
 
   @inline(__always)
   private func element(_ key: some CodingKey, continues: Bool = false) -> ItemEncoder {
-    let place = self.items.element(of: self.place, named: key.stringValue, continues: continues)
-    return ItemEncoder(items: self.items, place: place)
+    let place = self.items.element(of: self.slot, named: key.stringValue, continues: continues)
+    return ItemEncoder(items: self.items, slot: place)
   }
 
   func encodeNil(forKey key: Key) throws { try self.element(key).encodeNil() }
@@ -139,11 +139,11 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
   func encode(_ value: Int128, forKey key: Key) throws { try self.element(key).encode(value) }
   func encode(_ value: UInt128, forKey key: Key) throws { try self.element(key).encode(value) }
   func encode(_ value: some Encodable, forKey key: Key) throws {
-    try self.items.encode(value, asElement: self.element(key).place)
+    try self.items.encode(value, asElement: self.element(key).slot)
   }
   func encodeIfPresent<Value: Encodable>(_ value: Value?, forKey key: Key) throws {
     guard let present = value else { return }
-    let place = self.element(key).place
+    let place = self.element(key).slot
     try self.items.encode(present, asElement: place)
     self.items.noteNilLevel(of: value, at: place)
   }
@@ -162,20 +162,20 @@ private struct MapEncoder<Key: CodingKey>: KeyedEncodingContainerProtocol {
 /// The elements of an array.
 private struct ArrayEncoder: UnkeyedEncodingContainer {
   let items: ItemWriter
-  let place: ItemWriter.Place
+  let slot: ItemWriter.SlotReference
 
-  var codingPath: [any CodingKey] { self.items.path(to: self.place) }
-  var count: Int { self.items.count(at: self.place) }
+  var codingPath: [any CodingKey] { self.items.path(to: self.slot) }
+  var count: Int { self.items.count(at: self.slot) }
 
   private func element() -> ItemEncoder {
-    ItemEncoder(items: self.items, place: self.items.element(of: self.place))
+    ItemEncoder(items: self.items, slot: self.items.element(of: self.slot))
   }
 
   func encodeNil() throws { try self.element().encodeNil() }
   func encode(_ value: Int128) throws { try self.element().encode(value) }
   func encode(_ value: UInt128) throws { try self.element().encode(value) }
   func encode(_ value: some Encodable) throws {
-    try self.items.encode(value, asElement: self.element().place)
+    try self.items.encode(value, asElement: self.element().slot)
   }
   func nestedContainer<Nested: CodingKey>(
     keyedBy type: Nested.Type

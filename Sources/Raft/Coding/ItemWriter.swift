@@ -34,12 +34,12 @@ final class ItemWriter {
   }
 
   /// Refers to a slot; the serial number tells whether that was reused.
-  struct Place {
+  struct SlotReference {
     let slot: Int
     let serial: Int
 
-    static let root = Place(slot: 0, serial: 0)
-    static let invalid = Place(slot: -1, serial: -1)
+    static let root = SlotReference(slot: 0, serial: 0)
+    static let invalid = SlotReference(slot: -1, serial: -1)
   }
 
   /// The state of one call of `encode(to:)`.
@@ -84,7 +84,7 @@ final class ItemWriter {
         items.slots = []
       }
       do {
-        try ItemEncoder(items: items, place: .root).encode(value)
+        try ItemEncoder(items: items, slot: .root).encode(value)
         items.finishFrame()
         if let fault = items.fault { throw fault }
       } catch {
@@ -121,16 +121,20 @@ final class ItemWriter {
   // MARK: Slots
 
   @inline(__always)
-  private func exists(_ place: Place) -> Bool {
+  private func exists(_ place: SlotReference) -> Bool {
     place.slot >= 0 && place.slot < self.slots.count
       && self.slots[place.slot].serial == place.serial
   }
 
-  func count(at place: Place) -> Int { self.exists(place) ? self.slots[place.slot].count : 0 }
-  func depth(at place: Place) -> Int { self.exists(place) ? self.slots[place.slot].depth : 0 }
+  func count(at place: SlotReference) -> Int {
+    self.exists(place) ? self.slots[place.slot].count : 0
+  }
+  func depth(at place: SlotReference) -> Int {
+    self.exists(place) ? self.slots[place.slot].depth : 0
+  }
 
   /// The keys on the way to a value.
-  func path(to place: Place) -> [any CodingKey] {
+  func path(to place: SlotReference) -> [any CodingKey] {
     var keys: [ItemKey] = []
     var number = self.exists(place) ? place.slot : 0
     while number > 0 {
@@ -145,7 +149,7 @@ final class ItemWriter {
 
   /// Prepares to append to a value; `false` after a fault.
   @inline(__always)
-  private func move(to place: Place) -> Bool {
+  private func move(to place: SlotReference) -> Bool {
     guard self.fault == nil else { return false }
     guard self.exists(place), place.slot >= self.frame.base,
       self.slots[place.slot].content != .finished
@@ -173,7 +177,7 @@ final class ItemWriter {
   // MARK: Values
 
   /// Makes a value a map or an array, unless it is one already.
-  func open(_ content: Slot.Content, at place: Place) {
+  func open(_ content: Slot.Content, at place: SlotReference) {
     guard self.move(to: place), self.slots[place.slot].content != content else { return }
     guard self.slots[place.slot].content == .nothing else {
       return self.fail("a value has two kinds of containers")
@@ -183,14 +187,16 @@ final class ItemWriter {
   }
 
   /// Has the elements of a container sorted.
-  func sort(_ place: Place, inGroupsOf size: UInt8) {
+  func sort(_ place: SlotReference, inGroupsOf size: UInt8) {
     guard self.move(to: place) else { return }
     self.slots[place.slot].sortedGroup = size
     self.frame.isInOrder = false
   }
 
   /// Begins the next element of a map, or without a name of an array.
-  func element(of place: Place, named name: String? = nil, continues: Bool = false) -> Place {
+  func element(of place: SlotReference, named name: String? = nil, continues: Bool = false)
+    -> SlotReference
+  {
     guard self.move(to: place) else { return .invalid }
     let depth = self.slots[place.slot].depth + 1
     if depth > ItemLayout.depthMax { self.hasNewForms = true }
@@ -209,11 +215,11 @@ final class ItemWriter {
       key: start..<end, hash: hash, value: end..<end, continues: continues)
     self.slots.append(slot)
     self.slots[place.slot].count += 1
-    return Place(slot: self.innermost, serial: self.serial)
+    return SlotReference(slot: self.innermost, serial: self.serial)
   }
 
   /// Writes a value that is no container.
-  func write(at place: Place, _ body: (inout [UInt8]) -> Void) throws {
+  func write(at place: SlotReference, _ body: (inout [UInt8]) -> Void) throws {
     if self.move(to: place), self.slots[place.slot].content != .nothing {
       self.fail("two values are written in one place")
     }
@@ -226,14 +232,14 @@ final class ItemWriter {
 
   /// Gives the `nil` that was just written for this value its level, if it has one.
   @inline(__always)
-  func noteNilLevel<Value>(of value: Value, at place: Place) {
+  func noteNilLevel<Value>(of value: Value, at place: SlotReference) {
     if self.bytes.last.flatMap(ItemLayout.nilLevel) != nil {
       self.setNilLevel(of: value, at: place)
     }
   }
 
   @inline(never)
-  private func setNilLevel<Value>(of value: Value, at place: Place) {
+  private func setNilLevel<Value>(of value: Value, at place: SlotReference) {
     guard self.exists(place),
       self.slots[place.slot].value == (self.bytes.count - 1)..<self.bytes.count,
       Value.self is any NestableOptional.Type,
@@ -247,7 +253,7 @@ final class ItemWriter {
   // MARK: Deferred collections
 
   /// Whether the value in this slot has no bytes yet, so that a placeholder can stand for it.
-  func canDefer(at place: Place) -> Bool {
+  func canDefer(at place: SlotReference) -> Bool {
     guard self.exists(place), place.slot == self.innermost, place.slot == self.slots.count - 1,
       place.slot >= self.frame.base, self.frame.isInOrder
     else { return false }
@@ -256,7 +262,7 @@ final class ItemWriter {
   }
 
   /// Removes the container that was begun at `start`, in a slot that ``canDefer(at:)`` allowed.
-  func removeContainer(at place: Place, from start: Int) {
+  func removeContainer(at place: SlotReference, from start: Int) {
     self.bytes.removeLast(self.bytes.count - start)
     self.slots.removeLast(self.slots.count - place.slot - 1)
     self.slots[place.slot].content = .nothing
@@ -267,7 +273,7 @@ final class ItemWriter {
   // MARK: Frames
 
   /// Encodes the element that was just begun; it is removed if it throws.
-  func encode(_ value: some Encodable, asElement place: Place) throws {
+  func encode(_ value: some Encodable, asElement place: SlotReference) throws {
     try self.check()
     let parent = self.slots[place.slot].parent
     defer { self.innermost = parent }
@@ -280,7 +286,7 @@ final class ItemWriter {
       self.frame = Frame(base: place.slot)
       defer { self.frame = outer }
       do {
-        try ItemEncoder(items: self, place: place).encode(value)
+        try ItemEncoder(items: self, slot: place).encode(value)
       } catch {
         self.bytes.removeSubrange(self.slots[place.slot].key.lowerBound...)
         self.slots.removeSubrange(place.slot...)

@@ -60,9 +60,9 @@ public struct PayloadReader {
   public mutating func read<Number: FixedWidthInteger>(
     _ type: Number.Type = Number.self
   ) throws(DecodingError) -> Number {
-    let place = try self.take(MemoryLayout<Number>.size)
+    let location = try self.take(MemoryLayout<Number>.size)
     return self.batch.withUnsafeBytes {
-      Number(littleEndian: $0.loadUnaligned(fromByteOffset: place.lowerBound, as: Number.self))
+      Number(littleEndian: $0.loadUnaligned(fromByteOffset: location.lowerBound, as: Number.self))
     }
   }
 
@@ -73,9 +73,9 @@ public struct PayloadReader {
 
   /// Reads a text.
   public mutating func read(_ type: String.Type = String.self) throws(DecodingError) -> String {
-    let place = try self.take(Int(try self.read(UInt32.self)))
-    guard let text = String(validating: self.batch[place], as: UTF8.self) else {
-      throw .unreadable("the \(place.count) bytes from \(place.lowerBound) on are no UTF-8 text")
+    let index = try self.take(Int(try self.read(UInt32.self)))
+    guard let text = String(validating: self.batch[index], as: UTF8.self) else {
+      throw .unreadable("the \(index.count) bytes from \(index.lowerBound) on are no UTF-8 text")
     }
     return text
   }
@@ -172,9 +172,9 @@ public struct PayloadReader {
     guard 0 <= count, count <= self.range.count else {
       throw .unreadable("\(count) bytes are expected, \(self.range.count) are left")
     }
-    let place = self.range.prefix(count)
+    let index = self.range.prefix(count)
     self.range = self.range.dropFirst(count)
-    return place
+    return index
   }
 }
 

@@ -82,8 +82,8 @@ struct ClusterClock: Sendable {
       Self.offset(of: $0, at: max(start, end))...Self.offset(of: $0, at: start)
     }
     let reading = Reading(node: node, at: end, offset: offset)
-    for place in self.readings.indices where self.readings[place].node == node {
-      self.readings[place] = reading
+    for index in self.readings.indices where self.readings[index].node == node {
+      self.readings[index] = reading
       return
     }
     self.readings.append(reading)

@@ -48,12 +48,12 @@ struct DigestTracker: Sendable {
   /// Notes a peer's digest; it is ignored unless it was computed in the same way as this node's.
   mutating func note(_ digest: StateDigest, of peer: NodeID) -> [Change] {
     guard self.isComparable(digest),
-      let place = self.row(at: digest.index), self.rows[place].value(of: peer) != digest.value
+      let index = self.row(at: digest.index), self.rows[index].value(of: peer) != digest.value
     else { return [] }
     self.hasPeers = self.hasPeers || peer != self.id
-    self.rows[place].digests.removeAll { $0.node == peer }
-    self.rows[place].digests.append((peer, digest.value))
-    return self.compareDigests(self.rows[place])
+    self.rows[index].digests.removeAll { $0.node == peer }
+    self.rows[index].digests.append((peer, digest.value))
+    return self.compareDigests(self.rows[index])
   }
 
   private func isComparable(_ digest: StateDigest) -> Bool {
@@ -68,18 +68,18 @@ struct DigestTracker: Sendable {
 
   /// The offset of the row for this index, added if necessary; `nil` if the index is too old.
   private mutating func row(at index: LogIndex) -> Int? {
-    var place = self.rows.count
-    while place > 0, self.rows[place - 1].index >= index {
-      place -= 1
-      if self.rows[place].index == index { return place }
+    var position = self.rows.count
+    while position > 0, self.rows[position - 1].index >= index {
+      position -= 1
+      if self.rows[position].index == index { return position }
     }
     if self.rows.count == Self.rowsMax {
-      guard place > 0 else { return nil }
+      guard position > 0 else { return nil }
       self.rows.removeFirst()
-      place -= 1
+      position -= 1
     }
-    self.rows.insert(Row(index: index, digests: []), at: place)
-    return place
+    self.rows.insert(Row(index: index, digests: []), at: position)
+    return position
   }
 
   /// Forgets the digests of peers, since only a leader compares them.
@@ -87,7 +87,7 @@ struct DigestTracker: Sendable {
     guard self.hasPeers else { return }
     self.hasPeers = false
     self.divergences = []
-    for place in self.rows.indices { self.rows[place].digests.removeAll { $0.node != self.id } }
+    for index in self.rows.indices { self.rows[index].digests.removeAll { $0.node != self.id } }
     self.rows.removeAll { $0.digests.isEmpty }
   }
 
@@ -95,7 +95,7 @@ struct DigestTracker: Sendable {
   mutating func keep(where isMember: (NodeID) -> Bool) {
     guard !self.divergences.isEmpty else { return }
     self.divergences.removeAll { !isMember($0.node) }
-    for place in self.rows.indices { self.rows[place].digests.removeAll { !isMember($0.node) } }
+    for index in self.rows.indices { self.rows[index].digests.removeAll { !isMember($0.node) } }
     self.rows.removeAll { $0.digests.isEmpty }
   }
 
@@ -156,9 +156,9 @@ struct DigestTracker: Sendable {
 
   private mutating func replace(_ divergence: StateDivergence) {
     self.divergences.removeAll { $0.node == divergence.node }
-    let place =
+    let index =
       self.divergences.firstIndex { $0.node > divergence.node } ?? self.divergences.count
-    self.divergences.insert(divergence, at: place)
+    self.divergences.insert(divergence, at: index)
   }
 
   /// Ends a divergence, unless this row is older than the one that showed it.

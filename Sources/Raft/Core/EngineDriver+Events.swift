@@ -94,11 +94,11 @@ extension EngineDriver {
   /// Fills `incomingRuns`; its memory can be reused since the engine keeps none of it after a step.
   private mutating func noteIncomingRuns() {
     while self.incomingRuns.count > self.incoming.count { self.incomingRuns.removeLast() }
-    for place in self.incoming.indices {
-      if place < self.incomingRuns.count {
-        self.incomingRuns[place] = self.incoming[place].run
+    for index in self.incoming.indices {
+      if index < self.incomingRuns.count {
+        self.incomingRuns[index] = self.incoming[index].run
       } else {
-        self.incomingRuns.append(self.incoming[place].run)
+        self.incomingRuns.append(self.incoming[index].run)
       }
     }
   }

@@ -94,8 +94,8 @@ extension EngineDriver {
   }
 
   private mutating func appendReceived(from first: LogIndex, through last: LogIndex, _ io: IOID) {
-    for place in self.incoming.indices {
-      guard let slice = self.incoming[place].clamped(from: first, through: last) else { continue }
+    for index in self.incoming.indices {
+      guard let slice = self.incoming[index].clamped(from: first, through: last) else { continue }
       guard slice.first == first, slice.last == last else { break }
       self.handleDurability(self.append(slice, writers: [], io), io)
       return
@@ -130,7 +130,7 @@ extension EngineDriver {
     guard self.tail.unapplied <= last, !self.applyInline(through: last) else { return }
     let items = self.tail.takeAllToApply(through: last)
     guard !items.isEmpty else { return }
-    for place in items.indices { self.tellCommitted(items[place], through: last) }
+    for index in items.indices { self.tellCommitted(items[index], through: last) }
     let free = self.core.hosting?.host.memory.share ?? .max
     if self.core.worker.backlogBytes >= min(self.core.configuration.pendingBytesMax, free),
       items.allSatisfy({ $0.writers.isEmpty })
@@ -233,8 +233,8 @@ extension EngineDriver {
   /// index are queued until those are committed.
   private mutating func tellCommitted(_ item: LogTail.Item, through last: LogIndex) {
     self.responseCount += item.writers.count
-    for place in item.writers.indices where item.writers[place].form == .submission {
-      let writer = item.writers[place]
+    for index in item.writers.indices where item.writers[index].form == .submission {
+      let writer = item.writers[index]
       let run = item.slice.chunk.run
       self.commitNotices.append(
         CommitNotice(

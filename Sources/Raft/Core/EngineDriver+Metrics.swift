@@ -109,14 +109,14 @@ extension Metrics {
     guard count > 0 else { return }
     let log = engine.log
     engine.leaderships[0].progress.withUnsafeBufferPointer { peers in
-      for place in peers.indices {
-        let peer = Replication(peers[place], log: log, by: clock)
-        guard place < self.replication.count else {
+      for index in peers.indices {
+        let peer = Replication(peers[index], log: log, by: clock)
+        guard index < self.replication.count else {
           self.replication.append(peer)
           changed.insert(.peers)
           continue
         }
-        Self.put(peer, &self.replication[place], .peers, &changed)
+        Self.put(peer, &self.replication[index], .peers, &changed)
       }
     }
   }

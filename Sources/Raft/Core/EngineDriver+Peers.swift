@@ -13,7 +13,7 @@ extension EngineDriver {
   /// The link to a member, created if it is new or has moved; `nil` if the node is no member.
   mutating func link(to id: NodeID) -> PeerLink? {
     self.closeOutdatedLinks()
-    for place in self.links.indices where self.links[place].id == id { return self.links[place] }
+    for index in self.links.indices where self.links[index].id == id { return self.links[index] }
     guard let member = self.engine.effective?.member(id) else { return nil }
     let link = PeerLink(to: member, over: self.core.transport)
     self.links.append(link)

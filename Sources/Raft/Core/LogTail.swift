@@ -75,8 +75,8 @@ struct LogTail {
   private mutating func recount() {
     self.bytes = 0
     self.unappliedBytes = 0
-    for place in self.items.indices {
-      let slice = self.items[place].slice
+    for index in self.items.indices {
+      let slice = self.items[index].slice
       self.bytes += slice.byteCount
       if slice.last >= self.unapplied {
         let start = max(self.unapplied, slice.first)
@@ -104,18 +104,18 @@ struct LogTail {
   private func find(
     from first: LogIndex, through last: LogIndex, bytesMax: Int
   ) -> [EntrySlice] {
-    var place = self.place(of: first)
+    var index = self.position(of: first)
     var found: [EntrySlice] = []
     var bytes = 0
-    while place < self.items.count, self.items[place].slice.first <= last {
+    while index < self.items.count, self.items[index].slice.first <= last {
       guard
-        let slice = self.items[place].slice.clamped(from: first, through: last)?
+        let slice = self.items[index].slice.clamped(from: first, through: last)?
           .limited(to: bytesMax - bytes, isFirst: found.isEmpty)
       else { break }
       found.append(slice)
       bytes += slice.byteCount
-      guard slice.last == min(last, self.items[place].slice.last) else { break }
-      place += 1
+      guard slice.last == min(last, self.items[index].slice.last) else { break }
+      index += 1
     }
     return found
   }
@@ -135,12 +135,12 @@ struct LogTail {
   /// batch's writers; `nil` if none are left.
   mutating func takeNextToApply(through last: LogIndex) -> Item? {
     guard self.unapplied <= last else { return nil }
-    let place = self.place(of: self.unapplied)
-    guard place < self.items.count,
-      let slice = self.items[place].slice.clamped(from: self.unapplied, through: last)
+    let index = self.position(of: self.unapplied)
+    guard index < self.items.count,
+      let slice = self.items[index].slice.clamped(from: self.unapplied, through: last)
     else { return nil }
     var writers: [Writer] = []
-    swap(&writers, &self.items[place].writers)
+    swap(&writers, &self.items[index].writers)
     self.unappliedBytes -= slice.memoryByteCount
     self.unapplied = slice.last.next
     self.trim()
@@ -157,16 +157,16 @@ struct LogTail {
   /// Removes the writers of all entries from this index on, unless the machine has them.
   mutating func takeWriters(from index: LogIndex) -> [Writer] {
     var taken: [Writer] = []
-    for place in self.items.indices
-    where !self.items[place].writers.isEmpty && self.items[place].slice.last >= index {
-      taken.append(contentsOf: self.items[place].writers)
-      self.items[place].writers = []
+    for position in self.items.indices
+    where !self.items[position].writers.isEmpty && self.items[position].slice.last >= index {
+      taken.append(contentsOf: self.items[position].writers)
+      self.items[position].writers = []
     }
     return taken
   }
 
   /// Finds the item with this index; the search begins at the end, where it almost always is.
-  private func place(of index: LogIndex) -> Int {
+  private func position(of index: LogIndex) -> Int {
     var high = self.items.count
     var step = 1
     while high >= step, self.items[high - step].slice.last >= index {

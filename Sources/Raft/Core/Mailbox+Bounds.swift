@@ -11,17 +11,17 @@ extension Mailbox.WriteBatch {
     self.takeWriters(at: Set(self.needs.lazy.filter { $0.version >= version }.map(\.writer)))
   }
 
-  private mutating func takeWriters(at places: Set<Int>) -> [Writer] {
-    guard !places.isEmpty else { return [] }
+  private mutating func takeWriters(at locations: Set<Int>) -> [Writer] {
+    guard !locations.isEmpty else { return [] }
     var moved: [Int: Int] = [:]
     var kept = Mailbox.WriteBatch()
     kept.opened = self.opened
     var taken: [Writer] = []
-    for (place, writer) in self.writers.enumerated() {
-      if places.contains(place) {
+    for (index, writer) in self.writers.enumerated() {
+      if locations.contains(index) {
         taken.append(writer)
       } else {
-        moved[place] = kept.writers.count
+        moved[index] = kept.writers.count
         kept.append(writer, of: self)
       }
     }

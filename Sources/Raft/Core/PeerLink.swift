@@ -122,7 +122,7 @@ extension [EntrySlice] {
   /// The memory of the entries, in bytes.
   var memoryByteCount: Int {
     var byteCount = 0
-    for place in self.indices { byteCount += self[place].memoryByteCount }
+    for index in self.indices { byteCount += self[index].memoryByteCount }
     return byteCount
   }
 }

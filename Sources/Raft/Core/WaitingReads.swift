@@ -132,12 +132,12 @@ struct WaitingReads {
     self.nextQuestion = .distantFuture
     guard self.firstEnd <= now else { return [] }
     var expired = self.unasked.take { $0.deadline <= now }
-    for place in self.questions.indices {
-      expired += self.questions[place].reads.take { $0.deadline <= now }
+    for index in self.questions.indices {
+      expired += self.questions[index].reads.take { $0.deadline <= now }
     }
     if next == nil {
-      for place in self.granted.indices {
-        expired += self.granted[place].reads.take { $0.deadline <= now }
+      for index in self.granted.indices {
+        expired += self.granted[index].reads.take { $0.deadline <= now }
       }
       self.granted.removeAll { $0.reads.isEmpty }
     }

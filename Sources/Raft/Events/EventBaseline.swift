@@ -44,9 +44,9 @@ struct EventBaseline {
     else { return false }
     guard !engine.leaderships.isEmpty else { return self.faults.isEmpty }
     var count = 0
-    for place in engine.leaderships[0].progress.indices {
-      guard let fault = engine.leaderships[0].progress[place].fault else { continue }
-      guard self.faults[engine.leaderships[0].progress[place].id] == fault else { return false }
+    for index in engine.leaderships[0].progress.indices {
+      guard let fault = engine.leaderships[0].progress[index].fault else { continue }
+      guard self.faults[engine.leaderships[0].progress[index].id] == fault else { return false }
       count += 1
     }
     return count == self.faults.count

@@ -67,18 +67,18 @@ final class EventHub: Sendable {
       _ body: (inout Watcher) -> Void
     ) -> [UnsafeContinuation<Void, Never>] {
       var woken: [UnsafeContinuation<Void, Never>] = []
-      for place in self.watchers.indices {
-        body(&self.watchers[place])
-        guard let waiter = self.watchers[place].waiter,
-          self.end != nil || self.watchers[place].hasNews
+      for index in self.watchers.indices {
+        body(&self.watchers[index])
+        guard let waiter = self.watchers[index].waiter,
+          self.end != nil || self.watchers[index].hasNews
         else { continue }
-        self.watchers[place].waiter = nil
+        self.watchers[index].waiter = nil
         woken.append(waiter)
       }
       return woken
     }
 
-    func place(of number: UInt64) -> Int? {
+    func index(of number: UInt64) -> Int? {
       self.watchers.firstIndex { $0.number == number }
     }
   }
@@ -138,15 +138,15 @@ final class EventHub: Sendable {
   /// Takes the next event of this watcher.
   func take(_ number: UInt64) -> Found {
     self.state.withLock { state in
-      guard let place = state.place(of: number) else { return .ended }
-      if let event = state.watchers[place].buffer.popFirst() { return .event(event) }
+      guard let index = state.index(of: number) else { return .ended }
+      if let event = state.watchers[index].buffer.popFirst() { return .event(event) }
       guard let end = state.end else {
-        return .nothing(isTurnNeeded: state.watchers[place].missed > 0)
+        return .nothing(isTurnNeeded: state.watchers[index].missed > 0)
       }
-      state.watchers[place].settle(end.metrics, at: end.at)
-      if let event = state.watchers[place].buffer.popFirst() { return .event(event) }
-      guard !state.watchers[place].knowsEnd else { return .ended }
-      state.watchers[place].knowsEnd = true
+      state.watchers[index].settle(end.metrics, at: end.at)
+      if let event = state.watchers[index].buffer.popFirst() { return .event(event) }
+      guard !state.watchers[index].knowsEnd else { return .ended }
+      state.watchers[index].knowsEnd = true
       return .event(NodeEvent(at: end.at, change: .stopped(end.failure)))
     }
   }
@@ -156,21 +156,21 @@ final class EventHub: Sendable {
     await withTaskCancellationHandler {
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
         let isOver = self.state.withLock { state in
-          guard let place = state.place(of: number), !state.watchers[place].hasNews,
+          guard let index = state.index(of: number), !state.watchers[index].hasNews,
             state.end == nil, !Task.isCancelled
           else { return true }
-          state.watchers[place].waiter = continuation
+          state.watchers[index].waiter = continuation
           return false
         }
         if isOver { continuation.resume() }
       }
     } onCancel: {
       let waiter = self.state.withLock { state in
-        guard let place = state.place(of: number) else {
+        guard let index = state.index(of: number) else {
           return nil as UnsafeContinuation<Void, Never>?
         }
-        defer { state.watchers[place].waiter = nil }
-        return state.watchers[place].waiter
+        defer { state.watchers[index].waiter = nil }
+        return state.watchers[index].waiter
       }
       waiter?.resume()
     }

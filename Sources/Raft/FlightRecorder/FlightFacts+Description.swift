@@ -42,7 +42,7 @@ extension FlightFacts: CustomStringConvertible {
     case .connectionEnded: "with n\(self.peer)"
     case .contactRefused: "n\(self.peer), \(self.messageText ?? "")"
     case .flushed:
-      "write \(self.words[0]), vote \(self.vote(at: 1)), log through \(self.place(3, term: 4))"
+      "write \(self.words[0]), vote \(self.vote(at: 1)), log through \(self.index(3, term: 4))"
     case .applied, .snapshotInstalled: self.text(at: 0)
     case .snapshotBuilt: "\(self.text(at: 0)), \(self.words[3]) bytes"
     case .snapshotReceived:
@@ -63,7 +63,7 @@ extension FlightFacts: CustomStringConvertible {
     switch self.kind {
     case .appendReceived:
       """
-      \(self.vote(at: 0)), after \(self.place(2, term: 3)), \(self.entries), committed \
+      \(self.vote(at: 0)), after \(self.index(2, term: 3)), \(self.entries), committed \
       \(Self.index(self.words[4]))
       """
     case .voteRequested, .preVoteRequested:
@@ -72,7 +72,7 @@ extension FlightFacts: CustomStringConvertible {
     case .transferRequested:
       """
       \(self.vote(at: 0)) asks n\(self.words[2]) to take over, log through \
-      \(self.place(3, term: 4))
+      \(self.index(3, term: 4))
       """
     case .snapshotOffered:
       "\(self.vote(at: 0)), through \(self.text(at: 2)), \(self.words[5]) bytes"
@@ -82,7 +82,7 @@ extension FlightFacts: CustomStringConvertible {
     case .voteAnswered, .preVoteAnswered:
       """
       \(self.flag(1) ? "granted" : "rejected") under T\(self.words[2])-N\(self.words[3]), holds \
-      \(self.vote(at: 0)), log through \(self.place(4, term: 5))
+      \(self.vote(at: 0)), log through \(self.index(4, term: 5))
       """
     case .snapshotAnswered:
       "holds \(self.vote(at: 3)), through \(Self.index(self.words[5])), \(self.sent)"
@@ -120,8 +120,8 @@ extension FlightFacts: CustomStringConvertible {
     if self.flag(2) { return "rejected \(asked), holds \(self.vote(at: 2))" }
     guard self.flag(3) else { return "no response \(asked)" }
     return """
-      rejected \(asked), log durable through \(self.place(4, term: 5)), not \
-      \(self.place(2, term: 3))
+      rejected \(asked), log durable through \(self.index(4, term: 5)), not \
+      \(self.index(2, term: 3))
       """
   }
 
@@ -135,17 +135,17 @@ extension FlightFacts: CustomStringConvertible {
     if self.flag(1) {
       return "conflict at \(Self.index(self.words[3])), hint \(Self.index(self.words[4]))"
     }
-    return "matched through \(self.place(3, term: 4))"
+    return "matched through \(self.index(3, term: 4))"
   }
 
   private var sent: String { "session \(self.words[0]) message \(self.words[1])" }
 
-  private func text(at place: Int) -> String {
-    self.logID(at: place).map { "\($0)" } ?? "nothing"
+  private func text(at index: Int) -> String {
+    self.logID(at: index).map { "\($0)" } ?? "nothing"
   }
 
   /// An index and its term, such as `42 of term 3`.
-  private func place(_ index: Int, term: Int) -> String {
+  private func index(_ index: Int, term: Int) -> String {
     self.words[index] == 0
       ? "nothing" : "\(Self.index(self.words[index])) of term \(self.words[term])"
   }

@@ -88,7 +88,7 @@ extension FlightFacts {
       self.init(.flushed)
       self.words[0] = io.sequence
       self.set(io.vote, at: 1)
-      self.set(place: io.logID, index: 3, term: 4)
+      self.set(position: io.logID, index: 3, term: 4)
     case .applied(let logID, let byteCount):
       self.init(.applied, logID)
       self.words[3] = UInt64(byteCount)
@@ -165,13 +165,13 @@ extension FlightFacts {
     self.init(.appendReceived)
     self.set(peer: sender)
     self.set(header.vote, at: 0)
-    self.set(place: header.previous, index: 2, term: 3)
+    self.set(position: header.previous, index: 2, term: 3)
     self.words[4] = header.committed.nextIndex.rawValue
     var count = 0
     var byteCount = 0
-    for place in runs.indices {
-      count += runs[place].count
-      byteCount += runs[place].byteCount
+    for index in runs.indices {
+      count += runs[index].count
+      byteCount += runs[index].byteCount
     }
     self.words[5] =
       UInt64(UInt32(clamping: count)) | UInt64(UInt32(clamping: byteCount)) << 32
@@ -191,14 +191,14 @@ extension FlightFacts {
     self.set(peer: request.from.leader.node)
     self.set(request.from, at: 0)
     self.words[2] = request.to.rawValue
-    self.set(place: request.lastLogID, index: 3, term: 4)
+    self.set(position: request.lastLogID, index: 3, term: 4)
   }
 
   private init(_ outcome: AppendOutcome, to sent: SentRequest) {
     self.init(.appendAnswered, sent)
     switch outcome {
     case .matched(let logID):
-      self.set(place: logID, index: 3, term: 4)
+      self.set(position: logID, index: 3, term: 4)
     case .conflict(let rejected, let hint):
       self.setFlag(true, 1)
       self.words[3] = rejected.nextIndex.rawValue
@@ -218,7 +218,7 @@ extension FlightFacts {
     self.setFlag(response.isGranted, 1)
     self.words[2] = vote.term.rawValue
     self.words[3] = vote.leader.node.rawValue
-    self.set(place: response.lastLogID, index: 4, term: 5)
+    self.set(position: response.lastLogID, index: 4, term: 5)
   }
 
   private init(_ response: TransferResponse?, from peer: NodeID, under vote: Vote) {
@@ -234,8 +234,8 @@ extension FlightFacts {
       self.set(actual, at: 2)
     case .logNotFlushed(let expected, let actual):
       self.setFlag(true, 3)
-      self.set(place: expected, index: 2, term: 3)
-      self.set(place: actual, index: 4, term: 5)
+      self.set(position: expected, index: 2, term: 3)
+      self.set(position: actual, index: 4, term: 5)
     case nil:
       break
     }

@@ -34,7 +34,7 @@ package struct FlightFacts: Hashable, Sendable {
     self.flags = UInt8(truncatingIfNeeded: head >> 8)
     self.hasPeer = head & 1 << 16 != 0
     self.peer = peer
-    for (place, word) in words.prefix(Self.wordCount).enumerated() { self.words[place] = word }
+    for (index, word) in words.prefix(Self.wordCount).enumerated() { self.words[index] = word }
   }
 
   // MARK: Parts
@@ -51,32 +51,32 @@ package struct FlightFacts: Hashable, Sendable {
     self.peer = peer.rawValue
   }
 
-  mutating func set(_ vote: Vote, at place: Int) {
-    self.words[place] = vote.leader.term.rawValue
-    self.words[place + 1] = vote.leader.node.rawValue
+  mutating func set(_ vote: Vote, at index: Int) {
+    self.words[index] = vote.leader.term.rawValue
+    self.words[index + 1] = vote.leader.node.rawValue
     self.setFlag(vote.isCommitted)
   }
 
-  func vote(at place: Int) -> Vote {
+  func vote(at index: Int) -> Vote {
     Vote(
-      leader: LeaderID(term: Term(self.words[place]), node: NodeID(self.words[place + 1])),
+      leader: LeaderID(term: Term(self.words[index]), node: NodeID(self.words[index + 1])),
       isCommitted: self.flag())
   }
 
-  mutating func set(_ logID: LogID?, at place: Int) {
+  mutating func set(_ logID: LogID?, at index: Int) {
     guard let logID else { return }
-    self.words[place] = logID.leader.term.rawValue
-    self.words[place + 1] = logID.leader.node.rawValue
-    self.words[place + 2] = logID.index.rawValue &+ 1
+    self.words[index] = logID.leader.term.rawValue
+    self.words[index + 1] = logID.leader.node.rawValue
+    self.words[index + 2] = logID.index.rawValue &+ 1
   }
 
-  func logID(at place: Int) -> LogID? {
+  func logID(at index: Int) -> LogID? {
     LogID(
-      recordedTerm: self.words[place], node: self.words[place + 1], next: self.words[place + 2])
+      recordedTerm: self.words[index], node: self.words[index + 1], next: self.words[index + 2])
   }
 
   /// Sets an index and its term, where there is no room for the node.
-  mutating func set(place logID: LogID?, index: Int, term: Int) {
+  mutating func set(position logID: LogID?, index: Int, term: Int) {
     guard let logID else { return }
     self.words[index] = logID.index.rawValue &+ 1
     self.words[term] = logID.leader.term.rawValue

@@ -102,7 +102,7 @@ enum FlightFile {
   ) throws(StorageError) -> Opened {
     var opened = try Self.begin(path, header.capacity, descriptor)
     for slot in 0..<header.capacity {
-      let first = opened.mapping.place(ofSlot: slot)
+      let first = opened.mapping.index(ofSlot: slot)
       guard opened.mapping.word(at: first) > opened.last else { continue }
       let words = opened.mapping.words(from: first, count: FlightLayout.recordWords)
       if let record = FlightRecord(words[...]) { opened.last = record.sequence }

@@ -33,7 +33,7 @@ package struct FlightHeader: Hashable, Sendable {
   func write(to mapping: FlightMapping) {
     let words = self.words
     for copy in FlightLayout.Header.copies {
-      for (place, word) in words.enumerated() { mapping.store(word, at: copy + place) }
+      for (index, word) in words.enumerated() { mapping.store(word, at: copy + index) }
     }
   }
 
@@ -53,8 +53,8 @@ package struct FlightHeader: Hashable, Sendable {
     var words = [cluster.high, cluster.low, UInt64(cluster.generation)]
     words.append(Self.check(words, FlightLayout.clusterSalt))
     for copy in FlightLayout.Header.copies {
-      for (place, word) in words.enumerated() {
-        mapping.store(word, at: copy + FlightLayout.Header.cluster + place)
+      for (index, word) in words.enumerated() {
+        mapping.store(word, at: copy + FlightLayout.Header.cluster + index)
       }
     }
   }
@@ -79,24 +79,24 @@ package struct FlightHeader: Hashable, Sendable {
   }
 
   private init?(copy: ArraySlice<UInt64>) {
-    typealias Place = FlightLayout.Header
-    let words = Array(copy.prefix(Place.clusterCheck + 1))
+    typealias Location = FlightLayout.Header
+    let words = Array(copy.prefix(Location.clusterCheck + 1))
     let version = UInt64(FlightLayout.version) | UInt64(FlightLayout.recordBytes) << 32
-    guard words.count == Place.clusterCheck + 1, words[Place.magic] == FlightLayout.magic,
-      words[Place.check] == Self.check(words[..<Place.check], FlightLayout.headerSalt),
-      words[Place.version] == version,
-      (1...UInt64(FlightLayout.capacityMax)).contains(words[Place.capacity])
+    guard words.count == Location.clusterCheck + 1, words[Location.magic] == FlightLayout.magic,
+      words[Location.check] == Self.check(words[..<Location.check], FlightLayout.headerSalt),
+      words[Location.version] == version,
+      (1...UInt64(FlightLayout.capacityMax)).contains(words[Location.capacity])
     else { return nil }
     self.init(
-      capacity: Int(words[Place.capacity]), node: NodeID(words[Place.node]),
-      incarnation: Incarnation(words[Place.incarnation]),
-      startMoment: Instant(nanoseconds: Int64(bitPattern: words[Place.startMoment])),
-      startTime: Timestamp(nanoseconds: words[Place.startTime]))
-    let cluster = words[Place.cluster..<Place.clusterCheck]
-    if words[Place.clusterCheck] == Self.check(cluster, FlightLayout.clusterSalt) {
+      capacity: Int(words[Location.capacity]), node: NodeID(words[Location.node]),
+      incarnation: Incarnation(words[Location.incarnation]),
+      startMoment: Instant(nanoseconds: Int64(bitPattern: words[Location.startMoment])),
+      startTime: Timestamp(nanoseconds: words[Location.startTime]))
+    let cluster = words[Location.cluster..<Location.clusterCheck]
+    if words[Location.clusterCheck] == Self.check(cluster, FlightLayout.clusterSalt) {
       self.cluster = ClusterID(
-        high: words[Place.cluster], low: words[Place.cluster + 1],
-        generation: UInt32(truncatingIfNeeded: words[Place.cluster + 2]))
+        high: words[Location.cluster], low: words[Location.cluster + 1],
+        generation: UInt32(truncatingIfNeeded: words[Location.cluster + 2]))
     }
   }
 

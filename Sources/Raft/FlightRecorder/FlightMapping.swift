@@ -75,25 +75,25 @@ final class FlightMapping: Sendable {
   // MARK: Words
 
   /// The index of a record's first word.
-  func place(ofSlot slot: Int) -> Int {
+  func index(ofSlot slot: Int) -> Int {
     FlightLayout.headerWords + slot * FlightLayout.recordWords
   }
 
-  func store(_ word: UInt64, at place: Int) {
-    self.words[place].store(word.littleEndian, ordering: .relaxed)
+  func store(_ word: UInt64, at index: Int) {
+    self.words[index].store(word.littleEndian, ordering: .relaxed)
   }
 
   /// Stores a check that makes the words before it valid.
-  func seal(_ word: UInt64, at place: Int) {
-    self.words[place].store(word.littleEndian, ordering: .releasing)
+  func seal(_ word: UInt64, at index: Int) {
+    self.words[index].store(word.littleEndian, ordering: .releasing)
   }
 
-  func word(at place: Int) -> UInt64 {
-    UInt64(littleEndian: self.words[place].load(ordering: .acquiring))
+  func word(at index: Int) -> UInt64 {
+    UInt64(littleEndian: self.words[index].load(ordering: .acquiring))
   }
 
   /// The words from this index on.
-  func words(from place: Int, count: Int) -> [UInt64] {
-    (place..<place + count).map(self.word)
+  func words(from index: Int, count: Int) -> [UInt64] {
+    (index..<index + count).map(self.word)
   }
 }

@@ -33,44 +33,45 @@ package struct FlightRecord: Hashable, Sendable {
 
   /// Reads a record from its words; `nil` if they are not a valid one.
   init?(_ words: ArraySlice<UInt64>) {
-    typealias Place = FlightLayout.Record
+    typealias Location = FlightLayout.Record
     let words = Array(words)
     var check = FlightLayout.Check(salt: FlightLayout.toldSalt)
-    for word in words[..<Place.toldCheck] { check.add(word) }
-    guard words[Place.sequence] > 0, words[Place.toldCheck] == check.sum else { return nil }
-    self.sequence = words[Place.sequence]
-    self.moment = Instant(nanoseconds: Int64(bitPattern: words[Place.moment]))
+    for word in words[..<Location.toldCheck] { check.add(word) }
+    guard words[Location.sequence] > 0, words[Location.toldCheck] == check.sum else { return nil }
+    self.sequence = words[Location.sequence]
+    self.moment = Instant(nanoseconds: Int64(bitPattern: words[Location.moment]))
     self.told = FlightFacts(
-      head: words[Place.kind], peer: words[Place.peer],
-      words: words[Place.facts..<Place.toldCheck])
+      head: words[Location.kind], peer: words[Location.peer],
+      words: words[Location.facts..<Location.toldCheck])
     self.state = State(words)
   }
 }
 
 extension FlightRecord.State {
   fileprivate init?(_ words: [UInt64]) {
-    typealias Place = FlightLayout.Record
-    var check = FlightLayout.Check(salt: FlightLayout.stateSalt &+ words[Place.sequence])
-    for word in words[Place.role..<Place.stateCheck] { check.add(word) }
-    guard words[Place.stateCheck] == check.sum,
-      let role = ServerState(rawValue: UInt8(truncatingIfNeeded: words[Place.role]))
+    typealias Location = FlightLayout.Record
+    var check = FlightLayout.Check(salt: FlightLayout.stateSalt &+ words[Location.sequence])
+    for word in words[Location.role..<Location.stateCheck] { check.add(word) }
+    guard words[Location.stateCheck] == check.sum,
+      let role = ServerState(rawValue: UInt8(truncatingIfNeeded: words[Location.role]))
     else { return nil }
-    func logID(at place: Int) -> LogID? {
-      LogID(recordedTerm: words[place], node: words[place + 1], next: words[place + 2])
+    func logID(at position: Int) -> LogID? {
+      LogID(recordedTerm: words[position], node: words[position + 1], next: words[position + 2])
     }
     func index(_ next: UInt64) -> LogIndex? { next == 0 ? nil : LogIndex(next - 1) }
     self.role = role
     self.vote = Vote(
-      leader: LeaderID(term: Term(words[Place.voteTerm]), node: NodeID(words[Place.voteNode])),
-      isCommitted: words[Place.role] & 1 << 8 != 0)
-    self.isLeaderKnown = words[Place.role] & 1 << 9 != 0
-    self.durable = index(words[Place.durable])
-    self.last = logID(at: Place.last)
-    self.committed = logID(at: Place.committed)
-    self.applied = logID(at: Place.applied)
-    self.purged = logID(at: Place.purged)
-    self.membership = logID(at: Place.membership)
-    self.snapshot = index(words[Place.snapshot])
-    self.commands = InstructionSummary(rawValue: words[Place.role] >> 16)
+      leader: LeaderID(
+        term: Term(words[Location.voteTerm]), node: NodeID(words[Location.voteNode])),
+      isCommitted: words[Location.role] & 1 << 8 != 0)
+    self.isLeaderKnown = words[Location.role] & 1 << 9 != 0
+    self.durable = index(words[Location.durable])
+    self.last = logID(at: Location.last)
+    self.committed = logID(at: Location.committed)
+    self.applied = logID(at: Location.applied)
+    self.purged = logID(at: Location.purged)
+    self.membership = logID(at: Location.membership)
+    self.snapshot = index(words[Location.snapshot])
+    self.commands = InstructionSummary(rawValue: words[Location.role] >> 16)
   }
 }

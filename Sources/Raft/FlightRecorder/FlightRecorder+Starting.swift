@@ -29,7 +29,7 @@ extension FlightMapping {
   func bytes(of group: UInt64 = 0) -> [UInt8] {
     var slots: [(sequence: UInt64, slot: Int)] = []
     for slot in 0..<self.capacity {
-      let sequence = self.word(at: self.place(ofSlot: slot))
+      let sequence = self.word(at: self.index(ofSlot: slot))
       if sequence > 0 { slots.append((sequence, slot)) }
     }
     slots.sort { $0.sequence < $1.sequence }
@@ -38,7 +38,7 @@ extension FlightMapping {
     var count = 0
     for (sequence, slot) in slots {
       let words = self.words(
-        from: self.place(ofSlot: slot), count: FlightLayout.recordWords)
+        from: self.index(ofSlot: slot), count: FlightLayout.recordWords)
       guard words[FlightLayout.Record.sequence] == sequence,
         words[FlightLayout.Record.kind] >> FlightLayout.Record.groupShift == group,
         let record = FlightRecord(words[...]),
@@ -53,8 +53,8 @@ extension FlightMapping {
         capacity: max(count, 1), node: header.node, incarnation: header.incarnation,
         startMoment: header.startMoment, startTime: header.startTime)
       for copy in FlightLayout.Header.copies {
-        for (place, word) in own.words.prefix(FlightLayout.Header.cluster).enumerated() {
-          page[copy + place] = word
+        for (index, word) in own.words.prefix(FlightLayout.Header.cluster).enumerated() {
+          page[copy + index] = word
         }
       }
     }

@@ -24,7 +24,7 @@ struct FlightRecorder {
   ) {
     self.mapping = mapping
     self.capacity = mapping.capacity
-    self.records = mapping.words + mapping.place(ofSlot: 0)
+    self.records = mapping.words + mapping.index(ofSlot: 0)
     self.sequence = sequence
     self.slot = Int(sequence % UInt64(mapping.capacity))
     header.write(to: mapping)
@@ -41,7 +41,7 @@ struct FlightRecorder {
   /// Begins the recording that the nodes of a host share.
   init(_ mapping: FlightMapping, header: FlightHeader) {
     (self.mapping, self.capacity) = (mapping, mapping.capacity)
-    self.records = mapping.words + mapping.place(ofSlot: 0)
+    self.records = mapping.words + mapping.index(ofSlot: 0)
     (self.sequence, self.slot, self.isClusterKnown) = (0, 0, true)
     header.write(to: mapping)
   }

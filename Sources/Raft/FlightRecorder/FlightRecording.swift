@@ -37,10 +37,10 @@ package struct FlightRecording: Hashable, Sendable {
       header.capacity, (words.count - FlightLayout.headerWords) / FlightLayout.recordWords)
     for slot in 0..<slots {
       let first = FlightLayout.headerWords + slot * FlightLayout.recordWords
-      let place = words[first..<first + FlightLayout.recordWords]
-      if let record = FlightRecord(place) {
+      let location = words[first..<first + FlightLayout.recordWords]
+      if let record = FlightRecord(location) {
         records.append(record)
-      } else if place.contains(where: { $0 != 0 }) {
+      } else if location.contains(where: { $0 != 0 }) {
         tornCount += 1
       }
     }

@@ -14,7 +14,7 @@ package final class ResponseJournal: @unchecked Sendable {
     case cluster = 3
   }
 
-  private struct Place: Hashable {
+  private struct Location: Hashable {
     let keeper: UInt8
     let index: UInt64
   }
@@ -31,7 +31,7 @@ package final class ResponseJournal: @unchecked Sendable {
   /// They stay encoded, since there can be millions of responses.
   private var unread: [(last: UInt64, notes: [UInt8])] = []
   /// The responses of the batch that is replayed, and its last index.
-  private var stored: [Place: [UInt8]] = [:]
+  private var stored: [Location: [UInt8]] = [:]
   private var storedThrough: UInt64?
 
   /// Adds an encoded response to the notes of the present batch.
@@ -54,7 +54,7 @@ package final class ResponseJournal: @unchecked Sendable {
       guard next.last >= index.rawValue else { continue }
       try? Self.read(next.notes) { self.stored[$0] = $1 }
     }
-    return self.stored.removeValue(forKey: Place(keeper: keeper.rawValue, index: index.rawValue))
+    return self.stored.removeValue(forKey: Location(keeper: keeper.rawValue, index: index.rawValue))
   }
 
   /// Ends the batch and returns its notes; replay is complete by then, so its notes are dropped.
@@ -71,9 +71,9 @@ package final class ResponseJournal: @unchecked Sendable {
     (self.unread, self.stored, self.storedThrough) = ([], [:], nil)
     for notes in batches {
       var last: UInt64 = 0
-      try Self.read(notes) { place, bytes in
-        last = max(last, place.index)
-        if place.keeper == Keeper.cluster.rawValue { cluster = bytes }
+      try Self.read(notes) { location, bytes in
+        last = max(last, location.index)
+        if location.keeper == Keeper.cluster.rawValue { cluster = bytes }
       }
       self.unread.append((last, notes))
     }
@@ -81,13 +81,14 @@ package final class ResponseJournal: @unchecked Sendable {
     return cluster
   }
 
-  private static func read(_ notes: [UInt8], _ body: (Place, [UInt8]) -> Void) throws(StorageError)
+  private static func read(_ notes: [UInt8], _ body: (Location, [UInt8]) -> Void)
+    throws(StorageError)
   {
     var reader = PayloadReader(notes)
     do {
       while !reader.isAtEnd {
-        let place = try Place(keeper: reader.read(), index: reader.read())
-        body(place, try reader.read(count: Int(reader.read(UInt32.self))))
+        let location = try Location(keeper: reader.read(), index: reader.read())
+        body(location, try reader.read(count: Int(reader.read(UInt32.self))))
       }
     } catch {
       throw StorageError(.corrupted, "the state machine's notes of responses are corrupt: \(error)")

@@ -30,8 +30,8 @@ final class Instruments: Sendable {
     ) {
       guard var statistics = self.statistics else { return }
       self.statistics = nil
-      for place in self.traces.indices where self.traces[place].last <= index {
-        body(&self.traces[place], &statistics)
+      for position in self.traces.indices where self.traces[position].last <= index {
+        body(&self.traces[position], &statistics)
       }
       self.traces.removeAll { $0.isFlushed && $0.isApplied }
       self.statistics = statistics

@@ -24,9 +24,9 @@ extension RuntimeStatistics {
       guard self.count > 0 else { return 0 }
       let rank = UInt64((part.clamped * Double(self.count)).rounded(.up))
       var seen: UInt64 = 0
-      for (place, count) in self.ranges.enumerated() {
+      for (index, count) in self.ranges.enumerated() {
         seen += count
-        if seen >= Swift.max(rank, 1) { return Swift.min(Self.end(of: place), self.max) }
+        if seen >= Swift.max(rank, 1) { return Swift.min(Self.end(of: index), self.max) }
       }
       return self.max
     }
@@ -42,26 +42,26 @@ extension RuntimeStatistics {
       let (sum, overflow) = self.sum.addingReportingOverflow(number)
       self.sum = overflow ? .max : sum
       self.max = Swift.max(self.max, number)
-      let place = Self.place(of: number)
-      if place >= self.ranges.count {
-        self.ranges.append(contentsOf: repeatElement(0, count: place + 1 - self.ranges.count))
+      let index = Self.index(of: number)
+      if index >= self.ranges.count {
+        self.ranges.append(contentsOf: repeatElement(0, count: index + 1 - self.ranges.count))
       }
-      self.ranges[place] += 1
+      self.ranges[index] += 1
     }
 
     /// The range of a number: the first 16 ranges have one number each, then there are 8 for each
     /// power of 2.
-    private static func place(of number: UInt64) -> Int {
+    private static func index(of number: UInt64) -> Int {
       guard number >= 16 else { return Int(number) }
       let shift = 60 - number.leadingZeroBitCount
       return 16 + (shift - 1) * 8 + Int(number >> shift) - 8
     }
 
     /// The largest number in a range.
-    private static func end(of place: Int) -> UInt64 {
-      guard place >= 16 else { return UInt64(place) }
-      let shift = (place - 16) / 8 + 1
-      let start = UInt64((place - 16) % 8 + 8)
+    private static func end(of index: Int) -> UInt64 {
+      guard index >= 16 else { return UInt64(index) }
+      let shift = (index - 16) / 8 + 1
+      let start = UInt64((index - 16) % 8 + 8)
       return (start << shift) + ((1 << shift) - 1)
     }
   }

@@ -27,7 +27,7 @@ enum KeyDigest {
       work[12] ^= UInt64(end)
       if end == key.count { work[14] = ~work[14] }
       work.withUnsafeMutableBufferPointer { Self.mix(words, into: $0) }
-      for place in 0..<8 { state[place] ^= work[place] ^ work[place + 8] }
+      for index in 0..<8 { state[index] ^= work[index] ^ work[index + 8] }
     }
     return [0xFF] + (0..<16).map { UInt8(truncatingIfNeeded: state[$0 / 8] >> ($0 % 8 * 8)) }
   }

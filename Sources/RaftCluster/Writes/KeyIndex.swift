@@ -19,7 +19,7 @@ struct KeyIndex {
     }
 
     func home(of slot: UInt64) -> Int {
-      let hash = (slot & ~KeyIndex.placeMask) << self.sharedBits
+      let hash = (slot & ~KeyIndex.locationMask) << self.sharedBits
       return Int(hash.multipliedFullWidth(by: UInt64(self.slots.count)).high)
     }
 
@@ -30,7 +30,7 @@ struct KeyIndex {
     func position(of hash: UInt64, where matches: (UInt64) -> Bool) -> Int {
       var position = self.home(of: hash)
       while case let slot = self.slots[position], slot != 0,
-        slot ^ hash > KeyIndex.placeMask || !matches(slot & KeyIndex.placeMask)
+        slot ^ hash > KeyIndex.locationMask || !matches(slot & KeyIndex.locationMask)
       { position = self.after(position) }
       return position
     }
@@ -56,7 +56,7 @@ struct KeyIndex {
   }
 
   /// Locations are above 0, and at most this.
-  private static var placeMask: UInt64 { 1 << 36 - 1 }
+  private static var locationMask: UInt64 { 1 << 36 - 1 }
 
   private var shards: [Shard] = []
 
@@ -66,39 +66,39 @@ struct KeyIndex {
   static func hash(_ key: UnsafeRawBufferPointer) -> UInt64 {
     var hasher = Hasher()
     hasher.combine(bytes: key)
-    return UInt64(UInt(bitPattern: hasher.finalize())) << (64 - UInt.bitWidth) & ~Self.placeMask
+    return UInt64(UInt(bitPattern: hasher.finalize())) << (64 - UInt.bitWidth) & ~Self.locationMask
   }
 
   private func shard(of hash: UInt64) -> Int { Int(hash >> 56) & (self.shards.count - 1) }
 
-  func place(of hash: UInt64, where matches: (UInt64) -> Bool) -> UInt64? {
+  func index(of hash: UInt64, where matches: (UInt64) -> Bool) -> UInt64? {
     guard !self.shards.isEmpty else { return nil }
     let shard = self.shards[self.shard(of: hash)]
     let slot = shard.slots[shard.position(of: hash, where: matches)]
-    return slot == 0 ? nil : slot & Self.placeMask
+    return slot == 0 ? nil : slot & Self.locationMask
   }
 
   /// Adds a location, or replaces the one that matches.
-  mutating func set(_ place: UInt64, of hash: UInt64, replacing matches: (UInt64) -> Bool) {
+  mutating func set(_ index: UInt64, of hash: UInt64, replacing matches: (UInt64) -> Bool) {
     if self.shards.isEmpty { self.shards = [Shard(for: 0, sharedBits: 0)] }
     let number = self.shard(of: hash)
     let position = self.shards[number].position(of: hash, where: matches)
     if self.shards[number].slots[position] == 0 { self.shards[number].count += 1 }
-    self.shards[number].slots[position] = hash | place
+    self.shards[number].slots[position] = hash | index
     self.shards[number].resizeIfNeeded()
     guard self.shards.count == 1, case let whole = self.shards[0], whole.count > 8192 else {
       return
     }
     self.shards = (0..<256).map { _ in Shard(for: 32, sharedBits: 8) }
-    whole.visit { self.set($0 & Self.placeMask, of: $0 & ~Self.placeMask) { _ in false } }
+    whole.visit { self.set($0 & Self.locationMask, of: $0 & ~Self.locationMask) { _ in false } }
   }
 
   /// Removes a location, unless it was replaced.
-  mutating func remove(_ place: UInt64, of hash: UInt64) {
+  mutating func remove(_ index: UInt64, of hash: UInt64) {
     let number = self.shard(of: hash)
     let shard = self.shards[number]
     defer { withExtendedLifetime(shard) {} }
-    var gap = shard.position(of: hash) { $0 == place }
+    var gap = shard.position(of: hash) { $0 == index }
     guard shard.slots[gap] != 0 else { return }
     var next = shard.after(gap)
     while shard.slots[next] != 0 {

@@ -118,11 +118,11 @@ final class KeyTable: @unchecked Sendable {
       return digest.withUnsafeBytes { self.add(record, for: $0) }
     }
     let isSmall = record.weight <= Self.smallBytesMax
-    let place = (isSmall ? record.response : []).withUnsafeBytes {
+    let index = (isSmall ? record.response : []).withUnsafeBytes {
       self.append(
         .init(expiry: record.expiry, fingerprint: record.fingerprint, key: key, response: $0))
     }
-    self.index.set(place, of: KeyIndex.hash(key)) { self.entry(at: $0).key.elementsEqual(key) }
+    self.index.set(index, of: KeyIndex.hash(key)) { self.entry(at: $0).key.elementsEqual(key) }
     self.count += 1
     guard !isSmall, record.weight <= self.largeBytesMax / 4 else { return }
     var record = record
@@ -150,14 +150,14 @@ final class KeyTable: @unchecked Sendable {
 
   private func record(of key: UnsafeRawBufferPointer, at now: Timestamp) -> Record? {
     defer { withExtendedLifetime(self) {} }
-    let place = self.index.place(of: KeyIndex.hash(key)) {
+    let index = self.index.index(of: KeyIndex.hash(key)) {
       self.entry(at: $0).key.elementsEqual(key)
     }
-    guard let entry = place.map(self.entry), entry.expiry.time > now.nanoseconds else { return nil }
+    guard let entry = index.map(self.entry), entry.expiry.time > now.nanoseconds else { return nil }
     return (entry.response.isEmpty ? self.large[entry.expiry] : nil) ?? Record(entry)
   }
 
-  private static func place(_ page: Int, _ offset: Int) -> UInt64 {
+  private static func location(_ page: Int, _ offset: Int) -> UInt64 {
     UInt64(page + 1) << KeyPage.offsetBits | UInt64(offset)
   }
 
@@ -166,9 +166,9 @@ final class KeyTable: @unchecked Sendable {
     return page
   }
 
-  private func entry(at place: UInt64) -> KeyPage.Entry {
-    let offset = Int(place & (1 << KeyPage.offsetBits - 1))
-    return self.page(Int(place >> KeyPage.offsetBits) - 1).entry(at: offset).entry
+  private func entry(at index: UInt64) -> KeyPage.Entry {
+    let offset = Int(index & (1 << KeyPage.offsetBits - 1))
+    return self.page(Int(index >> KeyPage.offsetBits) - 1).entry(at: offset).entry
   }
 
   /// Appends an entry to the first lane that stays in order, and returns its location.
@@ -185,7 +185,7 @@ final class KeyTable: @unchecked Sendable {
       self.pages[number] = KeyPage(for: entry, byteCount: 256 + 8 * self.count)
       self.lanes[lane].pages.append(number)
     }
-    return Self.place(number, self.pages[number]?.append(entry) ?? 0)
+    return Self.location(number, self.pages[number]?.append(entry) ?? 0)
   }
 
   private func removeFirst(of lane: Int) {
@@ -194,7 +194,7 @@ final class KeyTable: @unchecked Sendable {
     defer { withExtendedLifetime(page) {} }
     let range = page.range
     let (entry, end) = page.entry(at: range.lowerBound)
-    self.index.remove(Self.place(number, range.lowerBound), of: KeyIndex.hash(entry.key))
+    self.index.remove(Self.location(number, range.lowerBound), of: KeyIndex.hash(entry.key))
     if entry.response.isEmpty { self.discardResponse(entry.expiry) }
     self.count -= 1
     self.pages[number]?.range = end..<range.upperBound

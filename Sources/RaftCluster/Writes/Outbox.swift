@@ -312,8 +312,8 @@ final class Outbox: Sendable {
   func finishBatch(_ number: UInt64, _ serials: [UInt64], rejection: ClusterError?) {
     let now = self.clock.now()
     self.update { state in
-      if let place = state.inFlight.firstIndex(where: { $0.number == number }),
-        case let flight = state.inFlight.remove(at: place), rejection == nil
+      if let index = state.inFlight.firstIndex(where: { $0.number == number }),
+        case let flight = state.inFlight.remove(at: index), rejection == nil
       {
         state.path.responded(to: flight.sentAt, at: now)
         state.path.delivered(

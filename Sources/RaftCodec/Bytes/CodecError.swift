@@ -52,35 +52,35 @@ public struct CodecError: Error, Hashable, Sendable {
 extension CodecError: CustomStringConvertible {
   /// The value, its offset, the reason, and advice.
   public var description: String {
-    let place = "\(self.what) at byte \(self.offset)"
+    let location = "\(self.what) at byte \(self.offset)"
     switch self.reason {
     case .truncated(let needed, let available):
-      return "\(place): \(needed) bytes are needed, but only \(available) are present"
+      return "\(location): \(needed) bytes are needed, but only \(available) are present"
     case .trailingBytes(let count):
-      return "\(place): \(count) bytes are left over behind it"
+      return "\(location): \(count) bytes are left over behind it"
     case .wrongMagic(let found):
-      return "\(place): the format's magic is missing, found 0x\(String(found, radix: 16))"
+      return "\(location): the format's magic is missing, found 0x\(String(found, radix: 16))"
     case .unsupportedVersion(let version, let newestKnown):
       return """
-        \(place): written in version \(version) of the format, this build knows versions up to \
+        \(location): written in version \(version) of the format, this build knows versions up to \
         \(newestKnown): upgrade this node
         """
     case .unknownValue(let value):
-      return "\(place): this build does not know the kind \(value): upgrade this node"
+      return "\(location): this build does not know the kind \(value): upgrade this node"
     case .reservedBits(let bits):
       return """
-        \(place): bits 0x\(String(bits, radix: 16)) are set, which this build does not know: \
+        \(location): bits 0x\(String(bits, radix: 16)) are set, which this build does not know: \
         upgrade this node
         """
     case .wrongChecksum(let stated, let computed):
       return """
-        \(place): the checksum is 0x\(String(computed, radix: 16)) and not \
+        \(location): the checksum is 0x\(String(computed, radix: 16)) and not \
         0x\(String(stated, radix: 16)) as stated: the bytes were changed
         """
     case .tooLong(let length, let maximum):
-      return "\(place): \(length) is more than the \(maximum) that are allowed"
+      return "\(location): \(length) is more than the \(maximum) that are allowed"
     case .invalid(let explanation):
-      return "\(place): \(explanation)"
+      return "\(location): \(explanation)"
     }
   }
 }

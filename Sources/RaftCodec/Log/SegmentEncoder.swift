@@ -49,10 +49,10 @@ public struct SegmentEncoder: Sendable {
   ///
   /// - Precondition: the position is an earlier value of ``position``, not before the last one
   ///   noted.
-  public mutating func noteSynced(through place: SegmentPosition) {
+  public mutating func noteSynced(through location: SegmentPosition) {
     precondition(
-      place.offset >= self.synced.offset && place.offset <= self.position.offset,
-      "synced through \(place), after \(self.synced) and before \(self.position)")
-    self.synced = place
+      location.offset >= self.synced.offset && location.offset <= self.position.offset,
+      "synced through \(location), after \(self.synced) and before \(self.position)")
+    self.synced = location
   }
 }

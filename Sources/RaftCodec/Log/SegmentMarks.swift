@@ -50,8 +50,8 @@ public struct SegmentMarks: Hashable, Sendable {
 
   /// The position of the mark at which to search for this entry; `nil` if it is before all marks.
   public func place(of index: LogIndex) -> Int? {
-    let place = self.list.partitioningIndex { $0.first > index }
-    return place == 0 ? nil : place - 1
+    let position = self.list.partitioningIndex { $0.first > index }
+    return position == 0 ? nil : position - 1
   }
 
   /// Whether the marks are equal.

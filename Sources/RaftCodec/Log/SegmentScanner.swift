@@ -128,11 +128,11 @@ public struct SegmentScanner: Sendable {
   private mutating func follows(_ header: RecordHeader) -> Bool {
     guard header.sequence == self.position.nextSequence,
       header.previousChecksum == self.position.checksum,
-      let place = self.boundaries.firstIndex(where: { $0.offset >= header.syncedEnd }),
-      self.boundaries[place].offset == header.syncedEnd,
-      self.boundaries[place].checksum == header.syncedChecksum
+      let index = self.boundaries.firstIndex(where: { $0.offset >= header.syncedEnd }),
+      self.boundaries[index].offset == header.syncedEnd,
+      self.boundaries[index].checksum == header.syncedChecksum
     else { return false }
-    self.boundaries.removeFirst(place)
+    self.boundaries.removeFirst(index)
     return true
   }
 

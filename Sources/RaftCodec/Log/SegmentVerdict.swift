@@ -36,14 +36,14 @@ extension SegmentVerdict: CustomStringConvertible {
       "the records end before \(end)"
     case .torn(let end, let leftover):
       "the records end before \(end), an unfinished write reaches to byte \(leftover)"
-    case .damaged(let place, let reason, .laterRecord(let witness)):
-      "the records are corrupt from \(place) on (\(reason)): the record at byte \(witness) states "
+    case .damaged(let index, let reason, .laterRecord(let witness)):
+      "the records are corrupt from \(index) on (\(reason)): the record at byte \(witness) states "
         + "that they were synced"
-    case .damaged(let place, let reason, .nextSegment):
-      "the records are corrupt from \(place) on (\(reason)): the next segment states that they "
+    case .damaged(let index, let reason, .nextSegment):
+      "the records are corrupt from \(index) on (\(reason)): the next segment states that they "
         + "were synced"
-    case .unreadable(let place, let reason):
-      "the record \(place) cannot be read by this build: \(reason)"
+    case .unreadable(let index, let reason):
+      "the record \(index) cannot be read by this build: \(reason)"
     }
   }
 }

@@ -10,13 +10,13 @@ struct SegmentWindow: Sendable {
   var end: Int { self.offset + self.bytes.count }
 
   /// The index in ``bytes`` of this offset in the file; `nil` unless all `count` bytes are present.
-  func index(of place: Int, count: Int) -> Int? {
-    place >= self.offset && place + count <= self.end ? place - self.offset : nil
+  func index(of index: Int, count: Int) -> Int? {
+    index >= self.offset && index + count <= self.end ? index - self.offset : nil
   }
 
   /// Notes the requested bytes.
-  mutating func ask(from place: Int, upTo end: Int) -> Range<Int> {
-    self.asked = place..<end
+  mutating func ask(from index: Int, upTo end: Int) -> Range<Int> {
+    self.asked = index..<end
     return self.asked
   }
 

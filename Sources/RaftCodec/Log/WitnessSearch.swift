@@ -50,11 +50,11 @@ struct WitnessSearch: Sendable {
     let last = window.end - RecordHeader.size
     let start = self.next
     let found = window.bytes.withUnsafeBytes { bytes -> Int? in
-      var place = start
-      while place <= last {
-        let word = bytes.loadUnaligned(fromByteOffset: place - window.offset, as: UInt32.self)
-        if UInt32(littleEndian: word) == RecordHeader.magic { return place }
-        place += RecordHeader.alignment
+      var index = start
+      while index <= last {
+        let word = bytes.loadUnaligned(fromByteOffset: index - window.offset, as: UInt32.self)
+        if UInt32(littleEndian: word) == RecordHeader.magic { return index }
+        index += RecordHeader.alignment
       }
       return nil
     }
@@ -65,35 +65,35 @@ struct WitnessSearch: Sendable {
     return found
   }
 
-  private mutating func examine(_ place: Int, in window: SegmentWindow, length: Int) {
-    let index = place - window.offset
+  private mutating func examine(_ position: Int, in window: SegmentWindow, length: Int) {
+    let index = position - window.offset
     guard
-      let header = try? RecordHeader(at: index, of: window.bytes, offset: place, salt: self.salt)
+      let header = try? RecordHeader(at: index, of: window.bytes, offset: position, salt: self.salt)
     else {
-      self.noteUnfinishedHeader(at: place, in: window)
+      self.noteUnfinishedHeader(at: position, in: window)
       return
     }
     guard header.sequence >= self.failure.nextSequence else { return }
     if header.syncedEnd > self.failure.offset {
-      self.witness = place
+      self.witness = position
     } else {
-      self.noteLeftover(through: min(length, place + header.recordLength))
+      self.noteLeftover(through: min(length, position + header.recordLength))
     }
   }
 
   /// Treats an incomplete header as part of an unfinished write.
   ///
   /// Headers of a former use of the file have smaller sequences.
-  private mutating func noteUnfinishedHeader(at place: Int, in window: SegmentWindow) {
-    let index = place - window.offset
+  private mutating func noteUnfinishedHeader(at position: Int, in window: SegmentWindow) {
+    let index = position - window.offset
     let (sequence, offset) = window.bytes.withUnsafeBytes {
       (
         UInt64(littleEndian: $0.loadUnaligned(fromByteOffset: index + 8, as: UInt64.self)),
         UInt64(littleEndian: $0.loadUnaligned(fromByteOffset: index + 24, as: UInt64.self))
       )
     }
-    if sequence >= self.failure.nextSequence, offset == UInt64(place) {
-      self.noteLeftover(through: place + RecordHeader.size)
+    if sequence >= self.failure.nextSequence, offset == UInt64(position) {
+      self.noteLeftover(through: position + RecordHeader.size)
     }
   }
 

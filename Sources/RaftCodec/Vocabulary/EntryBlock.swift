@@ -46,12 +46,12 @@ public struct EntryBlock: Sendable {
     self.start(of: self.offsets.lowerBound)..<Int(self.ends[self.offsets.upperBound - 1])
   }
 
-  /// The payload of an entry; `place` counts from the block's first entry.
+  /// The payload of an entry; `index` counts from the block's first entry.
   ///
   /// - Precondition: the block has that many entries.
-  public func payload(at place: Int) -> ArraySlice<UInt8> {
-    precondition(place >= 0 && place < self.run.count, "payload \(place) of \(self.run)")
-    let offset = self.offsets.lowerBound + place
+  public func payload(at index: Int) -> ArraySlice<UInt8> {
+    precondition(index >= 0 && index < self.run.count, "payload \(index) of \(self.run)")
+    let offset = self.offsets.lowerBound + index
     return self.bytes[self.start(of: offset)..<Int(self.ends[offset])]
   }
 

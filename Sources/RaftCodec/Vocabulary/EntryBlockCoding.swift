@@ -102,10 +102,10 @@ extension ByteReader {
     let range = try self.skip(4 * count, "the payloads' ends")
     let ends = self.bytes.withUnsafeBytes { bytes in
       [UInt32](unsafeUninitializedCapacity: count) { ends, initialized in
-        for place in 0..<count {
+        for index in 0..<count {
           let end = bytes.loadUnaligned(
-            fromByteOffset: range.lowerBound + 4 * place, as: UInt32.self)
-          (ends.baseAddress! + place).initialize(to: UInt32(littleEndian: end))
+            fromByteOffset: range.lowerBound + 4 * index, as: UInt32.self)
+          (ends.baseAddress! + index).initialize(to: UInt32(littleEndian: end))
         }
         initialized = count
       }

@@ -17,9 +17,9 @@ extension Engine {
   /// Sends a heartbeat to each peer that has all entries and does not know the commit index.
   mutating func tellCommit(_ lead: inout Leadership) {
     self.commitNoticeDue = nil
-    for place in lead.progress.indices
-    where lead.progress[place].needsCommitNotice(self.committed?.index) {
-      self.sendHeartbeat(to: place, &lead)
+    for index in lead.progress.indices
+    where lead.progress[index].needsCommitNotice(self.committed?.index) {
+      self.sendHeartbeat(to: index, &lead)
     }
   }
 
@@ -27,10 +27,10 @@ extension Engine {
   /// there, until it has been sent a commit index that covers the whole log.
   mutating func commitAwaited(at peer: NodeID, byWriters: Bool) {
     self.withLeaderState { engine, lead in
-      guard let place = lead.place(of: peer) else { return }
+      guard let index = lead.index(of: peer) else { return }
       let end = engine.log.last.nextIndex
-      lead.progress[place].awaitedEnd = max(
-        lead.progress[place].awaitedEnd, byWriters ? end.next : end)
+      lead.progress[index].awaitedEnd = max(
+        lead.progress[index].awaitedEnd, byWriters ? end.next : end)
       lead.isCommitAwaited = true
       if !byWriters { engine.tellWaitingPeers(&lead) }
     }
@@ -38,15 +38,15 @@ extension Engine {
 
   private mutating func tellWaitingPeers(_ lead: inout Leadership) {
     lead.isCommitAwaited = false
-    for place in lead.progress.indices where lead.progress[place].awaitedEnd > 0 {
-      if lead.progress[place].needsCommitNotice(self.committed?.index) {
-        self.sendHeartbeat(to: place, &lead)
+    for index in lead.progress.indices where lead.progress[index].awaitedEnd > 0 {
+      if lead.progress[index].needsCommitNotice(self.committed?.index) {
+        self.sendHeartbeat(to: index, &lead)
       }
-      let end = max(lead.progress[place].awaitedEnd, self.log.last.nextIndex)
-      if lead.progress[place].committedSent.nextIndex < end {
+      let end = max(lead.progress[index].awaitedEnd, self.log.last.nextIndex)
+      if lead.progress[index].committedSent.nextIndex < end {
         lead.isCommitAwaited = true
       } else {
-        lead.progress[place].awaitedEnd = 0
+        lead.progress[index].awaitedEnd = 0
       }
     }
   }

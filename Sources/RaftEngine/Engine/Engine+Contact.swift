@@ -6,9 +6,9 @@ extension Engine {
   @inline(__always)
   package func contact(to id: NodeID) -> Contact {
     var incarnation = self.effective?.incarnation(of: id)
-    if incarnation == nil, !self.leaderships.isEmpty, let place = self.leaderships[0].place(of: id)
+    if incarnation == nil, !self.leaderships.isEmpty, let index = self.leaderships[0].index(of: id)
     {
-      incarnation = self.leaderships[0].progress[place].incarnation
+      incarnation = self.leaderships[0].progress[index].incarnation
     }
     return Contact(
       cluster: self.cluster, sender: self.id, senderIncarnation: self.incarnation, receiver: id,

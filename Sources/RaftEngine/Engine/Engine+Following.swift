@@ -24,7 +24,7 @@ extension Engine {
       self.respond(ticket, .append(.higherVote(self.vote)))
       return
     }
-    for place in runs.indices where !self.acceptsEntryKind(runs[place].kind) {
+    for index in runs.indices where !self.acceptsEntryKind(runs[index].kind) {
       self.stopForRole(ticket)
       return
     }
@@ -46,9 +46,9 @@ extension Engine {
         return
       }
     }
-    for place in runs.indices {
-      guard self.appendMissingEntries(runs[place]) else {
-        self.diverged(at: runs[place].firstLogID, ticket)
+    for index in runs.indices {
+      guard self.appendMissingEntries(runs[index]) else {
+        self.diverged(at: runs[index].firstLogID, ticket)
         return
       }
     }

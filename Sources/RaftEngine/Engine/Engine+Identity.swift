@@ -7,26 +7,26 @@ extension Engine {
   /// Only the incarnation in the membership counts. If the membership names none, the first one
   /// that responded to this leader counts, and the leader adds it to the membership.
   mutating func acceptIncarnation(
-    _ incarnation: Incarnation?, at place: Int, _ lead: inout Leadership
+    _ incarnation: Incarnation?, at index: Int, _ lead: inout Leadership
   ) -> Bool {
-    if let known = lead.progress[place].incarnation, known != incarnation {
-      lead.progress[place].replacedBy = incarnation
+    if let known = lead.progress[index].incarnation, known != incarnation {
+      lead.progress[index].replacedBy = incarnation
       return false
     }
-    if lead.progress[place].reportedIncarnation == nil, incarnation != nil {
+    if lead.progress[index].reportedIncarnation == nil, incarnation != nil {
       lead.hasUnrecordedIncarnations = true
     }
-    lead.progress[place].reportedIncarnation = incarnation
-    lead.progress[place].replacedBy = nil
+    lead.progress[index].reportedIncarnation = incarnation
+    lead.progress[index].replacedBy = nil
     return true
   }
 
   /// Records that the peer runs as a different incarnation than expected: its data was replaced.
   mutating func contactRejected(by peer: NodeID, reached incarnation: Incarnation) {
-    guard self.isLeader, let place = self.leaderships[0].place(of: peer),
-      let known = self.leaderships[0].progress[place].incarnation, known != incarnation
+    guard self.isLeader, let index = self.leaderships[0].index(of: peer),
+      let known = self.leaderships[0].progress[index].incarnation, known != incarnation
     else { return }
-    self.leaderships[0].progress[place].replacedBy = incarnation
+    self.leaderships[0].progress[index].replacedBy = incarnation
   }
 
   /// The membership with the incarnations of all members that have responded to this leader.

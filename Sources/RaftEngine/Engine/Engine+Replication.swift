@@ -13,8 +13,8 @@ extension Engine {
         || progress.differs(from: member.incarnation)
     }
     for member in members where member.id != self.id {
-      if let place = lead.progress.firstIndex(where: { $0.id == member.id }) {
-        lead.progress[place].memberIncarnation = member.incarnation
+      if let index = lead.progress.firstIndex(where: { $0.id == member.id }) {
+        lead.progress[index].memberIncarnation = member.incarnation
         continue
       }
       self.lastSessionNumber += 1
@@ -25,8 +25,8 @@ extension Engine {
           next: next, role: member.role))
     }
     lead.progress.sort { $0.id < $1.id }
-    for place in lead.progress.indices {
-      lead.progress[place].isVoter = self.effective?.isVoter(lead.progress[place].id) ?? false
+    for index in lead.progress.indices {
+      lead.progress[index].isVoter = self.effective?.isVoter(lead.progress[index].id) ?? false
     }
   }
 
@@ -36,17 +36,17 @@ extension Engine {
     guard let membership = self.effective, let index = self.membership.effective.logID?.index
     else { return }
     let until = self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
-    for place in lead.progress.indices
-    where !membership.isMember(lead.progress[place].id) {
-      lead.progress[place].removed(at: index, until: until)
+    for position in lead.progress.indices
+    where !membership.isMember(lead.progress[position].id) {
+      lead.progress[position].removed(at: index, until: until)
     }
     self.dropRemovedPeers(&lead)
   }
 
   /// Stops tracking removed peers that know of their removal, or whose deadline has passed.
   mutating func dropRemovedPeers(_ lead: inout Leadership) {
-    for place in lead.progress.indices.reversed() where lead.progress[place].pendingRemoval != nil {
-      if lead.progress[place].canBeDropped(at: self.now) { lead.progress.remove(at: place) }
+    for index in lead.progress.indices.reversed() where lead.progress[index].pendingRemoval != nil {
+      if lead.progress[index].canBeDropped(at: self.now) { lead.progress.remove(at: index) }
     }
   }
 
@@ -60,8 +60,8 @@ extension Engine {
   /// Sends each peer the entries that it may get now; `parcel` describes the newest ones, if one
   /// append can carry all of them.
   mutating func replicate(_ lead: inout Leadership, parcel: ProposedRange? = nil) {
-    for place in lead.progress.indices {
-      self.send(to: place, &lead, parcel: parcel)
+    for index in lead.progress.indices {
+      self.send(to: index, &lead, parcel: parcel)
     }
     // If the appends carried the commit index to all peers, no commit notice is needed.
     if self.commitNoticeDue != nil, !lead.needsCommitNotice(self.committed?.index) {
@@ -73,49 +73,49 @@ extension Engine {
   ///
   /// Without quorum contact, a leader sends heartbeats only, since its followers must be free to
   /// elect another (openraft#2080).
-  private mutating func send(to place: Int, _ lead: inout Leadership, parcel: ProposedRange? = nil)
+  private mutating func send(to index: Int, _ lead: inout Leadership, parcel: ProposedRange? = nil)
   {
-    guard lead.progress[place].next < self.log.last.nextIndex else { return }
+    guard lead.progress[index].next < self.log.last.nextIndex else { return }
     guard self.hasContact(since: lead.contact) else { return }
-    while self.canSend(to: place, &lead), let last = self.sendable(to: place, &lead),
-      lead.progress[place].next <= last
+    while self.canSend(to: index, &lead), let last = self.sendable(to: index, &lead),
+      lead.progress[index].next <= last
     {
-      let next = lead.progress[place].next
+      let next = lead.progress[index].next
       guard next >= self.log.first else {
-        let id = lead.progress[place].id
+        let id = lead.progress[index].id
         if !lead.snapshotQueue.contains(id) { lead.snapshotQueue.append(id) }
         self.sendSnapshots(&lead)
         return
       }
       let message = self.nextMessage()
-      let through = lead.progress[place].sendEnd(
+      let through = lead.progress[index].sendEnd(
         of: last, entriesMax: self.configuration.appendEntriesMax)
       // The engine knows the size of new entries only. Witnesses get them without payloads.
       var byteCount: Int?
       if let parcel, parcel.first == next, parcel.last == through,
-        lead.progress[place].role == .replica,
+        lead.progress[index].role == .replica,
         self.configuration.appendWindow > 0
-          || parcel.byteCount <= lead.progress[place].path.byteLimit
+          || parcel.byteCount <= lead.progress[index].path.byteLimit
       {
         byteCount = parcel.byteCount
       }
       let header = AppendHeader(
         vote: self.vote, previous: self.log.logID(before: next),
         committed: self.committed, promise: self.promiseAsked(since: lead.contact),
-        session: lead.progress[place].session)
-      lead.progress[place].sent(
+        session: lead.progress[index].session)
+      lead.progress[index].sent(
         through: through, byteCount: byteCount, committed: self.committed?.index,
         message: message, at: self.now)
       self.instructions.append(
         .sendAppend(
-          to: lead.progress[place].id, through: through, message: message, header,
+          to: lead.progress[index].id, through: through, message: message, header,
           isSized: byteCount != nil))
     }
   }
 
   @inline(__always)
-  func canSend(to place: Int, _ lead: inout Leadership) -> Bool {
-    lead.progress[place].canSend(
+  func canSend(to index: Int, _ lead: inout Leadership) -> Bool {
+    lead.progress[index].canSend(
       window: self.configuration.appendWindow, bytesMax: self.configuration.inflightBytesMax,
       at: self.now)
   }
@@ -127,15 +127,15 @@ extension Engine {
   package mutating func isEveryWindowFull() -> Bool {
     guard !self.leaderships.isEmpty else { return false }
     var isFull = false
-    for place in self.leaderships[0].progress.indices
-    where self.leaderships[0].progress[place].isVoter {
+    for index in self.leaderships[0].progress.indices
+    where self.leaderships[0].progress[index].isVoter {
       guard
-        !self.leaderships[0].progress[place].canSend(
+        !self.leaderships[0].progress[index].canSend(
           window: self.configuration.appendWindow, bytesMax: self.configuration.inflightBytesMax,
           at: self.now)
       else { return false }
       // A peer in backoff or receiving a snapshot has no appends in flight, so it delays no write.
-      if !self.leaderships[0].progress[place].inflight.isEmpty { isFull = true }
+      if !self.leaderships[0].progress[index].inflight.isEmpty { isFull = true }
     }
     return isFull
   }
@@ -143,19 +143,19 @@ extension Engine {
   /// The byte limit for an append to this peer whose size the engine does not know.
   package mutating func appendBytesMax(to id: NodeID) -> Int {
     guard self.configuration.appendWindow == 0, !self.leaderships.isEmpty,
-      let place = self.leaderships[0].place(of: id)
+      let index = self.leaderships[0].index(of: id)
     else { return self.configuration.appendBytesMax }
     return min(
-      self.configuration.appendBytesMax, self.leaderships[0].progress[place].path.byteLimit)
+      self.configuration.appendBytesMax, self.leaderships[0].progress[index].path.byteLimit)
   }
 
   /// Records the size of a sent append, and sends the next one if the window has room.
   mutating func appendSent(through last: LogIndex, byteCount: Int, _ sent: SentRequest) {
-    guard let place = self.place(of: sent) else { return }
+    guard let index = self.index(of: sent) else { return }
     self.withLeaderState { engine, lead in
-      lead.progress[place].recordAppendSize(
+      lead.progress[index].recordAppendSize(
         through: last, byteCount: byteCount, message: sent.message)
-      engine.send(to: place, &lead)
+      engine.send(to: index, &lead)
     }
   }
 
@@ -173,9 +173,9 @@ extension Engine {
     guard var lead = self.takeLeaderState() else { return }
     let isReading = lead.readRound != nil || !lead.reads.isEmpty
     if isReading { lead.beginReadRound(after: self.lastMessageNumber, at: self.now) }
-    for place in lead.progress.indices
-    where isWanted || isReading || !self.isFresh(lead.progress[place].acknowledgedAt) {
-      self.sendHeartbeat(to: place, &lead)
+    for index in lead.progress.indices
+    where isWanted || isReading || !self.isFresh(lead.progress[index].acknowledgedAt) {
+      self.sendHeartbeat(to: index, &lead)
     }
     self.restoreLeaderState(consume lead)
   }
@@ -191,34 +191,34 @@ extension Engine {
   /// only entries known to match (transcript `commit-only-what-is-proven`).
   ///
   /// Without quorum contact it is a probe: it asks for no promise.
-  mutating func sendHeartbeat(to place: Int, _ lead: inout Leadership, promise: Int64? = nil) {
-    let matched = lead.progress[place].matched.flatMap { self.log.logID(at: $0) }
+  mutating func sendHeartbeat(to index: Int, _ lead: inout Leadership, promise: Int64? = nil) {
+    let matched = lead.progress[index].matched.flatMap { self.log.logID(at: $0) }
     let header = AppendHeader(
-      vote: self.vote, previous: matched ?? self.lostPosition(of: lead.progress[place]),
+      vote: self.vote, previous: matched ?? self.lostPosition(of: lead.progress[index]),
       committed: self.committed,
       promise: promise ?? self.promiseAsked(since: lead.contact),
-      session: lead.progress[place].session)
+      session: lead.progress[index].session)
     let message = self.nextMessage()
-    lead.progress[place].told(
+    lead.progress[index].told(
       committed: self.committed?.index, proving: matched?.index, message: message)
     self.instructions.append(
-      .sendHeartbeat(to: lead.progress[place].id, message: message, header))
+      .sendHeartbeat(to: lead.progress[index].id, message: message, header))
   }
 
   mutating func appendResponded(
     _ outcome: AppendOutcome, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
     if case .higherVote(let vote) = outcome {
-      if self.place(of: sent) != nil { self.handleHigherVote(vote) }
+      if self.index(of: sent) != nil { self.handleHigherVote(vote) }
       return
     }
-    guard let place = self.place(of: sent), !self.leaderships[0].progress[place].hasLostData else {
+    guard let index = self.index(of: sent), !self.leaderships[0].progress[index].hasLostData else {
       return
     }
     var isAdmitted = false
     self.withLeaderState { engine, lead in
-      isAdmitted = engine.acceptIncarnation(incarnation, at: place, &lead)
-      if isAdmitted { engine.appendResponded(outcome, sent, place, &lead) }
+      isAdmitted = engine.acceptIncarnation(incarnation, at: index, &lead)
+      if isAdmitted { engine.appendResponded(outcome, sent, index, &lead) }
     }
     if isAdmitted {
       self.transferIfNotVoter()
@@ -229,34 +229,34 @@ extension Engine {
 
   /// Handles an append response of the current session and the expected incarnation.
   private mutating func appendResponded(
-    _ outcome: AppendOutcome, _ sent: SentRequest, _ place: Int, _ lead: inout Leadership
+    _ outcome: AppendOutcome, _ sent: SentRequest, _ index: Int, _ lead: inout Leadership
   ) {
-    lead.progress[place].acknowledged(sent)
+    lead.progress[index].acknowledged(sent)
     if self.configuration.appendWindow == 0 {
-      lead.progress[place].measure(
+      lead.progress[index].measure(
         sent, at: self.now, slack: self.configuration.appendLostAfter / 4)
     }
     switch outcome {
     case .matched(let logID):
       // Ignores a match at a position that this log does not have; no correct peer reports one.
       guard self.matchesLog(logID) else { break }
-      lead.progress[place].matched(
+      lead.progress[index].matched(
         through: logID?.index, message: sent.message, messages: self.lastMessageNumber)
-      self.chooseNextProbe(place, &lead)
+      self.chooseNextProbe(index, &lead)
     case .conflict(let rejected, let hint):
-      if let rejected { self.handleConflict(rejected, hint: hint, place, sent, &lead) }
+      if let rejected { self.handleConflict(rejected, hint: hint, index, sent, &lead) }
     case .higherVote:
       break
     }
-    lead.progress[place].promised(
-      until: self.promiseEnd(sent, matched: lead.progress[place].matched))
+    lead.progress[index].promised(
+      until: self.promiseEnd(sent, matched: lead.progress[index].matched))
     self.renewContact(&lead)
     // Only a match beyond the commit index can advance it.
-    if lead.progress[place].matched.nextIndex > self.committed.nextIndex { self.commit(&lead) }
+    if lead.progress[index].matched.nextIndex > self.committed.nextIndex { self.commit(&lead) }
     self.recordIncarnationsIfComplete(&lead)
     // A commit can change the members, so the peer's index is looked up again.
-    if let place = lead.place(of: sent) {
-      self.send(to: place, &lead)
+    if let index = lead.index(of: sent) {
+      self.send(to: index, &lead)
       if lead.hasWitnesses, self.dependsOnOthersForWitnesses() { self.replicate(&lead) }
       self.announceCommit(&lead)
       self.dropRemovedPeers(&lead)
@@ -274,47 +274,47 @@ extension Engine {
   /// Handles a rejected append: the peer lacks the position before the entries; `hint` is the last
   /// position where the logs can match.
   private mutating func handleConflict(
-    _ rejected: LogID, hint: LogID?, _ place: Int, _ sent: SentRequest, _ lead: inout Leadership
+    _ rejected: LogID, hint: LogID?, _ index: Int, _ sent: SentRequest, _ lead: inout Leadership
   ) {
-    if lead.progress[place].isReversion(of: rejected.index, message: sent.message),
+    if lead.progress[index].isReversion(of: rejected.index, message: sent.message),
       self.matchesLog(rejected)
     {
-      self.handleLogReversion(place, &lead)
+      self.handleLogReversion(index, &lead)
       return
     }
     let candidate = hint.flatMap {
       self.log.lastLogID(notAfter: $0.index, ledAtMost: $0.leader)
     }
-    _ = lead.progress[place].rejected(
+    _ = lead.progress[index].rejected(
       rejected.index, candidate: candidate?.index, isCommon: candidate == hint,
       message: sent.message)
-    self.chooseNextProbe(place, &lead)
+    self.chooseNextProbe(index, &lead)
   }
 
   /// Chooses the next index to probe while the search for the match index continues.
   @inline(__always)
-  private mutating func chooseNextProbe(_ place: Int, _ lead: inout Leadership) {
-    guard lead.progress[place].searchEnd != nil else { return }
-    lead.progress[place].chooseNextProbe(in: self.log)
+  private mutating func chooseNextProbe(_ index: Int, _ lead: inout Leadership) {
+    guard lead.progress[index].searchEnd != nil else { return }
+    lead.progress[index].chooseNextProbe(in: self.log)
   }
 
   /// Handles a peer that has lost entries which it had acknowledged.
-  private mutating func handleLogReversion(_ place: Int, _ lead: inout Leadership) {
+  private mutating func handleLogReversion(_ index: Int, _ lead: inout Leadership) {
     switch self.configuration.logReversion {
-    case .refused: lead.progress[place].lostData()
-    case .allowed: self.resetProgress(place, &lead)
+    case .refused: lead.progress[index].lostData()
+    case .allowed: self.resetProgress(index, &lead)
     }
   }
 
   /// Resets a peer's progress in a new session, as if it were new; the commit index is unchanged.
-  mutating func resetProgress(_ place: Int, _ lead: inout Leadership) {
+  mutating func resetProgress(_ index: Int, _ lead: inout Leadership) {
     guard let last = self.log.last else { return }
     self.lastSessionNumber += 1
-    let isVoter = lead.progress[place].isVoter
-    lead.progress[place] = lead.progress[place].resetting(
+    let isVoter = lead.progress[index].isVoter
+    lead.progress[index] = lead.progress[index].resetting(
       session: self.lastSessionNumber, next: last.index)
-    lead.progress[place].isVoter = isVoter
-    self.send(to: place, &lead)
+    lead.progress[index].isVoter = isVoter
+    self.send(to: index, &lead)
   }
 
   mutating func reversionAllowed(_ peer: NodeID, _ ticket: Ticket) {
@@ -322,30 +322,30 @@ extension Engine {
       self.respond(ticket, .reversionRejected(.notLeader))
       return
     }
-    guard let place = lead.progress.firstIndex(where: { $0.id == peer }),
-      lead.progress[place].hasLostData
+    guard let index = lead.progress.firstIndex(where: { $0.id == peer }),
+      lead.progress[index].hasLostData
     else {
       self.respond(ticket, .reversionRejected(.nothingLost(peer)))
       self.restoreLeaderState(consume lead)
       return
     }
-    self.resetProgress(place, &lead)
+    self.resetProgress(index, &lead)
     self.respond(ticket, .reversionAllowed)
     self.restoreLeaderState(consume lead)
   }
 
   mutating func peerFailed(_ failure: PeerFailure, _ sent: SentRequest) {
-    guard let place = self.place(of: sent), var lead = self.takeLeaderState() else { return }
-    let progress = lead.progress[place]
+    guard let index = self.index(of: sent), var lead = self.takeLeaderState() else { return }
+    let progress = lead.progress[index]
     if progress.state == .snapshotting(message: sent.message)
       || progress.inflight.contains(where: { $0.message == sent.message })
     {
-      lead.progress[place].failed(
+      lead.progress[index].failed(
         failure, message: sent.message, at: self.now, .init(self.configuration))
-      self.send(to: place, &lead)
+      self.send(to: index, &lead)
       self.sendSnapshots(&lead)
     } else {
-      lead.progress[place].recordFailure(failure, message: sent.message)
+      lead.progress[index].recordFailure(failure, message: sent.message)
     }
     self.restoreLeaderState(consume lead)
   }

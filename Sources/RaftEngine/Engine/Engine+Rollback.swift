@@ -46,10 +46,10 @@ extension Engine {
   /// that has it. Those members had followed no later leader, and they reject every candidate that
   /// requested votes before the rollback, because its log lacks the fence.
   mutating func refillRolledBackPeers(_ lead: inout Leadership) {
-    for place in lead.progress.indices where lead.progress[place].hasLostData {
-      guard let fence = lead.progress[place].refillFence else {
+    for index in lead.progress.indices where lead.progress[index].hasLostData {
+      guard let fence = lead.progress[index].refillFence else {
         guard lead.transfer == nil else { continue }
-        lead.progress[place].refillFence = self.log.last.nextIndex
+        lead.progress[index].refillFence = self.log.last.nextIndex
         self.append(
           kind: .blank, count: 1, byteCount: 0, timestamp: self.lastTimestamp, membership: nil,
           &lead)
@@ -60,7 +60,7 @@ extension Engine {
           (id == self.id ? self.io.durable : lead.matched(of: id)).nextIndex <= fence
         } == true
       }
-      if !couldElect { self.resetProgress(place, &lead) }
+      if !couldElect { self.resetProgress(index, &lead) }
     }
   }
 }

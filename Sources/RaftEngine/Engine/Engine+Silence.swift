@@ -132,8 +132,8 @@ extension Engine {
       $0.upperBound == self.lastMessageNumber ? $0.lowerBound : nil
     }
     let first = before ?? self.lastMessageNumber
-    for place in lead.progress.indices where self.isPresent(lead.progress[place].id) {
-      self.sendHeartbeat(to: place, &lead, promise: isQuorumPresent ? Silence.offer : 0)
+    for index in lead.progress.indices where self.isPresent(lead.progress[index].id) {
+      self.sendHeartbeat(to: index, &lead, promise: isQuorumPresent ? Silence.offer : 0)
     }
     (self.isHeartbeatDue, self.commitNoticeDue) = (false, nil)
     (self.silence.offers, self.silence.vote) = (first...self.lastMessageNumber, self.vote)

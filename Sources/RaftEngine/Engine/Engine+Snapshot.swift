@@ -235,30 +235,30 @@ extension Engine {
   mutating func snapshotResponded(
     _ vote: Vote, through logID: LogID, _ sent: SentRequest, by incarnation: Incarnation?
   ) {
-    guard let place = self.place(of: sent) else { return }
+    guard let index = self.index(of: sent) else { return }
     guard vote == self.vote else {
       self.peerFailed(.remote, sent)
       self.handleHigherVote(vote)
       return
     }
-    guard !self.leaderships[0].progress[place].hasLostData, var lead = self.takeLeaderState() else {
+    guard !self.leaderships[0].progress[index].hasLostData, var lead = self.takeLeaderState() else {
       return
     }
-    guard self.acceptIncarnation(incarnation, at: place, &lead) else {
+    guard self.acceptIncarnation(incarnation, at: index, &lead) else {
       self.restoreLeaderState(consume lead)
       self.peerFailed(.refused, sent)
       return
     }
-    lead.progress[place].acknowledged(sent)
-    lead.progress[place].matched(
+    lead.progress[index].acknowledged(sent)
+    lead.progress[index].matched(
       through: logID.index, message: sent.message, messages: self.lastMessageNumber)
     // The response to an earlier snapshot also ends the wait, if the log continues after that
     // snapshot (transcript `older-snapshot-is-enough`).
-    if case .snapshotting(let message) = lead.progress[place].state,
-      message == sent.message || lead.progress[place].next >= self.log.first
+    if case .snapshotting(let message) = lead.progress[index].state,
+      message == sent.message || lead.progress[index].next >= self.log.first
     {
-      lead.progress[place].state = .probing
-      lead.progress[place].delivered()
+      lead.progress[index].state = .probing
+      lead.progress[index].delivered()
     }
     self.renewContact(&lead)
     self.commit(&lead)
@@ -306,8 +306,8 @@ extension Engine {
     var waiting: [NodeID] = []
     for id in lead.snapshotQueue {
       // A peer in backoff leaves the queue, and joins it again at the end after the backoff.
-      guard let place = lead.progress.firstIndex(where: { $0.id == id }),
-        lead.progress[place].next < self.log.first, self.canSend(to: place, &lead)
+      guard let index = lead.progress.firstIndex(where: { $0.id == id }),
+        lead.progress[index].next < self.log.first, self.canSend(to: index, &lead)
       else { continue }
       guard underWay < self.configuration.snapshotsSentMax else {
         waiting.append(id)
@@ -318,10 +318,10 @@ extension Engine {
       // A durable machine sends a frozen state instead of its mark, and that may be at any index
       // from which the log continues.
       let after = self.growth.stateSize == nil ? self.snapshot.nextIndex : self.log.first
-      lead.progress[place].beginSnapshot(message: message, after: after)
+      lead.progress[index].beginSnapshot(message: message, after: after)
       self.instructions.append(
         .sendSnapshot(
-          to: id, self.vote, session: lead.progress[place].session, message: message))
+          to: id, self.vote, session: lead.progress[index].session, message: message))
     }
     lead.snapshotQueue = waiting
   }

@@ -105,8 +105,8 @@ extension Engine {
       if self.configuration.refillsRolledBackPeers { self.refillRolledBackPeers(&lead) }
       // A leader that is a quorum by itself receives no responses that would renew its contact.
       self.renewContact(&lead)
-      for place in lead.progress.indices {
-        self.retryIfLost(place, &lead)
+      for index in lead.progress.indices {
+        self.retryIfLost(index, &lead)
       }
       self.replicate(&lead)
       if self.configuration.allowsSilence { self.offerSilence(&lead) }
@@ -128,11 +128,11 @@ extension Engine {
   }
 
   /// Treats the oldest append as lost if it has timed out, and returns the peer to probing.
-  private mutating func retryIfLost(_ place: Int, _ lead: inout Leadership) {
-    guard let oldest = lead.progress[place].inflight.first,
+  private mutating func retryIfLost(_ index: Int, _ lead: inout Leadership) {
+    guard let oldest = lead.progress[index].inflight.first,
       oldest.at.advanced(byNanoseconds: self.configuration.appendLostAfter) <= self.now
     else { return }
-    lead.progress[place].recordFailure(.lost, message: oldest.message)
-    lead.progress[place].becomeProbe()
+    lead.progress[index].recordFailure(.lost, message: oldest.message)
+    lead.progress[index].becomeProbe()
   }
 }

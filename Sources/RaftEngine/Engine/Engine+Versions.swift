@@ -73,17 +73,17 @@ extension Engine {
   package mutating func isSupportChanged(
     _ support: PeerSupport, _ sent: SentRequest, by incarnation: Incarnation?
   ) -> Bool? {
-    guard let place = self.place(of: sent) else { return nil }
-    let known = self.leaderships[0].progress[place].incarnation
+    guard let index = self.index(of: sent) else { return nil }
+    let known = self.leaderships[0].progress[index].incarnation
     guard known == nil || known == incarnation,
-      sent.message >= self.leaderships[0].progress[place].acknowledgedMessage
+      sent.message >= self.leaderships[0].progress[index].acknowledgedMessage
     else { return nil }
-    return self.leaderships[0].progress[place].support != support
+    return self.leaderships[0].progress[index].support != support
   }
 
   mutating func supportLearned(_ support: PeerSupport, of peer: NodeID) {
-    guard self.isLeader, let place = self.leaderships[0].place(of: peer) else { return }
-    self.leaderships[0].progress[place].support = support
+    guard self.isLeader, let index = self.leaderships[0].index(of: peer) else { return }
+    self.leaderships[0].progress[index].support = support
   }
 
   /// Notes that this node applies no more entries.
@@ -101,11 +101,11 @@ extension Engine {
     var members = membership.members
     var terms = membership.terms
     var (announced, silent) = (0, 0)
-    for place in members.indices {
-      guard let support = self.support(of: members[place].id, lead) else { continue }
+    for index in members.indices {
+      guard let support = self.support(of: members[index].id, lead) else { continue }
       if support.isAnnounced { announced += 1 } else { silent += 1 }
-      guard members[place].machineVersion != support.machineVersion else { continue }
-      members[place].machineVersion = Int(support.machineVersion)
+      guard members[index].machineVersion != support.machineVersion else { continue }
+      members[index].machineVersion = Int(support.machineVersion)
     }
     terms.libraryLevel =
       silent > 0 ? 2 : max(terms.libraryLevel, announced == members.count ? 3 : 2)

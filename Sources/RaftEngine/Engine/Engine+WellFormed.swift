@@ -28,12 +28,12 @@ extension Engine {
       header.previous.map(Self.isPossible) ?? true
     else { return false }
     var last = header.previous
-    for place in runs.indices {
-      guard runs[place].first == last.nextIndex,
-        last.map({ $0.leader <= runs[place].leader }) ?? true, Self.isPossible(runs[place].last),
-        runs[place].kind != .withheld || runs[place].byteCount == 0
+    for index in runs.indices {
+      guard runs[index].first == last.nextIndex,
+        last.map({ $0.leader <= runs[index].leader }) ?? true, Self.isPossible(runs[index].last),
+        runs[index].kind != .withheld || runs[index].byteCount == 0
       else { return false }
-      last = runs[place].lastLogID
+      last = runs[index].lastLogID
     }
     return last.map { $0.leader <= header.vote.leader } ?? true
   }

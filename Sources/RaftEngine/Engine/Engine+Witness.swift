@@ -11,21 +11,21 @@ extension Engine {
   /// member.
   @inline(__always)
   package func role(of peer: NodeID) -> Member.Role? {
-    if !self.leaderships.isEmpty, let place = self.leaderships[0].place(of: peer) {
-      return self.leaderships[0].progress[place].role
+    if !self.leaderships.isEmpty, let index = self.leaderships[0].index(of: peer) {
+      return self.leaderships[0].progress[index].role
     }
     return self.effective?.role(of: peer)
   }
 
   /// Whether this node leads and still sends to the peer.
   package func isTracking(_ peer: NodeID) -> Bool {
-    !self.leaderships.isEmpty && self.leaderships[0].place(of: peer) != nil
+    !self.leaderships.isEmpty && self.leaderships[0].index(of: peer) != nil
   }
 
   /// The last index that this peer may be sent.
   @inline(__always)
-  mutating func sendable(to place: Int, _ lead: inout Leadership) -> LogIndex? {
-    guard lead.progress[place].role == .witness else { return self.log.last?.index }
+  mutating func sendable(to index: Int, _ lead: inout Leadership) -> LogIndex? {
+    guard lead.progress[index].role == .witness else { return self.log.last?.index }
     return self.sendableToWitnesses(lead)
   }
 
@@ -34,13 +34,13 @@ extension Engine {
   private mutating func sendableToWitnesses(_ lead: Leadership) -> LogIndex? {
     guard let membership = self.effective else { return nil }
     var sendable = LogIndex?.none
-    for (place, voters) in membership.configurations.enumerated() {
+    for (index, voters) in membership.configurations.enumerated() {
       let held =
         voters.contains(self.id)
         ? self.io.durable
         : voters.lazy.filter(membership.canLead).compactMap { lead.progress(of: $0)?.matched }.max()
       guard let held else { return nil }
-      sendable = place == 0 ? held : min(sendable ?? held, held)
+      sendable = index == 0 ? held : min(sendable ?? held, held)
     }
     return sendable
   }

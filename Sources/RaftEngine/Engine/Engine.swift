@@ -329,8 +329,8 @@ extension Engine {
 
   /// The index of the peer in the leader's progress; `nil` if the request's session has ended.
   @inline(__always)
-  mutating func place(of sent: SentRequest) -> Int? {
-    self.leaderships.isEmpty ? nil : self.leaderships[0].place(of: sent)
+  mutating func index(of sent: SentRequest) -> Int? {
+    self.leaderships.isEmpty ? nil : self.leaderships[0].index(of: sent)
   }
 
   /// Lets `work` change the leader's own state; does nothing if this node does not lead.

@@ -52,13 +52,13 @@ package struct InstructionQueue: Hashable, Sendable {
     _ instruction: consuming Instruction, untilFlushed sequence: UInt64, under vote: Vote
   ) {
     // Keeps the queue sorted. Only responses that wait for the vote alone are not added at the end.
-    var place = self.held.count
-    while place > self.heldHead, self.held[place - 1].sequence > sequence { place -= 1 }
+    var index = self.held.count
+    while index > self.heldHead, self.held[index - 1].sequence > sequence { index -= 1 }
     let held = Held(sequence: sequence, vote: vote, instruction: instruction)
-    if place == self.held.count {
+    if index == self.held.count {
       self.held.append(held)
     } else {
-      self.held.insert(held, at: place)
+      self.held.insert(held, at: index)
     }
   }
 

@@ -22,9 +22,9 @@ struct LogSizes: Hashable {
   /// The last sampled index at least this many bytes before `end`; drops the earlier samples.
   mutating func index(_ byteCount: Int, before end: LogIndex) -> LogIndex? {
     guard let total = self.marks.last(where: { $0.index <= end })?.total,
-      let place = self.marks.lastIndex(where: { total - $0.total >= byteCount })
+      let index = self.marks.lastIndex(where: { total - $0.total >= byteCount })
     else { return nil }
-    self.marks.removeFirst(place)
+    self.marks.removeFirst(index)
     return self.marks[0].index
   }
 }

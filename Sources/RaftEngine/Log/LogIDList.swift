@@ -108,8 +108,8 @@ package struct LogIDList: Hashable, Sendable {
   ) -> LogIndex {
     let lower = Self.count(of: self.runs) { $0.first <= start }
     let upper = Self.count(of: self.runs) { $0.first < end }
-    let place = max(lower + max(0, upper - lower) / 2, upper - count)
-    return place < upper ? self.runs[place].first : end
+    let index = max(lower + max(0, upper - lower) / 2, upper - count)
+    return index < upper ? self.runs[index].first : end
   }
 
   // MARK: Changes

@@ -164,32 +164,32 @@ public struct Membership: Hashable, Sendable {
 
   /// The description of this node; `nil` if it is no member.
   public func member(_ id: NodeID) -> Member? {
-    self.place(of: id).map { self.storage.members[$0] }
+    self.index(of: id).map { self.storage.members[$0] }
   }
 
   // Accessors for the engine's hot path, which avoid copying the members' strings.
 
   /// Whether this node is a member.
-  package func isMember(_ id: NodeID) -> Bool { self.place(of: id) != nil }
+  package func isMember(_ id: NodeID) -> Bool { self.index(of: id) != nil }
 
   /// This node's role; `nil` if it is no member.
   package func role(of id: NodeID) -> Member.Role? {
-    self.place(of: id).map { self.storage.members[$0].role }
+    self.index(of: id).map { self.storage.members[$0].role }
   }
 
   /// The incarnation of this member that counts; `nil` if none is known, or if it is no member.
   package func incarnation(of id: NodeID) -> Incarnation? {
-    self.place(of: id).flatMap { self.storage.members[$0].incarnation }
+    self.index(of: id).flatMap { self.storage.members[$0].incarnation }
   }
 
   /// The member's address; `nil` if it is no member.
   package func address(of id: NodeID) -> String? {
-    self.place(of: id).map { self.storage.members[$0].address }
+    self.index(of: id).map { self.storage.members[$0].address }
   }
 
-  private func place(of id: NodeID) -> Int? {
-    for place in self.storage.members.indices where self.storage.members[place].id == id {
-      return place
+  private func index(of id: NodeID) -> Int? {
+    for index in self.storage.members.indices where self.storage.members[index].id == id {
+      return index
     }
     return nil
   }
@@ -210,8 +210,8 @@ public struct Membership: Hashable, Sendable {
   /// The same membership with this incarnation of one member.
   package func binding(_ id: NodeID, to incarnation: Incarnation) -> Membership {
     var members = self.members
-    for place in members.indices where members[place].id == id {
-      members[place].incarnation = incarnation
+    for index in members.indices where members[index].id == id {
+      members[index].incarnation = incarnation
     }
     return self.replacingMembers(members)
   }

@@ -140,7 +140,7 @@ package struct Progress: Hashable, Sendable {
   @inline(__always)
   var inflightBytes: Int {
     var bytes = 0
-    for place in self.inflight.indices { bytes += self.inflight[place].byteCount ?? 0 }
+    for index in self.inflight.indices { bytes += self.inflight[index].byteCount ?? 0 }
     return bytes
   }
 
@@ -172,15 +172,15 @@ package struct Progress: Hashable, Sendable {
 
   /// Notes the size of an append, which may have fewer entries than asked for.
   mutating func recordAppendSize(through last: LogIndex, byteCount: Int, message: UInt64) {
-    guard let place = self.inflight.lastIndex(where: { $0.message == message }),
-      self.inflight[place].byteCount == nil || last < self.inflight[place].through,
-      last >= self.inflight[place].first, last <= self.inflight[place].through
+    guard let index = self.inflight.lastIndex(where: { $0.message == message }),
+      self.inflight[index].byteCount == nil || last < self.inflight[index].through,
+      last >= self.inflight[index].first, last <= self.inflight[index].through
     else { return }
     // The append was cut short, so later appends leave a gap and the peer will reject them.
-    self.inflight.removeSubrange((place + 1)...)
-    self.inflight[place].byteCount = byteCount
-    self.inflight[place].through = last
-    self.told(committed: self.inflight[place].committed, proving: last, message: message)
+    self.inflight.removeSubrange((index + 1)...)
+    self.inflight[index].byteCount = byteCount
+    self.inflight[index].through = last
+    self.told(committed: self.inflight[index].committed, proving: last, message: message)
     if case .replicating = self.state { self.next = last.next }
   }
 
@@ -255,8 +255,8 @@ package struct Progress: Hashable, Sendable {
   /// Measures round trip and bandwidth; call it before the append is removed from those in flight.
   mutating func measure(_ sent: SentRequest, at now: Instant, slack: Int64) {
     self.path.responded(to: sent.at, at: now, overlaps: sent.overlaps)
-    guard let place = self.place(of: sent.message) else { return }
-    let byteCount = self.inflight[place].bytesAhead + (self.inflight[place].byteCount ?? 0)
+    guard let index = self.index(of: sent.message) else { return }
+    let byteCount = self.inflight[index].bytesAhead + (self.inflight[index].byteCount ?? 0)
     self.path.delivered(byteCount, since: sent.at, at: now, slack: slack)
   }
 
@@ -276,13 +276,13 @@ package struct Progress: Hashable, Sendable {
     }
     // Only an append's own response removes it. Heartbeats are sent independently, so their
     // responses say nothing about the appends in flight.
-    if let place = self.place(of: message) {
-      let responded = self.inflight[place]
+    if let position = self.index(of: message) {
+      let responded = self.inflight[position]
       // Appends are sent in order, so this response also covers all earlier ones.
       if self.inflight.count == 1 {
         self.inflight.removeLast()
       } else {
-        self.inflight.removeSubrange(...place)
+        self.inflight.removeSubrange(...position)
       }
       self.delivered()
       if case .probing = self.state {
@@ -299,9 +299,9 @@ package struct Progress: Hashable, Sendable {
 
   /// The index of the append with this message number among those in flight.
   @inline(__always)
-  private func place(of message: UInt64) -> Int? {
-    for place in self.inflight.indices where self.inflight[place].message == message {
-      return place
+  private func index(of message: UInt64) -> Int? {
+    for index in self.inflight.indices where self.inflight[index].message == message {
+      return index
     }
     return nil
   }

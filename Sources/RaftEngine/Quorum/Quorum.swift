@@ -27,8 +27,8 @@ extension Membership {
   package func quorumValue<Value: Comparable>(_ value: (NodeID) -> Value?) -> Value? {
     let configurations = self.configurations
     var least: Value?
-    for place in configurations.indices {
-      guard let reached = majorityValue(of: configurations[place], value) else { return nil }
+    for index in configurations.indices {
+      guard let reached = majorityValue(of: configurations[index], value) else { return nil }
       least = least.map { min($0, reached) } ?? reached
     }
     return least
@@ -50,8 +50,8 @@ private func majorityValue<Value: Comparable>(
   return withUnsafeTemporaryAllocation(of: Value.self, capacity: 16) { buffer in
     let sorted = buffer.baseAddress!
     var count = 0
-    for place in voters.indices {
-      guard let value = value(voters[place]) else { continue }
+    for index in voters.indices {
+      guard let value = value(voters[index]) else { continue }
       var gap = count
       while gap > 0, value < sorted[gap - 1] {
         (sorted + gap).moveInitialize(from: sorted + (gap - 1), count: 1)

@@ -79,7 +79,7 @@ package struct Leadership: Hashable, Sendable {
   /// Whether the members include witnesses.
   @inline(__always)
   var hasWitnesses: Bool {
-    for place in self.progress.indices where self.progress[place].role == .witness { return true }
+    for index in self.progress.indices where self.progress[index].role == .witness { return true }
     return false
   }
 
@@ -88,15 +88,15 @@ package struct Leadership: Hashable, Sendable {
   var deadline: Instant {
     var deadline = min(self.heartbeatDue, self.transfer?.deadline ?? self.heartbeatDue)
     guard !self.reads.isEmpty else { return deadline }
-    for place in self.reads.indices { deadline = min(deadline, self.reads[place].deadline) }
+    for index in self.reads.indices { deadline = min(deadline, self.reads[index].deadline) }
     return self.hasReadsAwaitingRound ? min(deadline, self.nextReadRound) : deadline
   }
 
   /// Whether a read needs a round of heartbeats, and arrived after the last round began.
   var hasReadsAwaitingRound: Bool {
-    for place in self.reads.indices.reversed() {
-      if let round = self.readRound, self.reads[place].after <= round { return false }
-      if self.reads[place].wish.requestsQuorum { return true }
+    for index in self.reads.indices.reversed() {
+      if let round = self.readRound, self.reads[index].after <= round { return false }
+      if self.reads[index].wish.requestsQuorum { return true }
     }
     return false
   }
@@ -105,9 +105,9 @@ package struct Leadership: Hashable, Sendable {
   mutating func beginReadRound(after message: UInt64, at now: Instant) {
     self.readRound = message
     self.nextReadRound = .distantFuture
-    for place in self.progress.indices
-    where self.progress[place].isVoter && self.progress[place].path.isHighLatency {
-      let oldest = now.advanced(byNanoseconds: -self.progress[place].path.roundTrip)
+    for index in self.progress.indices
+    where self.progress[index].isVoter && self.progress[index].path.isHighLatency {
+      let oldest = now.advanced(byNanoseconds: -self.progress[index].path.roundTrip)
       self.nextReadRound = min(
         self.nextReadRound, PeerFlowControl.nextRequest(after: now, oldest: oldest))
     }
@@ -116,7 +116,7 @@ package struct Leadership: Hashable, Sendable {
   /// Whether any peer needs a commit notice for this index.
   @inline(__always)
   func needsCommitNotice(_ committed: LogIndex?) -> Bool {
-    for place in self.progress.indices where self.progress[place].needsCommitNotice(committed) {
+    for index in self.progress.indices where self.progress[index].needsCommitNotice(committed) {
       return true
     }
     return false
@@ -124,37 +124,37 @@ package struct Leadership: Hashable, Sendable {
 
   /// The progress of this peer.
   package func progress(of id: NodeID) -> Progress? {
-    self.place(of: id).map { self.progress[$0] }
+    self.index(of: id).map { self.progress[$0] }
   }
 
   /// The index of a peer in ``progress``.
   ///
   /// It is a loop because a closure would get copies of the elements.
   @inline(__always)
-  func place(of id: NodeID) -> Int? {
-    for place in self.progress.indices where self.progress[place].id == id { return place }
+  func index(of id: NodeID) -> Int? {
+    for index in self.progress.indices where self.progress[index].id == id { return index }
     return nil
   }
 
   /// The last index through which this peer's log agrees; `nil` if none is known.
   @inline(__always)
   func matched(of id: NodeID) -> LogIndex? {
-    guard let place = self.place(of: id) else { return nil }
-    return self.progress[place].matched
+    guard let index = self.index(of: id) else { return nil }
+    return self.progress[index].matched
   }
 
   /// When the newest message that this peer acknowledged was sent; `nil` before any response.
   @inline(__always)
   func acknowledgedAt(of id: NodeID) -> Instant? {
-    guard let place = self.place(of: id) else { return nil }
-    return self.progress[place].acknowledgedAt
+    guard let index = self.index(of: id) else { return nil }
+    return self.progress[index].acknowledgedAt
   }
 
   /// The index of the peer that got this request; `nil` if the session has ended.
   @inline(__always)
-  func place(of sent: SentRequest) -> Int? {
-    guard let place = self.place(of: sent.peer), self.progress[place].session == sent.session
+  func index(of sent: SentRequest) -> Int? {
+    guard let index = self.index(of: sent.peer), self.progress[index].session == sent.session
     else { return nil }
-    return place
+    return index
   }
 }

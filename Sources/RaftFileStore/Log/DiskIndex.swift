@@ -83,8 +83,8 @@ struct DiskIndex: Sendable {
   /// Notes a commit of the writer, and those of its entries that are still part of the log.
   mutating func note(_ written: LogWriter.CommitResult, entries: ClosedRange<LogIndex>?) {
     for seal in written.seals {
-      for place in self.parts.indices where self.parts[place].segment === seal.segment {
-        self.parts[place].source = .stored(at: seal.indexOffset)
+      for index in self.parts.indices where self.parts[index].segment === seal.segment {
+        self.parts[index].source = .stored(at: seal.indexOffset)
       }
     }
     if let marks = written.marks { self.currentMarks = marks }

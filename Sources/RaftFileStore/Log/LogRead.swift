@@ -37,13 +37,13 @@ struct LogRead: Sendable {
       lookahead: min(max(self.byteLimit, Self.leastLookahead), Self.greatestLookahead))
     var next = span.first
     while next <= span.last, !response.isFull {
-      guard let place = marks.place(of: next) else {
+      guard let index = marks.place(of: next) else {
         throw span.unreadable(
           next, .corrupt(span.segment.path, "its index does not know entry \(next)"))
       }
-      let behind = place + 1 < marks.list.count ? marks.list[place + 1].first.previous : nil
+      let behind = index + 1 < marks.list.count ? marks.list[index + 1].first.previous : nil
       let last = min(span.last, behind ?? span.last)
-      var offset = marks.list[place].offset
+      var offset = marks.list[index].offset
       // If only the body is corrupt, the record may hold no wanted entry: read the next one.
       var corruption: StorageError?
       while next <= last, !response.isFull {

@@ -37,10 +37,10 @@ struct OutlineRead: Sendable {
         self.outline.append($0.run)
       }
     }
-    for (place, leadership) in index.leaderships.enumerated() {
+    for (position, leadership) in index.leaderships.enumerated() {
       let behind =
-        place + 1 < index.leaderships.count
-        ? index.leaderships[place + 1].first : index.next
+        position + 1 < index.leaderships.count
+        ? index.leaderships[position + 1].first : index.next
       let first = max(leadership.first, span.first)
       let last = min(behind.previous ?? 0, span.last)
       guard first <= last else { continue }

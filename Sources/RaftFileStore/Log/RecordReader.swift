@@ -18,28 +18,28 @@ struct RecordReader {
   /// Reads and checks the record at this offset.
   ///
   /// - Throws: `StorageError` with kind `StorageError.Kind.corrupted` if it is corrupt.
-  mutating func record(at place: Int) throws(StorageError) -> ScannedRecord {
-    let index = try self.load(place, count: RecordHeader.size)
+  mutating func record(at position: Int) throws(StorageError) -> ScannedRecord {
+    let index = try self.load(position, count: RecordHeader.size)
     do throws(CodecError) {
-      return try self.scan(place, at: index)
+      return try self.scan(position, at: index)
     } catch {
       guard case .truncated(let needed, let available) = error.reason, needed > available else {
         throw StorageError(error, in: self.segment.path)
       }
-      return try self.longRecord(at: place, length: needed)
+      return try self.longRecord(at: position, length: needed)
     }
   }
 
   /// The header of the record at this offset; `nil` if it is corrupt.
-  mutating func header(at place: Int) -> RecordHeader? {
-    guard let index = try? self.load(place, count: RecordHeader.size) else { return nil }
+  mutating func header(at position: Int) -> RecordHeader? {
+    guard let index = try? self.load(position, count: RecordHeader.size) else { return nil }
     return try? RecordHeader(
-      at: index, of: self.bytes, offset: place, salt: self.segment.header.salt)
+      at: index, of: self.bytes, offset: position, salt: self.segment.header.salt)
   }
 
   /// The record at this offset; `nil` if it is corrupt.
-  mutating func intactRecord(at place: Int) throws(StorageError) -> ScannedRecord? {
-    do { return try self.record(at: place) } catch {
+  mutating func intactRecord(at index: Int) throws(StorageError) -> ScannedRecord? {
+    do { return try self.record(at: index) } catch {
       guard error.kind == .corrupted else { throw error }
       return nil
     }
@@ -49,12 +49,12 @@ struct RecordReader {
   mutating func first(
     from start: Int, before limit: Int, where isWanted: (RecordHeader) -> Bool
   ) throws(StorageError) -> ScannedRecord? {
-    for place in stride(from: start, through: limit - RecordHeader.size, by: 8) {
-      let index = try self.load(place, count: RecordHeader.size)
+    for position in stride(from: start, through: limit - RecordHeader.size, by: 8) {
+      let index = try self.load(position, count: RecordHeader.size)
       // The first byte of the magic number.
       guard index < self.bytes.count, self.bytes[index] == 0xF5,
-        let header = self.header(at: place), header.end.offset <= limit, isWanted(header),
-        let record = try self.intactRecord(at: place)
+        let header = self.header(at: position), header.end.offset <= limit, isWanted(header),
+        let record = try self.intactRecord(at: position)
       else { continue }
       return record
     }
@@ -63,30 +63,30 @@ struct RecordReader {
 
   /// A record that is longer than what was read along.
   private mutating func longRecord(
-    at place: Int, length: Int
+    at position: Int, length: Int
   ) throws(StorageError) -> ScannedRecord {
-    let index = try self.load(place, count: length)
+    let index = try self.load(position, count: length)
     do throws(CodecError) {
-      return try self.scan(place, at: index)
+      return try self.scan(position, at: index)
     } catch {
       throw StorageError(error, in: self.segment.path)
     }
   }
 
-  private func scan(_ place: Int, at index: Int) throws(CodecError) -> ScannedRecord {
+  private func scan(_ position: Int, at index: Int) throws(CodecError) -> ScannedRecord {
     try ScannedRecord(
-      at: index, of: self.bytes, offset: place, salt: self.segment.header.salt)
+      at: index, of: self.bytes, offset: position, salt: self.segment.header.salt)
   }
 
   /// Makes sure that `bytes` has these bytes, as far as the file does; returns the index of the
   /// first one.
-  private mutating func load(_ place: Int, count: Int) throws(StorageError) -> Int {
+  private mutating func load(_ index: Int, count: Int) throws(StorageError) -> Int {
     let end = self.offset + self.bytes.count
-    if place >= self.offset, place + count <= end { return place - self.offset }
+    if index >= self.offset, index + count <= end { return index - self.offset }
     self.bytes = try onDisk { () throws(FileError) in
-      try self.segment.file().read(upTo: max(count, self.lookahead), at: place)
+      try self.segment.file().read(upTo: max(count, self.lookahead), at: index)
     }
-    self.offset = place
+    self.offset = index
     return 0
   }
 }

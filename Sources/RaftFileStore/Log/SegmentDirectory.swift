@@ -85,14 +85,14 @@ struct SegmentDirectory: Sendable {
   /// its former name. A segment that is still being read is removed instead of kept. If only some
   /// of the renames become durable, the gap lies before the first segment that is needed.
   mutating func reclaim(_ segments: inout [SegmentFile]) throws(FileError) {
-    for place in segments.indices {
-      let path = segments[place].path
+    for index in segments.indices {
+      let path = segments[index].path
       // A reader keeps the file open, and its bytes must not change.
-      guard isKnownUniquelyReferenced(&segments[place]) else {
+      guard isKnownUniquelyReferenced(&segments[index]) else {
         try self.fileSystem.remove(path)
         continue
       }
-      let spare = self.layout.spare(segments[place].header.number)
+      let spare = self.layout.spare(segments[index].header.number)
       try self.fileSystem.rename(path, to: spare)
       if self.allocation == .prewritten, self.spares.count < self.spareLimit {
         self.spares.append(spare)

@@ -41,8 +41,8 @@ enum SegmentScan {
         }
       case .end(let verdict):
         var reader = RecordReader(segment, lookahead: RecordHeader.size)
-        guard case .damaged(let place, _, _) = verdict,
-          let header = reader.header(at: place.offset),
+        guard case .damaged(let location, _, _) = verdict,
+          let header = reader.header(at: location.offset),
           skipping(header), scanner.skip(header)
         else { return verdict }
       }

@@ -4,10 +4,11 @@ internal import RaftCollections
 internal import RaftConcurrency
 internal import RaftFiles
 
-/// Frees the oldest segment of a shared log, in steps between the groups' batches; on the writer's thread.
+/// Frees the oldest segment of a shared log, in steps between the groups' batches; on the writer's
+/// thread.
 ///
-/// Groups with long logs are first asked for snapshots. What is still needed then is copied to the end
-/// of the log, so no group can hold on to a segment.
+/// Groups with long logs are first asked for snapshots. What is still needed then is copied to the
+/// end of the log, so no group can hold on to a segment.
 struct Compaction: Sendable {
   /// About how many bytes one batch copies.
   private static let stepSize = 1 << 20
@@ -40,11 +41,12 @@ struct Compaction: Sendable {
     var size = 0
     while let log = self.groups.last {
       if shared.state.withLock({ $0.groups[log.group] === log }) {
-        for (_, run) in log.index.runs.elements(from: self.next) where run.place.segment == oldest {
+        for (_, run) in log.index.runs.elements(from: self.next)
+        where run.location.segment == oldest {
           guard size < Self.stepSize else { return }
           guard let entries = try self.read(run, of: log, writer, shared) else { break }
-          add(.entries(EntryBlock(entries)), log, run.place.size)
-          (self.next, size) = (run.last.next, size + run.place.size)
+          add(.entries(EntryBlock(entries)), log, run.location.size)
+          (self.next, size) = (run.last.next, size + run.location.size)
         }
         if log.index.anchor?.segment == oldest || log.index.corruption != nil {
           add(log.index.checkpointRecord, log, 512)
@@ -69,7 +71,7 @@ struct Compaction: Sendable {
       return try run.read(from: writer.segments[0].file, of: log.group)
     } catch {
       guard error.kind == .corrupted else { throw error }
-      shared.state.withLock { _ in log.index.markRecordLost(error, at: run.place) }
+      shared.state.withLock { _ in log.index.markRecordLost(error, at: run.location) }
       return nil
     }
   }
@@ -113,9 +115,9 @@ struct Compaction: Sendable {
     for log in logs.sorted(by: { $0.group < $1.group }) {
       var (size, ofOldest, isOld) = (0, 0, false)
       for (_, run) in log.index.runs {
-        size += run.place.size
-        if run.place.segment == oldest { ofOldest += run.place.size }
-        isOld = isOld || run.place.segment < middle
+        size += run.location.size
+        if run.location.segment == oldest { ofOldest += run.location.size }
+        isOld = isOld || run.location.segment < middle
       }
       if asking, isOld, total > sizeMax / 2,
         size >= max(Self.snapshotSizeMin, Int(clamping: log.snapshots.byteCount))

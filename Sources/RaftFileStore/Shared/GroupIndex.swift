@@ -7,11 +7,11 @@ typealias GroupRecord = (group: UInt64, record: LogRecord)
 
 /// The state of one group in a shared log, and the locations of its entries.
 ///
-/// The writer applies each record when it is durable, and a start each one that it reads; `FORMATS.md`
-/// has the rules.
+/// The writer applies each record when it is durable, and a start each one that it reads;
+/// `FORMATS.md` has the rules.
 struct GroupIndex: Sendable {
   /// Where a record is.
-  struct Place: Hashable, Sendable {
+  struct Location: Hashable, Sendable {
     let segment: UInt64
     let offset: Int
     let size: Int
@@ -21,14 +21,14 @@ struct GroupIndex: Sendable {
   struct Run: Sendable {
     let first: LogIndex
     let last: LogIndex
-    let place: Place
+    let location: Location
   }
 
   /// The name and incarnation; `nil` while a start has not found a record with them.
   private(set) var identity: (name: String, incarnation: Incarnation)?
   private(set) var state = LogState()
   /// The record that last stated all but the entries.
-  private(set) var anchor: Place?
+  private(set) var anchor: Location?
   /// Why records of the group are lost.
   private(set) var corruption: StorageError?
   /// The runs by their last indexes.
@@ -44,10 +44,10 @@ struct GroupIndex: Sendable {
     return .replica(stated)
   }
 
-  mutating func apply(_ record: LogRecord, at place: Place) {
+  mutating func apply(_ record: LogRecord, at location: Location) {
     switch record {
-    case .entries(let block): return self.add(block.run, at: place)
-    case .replica(let stated?): self.applyCheckpoint(stated, at: place)
+    case .entries(let block): return self.add(block.run, at: location)
+    case .replica(let stated?): self.applyCheckpoint(stated, at: location)
     case .truncate(let last): self.truncate(from: last.nextIndex)
     case .purge(let logID): self.purge(upTo: logID.index.next)
     default: break
@@ -56,20 +56,20 @@ struct GroupIndex: Sendable {
   }
 
   /// Adds entries, or moves them; a copy never removes later ones (tikv/raft-engine#288).
-  mutating func add(_ run: EntryRun, at place: Place) {
+  mutating func add(_ run: EntryRun, at location: Location) {
     if run.last >= self.state.last.nextIndex { self.state.last = run.lastLogID }
     while let (key, old) = self.runs.elements(from: run.first).first, old.first <= run.last {
       self.runs[key] = nil
-      if old.first < run.first { self.keep(old.first, run.first.previous, old.place) }
-      if old.last > run.last { self.keep(run.last.next, old.last, old.place) }
+      if old.first < run.first { self.keep(old.first, run.first.previous, old.location) }
+      if old.last > run.last { self.keep(run.last.next, old.last, old.location) }
     }
-    self.keep(run.first, run.last, place)
+    self.keep(run.first, run.last, location)
   }
 
   /// Notes that a record of the group cannot be read.
-  mutating func markRecordLost(_ error: StorageError, at place: Place) {
+  mutating func markRecordLost(_ error: StorageError, at location: Location) {
     self.corruption = error
-    self.anchor = self.anchor ?? place
+    self.anchor = self.anchor ?? location
   }
 
   /// Checks, after the last record of a start, that nothing is missing.
@@ -84,14 +84,14 @@ struct GroupIndex: Sendable {
     self.corruption = .corrupt(directory, "\(missing) is missing")
   }
 
-  private mutating func applyCheckpoint(_ stated: ReplicaState, at place: Place) {
+  private mutating func applyCheckpoint(_ stated: ReplicaState, at location: Location) {
     // The record that removed the former replica may be lost.
     if let former = self.identity, former.incarnation != stated.incarnation { self = GroupIndex() }
     self.identity = stated.name.isEmpty ? nil : (stated.name, stated.incarnation)
     self.state = LogState(
       cluster: stated.cluster, vote: stated.vote, purged: stated.purged, last: stated.last,
       committed: stated.committed)
-    self.anchor = place
+    self.anchor = location
     self.purge(upTo: stated.purged.nextIndex)
     self.truncate(from: stated.isCorrupt ? 0 : stated.last.nextIndex)
     let former = self.corruption ?? StorageError(.corrupted, "records of the group were corrupt")
@@ -101,26 +101,27 @@ struct GroupIndex: Sendable {
   private mutating func truncate(from next: LogIndex) {
     while let (key, run) = self.runs.last, run.last >= next {
       self.runs[key] = nil
-      if run.first < next { self.keep(run.first, next.previous, run.place) }
+      if run.first < next { self.keep(run.first, next.previous, run.location) }
     }
   }
 
   private mutating func purge(upTo next: LogIndex) {
     while let (key, run) = self.runs.first, run.first < next {
-      self.runs[key] = run.last < next ? nil : Run(first: next, last: run.last, place: run.place)
+      self.runs[key] =
+        run.last < next ? nil : Run(first: next, last: run.last, location: run.location)
     }
   }
 
-  private mutating func keep(_ first: LogIndex, _ last: LogIndex?, _ place: Place) {
-    if let last { self.runs[last] = Run(first: first, last: last, place: place) }
+  private mutating func keep(_ first: LogIndex, _ last: LogIndex?, _ location: Location) {
+    if let last { self.runs[last] = Run(first: first, last: last, location: location) }
   }
 }
 
 extension GroupIndex.Run {
   /// Reads and checks the entries; blocks.
   func read(from segment: SegmentFile, of group: UInt64) throws(StorageError) -> EntrySlice {
-    var reader = RecordReader(segment, lookahead: self.place.size)
-    let scanned = try reader.record(at: self.place.offset)
+    var reader = RecordReader(segment, lookahead: self.location.size)
+    let scanned = try reader.record(at: self.location.offset)
     do throws(CodecError) {
       guard scanned.header.group == group, case .entries(let block) = try scanned.record(),
         let slice = EntrySlice(EntryChunk(run: block.run, bytes: block.bytes, ends: block.ends))
@@ -128,7 +129,7 @@ extension GroupIndex.Run {
         (slice.first, slice.last) == (self.first, self.last)
       else {
         throw CodecError(
-          .invalid("entry \(self.first) is expected"), in: "a record", at: self.place.offset)
+          .invalid("entry \(self.first) is expected"), in: "a record", at: self.location.offset)
       }
       return slice
     } catch {

@@ -1,7 +1,8 @@
 package import Raft
 internal import RaftConcurrency
 
-/// One group's view of a ``SharedStore``: a log store of its own, whose writes share syncs with all others.
+/// One group's view of a ``SharedStore``: a log store of its own, whose writes share syncs with all
+/// others.
 package final class GroupLog: LogStore, @unchecked Sendable {
   package let group: UInt64
   /// The group's snapshots.
@@ -89,7 +90,7 @@ package final class GroupLog: LogStore, @unchecked Sendable {
       } catch {
         // The entries may have been purged or moved before the read began.
         let now = try self.locate(from: first, through: first, byteLimit: 0)
-        guard now.runs.first?.run.place != runs[0].run.place else { throw error }
+        guard now.runs.first?.run.location != runs[0].run.location else { throw error }
       }
     }
   }
@@ -108,12 +109,13 @@ package final class GroupLog: LogStore, @unchecked Sendable {
       if let corruption = self.index.corruption { throw corruption }
       var (runs, size): ([Located], Int) = ([], 0)
       for (_, run) in self.index.runs.elements(from: first) {
-        guard run.first <= end, size <= byteLimit, let segment = state.segments[run.place.segment]
+        guard run.first <= end, size <= byteLimit,
+          let segment = state.segments[run.location.segment]
         else { break }
         let part = GroupIndex.Run(
-          first: max(run.first, first), last: min(run.last, end), place: run.place)
+          first: max(run.first, first), last: min(run.last, end), location: run.location)
         runs.append((part, segment))
-        size += run.place.size
+        size += run.location.size
       }
       return (nil, runs)
     }

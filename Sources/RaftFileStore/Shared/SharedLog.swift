@@ -204,9 +204,9 @@ final class SharedLog: Sendable {
     let number = segment.header.number
     self.state.withLock { state in
       state.segments[number] = segment
-      for (place, log) in batch.logs.enumerated() {
+      for (index, log) in batch.logs.enumerated() {
         guard let log else { continue }
-        let (record, range) = (batch.records[place].record, ranges[place])
+        let (record, range) = (batch.records[index].record, ranges[index])
         log.index.apply(
           record, at: .init(segment: number, offset: range.lowerBound, size: range.count))
         if case .replica(let stated) = record {

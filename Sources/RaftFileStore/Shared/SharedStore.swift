@@ -138,9 +138,9 @@ package final class SharedStore: Sendable {
         self.directory.layout.log, "its file \(self.directory.layout.segment(first)) is missing")
     }
     var indexes: [UInt64: GroupIndex] = [:]
-    for (place, file) in files.enumerated() {
-      let isLast = place + 1 == files.count
-      let end = isLast ? recovered.encoder.position : files[place + 1].header.previousEnd
+    for (position, file) in files.enumerated() {
+      let isLast = position + 1 == files.count
+      let end = isLast ? recovered.encoder.position : files[position + 1].header.previousEnd
       try Self.replay(file, through: end, into: &indexes)
       if !isLast { file.release() }
     }
@@ -161,7 +161,7 @@ package final class SharedStore: Sendable {
   private static func replay(
     _ file: SegmentFile, through end: SegmentPosition?, into indexes: inout [UInt64: GroupIndex]
   ) throws(StorageError) {
-    func place(_ header: RecordHeader) -> GroupIndex.Place {
+    func index(_ header: RecordHeader) -> GroupIndex.Location {
       .init(segment: file.header.number, offset: header.offset, size: header.recordLength)
     }
     let found = Guarded(exchange(&indexes, with: [:]))
@@ -170,19 +170,19 @@ package final class SharedStore: Sendable {
       let error = StorageError.corrupt(
         file.path, "the record at byte \(header.offset) cannot be read")
       found.withLock {
-        $0[header.group, default: GroupIndex()].markRecordLost(error, at: place(header))
+        $0[header.group, default: GroupIndex()].markRecordLost(error, at: index(header))
       }
       return header.group != 0
     } _: { (scanned) throws(CodecError) in
-      let (group, place) = (scanned.header.group, place(scanned.header))
+      let (group, index) = (scanned.header.group, index(scanned.header))
       guard group != 0 else { return }
       guard scanned.kind != .entries else {
         let run = try scanned.entryRun()
-        return found.withLock { $0[group, default: GroupIndex()].add(run, at: place) }
+        return found.withLock { $0[group, default: GroupIndex()].add(run, at: index) }
       }
       let record = try scanned.record()
       guard record != .replica(nil) else { return found.withLock { $0[group] = nil } }
-      found.withLock { $0[group, default: GroupIndex()].apply(record, at: place) }
+      found.withLock { $0[group, default: GroupIndex()].apply(record, at: index) }
     }
     _ = try SegmentScan.end(of: file, verdict, after: nil)
   }

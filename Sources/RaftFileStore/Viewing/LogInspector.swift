@@ -60,11 +60,11 @@ struct LogInspector {
     for number in names.forgotten { try self.list(self.layout.segment(number), .forgotten) }
     var opened: [SegmentFile?] = []
     for number in names.consecutive { opened.append(try self.open(number, owner)) }
-    for (place, segment) in opened.enumerated() {
-      let isLast = place == opened.count - 1
-      try self.list(self.layout.segment(names.consecutive[place]), isLast ? .active : .sealed)
+    for (index, segment) in opened.enumerated() {
+      let isLast = index == opened.count - 1
+      try self.list(self.layout.segment(names.consecutive[index]), isLast ? .active : .sealed)
       guard let segment else { continue }
-      try self.inspect(segment, before: isLast ? nil : opened[place + 1])
+      try self.inspect(segment, before: isLast ? nil : opened[index + 1])
       segment.release()
     }
     for name in names.spares {
@@ -152,10 +152,10 @@ struct LogInspector {
     let (tail, verdict) = try self.scan(segment, through: end, row)
     try self.judge(verdict, tail, segment, row, before: next)
     self.take(tail, of: segment, row)
-    guard self.skipsCorruption, case .damaged(let place, _, _)? = verdict else { return }
+    guard self.skipsCorruption, case .damaged(let position, _, _)? = verdict else { return }
     // A later purge would hide entries that are needed if its snapshot is corrupt too.
     let purged = self.inspection.purged
-    for rest in try SegmentRemainder.all(of: segment, from: place, through: end, after: tail) {
+    for rest in try SegmentRemainder.all(of: segment, from: position, through: end, after: tail) {
       self.take(rest, of: segment, row)
     }
     self.inspection.purged = purged
@@ -169,9 +169,9 @@ struct LogInspector {
       try onDisk { () throws(FileError) in try segment.file().dropCache() }
     }
     var tail = LastSegmentReplay(segment.header)
-    var place = SegmentHeader.size
+    var position = SegmentHeader.size
     var hasOtherIndex = false
-    defer { self.inspection.segments[row].recordsEnd = place }
+    defer { self.inspection.segments[row].recordsEnd = position }
     do throws(StorageError) {
       let verdict = try SegmentScan.run(segment, through: end, stretch: Self.stretch) {
         (scanned) throws(CodecError) in
@@ -179,18 +179,18 @@ struct LogInspector {
           hasOtherIndex = index != tail.index
         }
         try tail.take(scanned)
-        place = scanned.header.end.offset
+        position = scanned.header.end.offset
       }
       if hasOtherIndex {
         self.note(
           StoreDamage(
-            segment.path, at: place, after: tail.state.last,
+            segment.path, at: position, after: tail.state.last,
             "the index before it does not match the records"))
       }
       return (tail, verdict)
     } catch {
       guard error.kind == .corrupted else { throw error }
-      self.note(StoreDamage(error, segment.path, at: place, after: tail.state.last))
+      self.note(StoreDamage(error, segment.path, at: position, after: tail.state.last))
       return (tail, nil)
     }
   }
@@ -204,10 +204,10 @@ struct LogInspector {
     case .clean: break
     case .torn(_, let leftover):
       if next == nil { self.inspection.segments[row].unfinishedEnd = leftover }
-    case .damaged(let place, _, _):
+    case .damaged(let location, _, _):
       self.note(
         StoreDamage(
-          segment.path, at: place.offset, after: tail.state.last,
+          segment.path, at: location.offset, after: tail.state.last,
           losing: Self.lost(behind: tail, before: next), verdict.description))
       return
     case .unreadable: throw .newerFormat(segment.path, verdict.description)

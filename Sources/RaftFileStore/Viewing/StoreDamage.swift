@@ -44,10 +44,10 @@ public typealias StoreCorruption = StoreDamage
 extension StoreDamage: CustomStringConvertible {
   /// The location, the reason, and the affected entries.
   public var description: String {
-    let place = self.offset.map { ", byte \($0)" } ?? ""
+    let location = self.offset.map { ", byte \($0)" } ?? ""
     let last = self.lastReadable.map { "; the last entry before it is \($0)" } ?? ""
     let lost = self.lost.map { "; entries \($0.lowerBound) to \($0.upperBound) are lost" } ?? ""
-    return "\(self.path)\(place): \(self.reason)\(last)\(lost)"
+    return "\(self.path)\(location): \(self.reason)\(last)\(lost)"
   }
 }
 

@@ -23,9 +23,9 @@ package enum Base64 {
         var word: UInt32 = 0
         for byte in group { word = word << 8 | UInt32(byte) }
         word <<= UInt32(3 - group.count) * 8
-        for place in 0..<4 {
-          let letter = Self.letters[Int(word >> UInt32(18 - 6 * place) & 63)]
-          output[position + place] = place <= group.count ? letter : Self.padding
+        for index in 0..<4 {
+          let letter = Self.letters[Int(word >> UInt32(18 - 6 * index) & 63)]
+          output[position + index] = index <= group.count ? letter : Self.padding
         }
         position += 4
       }

@@ -141,7 +141,7 @@ extension MetricsReport: JSONShape {
     }
     self.clockSkews = offsets.map { ClockSkew(node: $0, offset: $1) }.sorted { $0.node < $1.node }
     guard try json.optional("clocks_undecided")?.bool() == true else { return }
-    for place in self.clockSkews.indices { self.clockSkews[place].isCertain = false }
+    for index in self.clockSkews.indices { self.clockSkews[index].isCertain = false }
   }
 
   /// Joins the tables by node number.

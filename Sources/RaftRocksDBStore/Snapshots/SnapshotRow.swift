@@ -16,8 +16,8 @@ enum SnapshotRow {
   static func description(of number: UInt64) -> [UInt8] { Row.key(number) }
 
   /// The key of a piece; the first one is 0.
-  static func piece(_ place: UInt64, of number: UInt64) -> [UInt8] {
-    Row.key(number) + Row.key(place)
+  static func piece(_ index: UInt64, of number: UInt64) -> [UInt8] {
+    Row.key(number) + Row.key(index)
   }
 }
 

@@ -45,13 +45,13 @@ final class ChecksumVFS: @unchecked Sendable {
     let owner = Unmanaged.passUnretained(self).toOpaque()
     self.names = ("raft-writer-\(owner)", "raft-reader-\(owner)")
     self.methods.initialize(repeating: raft_sqlite_methods(), count: Kind.allCases.count)
-    for (place, name) in [self.names.writer, self.names.reader].enumerated() {
+    for (index, name) in [self.names.writer, self.names.reader].enumerated() {
       var vfs = raft_sqlite_vfs(base: system.pointee, system: system, owner: owner)
       let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: name.utf8CString.count)
       _ = copy.initialize(from: name.utf8CString)
       (vfs.base.zName, vfs.base.pNext) = (UnsafePointer(copy.baseAddress), nil)
       vfs.base.xOpen = { ChecksumVFS.open($0, $1, $2, $3, $4) }
-      if place == 0 {
+      if index == 0 {
         vfs.base.xCurrentTimeInt64 = { vfs, time in
           let layer: ChecksumVFS = unretained(ChecksumVFS.extended(vfs).owner)
           // SQLite counts from the beginning of the Julian period.
@@ -59,23 +59,23 @@ final class ChecksumVFS: @unchecked Sendable {
           return SQLITE_OK
         }
       }
-      (self.systems + place).initialize(to: vfs)
-      sqlite3_vfs_register(self.base(place), 0)
+      (self.systems + index).initialize(to: vfs)
+      sqlite3_vfs_register(self.base(index), 0)
     }
   }
 
   deinit {
-    for place in 0..<2 {
-      sqlite3_vfs_unregister(self.base(place))
-      self.systems[place].base.zName.deallocate()
+    for index in 0..<2 {
+      sqlite3_vfs_unregister(self.base(index))
+      self.systems[index].base.zName.deallocate()
     }
     self.systems.deallocate()
     self.methods.deallocate()
     self.page.deallocate()
   }
 
-  private func base(_ place: Int) -> UnsafeMutablePointer<sqlite3_vfs> {
-    UnsafeMutableRawPointer(self.systems + place).assumingMemoryBound(to: sqlite3_vfs.self)
+  private func base(_ index: Int) -> UnsafeMutablePointer<sqlite3_vfs> {
+    UnsafeMutableRawPointer(self.systems + index).assumingMemoryBound(to: sqlite3_vfs.self)
   }
 
   // MARK: Checksums

@@ -169,9 +169,9 @@ final class CommandRules: StatementRules {
     hash.update(with: UnsafeRawBufferPointer(start: table, count: strlen(table)))
     add(Int64(operation))
     add(isRemoval ? old : new)
-    for place in 0..<sqlite3_preupdate_count(handle) {
+    for index in 0..<sqlite3_preupdate_count(handle) {
       var value: OpaquePointer?
-      _ = (isRemoval ? sqlite3_preupdate_old : sqlite3_preupdate_new)(handle, place, &value)
+      _ = (isRemoval ? sqlite3_preupdate_old : sqlite3_preupdate_new)(handle, index, &value)
       guard let value else { continue }
       switch sqlite3_value_type(value) {
       case SQLITE_INTEGER: add(sqlite3_value_int64(value))

@@ -236,8 +236,8 @@ final class Connection {
     guard isLast ? values.count == count : values.count >= count else {
       throw Self.wrongParameterCount
     }
-    for (place, value) in zip(Int32(1)..., values.prefix(count)) {
-      let code = value.bind(to: statement, at: place)
+    for (index, value) in zip(Int32(1)..., values.prefix(count)) {
+      let code = value.bind(to: statement, at: index)
       guard code == SQLITE_OK else { throw self.error(code) }
     }
     values = values.dropFirst(count)
@@ -258,13 +258,13 @@ final class Connection {
         rules?.end(statement.traits, steps: Int(steps), changes: changes)
       }
       var code = sqlite3_step(pointer)
-      let places = 0..<sqlite3_column_count(pointer)
+      let indices = 0..<sqlite3_column_count(pointer)
       // Nothing of the library reads names.
       if rules != nil {
-        result.columns = places.map { sqlite3_column_name(pointer, $0).map(String.init) ?? "" }
+        result.columns = indices.map { sqlite3_column_name(pointer, $0).map(String.init) ?? "" }
       }
       while code == SQLITE_ROW {
-        try row(result.columns, places.map { SQLValue(sqlite3_column_value(pointer, $0)) })
+        try row(result.columns, indices.map { SQLValue(sqlite3_column_value(pointer, $0)) })
         if let error = self.failure ?? rules?.verdict as (any Error)? { throw error }
         code = sqlite3_step(pointer)
       }

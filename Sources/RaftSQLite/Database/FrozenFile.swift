@@ -11,7 +11,7 @@ final class FrozenFile: FrozenState {
   private struct State {
     var copies: (any File)?
     /// Where the copy of the page at an offset is.
-    var places: [Int: Int] = [:]
+    var indices: [Int: Int] = [:]
     var failure: StorageError?
   }
 
@@ -35,14 +35,14 @@ final class FrozenFile: FrozenState {
   func save(pageAt offset: Int) {
     guard offset < self.size else { return }
     self.state.withLock { state in
-      guard state.failure == nil, state.places[offset] == nil else { return }
+      guard state.failure == nil, state.indices[offset] == nil else { return }
       do throws(StorageError) {
         try onDisk {
           let copies = try state.copies ?? self.createTemporaryFile()
-          let place = state.places.count * ChecksumVFS.pageSize
+          let index = state.indices.count * ChecksumVFS.pageSize
           state.copies = copies
-          try copies.write(self.file.read(exactly: ChecksumVFS.pageSize, at: offset), at: place)
-          state.places[offset] = place
+          try copies.write(self.file.read(exactly: ChecksumVFS.pageSize, at: offset), at: index)
+          state.indices[offset] = index
         }
       } catch {
         state = State(failure: error)
@@ -84,10 +84,11 @@ final class FrozenFile: FrozenState {
       return try onDisk {
         var bytes = try self.file.read(exactly: range.count, at: range.lowerBound)
         for start in stride(from: 0, to: range.count, by: ChecksumVFS.pageSize) {
-          guard let place = state.places[range.lowerBound + start], let copies = state.copies else {
+          guard let index = state.indices[range.lowerBound + start], let copies = state.copies
+          else {
             continue
           }
-          let page = try copies.read(exactly: ChecksumVFS.pageSize, at: place)
+          let page = try copies.read(exactly: ChecksumVFS.pageSize, at: index)
           bytes.replaceSubrange(start..<start + page.count, with: page)
         }
         return bytes

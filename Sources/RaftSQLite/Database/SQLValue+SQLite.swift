@@ -29,19 +29,19 @@ extension SQLValue {
     }
   }
 
-  func bind(to statement: OpaquePointer, at place: Int32) -> Int32 {
+  func bind(to statement: OpaquePointer, at index: Int32) -> Int32 {
     switch self {
-    case .null: sqlite3_bind_null(statement, place)
-    case .integer(let number): sqlite3_bind_int64(statement, place, number)
-    case .real(let number): sqlite3_bind_double(statement, place, number)
+    case .null: sqlite3_bind_null(statement, index)
+    case .integer(let number): sqlite3_bind_int64(statement, index, number)
+    case .real(let number): sqlite3_bind_double(statement, index, number)
     case .text(let text):
       sqlite3_bind_text64(
-        statement, place, text, UInt64(text.utf8.count), raft_sqlite_transient(), UInt8(SQLITE_UTF8)
+        statement, index, text, UInt64(text.utf8.count), raft_sqlite_transient(), UInt8(SQLITE_UTF8)
       )
     // A null pointer would bind NULL.
-    case .blob([]): sqlite3_bind_zeroblob(statement, place, 0)
+    case .blob([]): sqlite3_bind_zeroblob(statement, index, 0)
     case .blob(let bytes):
-      sqlite3_bind_blob64(statement, place, bytes, UInt64(bytes.count), raft_sqlite_transient())
+      sqlite3_bind_blob64(statement, index, bytes, UInt64(bytes.count), raft_sqlite_transient())
     }
   }
 

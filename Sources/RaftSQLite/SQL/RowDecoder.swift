@@ -80,22 +80,22 @@ struct RowDecoder: Decoder, SingleValueDecodingContainer {
     var allKeys: [Key] { self.row.columns.compactMap { Key(stringValue: $0) } }
 
     /// Finds a column; if none has exactly the name, `userID` also matches `user_id`.
-    private func place(of key: Key) -> Int? {
+    private func index(of key: Key) -> Int? {
       func plain(_ name: String) -> String { name.lowercased().filter { $0 != "_" } }
       return self.row.columns.firstIndex(of: key.stringValue)
         ?? self.row.columns.firstIndex { plain($0) == plain(key.stringValue) }
     }
 
     private func column(_ key: Key) throws -> RowDecoder {
-      guard let place = self.place(of: key) else {
+      guard let index = self.index(of: key) else {
         let reason = "there is no column '\(key.stringValue)' among \(self.row.columns)"
         throw DecodingError.keyNotFound(key, .init(codingPath: [], debugDescription: reason))
       }
       return RowDecoder(
-        columns: [self.row.columns[place]], values: [self.row.values[place]], codingPath: [key])
+        columns: [self.row.columns[index]], values: [self.row.values[index]], codingPath: [key])
     }
 
-    func contains(_ key: Key) -> Bool { self.place(of: key) != nil }
+    func contains(_ key: Key) -> Bool { self.index(of: key) != nil }
     func decodeNil(forKey key: Key) throws -> Bool { try self.column(key).decodeNil() }
     func superDecoder() -> any Decoder { self.row }
     func superDecoder(forKey key: Key) throws -> any Decoder { try self.column(key) }

@@ -10,7 +10,7 @@ extension RaftHost {
   private static var transfersMax: Int { 256 }
 
   /// Moves the groups that this server leads to their assigned servers, until it is cancelled.
-  func place() async {
+  func placeReplicas() async {
     let busy = Guarded<Set<UInt64>>([])
     while !Task.isCancelled {
       let change = self.registryChange.withLock { $0 }

@@ -282,7 +282,7 @@ extension RaftHost {
 
   /// Lets the replica write the first entry of its group, if it is a founder and has none.
   func scheduleBootstrap(of group: GroupRegistry.Group, at seat: GroupRegistry.Seat) {
-    guard let place = group.founders.firstIndex(of: seat),
+    guard let index = group.founders.firstIndex(of: seat),
       let node = self.replicas.withLock({ $0.all[group.number] })?.server?.node,
       node.metrics.lastLogID == nil, let own = self.registry.node.metrics.cluster
     else { return }
@@ -290,7 +290,7 @@ extension RaftHost {
     // down.
     let cluster = ClusterID(high: own.high, low: own.low ^ group.number)
     let members = self.members(of: group.founders)
-    let delay = node.configuration.electionTimeoutMax.nanoseconds * Int64(place)
+    let delay = node.configuration.electionTimeoutMax.nanoseconds * Int64(index)
     self.nodes.run(after: delay) {
       guard node.metrics.lastLogID == nil else { return }
       Task { await self.bootstrap(node, with: members, cluster: cluster) }

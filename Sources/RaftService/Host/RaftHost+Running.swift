@@ -52,7 +52,7 @@ extension RaftHost {
         group.addTask { try? await self.waitUntilReady(within: .seconds(600)) }
         group.addTask { await self.followRegistry() }
         group.addTask { await self.retryReplicas() }
-        group.addTask { await self.place() }
+        group.addTask { await self.placeReplicas() }
         group.addTask { await self.balance() }
       }
     }
@@ -175,8 +175,8 @@ extension Array where Element: Sendable {
   /// Runs the body for all elements, for so many at a time.
   func forEach(atOnce count: Int, _ body: @escaping @Sendable (Element) async -> Void) async {
     await withTaskGroup(of: Void.self) { group in
-      for (place, element) in self.enumerated() {
-        if place >= count { await group.next() }
+      for (index, element) in self.enumerated() {
+        if index >= count { await group.next() }
         group.addTask { await body(element) }
       }
     }

@@ -23,17 +23,17 @@ final class MetricsCollector: MetricsRecorder {
 
   /// The position of a case among those of an enumeration without associated values.
   @inline(__always)
-  private static func place(of measure: some CaseIterable) -> Int {
+  private static func index(of measure: some CaseIterable) -> Int {
     Int(unsafeBitCast(measure, to: UInt8.self))
   }
 
   func add(_ count: Int, to counter: Measure.Counter) {
-    self.state.withLock { $0.counters[Self.place(of: counter)] += count }
+    self.state.withLock { $0.counters[Self.index(of: counter)] += count }
   }
 
   func set(_ gauge: Measure.Gauge, to value: UInt64) {
     self.state.withLock { state in
-      let old = exchange(&state.gauges[Self.place(of: gauge)], with: value)
+      let old = exchange(&state.gauges[Self.index(of: gauge)], with: value)
       if case .serverState = gauge, old != value { state.stateChangedAt = .now }
     }
   }
@@ -43,7 +43,7 @@ final class MetricsCollector: MetricsRecorder {
 
   func record(_ size: Int, in histogram: Measure.Histogram) {
     let bits = Int.bitWidth - (max(size, 1) - 1).leadingZeroBitCount
-    let start = Self.place(of: histogram) * Self.width
+    let start = Self.index(of: histogram) * Self.width
     self.state.withLock {
       $0.sizes[start + min((bits + 1) / 2, Self.bounds)] += 1
       $0.sizes[start + Self.bounds + 1] += size
@@ -62,8 +62,8 @@ final class MetricsCollector: MetricsRecorder {
     for (gauge, value) in zip(Measure.Gauge.allCases, state.gauges) {
       page.gauge(Self.name(gauge.rawValue), value, gauge.help)
     }
-    for (place, histogram) in Measure.Histogram.allCases.enumerated() {
-      let start = place * Self.width
+    for (index, histogram) in Measure.Histogram.allCases.enumerated() {
+      let start = index * Self.width
       var count = 0
       let buckets = (0...Self.bounds).map { bucket in
         count += state.sizes[start + bucket]

@@ -49,9 +49,9 @@ struct CampaignValidity {
 
   /// A node's connection with a peer ended.
   mutating func lost(_ peer: NodeID, by node: NodeID) {
-    let place = Int(node.rawValue) - 1
-    guard self.candidates[place].leader?.vote.leader.node == peer else { return }
-    self.candidates[place].leader = nil
+    let index = Int(node.rawValue) - 1
+    guard self.candidates[index].leader?.vote.leader.node == peer else { return }
+    self.candidates[index].leader = nil
   }
 
   /// A node asks a voter whether it could win with this vote; it asks all at the same time.
@@ -59,12 +59,12 @@ struct CampaignValidity {
   /// Three rounds may follow quickly, as when a leader's connection ends after an operator's
   /// request; later ones must be an election timeout apart.
   mutating func asked(_ vote: Vote, at now: Instant) throws(Finding) {
-    let place = Int(vote.leader.node.rawValue) - 1
-    self.candidates[place].question = vote
-    var questions = self.candidates[place].questions ?? (0, now, now)
+    let index = Int(vote.leader.node.rawValue) - 1
+    self.candidates[index].question = vote
+    var questions = self.candidates[index].questions ?? (0, now, now)
     if questions.count == 0 || questions.last != now { questions.count += 1 }
     questions.last = now
-    self.candidates[place].questions = questions
+    self.candidates[index].questions = questions
     let span = questions.first.nanoseconds(to: now)
     guard questions.count > 3 + span / self.electionTimeout else { return }
     throw Finding(
@@ -84,18 +84,18 @@ struct CampaignValidity {
         .candidacies,
         "node \(voter) would vote for \(vote), and heard \(own) at \(leader.heardAt)")
     }
-    let place = Int(vote.leader.node.rawValue) - 1
-    if let known = self.candidates[place].rounds.firstIndex(where: { $0.vote == vote }) {
-      self.candidates[place].rounds[known].granted.append(voter)
+    let index = Int(vote.leader.node.rawValue) - 1
+    if let known = self.candidates[index].rounds.firstIndex(where: { $0.vote == vote }) {
+      self.candidates[index].rounds[known].granted.append(voter)
     } else {
-      self.candidates[place].rounds.append(Round(vote: vote, granted: [voter]))
+      self.candidates[index].rounds.append(Round(vote: vote, granted: [voter]))
     }
   }
 
   /// A node rejects a candidate of this round.
   mutating func rejected(_ term: Term, by node: NodeID) {
-    let place = Int(node.rawValue) - 1
-    self.candidates[place].rejected = max(self.candidates[place].rejected, term)
+    let index = Int(node.rawValue) - 1
+    self.candidates[index].rejected = max(self.candidates[index].rejected, term)
   }
 
   /// A node starts; what it asked and rejected it does not remember.
@@ -118,17 +118,17 @@ struct CampaignValidity {
   ///
   /// - Parameter asked: The membership whose voters it had to ask first; `nil` if it had not to.
   mutating func campaigned(_ node: NodeID, for vote: Vote, asked: Membership?) throws(Finding) {
-    let place = Int(node.rawValue) - 1
-    guard vote.term > self.candidates[place].rejected else {
+    let index = Int(node.rawValue) - 1
+    guard vote.term > self.candidates[index].rejected else {
       throw Finding(
         .candidacies,
-        "node \(node) campaigns for \(vote), and rejected term \(self.candidates[place].rejected)")
+        "node \(node) campaigns for \(vote), and rejected term \(self.candidates[index].rejected)")
     }
     // It may have rejected others since it asked, and stand above them.
-    let question = self.candidates[place].question
-    self.candidates[place].question = nil
-    let granted = self.candidates[place].rounds.first { $0.vote == question }?.granted ?? []
-    self.candidates[place].rounds.removeAll { $0.vote.term <= vote.term }
+    let question = self.candidates[index].question
+    self.candidates[index].question = nil
+    let granted = self.candidates[index].rounds.first { $0.vote == question }?.granted ?? []
+    self.candidates[index].rounds.removeAll { $0.vote.term <= vote.term }
     guard let asked, !asked.isQuorum(where: { $0 == node || granted.contains($0) }) else { return }
     throw Finding(
       .candidacies, "node \(node) stands for \(vote) among \(asked), with consent of \(granted)")

@@ -26,7 +26,7 @@ struct CommittedHistory {
 
   /// The last entry that a leadership before this one committed.
   func last(committedBefore leader: LeaderID) -> LogID? {
-    guard let place = self.committers.lastIndex(where: { $0 < leader }) else { return nil }
-    return self.entries[place].logID
+    guard let index = self.committers.lastIndex(where: { $0 < leader }) else { return nil }
+    return self.entries[index].logID
   }
 }

@@ -20,10 +20,10 @@ struct ElectionSafety {
     guard leader.node == node else {
       throw Finding(.electionSafety, "node \(node) leads under \(leader), another node's vote")
     }
-    var place = self.elected.count
-    while place > 0, self.elected[place - 1].leader > leader { place -= 1 }
-    if place > 0 {
-      let known = self.elected[place - 1]
+    var index = self.elected.count
+    while index > 0, self.elected[index - 1].leader > leader { index -= 1 }
+    if index > 0 {
+      let known = self.elected[index - 1]
       guard known.leader != leader else {
         throw Finding(
           .electionSafety,
@@ -31,8 +31,8 @@ struct ElectionSafety {
       }
       try self.check(leader, known.leader)
     }
-    if place < self.elected.count { try self.check(leader, self.elected[place].leader) }
-    self.elected.insert(Elected(leader: leader, life: life), at: place)
+    if index < self.elected.count { try self.check(leader, self.elected[index].leader) }
+    self.elected.insert(Elected(leader: leader, life: life), at: index)
   }
 
   /// Who leads was chosen: a quorum's durable votes are for it, or have gone on since (§3.4).

@@ -18,9 +18,9 @@ struct LeaseSafety {
 
   /// A node accepted an append that asks for this promise.
   mutating func promised(_ node: NodeID, for duration: Int64, at now: Instant) {
-    let place = Int(node.rawValue) - 1
-    guard duration > 0, case .until(let known) = self.deadlines[place] else { return }
-    self.deadlines[place] = .until(max(known, now.advanced(byNanoseconds: duration)))
+    let index = Int(node.rawValue) - 1
+    guard duration > 0, case .until(let known) = self.deadlines[index] else { return }
+    self.deadlines[index] = .until(max(known, now.advanced(byNanoseconds: duration)))
   }
 
   /// A node starts, and its clock may show anything.
@@ -29,10 +29,10 @@ struct LeaseSafety {
   mutating func started(
     _ node: NodeID, clock: Instant, clockBefore: Instant, longest: Int64
   ) {
-    let place = Int(node.rawValue) - 1
-    guard case .until(let known) = self.deadlines[place] else { return }
+    let index = Int(node.rawValue) - 1
+    guard case .until(let known) = self.deadlines[index] else { return }
     let rest = known <= clockBefore ? 0 : clockBefore.nanoseconds(to: known)
-    self.deadlines[place] = .until(clock.advanced(byNanoseconds: min(rest, longest)))
+    self.deadlines[index] = .until(clock.advanced(byNanoseconds: min(rest, longest)))
   }
 
   /// A node got an empty disk.

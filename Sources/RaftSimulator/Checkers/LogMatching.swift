@@ -14,7 +14,7 @@ struct LogMatching {
 
   /// What every leadership wrote, sorted by leadership.
   private var written: [Written] = []
-  private var lastPlace = 0
+  private var lastIndex = 0
 
   /// A leader gave positions to entries of its own, behind this history.
   mutating func proposed(
@@ -24,14 +24,14 @@ struct LogMatching {
     for entry in entries {
       try self.check(entry, after: chain, node)
       chain = entry.chain
-      let place = self.place(of: entry.logID.leader, first: entry.index)
-      let offset = self.written[place].first.distance(to: entry.index)
-      if offset == self.written[place].chains.count {
-        self.written[place].chains.append(chain)
-      } else if offset < 0 || offset > self.written[place].chains.count {
+      let index = self.index(of: entry.logID.leader, first: entry.index)
+      let offset = self.written[index].first.distance(to: entry.index)
+      if offset == self.written[index].chains.count {
+        self.written[index].chains.append(chain)
+      } else if offset < 0 || offset > self.written[index].chains.count {
         throw Finding(
           .logMatching, "\(entry.logID.leader) left a gap before \(entry.index) on node \(node)")
-      } else if self.written[place].chains[offset] != chain {
+      } else if self.written[index].chains[offset] != chain {
         throw Finding(
           .logMatching, "\(entry.logID) was written twice, with different content or history")
       }
@@ -62,28 +62,28 @@ struct LogMatching {
     }
   }
 
-  private func search(_ leader: LeaderID) -> (place: Int, isKnown: Bool) {
-    if self.lastPlace < self.written.count, self.written[self.lastPlace].leader == leader {
-      return (self.lastPlace, true)
+  private func search(_ leader: LeaderID) -> (index: Int, isKnown: Bool) {
+    if self.lastIndex < self.written.count, self.written[self.lastIndex].leader == leader {
+      return (self.lastIndex, true)
     }
-    let place = self.written.partitioningIndex { $0.leader >= leader }
-    return (place, place < self.written.count && self.written[place].leader == leader)
+    let index = self.written.partitioningIndex { $0.leader >= leader }
+    return (index, index < self.written.count && self.written[index].leader == leader)
   }
 
-  private mutating func place(of leader: LeaderID, first: LogIndex) -> Int {
-    let (place, isKnown) = self.search(leader)
+  private mutating func index(of leader: LeaderID, first: LogIndex) -> Int {
+    let (index, isKnown) = self.search(leader)
     if !isKnown {
-      self.written.insert(Written(leader: leader, first: first, chains: []), at: place)
+      self.written.insert(Written(leader: leader, first: first, chains: []), at: index)
     }
-    self.lastPlace = place
-    return place
+    self.lastIndex = index
+    return index
   }
 
   private func chain(of logID: LogID) -> UInt64? {
-    let (place, isKnown) = self.search(logID.leader)
+    let (index, isKnown) = self.search(logID.leader)
     guard isKnown else { return nil }
-    let offset = self.written[place].first.distance(to: logID.index)
-    guard self.written[place].chains.indices.contains(offset) else { return nil }
-    return self.written[place].chains[offset]
+    let offset = self.written[index].first.distance(to: logID.index)
+    guard self.written[index].chains.indices.contains(offset) else { return nil }
+    return self.written[index].chains[offset]
   }
 }

@@ -47,9 +47,9 @@ struct StateMachineSafety {
   mutating func applied(
     through index: LogIndex, digest: UInt64, node: NodeID
   ) throws(Finding) {
-    let place = Int(index.rawValue)
-    if place == self.digests.count { self.digests.append(digest) }
-    guard place < self.digests.count, self.digests[place] == digest else {
+    let position = Int(index.rawValue)
+    if position == self.digests.count { self.digests.append(digest) }
+    guard position < self.digests.count, self.digests[position] == digest else {
       throw Finding(.stateMachineSafety, "node \(node) has another state after entry \(index)")
     }
   }

@@ -31,8 +31,8 @@ struct VoteSafety {
         .promisesKept,
         "node \(node) speaks under \(vote) and has \(durable ?? .initial) on its disk")
     }
-    let place = Int(node.rawValue) - 1
-    if self.rule.allows(vote, after: self.given[place].spoken) { self.given[place].spoken = vote }
+    let index = Int(node.rawValue) - 1
+    if self.rule.allows(vote, after: self.given[index].spoken) { self.given[index].spoken = vote }
   }
 
   /// A node confirms to a leader that it has everything through this position.
@@ -58,17 +58,17 @@ struct VoteSafety {
   mutating func started(
     _ node: NodeID, vote: Vote, clock: Instant, clockBefore: Instant, longest: Int64
   ) throws(Finding) {
-    let place = Int(node.rawValue) - 1
-    guard self.rule.allows(vote, after: self.given[place].spoken) else {
+    let index = Int(node.rawValue) - 1
+    guard self.rule.allows(vote, after: self.given[index].spoken) else {
       throw Finding(
         .promisesKept,
-        "node \(node) starts with \(vote), after it spoke under \(self.given[place].spoken)")
+        "node \(node) starts with \(vote), after it spoke under \(self.given[index].spoken)")
     }
     // A promise to a leader whose vote is not on the disk was never sent.
-    self.given[place].promises.removeAll { !self.rule.allows(vote, after: $0.vote) }
-    for number in self.given[place].promises.indices {
-      let rest = clockBefore.nanoseconds(to: self.given[place].promises[number].until)
-      self.given[place].promises[number].until =
+    self.given[index].promises.removeAll { !self.rule.allows(vote, after: $0.vote) }
+    for number in self.given[index].promises.indices {
+      let rest = clockBefore.nanoseconds(to: self.given[index].promises[number].until)
+      self.given[index].promises[number].until =
         clock.advanced(byNanoseconds: max(0, min(rest, longest)))
     }
   }
@@ -82,13 +82,13 @@ struct VoteSafety {
   /// A node accepted an append under this leader's vote that asks for this promise.
   mutating func promised(_ node: NodeID, under vote: Vote, for duration: Int64, at now: Instant) {
     guard duration > 0 else { return }
-    let place = Int(node.rawValue) - 1
+    let index = Int(node.rawValue) - 1
     var until = now.advanced(byNanoseconds: duration)
-    self.given[place].promises.removeAll { promise in
+    self.given[index].promises.removeAll { promise in
       if promise.vote == vote { until = max(until, promise.until) }
       return promise.vote == vote || promise.until <= now
     }
-    self.given[place].promises.append((vote, until))
+    self.given[index].promises.append((vote, until))
   }
 
   /// A quorum chose the node: it is bound to nobody.

@@ -69,9 +69,9 @@ struct SimulatedDisk {
   mutating func losePower(keeping count: Int, andEntries torn: Int) -> Loss {
     _ = self.flush(count)
     var loss = Loss(writes: self.pendingCount)
-    for (place, item) in self.pending.enumerated() {
+    for (index, item) in self.pending.enumerated() {
       guard case .append(let entries) = item.write else { continue }
-      let rest = place == 0 ? min(torn, entries.count - 1) : 0
+      let rest = index == 0 ? min(torn, entries.count - 1) : 0
       if rest > 0 {
         self.durable.log.append(entries.prefix(rest))
         loss.isTorn = true

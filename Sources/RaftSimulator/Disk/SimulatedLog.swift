@@ -12,19 +12,19 @@ struct SimulatedLog {
   /// The fingerprint of the whole history.
   var chain: UInt64 { self.entries.last?.chain ?? self.purgedChain }
 
-  private func place(of index: LogIndex) -> Int? {
+  private func index(of index: LogIndex) -> Int? {
     let first = self.purged.nextIndex
     guard index >= first else { return nil }
-    let place = first.distance(to: index)
-    return place < self.entries.count ? place : nil
+    let position = first.distance(to: index)
+    return position < self.entries.count ? position : nil
   }
 
   func entry(at index: LogIndex) -> SimulatedEntry? {
-    self.place(of: index).map { self.entries[$0] }
+    self.index(of: index).map { self.entries[$0] }
   }
 
   func entries(from first: LogIndex, through last: LogIndex) -> ArraySlice<SimulatedEntry>? {
-    guard first <= last, let from = self.place(of: first), let to = self.place(of: last) else {
+    guard first <= last, let from = self.index(of: first), let to = self.index(of: last) else {
       return nil
     }
     return self.entries[from...to]
@@ -33,8 +33,8 @@ struct SimulatedLog {
   /// Whether the log holds this entry; what was purged counts as held.
   func holds(_ logID: LogID) -> Bool {
     if let purged = self.purged, logID.index <= purged.index { return true }
-    guard let place = self.place(of: logID.index) else { return false }
-    return self.entries[place].logID == logID
+    guard let index = self.index(of: logID.index) else { return false }
+    return self.entries[index].logID == logID
   }
 
   mutating func append(_ added: ArraySlice<SimulatedEntry>) {
@@ -53,7 +53,7 @@ struct SimulatedLog {
   /// Whether this position is known here, or comes from a snapshot whose history has this
   /// fingerprint and which nothing here contradicts.
   func canPurge(through logID: LogID, chain: UInt64?) -> Bool {
-    self.place(of: logID.index).map { self.entries[$0].logID == logID }
+    self.index(of: logID.index).map { self.entries[$0].logID == logID }
       ?? (chain != nil || logID.index < self.purged.nextIndex)
   }
 
@@ -61,10 +61,10 @@ struct SimulatedLog {
   /// the fingerprint may be missing if the log holds the entry.
   mutating func purge(through logID: LogID, chain: UInt64? = nil) {
     guard logID.index >= self.purged.nextIndex else { return }
-    if let place = self.place(of: logID.index) {
-      precondition(self.entries[place].logID == logID, "purged another \(logID)")
-      self.purgedChain = self.entries[place].chain
-      self.entries.removeFirst(place + 1)
+    if let index = self.index(of: logID.index) {
+      precondition(self.entries[index].logID == logID, "purged another \(logID)")
+      self.purgedChain = self.entries[index].chain
+      self.entries.removeFirst(index + 1)
     } else {
       guard let chain else { preconditionFailure("purged \(logID) without its history") }
       self.purgedChain = chain

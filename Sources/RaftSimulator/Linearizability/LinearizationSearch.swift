@@ -34,7 +34,7 @@ struct LinearizationSearch {
   private let history: KeyHistory
   private var nodes: [Node] = []
   /// Where the invocation and the deadline of each step are in the list.
-  private var places: [(invocation: Int, deadline: Int?)]
+  private var indices: [(invocation: Int, deadline: Int?)]
   /// For each step the number of changes with lesser versions that must be placed before it.
   private var ranks: [Int?]
   private var nextRank = 0
@@ -58,7 +58,7 @@ struct LinearizationSearch {
     self.placed = PlacedSteps(
       requiredCount: history.requiredCount,
       optionalCount: history.steps.count - history.requiredCount)
-    self.places = Array(repeating: (0, nil), count: history.steps.count)
+    self.indices = Array(repeating: (0, nil), count: history.steps.count)
     self.ranks = Array(repeating: nil, count: history.steps.count)
     self.rankByVersion()
     self.linkByTime()
@@ -100,7 +100,7 @@ struct LinearizationSearch {
       self.effort += 1
       let step = self.history.steps[self.nodes[cursor].step]
       if case .observe = step.effect, self.register.after(step) == self.register {
-        self.place(cursor, leaving: self.register, isForced: true)
+        self.linearize(cursor, leaving: self.register, isForced: true)
         return true
       }
       cursor = self.nodes[cursor].next
@@ -121,7 +121,7 @@ struct LinearizationSearch {
         let isNew = self.searched.insert(self.placed, after)
         self.placed.remove(number)
         if isNew {
-          self.place(cursor, leaving: after, isForced: false)
+          self.linearize(cursor, leaving: after, isForced: false)
           return cursor
         }
       }
@@ -130,7 +130,7 @@ struct LinearizationSearch {
     return nil
   }
 
-  private mutating func place(_ node: Int, leaving register: RegisterModel, isForced: Bool) {
+  private mutating func linearize(_ node: Int, leaving register: RegisterModel, isForced: Bool) {
     let number = self.nodes[node].step
     self.placements.append(
       Placement(
@@ -143,8 +143,8 @@ struct LinearizationSearch {
     self.placed.insert(number)
     if self.ranks[number] != nil { self.nextRank += 1 }
     if self.history.steps[number].isRequired { self.requiredLeft -= 1 }
-    self.unlink(self.places[number].invocation)
-    if let deadline = self.places[number].deadline { self.unlink(deadline) }
+    self.unlink(self.indices[number].invocation)
+    if let deadline = self.indices[number].deadline { self.unlink(deadline) }
   }
 
   // MARK: Steps back
@@ -153,8 +153,8 @@ struct LinearizationSearch {
   private mutating func undo() -> Int? {
     while let last = self.placements.popLast() {
       let number = self.nodes[last.node].step
-      if let deadline = self.places[number].deadline { self.relink(deadline) }
-      self.relink(self.places[number].invocation)
+      if let deadline = self.indices[number].deadline { self.relink(deadline) }
+      self.relink(self.indices[number].invocation)
       if self.history.steps[number].isRequired { self.requiredLeft += 1 }
       if self.ranks[number] != nil { self.nextRank -= 1 }
       self.placed.remove(number)
@@ -196,9 +196,9 @@ struct LinearizationSearch {
           step: event.step, isDeadline: event.isDeadline, previous: index,
           next: (index + 2) % count))
       if event.isDeadline {
-        self.places[event.step].deadline = index + 1
+        self.indices[event.step].deadline = index + 1
       } else {
-        self.places[event.step].invocation = index + 1
+        self.indices[event.step].invocation = index + 1
       }
     }
   }

@@ -6,7 +6,7 @@ struct VisitedStates {
   /// Records of all situations, one after another: word count, words.
   private var arena: [UInt64] = []
   /// Open addressing: hash and the offset in the arena plus one; 0 is a free slot.
-  private var slots: [(hash: UInt64, place: Int)]
+  private var slots: [(hash: UInt64, index: Int)]
   private(set) var count = 0
   /// The situation that is being looked up, kept to save allocations.
   private var words: [UInt64] = []
@@ -40,8 +40,8 @@ struct VisitedStates {
   private mutating func store(_ hash: UInt64) -> Bool {
     let mask = self.slots.count - 1
     var slot = Int(truncatingIfNeeded: hash) & mask
-    while self.slots[slot].place != 0 {
-      if self.slots[slot].hash == hash, self.equalsWords(at: self.slots[slot].place - 1) {
+    while self.slots[slot].index != 0 {
+      if self.slots[slot].hash == hash, self.equalsWords(at: self.slots[slot].index - 1) {
         return false
       }
       slot = (slot + 1) & mask
@@ -53,9 +53,9 @@ struct VisitedStates {
     return true
   }
 
-  private func equalsWords(at place: Int) -> Bool {
-    guard self.arena[place] == UInt64(self.words.count) else { return false }
-    for index in self.words.indices where self.arena[place + 1 + index] != self.words[index] {
+  private func equalsWords(at position: Int) -> Bool {
+    guard self.arena[position] == UInt64(self.words.count) else { return false }
+    for index in self.words.indices where self.arena[position + 1 + index] != self.words[index] {
       return false
     }
     return true
@@ -65,9 +65,9 @@ struct VisitedStates {
     let old = self.slots
     self.slots = Array(repeating: (0, 0), count: 2 * old.count)
     let mask = self.slots.count - 1
-    for entry in old where entry.place != 0 {
+    for entry in old where entry.index != 0 {
       var slot = Int(truncatingIfNeeded: entry.hash) & mask
-      while self.slots[slot].place != 0 { slot = (slot + 1) & mask }
+      while self.slots[slot].index != 0 { slot = (slot + 1) & mask }
       self.slots[slot] = entry
     }
   }

@@ -42,13 +42,13 @@ extension World {
           node, .applied(through: last.logID, byteCount: entries.count * SimulatedEntry.byteCount))
       }
     case .install(let meta):
-      guard let place = node.received.firstIndex(where: { $0.meta == meta }) else {
+      guard let index = node.received.firstIndex(where: { $0.meta == meta }) else {
         throw Finding(.soundCommands, "installs a snapshot that it has not: \(meta)")
       }
       try self.checkers.witnessSafety.takesOver(meta, node: node.id)
       self.coverage.snapshotInstalls += 1
-      node.machine.state = node.received[place].state
-      node.received.removeFirst(place + 1)
+      node.machine.state = node.received[index].state
+      node.received.removeFirst(index + 1)
       try self.checkState(of: node, after: meta.lastLogID.index)
       self.respondToReads(of: node)
       try self.step(node, .snapshotInstalled(through: meta.lastLogID))
@@ -69,10 +69,10 @@ extension World {
     }
     try self.checkState(of: node, after: entry.index)
     guard let first = node.waitingWrites.first, first.index <= entry.index else { return }
-    guard let place = node.waitingWrites.firstIndex(where: { $0.index == entry.index }) else {
+    guard let index = node.waitingWrites.firstIndex(where: { $0.index == entry.index }) else {
       return
     }
-    let call = node.waitingWrites.remove(at: place).call
+    let call = node.waitingWrites.remove(at: index).call
     try self.checkers.clientOracle.acknowledged(self.calls[call], as: entry, node: node.id)
     self.respond(call, outcome)
   }

@@ -160,8 +160,8 @@ extension World {
     var runs: [EntryRun] = []
     var start = first
     var count = 0
-    for place in entries.indices {
-      let entry = entries[place]
+    for index in entries.indices {
+      let entry = entries[index]
       let isSame =
         entry.kind == start.kind && entry.kind != .membership
         && entry.logID.leader == start.logID.leader && entry.timestamp == start.timestamp

@@ -112,8 +112,9 @@ public struct RecordedRun: Sendable {
         let candidates = kinds.compactMap { kind in
           lastSent[Way(from: sender, to: kind == .respond ? nil : step.node, kind: kind)]
         }
-        let sending = candidates.max().flatMap { place in
-          name == "snapshot" || step.time - self.steps[place].time < Self.longestWay ? place : nil
+        let sending = candidates.max().flatMap { position in
+          name == "snapshot" || step.time - self.steps[position].time < Self.longestWay
+            ? position : nil
         }
         self.steps[index].message = self.messages.count
         self.steps[sending ?? index].sent.append(self.messages.count)

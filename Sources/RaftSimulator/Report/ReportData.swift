@@ -4,11 +4,11 @@ package import RaftJSON
 /// A timeline as data of a page; the script on the page reads the same array indexes.
 struct ReportData {
   private let timeline: Timeline
-  private var places: [NodeID: Int] = [:]
+  private var indices: [NodeID: Int] = [:]
 
   init(_ timeline: Timeline) {
     self.timeline = timeline
-    for (place, node) in timeline.nodes.enumerated() { self.places[node] = place }
+    for (index, node) in timeline.nodes.enumerated() { self.indices[node] = index }
   }
 
   /// The data as JSON that may stand in a script element.
@@ -29,8 +29,8 @@ struct ReportData {
     ])
   }
 
-  private func place(_ node: NodeID?) -> JSON {
-    .integer(node.flatMap { self.places[$0] } ?? -1)
+  private func index(_ node: NodeID?) -> JSON {
+    .integer(node.flatMap { self.indices[$0] } ?? -1)
   }
 
   private func moment(_ moment: Timeline.Moment?) -> [JSON] {
@@ -58,7 +58,7 @@ struct ReportData {
   private func value(_ step: Timeline.Step) -> JSON {
     .array(
       self.moment(step.moment) + [
-        self.place(step.node), .string(step.kind), .string(step.text),
+        self.index(step.node), .string(step.kind), .string(step.text),
         .integer(step.message ?? -1), .array(step.commands.map { .string($0) }),
         .array(step.changes.map { .string($0) }),
         // What did not change is not repeated.
@@ -70,7 +70,7 @@ struct ReportData {
     .array(
       self.moment(message.sent) + [
         .integer(message.number), .string(message.name), .string(message.text),
-        self.place(message.from), self.place(message.to),
+        self.index(message.from), self.index(message.to),
         .array(message.arrivals.map { .array(self.moment($0)) }),
         message.lost.map { .array(self.moment($0)) } ?? .null,
       ])
@@ -78,7 +78,7 @@ struct ReportData {
 
   private func value(_ fault: Timeline.Fault) -> JSON {
     .array(
-      self.moment(fault.moment) + [self.place(fault.node), .string(self.timeline.text(of: fault))])
+      self.moment(fault.moment) + [self.index(fault.node), .string(self.timeline.text(of: fault))])
   }
 
   private func value(_ span: Timeline.Span) -> JSON {
@@ -91,7 +91,7 @@ struct ReportData {
       return lost.map { "n\($0.from) \u{2192} n\($0.to)" }.joined(separator: ", ")
     }
     return [
-      .string(span.kind.rawValue), self.place(span.node), .integer(span.from), .integer(span.upTo),
+      .string(span.kind.rawValue), self.index(span.node), .integer(span.from), .integer(span.upTo),
       .array(span.kind == .cut ? groupOfNode.map { .integer($0) } : []),
       .array(span.kind == .cut ? deaf.map { .string($0) } : []),
     ]
@@ -100,7 +100,7 @@ struct ReportData {
   private func value(_ call: Timeline.Call) -> JSON {
     .array(
       self.moment(call.asked) + [
-        .integer(call.number), self.place(call.node), .string(call.question),
+        .integer(call.number), self.index(call.node), .string(call.question),
         .string(call.answer), .string(call.ending?.rawValue ?? "pending"),
         call.ended.map { .array(self.moment($0)) } ?? .null,
       ])

@@ -76,8 +76,8 @@ extension Timeline {
 
   /// The index of the first step that is not before a time.
   private func order(atTime time: Int64) -> Int {
-    let place = self.steps.partitioningIndex { $0.moment.time >= time }
-    return place < self.steps.count ? self.steps[place].moment.order : self.end
+    let index = self.steps.partitioningIndex { $0.moment.time >= time }
+    return index < self.steps.count ? self.steps[index].moment.order : self.end
   }
 
   /// The groups of nodes that still reach each other both ways, each in ascending order.

@@ -16,8 +16,8 @@ public struct TimelineRecorder {
   private var order = 0
   private var states: [NodeID: Timeline.State] = [:]
   /// Indexes of messages and calls in the timeline, by number.
-  private var messagePlaces: [Int: Int] = [:]
-  private var callPlaces: [Int: Int] = [:]
+  private var messageIndices: [Int: Int] = [:]
+  private var callIndices: [Int: Int] = [:]
 
   /// A recorder that has seen nothing.
   ///
@@ -71,8 +71,8 @@ public struct TimelineRecorder {
 
   private mutating func register(_ node: NodeID) {
     guard !self.timeline.nodes.contains(node) else { return }
-    let place = self.timeline.nodes.firstIndex { $0 > node } ?? self.timeline.nodes.count
-    self.timeline.nodes.insert(node, at: place)
+    let index = self.timeline.nodes.firstIndex { $0 > node } ?? self.timeline.nodes.count
+    self.timeline.nodes.insert(node, at: index)
   }
 
   // MARK: Steps
@@ -82,8 +82,8 @@ public struct TimelineRecorder {
     var message: Int?
     if case .arrived(let number) = record.mark {
       message = number
-      if let place = self.messagePlaces[number] {
-        self.timeline.messages[place].arrivals.append(moment)
+      if let index = self.messageIndices[number] {
+        self.timeline.messages[index].arrivals.append(moment)
       }
     }
     self.timeline.steps.append(
@@ -127,7 +127,7 @@ public struct TimelineRecorder {
     else { return }
     // The text begins with the name and the receiver, which are told apart here.
     let content = record.text.drop { $0 != ":" }.dropFirst(2)
-    self.messagePlaces[number] = self.timeline.messages.count
+    self.messageIndices[number] = self.timeline.messages.count
     self.timeline.messages.append(
       Timeline.Message(
         number: number, name: name, text: TraceFormatter.plain(String(content)), from: from, to: to,
@@ -135,25 +135,25 @@ public struct TimelineRecorder {
   }
 
   private mutating func loseMessage(_ record: TraceRecord, _ moment: Timeline.Moment) {
-    guard case .message(let number, _) = record.mark, let place = self.messagePlaces[number] else {
+    guard case .message(let number, _) = record.mark, let index = self.messageIndices[number] else {
       return
     }
-    self.timeline.messages[place].lost = moment
+    self.timeline.messages[index].lost = moment
   }
 
   private mutating func addCall(_ record: TraceRecord, _ moment: Timeline.Moment) {
     switch record.mark {
     case .asked(let number):
       guard let node = record.node else { return }
-      self.callPlaces[number] = self.timeline.calls.count
+      self.callIndices[number] = self.timeline.calls.count
       self.timeline.calls.append(
         Timeline.Call(
           number: number, node: node, question: TraceFormatter.plain(record.text), asked: moment))
     case .ended(let number, let ending):
-      guard let place = self.callPlaces[number] else { return }
-      self.timeline.calls[place].answer = TraceFormatter.plain(record.text)
-      self.timeline.calls[place].ending = ending
-      self.timeline.calls[place].ended = moment
+      guard let index = self.callIndices[number] else { return }
+      self.timeline.calls[index].answer = TraceFormatter.plain(record.text)
+      self.timeline.calls[index].ending = ending
+      self.timeline.calls[index].ended = moment
     default:
       return
     }
@@ -175,10 +175,10 @@ public struct TimelineRecorder {
     }
     self.timeline.calls.removeAll { ($0.ended?.order ?? $0.asked.order) < first }
     self.forgetFaults(before: first)
-    self.messagePlaces = Dictionary(
+    self.messageIndices = Dictionary(
       uniqueKeysWithValues: zip(
         self.timeline.messages.map(\.number), self.timeline.messages.indices))
-    self.callPlaces = Dictionary(
+    self.callIndices = Dictionary(
       uniqueKeysWithValues: zip(self.timeline.calls.map(\.number), self.timeline.calls.indices))
   }
 

@@ -42,8 +42,8 @@ public struct NumberSet: Hashable, Sendable {
 
   /// Whether the number is one of them.
   public func contains(_ number: Int) -> Bool {
-    let place = self.ranges.partitioningIndex { $0.upperBound >= number }
-    return place < self.ranges.count && self.ranges[place].contains(number)
+    let index = self.ranges.partitioningIndex { $0.upperBound >= number }
+    return index < self.ranges.count && self.ranges[index].contains(number)
   }
 
   /// Whether there is none.

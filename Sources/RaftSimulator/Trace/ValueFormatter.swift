@@ -56,13 +56,13 @@ enum ValueFormatter {
   static func split(_ name: String) -> String {
     let letters = Array(name)
     var words = ""
-    for (place, letter) in letters.enumerated() {
+    for (index, letter) in letters.enumerated() {
       guard letter.isUppercase else {
         words.append(letter)
         continue
       }
-      let next = place + 1 < letters.count ? letters[place + 1] : "A"
-      let begins = place > 0 && (!letters[place - 1].isUppercase || !next.isUppercase)
+      let next = index + 1 < letters.count ? letters[index + 1] : "A"
+      let begins = index > 0 && (!letters[index - 1].isUppercase || !next.isUppercase)
       if begins { words.append(" ") }
       words += begins && !next.isUppercase ? letter.lowercased() : String(letter)
     }

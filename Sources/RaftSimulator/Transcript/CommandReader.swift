@@ -77,10 +77,10 @@ struct CommandReader {
 
   mutating func register() throws(CommandError) -> Int {
     let word = try self.take("a register")
-    guard let place = Self.registers.firstIndex(of: word) else {
+    guard let index = Self.registers.firstIndex(of: word) else {
       throw self.fault("a register is a, b, c or d, not '\(word)'")
     }
-    return place
+    return index
   }
 
   mutating func duration() throws(CommandError) -> Int64 {

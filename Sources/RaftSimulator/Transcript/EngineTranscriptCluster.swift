@@ -100,14 +100,14 @@ final class EngineTranscriptCluster: TranscriptCluster {
   ) -> SimulatedEntry {
     switch entry.content {
     case .membership(let membership):
-      let place = memberships[entry.logID] ?? Int32(self.world.memberships.count)
-      if memberships.updateValue(place, forKey: entry.logID) == nil {
+      let index = memberships[entry.logID] ?? Int32(self.world.memberships.count)
+      if memberships.updateValue(index, forKey: entry.logID) == nil {
         self.world.memberships.append(membership)
       }
       // Like every entry that no client wrote, it has a number that no call has.
       return SimulatedEntry(
-        logID: entry.logID, kind: .membership, timestamp: .epoch, membership: place,
-        payload: entry.logID.index == 0 ? 0 : 1 << 47 + UInt64(place), after: chain)
+        logID: entry.logID, kind: .membership, timestamp: .epoch, membership: index,
+        payload: entry.logID.index == 0 ? 0 : 1 << 47 + UInt64(index), after: chain)
     case .write(let value):
       let call =
         calls[entry.logID]

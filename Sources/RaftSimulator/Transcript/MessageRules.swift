@@ -75,16 +75,16 @@ struct MessageRules<Message> {
     on message: Message, _ kind: MessageKind, from: NodeID, to: NodeID
   ) -> MessageVerdict {
     guard
-      let place = self.rules.firstIndex(where: { rule in
+      let index = self.rules.firstIndex(where: { rule in
         rule.from == from && rule.to == to && (rule.kind ?? kind) == kind
       })
     else { return .carry }
-    guard self.rules[place].passing == 0 else {
-      self.rules[place].passing -= 1
+    guard self.rules[index].passing == 0 else {
+      self.rules[index].passing -= 1
       return .carry
     }
-    let rule = self.rules[place]
-    if rule.duration == .once { self.rules.remove(at: place) }
+    let rule = self.rules[index]
+    if rule.duration == .once { self.rules.remove(at: index) }
     if rule.verdict == .hold { self.held.append(message) }
     return rule.verdict
   }

@@ -34,8 +34,8 @@ public struct Transcript: Hashable, Sendable {
     // "\r\n" is one character.
     var lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     if lines.last?.isEmpty == true { lines.removeLast() }
-    for (place, line) in lines.enumerated() {
-      let number = place + 1
+    for (index, line) in lines.enumerated() {
+      let number = index + 1
       let content = line.drop { $0 == " " || $0 == "\t" }
       if content.isEmpty || line.hasPrefix("#") {
         parts.append(.prose(String(line)))

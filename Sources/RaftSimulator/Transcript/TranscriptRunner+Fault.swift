@@ -57,9 +57,9 @@ extension TranscriptRunner {
         }
       }
     case .split(let sides):
-      for (place, side) in sides.enumerated() {
+      for (index, side) in sides.enumerated() {
         for one in side {
-          for other in sides[..<place].joined() {
+          for other in sides[..<index].joined() {
             try self.set(true, one, other, .bothWays)
           }
         }

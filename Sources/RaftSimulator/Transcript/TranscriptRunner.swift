@@ -72,9 +72,9 @@ final class TranscriptRunner {
   /// The outcomes of this command's calls; those without a response yet wait.
   private func responses(_ own: Range<Int>) -> [String] {
     Self.counted(
-      own.map { place in
-        self.calls[place].isTold = self.calls[place].response != nil
-        return self.calls[place].text ?? "waits"
+      own.map { index in
+        self.calls[index].isTold = self.calls[index].response != nil
+        return self.calls[index].text ?? "waits"
       })
   }
 
@@ -82,10 +82,10 @@ final class TranscriptRunner {
   /// went.
   private func events() -> [String] {
     var late: [String] = []
-    for place in self.calls.indices where !self.calls[place].isTold {
-      guard let text = self.calls[place].text else { continue }
-      self.calls[place].isTold = true
-      late.append("\(self.calls[place].label): \(text)")
+    for index in self.calls.indices where !self.calls[index].isTold {
+      guard let text = self.calls[index].text else { continue }
+      self.calls[index].isTold = true
+      late.append("\(self.calls[index].label): \(text)")
     }
     defer { self.stops = [] }
     return Self.counted(late) + self.stops.sorted() + self.leaderEvents()

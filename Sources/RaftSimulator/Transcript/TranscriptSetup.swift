@@ -58,19 +58,19 @@ struct TranscriptSetup {
     case .log(let id, let entries): try self.write(entries, to: id)
     case .vote(let id, let vote):
       try self.check(id)
-      guard let last = self.disks[Self.place(id)].entries.last?.logID,
+      guard let last = self.disks[Self.index(id)].entries.last?.logID,
         last.leader.term <= vote.term
       else {
         throw CommandError(
           "node \(id) holds an entry of a later term than \(vote); name the log first")
       }
-      self.disks[Self.place(id)].vote = vote
+      self.disks[Self.index(id)].vote = vote
     case .committed(let id, let index):
       try self.check(id)
-      guard index < self.disks[Self.place(id)].entries.count else {
+      guard index < self.disks[Self.index(id)].entries.count else {
         throw CommandError("node \(id) has no entry \(index)")
       }
-      self.disks[Self.place(id)].committed = LogIndex(index)
+      self.disks[Self.index(id)].committed = LogIndex(index)
     default: break
     }
   }
@@ -81,7 +81,7 @@ struct TranscriptSetup {
       + logID.index.rawValue
   }
 
-  private static func place(_ id: NodeID) -> Int { Int(id.rawValue) - 1 }
+  private static func index(_ id: NodeID) -> Int { Int(id.rawValue) - 1 }
 
   private var voters: [NodeID] = []
   private var learners: [NodeID] = []
@@ -112,7 +112,7 @@ struct TranscriptSetup {
       logID: LogID(term: 0, node: 1, index: 0),
       content: .membership(try self.membership([self.voters], learners: self.learners)))
     for id in self.voters + self.learners {
-      self.disks[Self.place(id)] = Disk(
+      self.disks[Self.index(id)] = Disk(
         vote: nil, committed: 0, entries: [entry], isSpare: false)
     }
   }
@@ -140,7 +140,7 @@ struct TranscriptSetup {
   }
 
   private func check(_ id: NodeID) throws(CommandError) {
-    guard Self.place(id) < self.disks.count, !self.disks[Self.place(id)].isSpare else {
+    guard Self.index(id) < self.disks.count, !self.disks[Self.index(id)].isSpare else {
       throw CommandError("node \(id) is no member of this cluster")
     }
   }
@@ -149,7 +149,7 @@ struct TranscriptSetup {
     _ entries: [TranscriptCommand.PreparedEntry], to id: NodeID
   ) throws(CommandError) {
     try self.check(id)
-    var log = self.disks[Self.place(id)].entries
+    var log = self.disks[Self.index(id)].entries
     for entry in entries {
       guard let last = log.last?.logID, last.leader <= entry.leader else {
         throw CommandError("an entry of \(entry.leader) cannot follow one of a later leadership")
@@ -164,10 +164,10 @@ struct TranscriptSetup {
         }
       log.append(Entry(logID: logID, content: content))
     }
-    self.disks[Self.place(id)].entries = log
+    self.disks[Self.index(id)].entries = log
     // Whoever holds an entry stood behind its leader.
     if let leader = log.last?.logID.leader, leader.term > 0 {
-      self.disks[Self.place(id)].vote = Vote(leader: leader, isCommitted: false)
+      self.disks[Self.index(id)].vote = Vote(leader: leader, isCommitted: false)
     }
   }
 }

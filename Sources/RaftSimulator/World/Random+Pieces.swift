@@ -1,7 +1,7 @@
 extension Random {
   /// The generator of one piece of a run; its output does not depend on any other piece.
   init(seed: UInt64, _ kind: Scenario.Piece, _ number: Int) {
-    let place: UInt64 =
+    let index: UInt64 =
       switch kind {
       case .fault: 1 << 56
       case .ambush: 2 << 56
@@ -9,7 +9,7 @@ extension Random {
       }
     var mixer = Random(seed: seed)
     let base = mixer.next()
-    var second = Random(seed: base ^ (place | UInt64(number)))
+    var second = Random(seed: base ^ (index | UInt64(number)))
     self.init(seed: second.next())
   }
 }

@@ -36,8 +36,8 @@ struct Random {
   }
 
   mutating func shuffle<Element>(_ elements: inout [Element]) {
-    for place in elements.indices.dropFirst() {
-      elements.swapAt(place, self.below(place + 1))
+    for index in elements.indices.dropFirst() {
+      elements.swapAt(index, self.below(index + 1))
     }
   }
 }

@@ -143,8 +143,8 @@ final class SimulatedNode {
 
   /// Takes the request out; `nil` if it has a response already.
   func responded(_ ticket: Ticket) -> Question? {
-    guard let place = self.questions.firstIndex(where: { $0.ticket == ticket }) else { return nil }
-    return self.questions.remove(at: place).question
+    guard let index = self.questions.firstIndex(where: { $0.ticket == ticket }) else { return nil }
+    return self.questions.remove(at: index).question
   }
 
   func question(_ ticket: Ticket) -> Question? {

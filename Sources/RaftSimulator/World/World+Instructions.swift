@@ -5,9 +5,9 @@ import RaftEngine
 extension World {
   func execute(_ node: SimulatedNode, leadBefore: Vote? = nil) throws(Finding) {
     node.drainCommands()
-    for place in node.batch.indices {
-      self.trace(.command, node, ValueFormatter.of(node.batch[place]))
-      try self.execute(node.batch[place], of: node, leadBefore)
+    for index in node.batch.indices {
+      self.trace(.command, node, ValueFormatter.of(node.batch[index]))
+      try self.execute(node.batch[index], of: node, leadBefore)
     }
     node.batch.removeAll(keepingCapacity: true)
   }
@@ -243,15 +243,15 @@ extension World {
     var chain = history
     guard run.kind == .command else {
       self.ownPayloads += 1
-      var place: Int32 = -1
+      var index: Int32 = -1
       if let membership = run.membership {
-        place = Int32(self.memberships.count)
+        index = Int32(self.memberships.count)
         self.memberships.append(membership)
       }
       // A founder that lost its first write repeats it.
       return [
         SimulatedEntry(
-          logID: run.firstLogID, kind: run.kind, timestamp: run.timestamp, membership: place,
+          logID: run.firstLogID, kind: run.kind, timestamp: run.timestamp, membership: index,
           payload: run.first == 0 ? 0 : self.ownPayloads, after: chain)
       ]
     }

@@ -22,22 +22,22 @@ package struct ModelEntry: Equatable, Sendable {
 
   /// Throws a deviation that names the first difference.
   func expectSame(_ found: ModelEntry) throws {
-    let place = "entry \(self.logID.index)"
-    try expect(found.logID, is: self.logID, "position of \(place)")
-    try expect(found.kind, is: self.kind, "kind of \(place)")
+    let location = "entry \(self.logID.index)"
+    try expect(found.logID, is: self.logID, "position of \(location)")
+    try expect(found.kind, is: self.kind, "kind of \(location)")
     try expect(
       found.timestamp.nanoseconds, is: self.timestamp.nanoseconds,
-      "nanoseconds in the timestamp of \(place)")
+      "nanoseconds in the timestamp of \(location)")
     guard found.membership == self.membership else {
       throw ExpectationFailure(
-        expected: "membership of \(place): \(Self.wholly(self.membership))",
-        found: "membership of \(place): \(Self.wholly(found.membership))")
+        expected: "membership of \(location): \(Self.wholly(self.membership))",
+        found: "membership of \(location): \(Self.wholly(found.membership))")
     }
-    try expect(found.payload.count, is: self.payload.count, "bytes of payload of \(place)")
+    try expect(found.payload.count, is: self.payload.count, "bytes of payload of \(location)")
     guard let offset = Self.firstDifference(self.payload, found.payload) else { return }
     try expect(
       found.payload[found.payload.startIndex + offset],
-      is: self.payload[self.payload.startIndex + offset], "payload byte \(offset) of \(place)")
+      is: self.payload[self.payload.startIndex + offset], "payload byte \(offset) of \(location)")
   }
 
   /// A membership with the fields that its own description omits.

@@ -46,10 +46,10 @@ public struct StoreCase: Sendable, Identifiable {
   ) async throws(StoreFinding) {
     do {
       try self.requireSuited(factory)
-      let place = try await factory.makePlace()
-      let outcome = await self.examine(place, of: factory, waitingAtMost: limit)
+      let location = try await factory.makePlace()
+      let outcome = await self.examine(location, of: factory, waitingAtMost: limit)
       do {
-        try await factory.removePlace(place)
+        try await factory.removePlace(location)
       } catch {
         // The finding of the case is more important than this error.
         try outcome.get()
@@ -84,12 +84,12 @@ public struct StoreCase: Sendable, Identifiable {
   }
 
   private func examine<Factory: StoreFactory>(
-    _ place: Factory.Place, of factory: Factory, waitingAtMost limit: Duration?
+    _ location: Factory.Place, of factory: Factory, waitingAtMost limit: Duration?
   ) async -> Result<Void, any Error> {
     do {
       let bench = try await StoreBench(
-        waitingAtMost: limit, device: StoreDevice(of: place, made: factory),
-        opening: { try await factory.openStores(at: place) },
+        waitingAtMost: limit, device: StoreDevice(of: location, made: factory),
+        opening: { try await factory.openStores(at: location) },
         askingAnother: {
           let other = try await factory.makePlace()
           let log = try await factory.openStores(at: other).log

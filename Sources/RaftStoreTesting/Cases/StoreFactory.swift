@@ -60,8 +60,8 @@ public protocol StoreFactory: Sendable {
   ///
   /// Called once for a new location, and again whenever a case has closed the stores. The log store
   /// must not be loaded yet.
-  func openStores(at place: Place) async throws -> StorePair
+  func openStores(at location: Place) async throws -> StorePair
 
   /// Removes the location and its data; its stores are closed.
-  func removePlace(_ place: Place) async throws
+  func removePlace(_ location: Place) async throws
 }

@@ -10,19 +10,19 @@
 public protocol CrashingStoreFactory: StoreFactory {
   /// Copies what a power cut at this time would leave of a location.
   ///
-  /// The stores at `place` stay open and may be writing. Called from any thread, also within their
-  /// reports. Where the result is random, use the seed. If log and snapshots are on two
+  /// The stores at `location` stay open and may be writing. Called from any thread, also within
+  /// their reports. Where the result is random, use the seed. If log and snapshots are on two
   /// devices, copy the log first: a snapshot is durable before the log is purged.
-  func remains(of place: Place, seed: UInt64) throws -> Place
+  func remains(of location: Place, seed: UInt64) throws -> Place
 }
 
 /// Stores whose device can be made to fail.
 public protocol FailingStoreFactory: StoreFactory {
   /// Lets every later write and sync to the device of this location fail.
-  func breakDevice(of place: Place)
+  func breakDevice(of location: Place)
 
   /// Repairs the device; earlier failures stay.
-  func repairDevice(of place: Place)
+  func repairDevice(of location: Place)
 }
 
 /// What a case needs besides stores.
@@ -57,10 +57,10 @@ struct StoreDevice: Sendable {
   var corruption: StoreCorrupter?
 
   /// The device of a location.
-  init<Factory: StoreFactory>(of place: Factory.Place, made by: Factory) {
-    self.cut = (by as? any CrashingStoreFactory)?.cutter(of: place)
-    self.setBroken = (by as? any FailingStoreFactory)?.breaker(of: place)
-    self.corruption = (by as? any DamagingStoreFactory)?.damage(of: place)
+  init<Factory: StoreFactory>(of location: Factory.Place, made by: Factory) {
+    self.cut = (by as? any CrashingStoreFactory)?.cutter(of: location)
+    self.setBroken = (by as? any FailingStoreFactory)?.breaker(of: location)
+    self.corruption = (by as? any DamagingStoreFactory)?.damage(of: location)
   }
 }
 
@@ -72,11 +72,11 @@ struct CrashImage: Sendable {
 
 extension CrashingStoreFactory {
   fileprivate func cutter(
-    of place: any Sendable
+    of location: any Sendable
   ) -> (@Sendable (UInt64) throws -> CrashImage)? {
-    guard let place = place as? Place else { return nil }
+    guard let location = location as? Place else { return nil }
     return { seed in
-      let left = try self.remains(of: place, seed: seed)
+      let left = try self.remains(of: location, seed: seed)
       return CrashImage(
         open: { try await self.openStores(at: left) },
         remove: { try await self.removePlace(left) })
@@ -85,10 +85,10 @@ extension CrashingStoreFactory {
 }
 
 extension FailingStoreFactory {
-  fileprivate func breaker(of place: any Sendable) -> (@Sendable (Bool) -> Void)? {
-    guard let place = place as? Place else { return nil }
+  fileprivate func breaker(of location: any Sendable) -> (@Sendable (Bool) -> Void)? {
+    guard let location = location as? Place else { return nil }
     return { isBroken in
-      if isBroken { self.breakDevice(of: place) } else { self.repairDevice(of: place) }
+      if isBroken { self.breakDevice(of: location) } else { self.repairDevice(of: location) }
     }
   }
 }

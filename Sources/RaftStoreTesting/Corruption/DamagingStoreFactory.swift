@@ -12,10 +12,10 @@ public enum StoreMedium: Hashable, Sendable, CaseIterable {
 /// out files without stored data, for example a lock.
 public protocol DamagingStoreFactory: StoreFactory {
   /// How many bytes a closed store has.
-  func byteCount(of medium: StoreMedium, at place: Place) throws -> Int
+  func byteCount(of medium: StoreMedium, at location: Place) throws -> Int
 
   /// Copies a location with closed stores, and changes the byte at this offset.
-  func copy(of place: Place, damaging medium: StoreMedium, at offset: Int) throws -> Place
+  func copy(of location: Place, damaging medium: StoreMedium, at offset: Int) throws -> Place
 }
 
 /// The functions that corrupt the bytes at a location.
@@ -25,12 +25,12 @@ struct StoreCorrupter: Sendable {
 }
 
 extension DamagingStoreFactory {
-  func damage(of place: any Sendable) -> StoreCorrupter? {
-    guard let place = place as? Place else { return nil }
+  func damage(of location: any Sendable) -> StoreCorrupter? {
+    guard let location = location as? Place else { return nil }
     return StoreCorrupter(
-      byteCount: { try self.byteCount(of: $0, at: place) },
+      byteCount: { try self.byteCount(of: $0, at: location) },
       corrupt: { medium, offset in
-        let copy = try self.copy(of: place, damaging: medium, at: offset)
+        let copy = try self.copy(of: location, damaging: medium, at: offset)
         return CrashImage(
           open: { try await self.openStores(at: copy) },
           remove: { try await self.removePlace(copy) })

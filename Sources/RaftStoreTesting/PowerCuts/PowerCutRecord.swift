@@ -23,7 +23,7 @@ final class PowerCutRecord: Sendable {
   private struct State: Sendable {
     var models: [LogModel]
     /// The index of the model after each write, by the write's number.
-    var places: [UInt64: Int] = [:]
+    var indices: [UInt64: Int] = [:]
     var acknowledged = 0
     var drafts: [Draft] = []
     var snapshot: LogID?
@@ -47,14 +47,14 @@ final class PowerCutRecord: Sendable {
 
   /// Notes that this write is about to be made.
   func issued(_ sequence: UInt64) {
-    self.state.withLock { $0.places[sequence] = $0.models.count - 1 }
+    self.state.withLock { $0.indices[sequence] = $0.models.count - 1 }
   }
 
   /// Notes that this write was reported as durable, and takes a copy before any reaction to it.
   func reported(_ sequence: UInt64) {
     self.state.withLock { state in
-      guard let place = state.places[sequence] else { return }
-      state.acknowledged = max(state.acknowledged, place)
+      guard let location = state.indices[sequence] else { return }
+      state.acknowledged = max(state.acknowledged, location)
     }
     self.cut("when write \(sequence) was reported")
   }

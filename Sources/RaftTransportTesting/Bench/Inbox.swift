@@ -48,18 +48,18 @@ final class Inbox<Element: Sendable>: Sendable {
     let alarm = Task {
       guard (try? await ContinuousClock().sleep(for: limit)) != nil else { return }
       let late = self.state.withLock { state -> Waiter? in
-        guard let place = state.waiters.firstIndex(where: { $0.number == number }) else {
+        guard let index = state.waiters.firstIndex(where: { $0.number == number }) else {
           return nil
         }
-        return state.waiters.remove(at: place).waiter
+        return state.waiters.remove(at: index).waiter
       }
       late?.continuation.resume(returning: nil)
     }
     let isNeeded = self.state.withLock { state in
-      guard let place = state.waiters.firstIndex(where: { $0.number == number }) else {
+      guard let index = state.waiters.firstIndex(where: { $0.number == number }) else {
         return false
       }
-      state.waiters[place].waiter.alarm = alarm
+      state.waiters[index].waiter.alarm = alarm
       return true
     }
     if !isNeeded { alarm.cancel() }

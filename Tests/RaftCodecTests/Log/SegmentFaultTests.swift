@@ -36,8 +36,8 @@ struct SegmentFaultTests {
     }
 
     /// The records that end before this offset.
-    func records(before place: Int) -> [LogRecord] {
-      self.segment.placed.prefix { $0.range.upperBound <= place }.map(\.record)
+    func records(before index: Int) -> [LogRecord] {
+      self.segment.placed.prefix { $0.range.upperBound <= index }.map(\.record)
     }
   }
 
@@ -59,11 +59,11 @@ struct SegmentFaultTests {
       story.disturb(&file, at: index)
       let scan = story.segment.scan(file, stretch: 512)
       #expect(scan.records == story.records(before: index))
-      guard case .damaged(let place, _, .laterRecord) = scan.verdict else {
+      guard case .damaged(let location, _, .laterRecord) = scan.verdict else {
         Issue.record("byte \(index): \(scan.verdict)")
         return
       }
-      #expect(place.offset <= index)
+      #expect(location.offset <= index)
     }
   }
 
@@ -106,11 +106,11 @@ struct SegmentFaultTests {
     let before = story.segment.scan()
     let end: SegmentPosition
     switch before.verdict {
-    case .clean(let place): end = place
-    case .torn(let place, let leftover):
-      end = place
-      for index in place.offset..<leftover { story.segment.file[index] = 0 }
-      #expect(story.segment.scan().verdict == .clean(place))
+    case .clean(let location): end = location
+    case .torn(let location, let leftover):
+      end = location
+      for index in location.offset..<leftover { story.segment.file[index] = 0 }
+      #expect(story.segment.scan().verdict == .clean(location))
     default:
       Issue.record("\(before.verdict)")
       return

@@ -60,11 +60,11 @@ struct SegmentHeaderTests {
 
   @Test("The first record follows the header and continues the sequence of the segment before")
   func firstPosition() {
-    let place = Self.header.firstPosition
-    #expect(place.offset == 128)
-    #expect(place.nextSequence == 1000)
+    let location = Self.header.firstPosition
+    #expect(location.offset == 128)
+    #expect(location.nextSequence == 1000)
     let stated = Self.header.encoded[124...].reversed().reduce(0) { $0 << 8 | UInt32($1) }
-    #expect(place.checksum == stated)
+    #expect(location.checksum == stated)
     #expect(Self.first.firstPosition.nextSequence == 0)
   }
 

@@ -111,12 +111,12 @@ struct SegmentHistoryTests {
       var file = segment.file
       file[index] ^= 1
       guard
-        case .damaged(let place, _, .nextSegment) = segment.scan(file, sealedEnd: end).verdict
+        case .damaged(let location, _, .nextSegment) = segment.scan(file, sealedEnd: end).verdict
       else {
         Issue.record("byte \(index): \(segment.scan(file, sealedEnd: end).verdict)")
         return
       }
-      #expect(place.offset == last)
+      #expect(location.offset == last)
     }
 
     let short = Array(segment.file[..<(end.offset - 8)])
@@ -146,14 +146,14 @@ struct SegmentHistoryTests {
   func newer() {
     var segment = SegmentFixture()
     segment.write([Self.vote(1)])
-    let place = segment.encoder.position
+    let location = segment.encoder.position
     segment.write([Self.vote(2)])
     segment.write([.seal])
     for (index, byte) in [(4, UInt8(2)), (5, 99), (6, 1), (56, 1)] {
-      let file = segment.forged(at: place.offset, [index: byte])
+      let file = segment.forged(at: location.offset, [index: byte])
       let scan = segment.scan(file)
       #expect(scan.records == [Self.vote(1)])
-      guard case .unreadable(place, let reason) = scan.verdict else {
+      guard case .unreadable(location, let reason) = scan.verdict else {
         Issue.record("byte \(index): \(scan.verdict)")
         return
       }
@@ -166,15 +166,15 @@ struct SegmentHistoryTests {
     var segment = SegmentFixture()
     segment.write([Self.vote(1), Self.vote(2)])
     segment.write([Self.vote(3)])
-    let place = segment.placed[2].range.lowerBound
-    #expect(segment.scan(segment.forged(at: place, [:])).records.count == 3)
-    #expect(segment.file[place + 32] == 0x30 && segment.file[place + 33] == 0x01)
+    let index = segment.placed[2].range.lowerBound
+    #expect(segment.scan(segment.forged(at: index, [:])).records.count == 3)
+    #expect(segment.file[index + 32] == 0x30 && segment.file[index + 33] == 0x01)
     // An offset inside a record, a boundary with another checksum, the right offset with another.
     let forgeries: [[Int: UInt8]] = [
-      [32: 0x28], [32: 0xD8, 33: 0], [40: segment.file[place + 40] ^ 1],
+      [32: 0x28], [32: 0xD8, 33: 0], [40: segment.file[index + 40] ^ 1],
     ]
     for forgery in forgeries {
-      let scan = segment.scan(segment.forged(at: place, forgery))
+      let scan = segment.scan(segment.forged(at: index, forgery))
       #expect(scan.records == [Self.vote(1), Self.vote(2)], "\(forgery)")
     }
   }
@@ -182,13 +182,14 @@ struct SegmentHistoryTests {
 
 extension SegmentFixture {
   /// The file with some bytes of the header at this offset replaced and its checksum made right.
-  fileprivate func forged(at place: Int, _ changes: [Int: UInt8]) -> [UInt8] {
+  fileprivate func forged(at position: Int, _ changes: [Int: UInt8]) -> [UInt8] {
     var file = self.file
-    for (index, byte) in changes { file[place + index] = byte }
+    for (index, byte) in changes { file[position + index] = byte }
     let checksum = CRC32C.checksum(
-      of: file, in: place..<(place + 60), after: CRC32C.checksum(of: self.header.salt))
+      of: file, in: position..<(position + 60), after: CRC32C.checksum(of: self.header.salt))
     file.replaceSubrange(
-      (place + 60)..<(place + 64), with: withUnsafeBytes(of: checksum.littleEndian) { Array($0) })
+      (position + 60)..<(position + 64),
+      with: withUnsafeBytes(of: checksum.littleEndian) { Array($0) })
     return file
   }
 }

@@ -67,12 +67,12 @@ struct SegmentScannerTests {
       let scan = segment.scan(file)
       let hit = vouched.firstIndex { $0.range.contains(index) }!
       #expect(scan.records == vouched[..<hit].map(\.record))
-      guard case .damaged(let place, _, .laterRecord(let witness)) = scan.verdict else {
+      guard case .damaged(let location, _, .laterRecord(let witness)) = scan.verdict else {
         Issue.record("byte \(index): \(scan.verdict)")
         return
       }
-      #expect(place.offset == vouched[hit].range.lowerBound)
-      #expect(witness > place.offset)
+      #expect(location.offset == vouched[hit].range.lowerBound)
+      #expect(witness > location.offset)
     }
   }
 
@@ -89,12 +89,12 @@ struct SegmentScannerTests {
       #expect(scan.records == segment.placed[..<hit].map(\.record))
       let start = segment.placed[hit].range.lowerBound
       switch scan.verdict {
-      case .torn(let place, let leftover):
-        #expect(place.offset == start)
+      case .torn(let location, let leftover):
+        #expect(location.offset == start)
         #expect(leftover > start)
-      case .clean(let place):
+      case .clean(let location):
         // Of the last record, a broken mark, number or offset leaves no trace of a record.
-        #expect(place.offset == start)
+        #expect(location.offset == start)
         #expect(hit == 2)
         #expect([0..<4, 8..<16, 24..<32].contains { $0.contains(index - start) })
       default:
@@ -125,11 +125,11 @@ struct SegmentScannerTests {
       file[index] = 0
     }
     let witness = segment.placed[3].range.lowerBound
-    guard case .damaged(let place, let reason, let evidence) = segment.scan(file).verdict else {
+    guard case .damaged(let position, let reason, let evidence) = segment.scan(file).verdict else {
       Issue.record("\(segment.scan(file).verdict)")
       return
     }
-    #expect(place == segment.header.firstPosition)
+    #expect(position == segment.header.firstPosition)
     #expect(reason == CodecError(.wrongMagic(0), in: "a record header", at: 128))
     #expect(evidence == .laterRecord(at: witness))
   }

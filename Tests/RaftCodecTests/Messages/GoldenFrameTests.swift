@@ -56,16 +56,16 @@ struct GoldenFrameTests {
 
   /// The fullest contact with the first message, the barest with the others.
   private static func frames() throws -> [Frame] {
-    try self.messages().enumerated().map { place, message in
+    try self.messages().enumerated().map { index, message in
       let contact =
-        place == 0
+        index == 0
         ? Contact(
           group: 5, cluster: ClusterID(high: 0xA1, low: 0xB2, generation: 3), sender: 1,
           senderIncarnation: Incarnation(0xCAFE), receiver: 2,
           receiverIncarnation: Incarnation(0xF00D))
         : Contact(cluster: nil, sender: 1, receiver: 2)
       // The fixtures skip four exchange numbers, for the reserved kinds 80, 81, 96 and 97.
-      let exchange = UInt64(place < 15 ? 100 + place : 104 + place)
+      let exchange = UInt64(index < 15 ? 100 + index : 104 + index)
       return Frame(contact: contact, exchange: exchange, message: message)
     }
   }

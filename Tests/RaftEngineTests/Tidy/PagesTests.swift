@@ -7,10 +7,10 @@ struct PagesTests {
   private static func products() throws -> [String] {
     let mark = ".library(name: \""
     return try SourceTree.text(of: "Package.swift").split(separator: "\n").compactMap { line in
-      guard let place = line.ranges(of: mark).first, !line.contains("type: .dynamic") else {
+      guard let index = line.ranges(of: mark).first, !line.contains("type: .dynamic") else {
         return nil
       }
-      return String(line[place.upperBound...].prefix { $0 != "\"" })
+      return String(line[index.upperBound...].prefix { $0 != "\"" })
     }
   }
 

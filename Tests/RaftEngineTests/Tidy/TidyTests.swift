@@ -177,7 +177,7 @@ struct TidyTests {
     for line in try SourceTree.text(of: "Package.swift").split(separator: "\n") {
       if line == "    // Tests." { break }
       if line.prefix(while: \.isWhitespace).count == 4 { declarations.append([]) }
-      for (place, part) in line.split(separator: "\"").enumerated() where place % 2 == 1 {
+      for (index, part) in line.split(separator: "\"").enumerated() where index % 2 == 1 {
         declarations[declarations.count - 1].append(String(part))
       }
     }

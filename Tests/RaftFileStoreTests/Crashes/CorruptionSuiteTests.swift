@@ -53,15 +53,15 @@ struct CorruptionSuiteTests {
         let bytes = try disk.readFile(at: path)
         let map = try Map(bytes)
         let step = CrashScale.count(part: 41, whole: 1)
-        var places = stride(from: 0, to: map.structure.count, by: step).map {
+        var locations = stride(from: 0, to: map.structure.count, by: step).map {
           (map.structure[$0], $0 % 8)
         }
         let random = CrashScale.count(part: 30, whole: 2000) / names.count + 1
         for _ in 0..<random {
-          places.append(
+          locations.append(
             (Int(generator.next(below: UInt64(bytes.count))), Int(generator.next(below: 8))))
         }
-        for (offset, bit) in places {
+        for (offset, bit) in locations {
           let copy = disk.copy()
           try copy.flip(bit: bit, at: offset, in: path)
           count += 1
@@ -78,25 +78,25 @@ struct CorruptionSuiteTests {
 
   private static func expectTold(
     _ disk: SimulatedFileSystem, _ model: StoreModel, _ path: String, vouched: Bool,
-    _ allocation: SegmentAllocation, _ place: String
+    _ allocation: SegmentAllocation, _ location: String
   ) async {
     do {
       let open = try await OpenStore.open(disk, segmentSize: 1400, allocation: allocation)
       do {
-        #expect(try await open.contents() == model, "\(place) of \(path)")
+        #expect(try await open.contents() == model, "\(location) of \(path)")
         let corruption = try await open.store.log.verify().damage
-        #expect(corruption.isEmpty == !vouched, "\(place) of \(path)")
-        #expect(corruption.allSatisfy { $0.message.contains(path) }, "\(place) of \(path)")
+        #expect(corruption.isEmpty == !vouched, "\(location) of \(path)")
+        #expect(corruption.allSatisfy { $0.message.contains(path) }, "\(location) of \(path)")
       } catch {
         await open.store.close()
         throw error
       }
       await open.store.close()
     } catch let error as StorageError {
-      #expect(error.kind == .corrupted && vouched, "\(place) of \(path): \(error)")
-      #expect(error.message.contains(path), "\(place) of \(path): \(error)")
+      #expect(error.kind == .corrupted && vouched, "\(location) of \(path): \(error)")
+      #expect(error.message.contains(path), "\(location) of \(path): \(error)")
     } catch {
-      Issue.record("\(place) of \(path): \(error)")
+      Issue.record("\(location) of \(path): \(error)")
     }
   }
 }

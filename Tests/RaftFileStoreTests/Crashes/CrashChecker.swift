@@ -18,17 +18,18 @@ struct CrashChecker {
   /// Crashes the disk of this point, and expects that all that was reported is there, nothing
   /// that was not begun is, and that the store takes more and keeps it.
   mutating func expect(_ moment: CrashLife.Moment, after mode: CrashMode) async throws {
-    let place = "\(self.life.name), before operation \(moment.operation), \(mode)"
+    let location = "\(self.life.name), before operation \(moment.operation), \(mode)"
     let disk = moment.disk.copy()
     disk.crash(mode)
     self.count += 1
     let step = Step.append(term: 1 << 20, sizes: [77])
-    guard let found = try await self.expectAllowed(moment, on: disk, place, then: step) else {
+    guard let found = try await self.expectAllowed(moment, on: disk, location, then: step) else {
       return
     }
     disk.crash(.dropUnsynced)
     #expect(
-      try await self.life.open(disk).readAndClose() == found.after(step), "\(place), a second time")
+      try await self.life.open(disk).readAndClose() == found.after(step),
+      "\(location), a second time")
   }
 
   /// Lets the disk crash, then again before each operation of the start that follows.
@@ -40,25 +41,25 @@ struct CrashChecker {
     let open = try await self.life.open(disk)
     await open.store.close()
     for (operation, copy) in copies.all {
-      let place =
+      let index =
         "\(self.life.name), before operation \(moment.operation), \(mode), then before operation "
         + "\(operation) of the start"
       copy.crash(.prefix(seed: UInt64(operation)))
       self.count += 1
-      _ = try await self.expectAllowed(moment, on: copy, place)
+      _ = try await self.expectAllowed(moment, on: copy, index)
     }
   }
 
   /// What the store on the disk holds, if that is allowed; then it takes a step.
   private func expectAllowed(
-    _ moment: CrashLife.Moment, on disk: SimulatedFileSystem, _ place: String,
+    _ moment: CrashLife.Moment, on disk: SimulatedFileSystem, _ location: String,
     then step: Step? = nil
   ) async throws -> StoreModel? {
     let open: OpenStore
     do {
       open = try await self.life.open(disk)
     } catch {
-      Issue.record("\(place): no start: \(error)")
+      Issue.record("\(location): no start: \(error)")
       return nil
     }
     do {
@@ -68,13 +69,13 @@ struct CrashChecker {
       if isAllowed, let step { try await open.take(step, next: found.next, after: found) }
       await open.store.close()
       guard isAllowed else {
-        Issue.record("\(place): \(found), acknowledged \(self.models[moment.acknowledged])")
+        Issue.record("\(location): \(found), acknowledged \(self.models[moment.acknowledged])")
         return nil
       }
       return found
     } catch {
       await open.store.close()
-      Issue.record("\(place): not readable: \(error)")
+      Issue.record("\(location): not readable: \(error)")
       return nil
     }
   }

@@ -104,10 +104,10 @@ struct CrashLife: Sendable, CustomTestStringConvertible {
   private func live(on disk: SimulatedFileSystem, _ progress: Progress) async throws {
     let open = try await self.open(disk)
     do {
-      for (place, (step, model)) in zip(self.steps, self.models).enumerated() {
-        progress.state.withLock { $0.issued = place + 1 }
+      for (index, (step, model)) in zip(self.steps, self.models).enumerated() {
+        progress.state.withLock { $0.issued = index + 1 }
         try await open.take(step, next: model.next, after: model) { error in
-          if error == nil { progress.state.withLock { $0.acknowledged = place + 1 } }
+          if error == nil { progress.state.withLock { $0.acknowledged = index + 1 } }
         }
         if case .snapshot(let logID) = step { progress.state.withLock { $0.snapshot = logID } }
       }

@@ -56,10 +56,10 @@ struct CrashSuiteTests {
     var judge = CrashChecker(life)
     let moments = try await life.live()
     let step = CrashScale.count(part: 29, whole: 6)
-    for place in stride(from: 0, to: moments.count, by: step) {
-      let seed = UInt64(place)
+    for index in stride(from: 0, to: moments.count, by: step) {
+      let seed = UInt64(index)
       for mode in [CrashMode.sectors(seed: seed), .prefix(seed: seed)] {
-        try await judge.expectStarts(moments[place], after: mode)
+        try await judge.expectStarts(moments[index], after: mode)
       }
     }
     CrashScale.report(judge.count, of: "crashes of starts, \(life.testDescription)")

@@ -29,8 +29,8 @@ struct ReadFaultTests {
     let ends = CrashScale.count(part: 1, whole: 8)
     var count = 0
     var told = 0
-    for place in stride(from: moments.count - 1, to: 0, by: -max(1, moments.count / ends)) {
-      let left = moments[place].disk
+    for index in stride(from: moments.count - 1, to: 0, by: -max(1, moments.count / ends)) {
+      let left = moments[index].disk
       left.crash(.keepAll)
       let whole = left.copy()
       let model = try await Self.contents(life, whole)

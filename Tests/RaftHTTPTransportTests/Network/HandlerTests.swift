@@ -244,14 +244,14 @@ struct HandlerTests {
     var bytes = bytes
     let marks = Array(#"{}[]",:0129-.eE\/untrf"#.utf8) + [0, 0x80, 0xFF]
     for _ in 0...values.number(0...2) where !bytes.isEmpty {
-      let place = Int(values.number(0...UInt64(bytes.count - 1)))
+      let index = Int(values.number(0...UInt64(bytes.count - 1)))
       let other = Int(values.number(0...UInt64(bytes.count - 1)))
       switch values.number(0...4) {
-      case 0: bytes[place] = marks[Int(values.number(0...UInt64(marks.count - 1)))]
-      case 1: bytes.insert(marks[Int(values.number(0...UInt64(marks.count - 1)))], at: place)
-      case 2: bytes.removeSubrange(min(place, other)..<max(place, other))
-      case 3: bytes.insert(contentsOf: bytes[min(place, other)..<max(place, other)], at: place)
-      default: bytes.removeLast(bytes.count - place)
+      case 0: bytes[index] = marks[Int(values.number(0...UInt64(marks.count - 1)))]
+      case 1: bytes.insert(marks[Int(values.number(0...UInt64(marks.count - 1)))], at: index)
+      case 2: bytes.removeSubrange(min(index, other)..<max(index, other))
+      case 3: bytes.insert(contentsOf: bytes[min(index, other)..<max(index, other)], at: index)
+      default: bytes.removeLast(bytes.count - index)
       }
     }
     return bytes

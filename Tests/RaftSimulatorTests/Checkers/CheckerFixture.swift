@@ -35,11 +35,11 @@ func vote(_ term: UInt64, _ node: UInt64) -> Vote {
 /// Entries of these positions, one behind the other.
 func log(_ ids: [LogID], payloads: [UInt64]? = nil) -> [SimulatedEntry] {
   var entries: [SimulatedEntry] = []
-  for (place, logID) in ids.enumerated() {
+  for (index, logID) in ids.enumerated() {
     entries.append(
       SimulatedEntry(
         logID: logID, kind: .command, timestamp: .epoch,
-        payload: payloads?[place] ?? logID.index.rawValue + 1, after: entries.last?.chain ?? 0))
+        payload: payloads?[index] ?? logID.index.rawValue + 1, after: entries.last?.chain ?? 0))
   }
   return entries
 }
@@ -52,8 +52,8 @@ func simulatedLog(_ ids: [LogID]) -> SimulatedLog {
 
 func history(_ ids: [LogID], by leaders: [LogID]? = nil) -> CommittedHistory {
   var history = CommittedHistory()
-  for (place, entry) in log(ids).enumerated() {
-    history.append(entry, committedBy: (leaders?[place] ?? entry.logID).leader)
+  for (index, entry) in log(ids).enumerated() {
+    history.append(entry, committedBy: (leaders?[index] ?? entry.logID).leader)
   }
   return history
 }

@@ -85,8 +85,8 @@ struct ConductCheckerTests {
     {
       finding {
         var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, timeout: 150)
-        for (place, moment) in moments.enumerated() {
-          if place == moments.count - 1 { before(&checker) }
+        for (index, moment) in moments.enumerated() {
+          if index == moments.count - 1 { before(&checker) }
           try checker.asked(vote(2, 1), at: Instant(nanoseconds: moment))
         }
       }

@@ -15,9 +15,9 @@ struct CoordinationCheckTests {
 
     mutating func write(_ command: Coordination.Command) throws -> Coordination.Response? {
       if self.index == 0 { _ = try self.apply(.open(lifetime: .seconds(100))) }
-      let place = SessionCommand<Coordination.Command>.Place(
+      let location = SessionCommand<Coordination.Command>.Place(
         SessionID(1), serial: self.index, settled: self.index)
-      guard case .done(let response) = try self.apply(.once(command, place)) else { return nil }
+      guard case .done(let response) = try self.apply(.once(command, location)) else { return nil }
       return response
     }
 

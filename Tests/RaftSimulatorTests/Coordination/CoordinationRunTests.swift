@@ -30,10 +30,10 @@ struct CoordinationRunTests {
   @Test(
     "A planted bug is found by the check that is there for it", .exitsProcess,
     arguments: FaultyCoordination.Bug.allCases.indices)
-  func plantedBugs(place: Int) async {
-    await #expect(processExitsWith: .success) { [place] in
+  func plantedBugs(index: Int) async {
+    await #expect(processExitsWith: .success) { [index] in
       SimulatedExecutor.install()
-      let bug = FaultyCoordination.Bug.allCases[place]
+      let bug = FaultyCoordination.Bug.allCases[index]
       let first = bug == .concealsGaps ? Self.crowded : 1
       for seed in first..<(first + 20) {
         let scenario = Scenario(seed: seed, kind: .coordination, steps: 30_000)

@@ -63,9 +63,9 @@ struct FaultyCoordination: CoordinationMachine {
     switch command {
     case .plain(let own):
       return self.told(try self.base.apply(.plain(self.taken(own)), in: context))
-    case .once(let own, let place):
+    case .once(let own, let location):
       switch (self.bug, own) {
-      case (.repeats, _) where place.serial % 4 == 3:
+      case (.repeats, _) where location.serial % 4 == 3:
         return try self.base.apply(.plain(own), in: context)
       case (.repeatsSecretly, .commit):
         let before = self.machine.revision
@@ -74,9 +74,9 @@ struct FaultyCoordination: CoordinationMachine {
           _ = try self.base.apply(.plain(own), in: context)
         }
         return response
-      case (.loses, .commit) where place.serial % 4 == 3:
+      case (.loses, .commit) where location.serial % 4 == 3:
         return .done(.committed(revision: context.logID.index.rawValue))
-      default: return self.told(try self.base.apply(.once(self.taken(own), place), in: context))
+      default: return self.told(try self.base.apply(.once(self.taken(own), location), in: context))
       }
     default: return try self.base.apply(command, in: context)
     }

@@ -10,9 +10,9 @@ struct NodeChecksTests {
   private static let second = SimulatedCommand(value: 2, key: 0, expected: nil)
 
   private static func lines(_ commands: SimulatedCommand...) -> [SimulatedMachine.Line] {
-    commands.enumerated().map { place, command in
+    commands.enumerated().map { index, command in
       SimulatedMachine.Line(
-        index: LogIndex(UInt64(place + 1)), command: command, isEffective: true)
+        index: LogIndex(UInt64(index + 1)), command: command, isEffective: true)
     }
   }
 

@@ -26,10 +26,10 @@ struct NodeRunTests {
   @Test(
     "Whatever the profile, nothing is broken and calls succeed", .exitsProcess,
     arguments: Profile.all.indices)
-  func profiles(place: Int) async {
-    await #expect(processExitsWith: .success) { [place] in
+  func profiles(index: Int) async {
+    await #expect(processExitsWith: .success) { [index] in
       SimulatedExecutor.install()
-      let scenario = Scenario(seed: 3, of: .nodes, profile: Profile.all[place], steps: 8000)
+      let scenario = Scenario(seed: 3, of: .nodes, profile: Profile.all[index], steps: 8000)
       let report = NodeSimulation(scenario).run()
       #expect(report.violation == nil)
       #expect(report.coverage.writesAcknowledged > 20)

@@ -60,19 +60,19 @@ private struct SimulatedStores: FailingStoreFactory {
     return server
   }
 
-  func openStores(at place: NodeServer) -> StorePair {
-    StorePair(log: SimulatedLogStore(place), snapshots: SimulatedSnapshotStore(place))
+  func openStores(at index: NodeServer) -> StorePair {
+    StorePair(log: SimulatedLogStore(index), snapshots: SimulatedSnapshotStore(index))
   }
 
-  func removePlace(_ place: NodeServer) {}
+  func removePlace(_ index: NodeServer) {}
 
-  func breakDevice(of place: NodeServer) {
-    place.disk.failsNextFlush = true
-    place.disk.failsNextSnapshot = true
+  func breakDevice(of location: NodeServer) {
+    location.disk.failsNextFlush = true
+    location.disk.failsNextSnapshot = true
   }
 
-  func repairDevice(of place: NodeServer) {
-    place.disk.failsNextFlush = false
-    place.disk.failsNextSnapshot = false
+  func repairDevice(of location: NodeServer) {
+    location.disk.failsNextFlush = false
+    location.disk.failsNextSnapshot = false
   }
 }

@@ -33,9 +33,9 @@ struct DeltaDebuggingTests {
     }
     let found = DeltaDebugging.minimal(Array(1...20), fails: fails)
     #expect(fails(found))
-    for place in found.indices {
+    for index in found.indices {
       var fewer = found
-      fewer.remove(at: place)
+      fewer.remove(at: index)
       #expect(!fails(fewer))
     }
   }

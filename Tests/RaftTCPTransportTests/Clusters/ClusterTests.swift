@@ -21,7 +21,7 @@ struct ClusterTests {
         #expect(try await leader.write(command) == number + 1)
       }
       let commands = (0..<200).map { "line \($0)" }
-      let places = try await withThrowingTaskGroup(of: (String, Int).self) { group in
+      let locations = try await withThrowingTaskGroup(of: (String, Int).self) { group in
         for command in commands {
           group.addTask { (command, try await leader.write(command)) }
         }
@@ -31,7 +31,7 @@ struct ClusterTests {
       for server in servers {
         let lines = try await server.lines(caughtUpWith: leader)
         #expect(lines.starts(with: first) && lines.count == first.count + commands.count)
-        #expect(places.allSatisfy { lines[$0 - 1] == $1 })
+        #expect(locations.allSatisfy { lines[$0 - 1] == $1 })
       }
       let report = MetricsReport(leader.metrics, at: Timestamp(nanoseconds: .max))
       #expect(try MetricsReport(json: JSONDocument(Sample.text(report.jsonBytes())).root) == report)

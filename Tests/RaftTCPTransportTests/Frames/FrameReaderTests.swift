@@ -82,8 +82,8 @@ struct FrameReaderTests {
           .encode(into: &whole)
         #expect(head + blocks == whole.takeBytes())
         // The same bytes in the same place.
-        let place = blocks.withUnsafeBufferPointer(\.baseAddress)
-        if let earlier { #expect(earlier.withUnsafeBufferPointer(\.baseAddress) == place) }
+        let index = blocks.withUnsafeBufferPointer(\.baseAddress)
+        if let earlier { #expect(earlier.withUnsafeBufferPointer(\.baseAddress) == index) }
         earlier = blocks
       }
     }

@@ -70,18 +70,18 @@ enum RawFrame {
   }
 
   /// The frame with another byte at this offset of the header, and the checksum that belongs to it.
-  static func changed(_ place: Int, to value: UInt8) -> [UInt8] {
+  static func changed(_ index: Int, to value: UInt8) -> [UInt8] {
     var bytes = self.bytes()
-    bytes[place] = value
+    bytes[index] = value
     let checksum = CRC32C.checksum(of: bytes, in: 0..<28)
     withUnsafeBytes(of: checksum.littleEndian) { bytes.replaceSubrange(28..<32, with: $0) }
     return bytes
   }
 
   /// The frame with one bit turned, and the checksums as they were.
-  static func corrupt(at place: Int) -> [UInt8] {
+  static func corrupt(at index: Int) -> [UInt8] {
     var bytes = self.bytes()
-    bytes[place] ^= 1
+    bytes[index] ^= 1
     return bytes
   }
 }

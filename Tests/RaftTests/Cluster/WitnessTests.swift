@@ -116,17 +116,17 @@ struct WitnessTests {
   }
 
   @Test("A node whose role is not the membership's stops and says so", arguments: [1, 2])
-  func otherRole(_ place: Int) async throws {
+  func otherRole(_ index: Int) async throws {
     try await withCluster { cluster in
       try cluster.start(1)
       // The second starts as a witness and is a replica, or the third the other way round.
-      try cluster.start(2, as: place == 1 ? .witness : .replica)
-      try cluster.start(3, as: place == 1 ? .witness : .replica)
+      try cluster.start(2, as: index == 1 ? .witness : .replica)
+      try cluster.start(3, as: index == 1 ? .witness : .replica)
       try await cluster.node(1).bootstrap(with: Self.members)
       _ = try await cluster.node(1).until(.servingLeader)
       _ = try await cluster.node(1).write([1])
-      let role = place == 1 ? Member.Role.witness : .replica
-      let end = await cluster.end(of: place == 1 ? 2 : 3)
+      let role = index == 1 ? Member.Role.witness : .replica
+      let end = await cluster.end(of: index == 1 ? 2 : 3)
       #expect(throws: NodeFailure.protocolViolated(.otherRole(than: role))) { try end.get() }
     }
   }

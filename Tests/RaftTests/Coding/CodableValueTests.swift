@@ -160,10 +160,10 @@ struct CodableValueTests {
       var reader = PayloadReader(bytes.prefix(length))
       #expect(throws: DecodingError.self, "cut to \(length)") { try reader.decode(Order.self) }
     }
-    for place in bytes.indices {
+    for index in bytes.indices {
       for bit in 0..<8 {
         var changed = bytes
-        changed[place] ^= 1 << bit
+        changed[index] ^= 1 << bit
         var reader = PayloadReader(changed)
         _ = try? reader.decode(Order.self)
       }

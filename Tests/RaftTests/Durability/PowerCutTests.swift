@@ -107,11 +107,11 @@ private struct PowerCut {
 
   /// What is left on the disks, once nobody uses them any more.
   private func losePower() {
-    for (place, disk) in self.disks.enumerated() {
+    for (index, disk) in self.disks.enumerated() {
       switch self.seed % 3 {
       case 0: disk.crash(.dropUnsynced)
-      case 1: disk.crash(.torn(seed: self.seed + UInt64(place)))
-      default: disk.crash(.scattered(seed: self.seed + UInt64(place)))
+      case 1: disk.crash(.torn(seed: self.seed + UInt64(index)))
+      default: disk.crash(.scattered(seed: self.seed + UInt64(index)))
       }
     }
   }

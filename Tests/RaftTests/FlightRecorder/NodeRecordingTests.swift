@@ -114,7 +114,7 @@ struct NodeRecordingTests {
   func otherVersion() async throws {
     let file = TemporaryFile()
     var bytes = try RecordedEngine(capacity: 2000).bytes
-    for place in [8, 2048 + 8] { bytes[place] = 1 }
+    for index in [8, 2048 + 8] { bytes[index] = 1 }
     file.write(bytes)
     try await withSoloFollower(SoloNode(Self.configuration(file: file))) { solo, _ in
     }
@@ -131,8 +131,8 @@ struct NodeRecordingTests {
     let header = FlightHeader(
       capacity: 2000, node: 9, incarnation: Incarnation(1), startMoment: RecordedEngine.start,
       startTime: .epoch)
-    for (place, word) in header.words.enumerated() {
-      for byte in 0..<8 { bytes[8 * place + byte] = UInt8(truncatingIfNeeded: word >> (8 * byte)) }
+    for (index, word) in header.words.enumerated() {
+      for byte in 0..<8 { bytes[8 * index + byte] = UInt8(truncatingIfNeeded: word >> (8 * byte)) }
     }
     foreign.write(bytes)
     for (file, kind, part) in [

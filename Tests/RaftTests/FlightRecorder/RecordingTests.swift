@@ -181,9 +181,9 @@ struct RecordingTests {
     let bytes = recorded.bytes
     let whole = try FlightRecording(bytes)
     let known = Set(whole.entries.map(\.record))
-    for place in FlightLayout.headerBytes..<bytes.count {
+    for index in FlightLayout.headerBytes..<bytes.count {
       var changed = bytes
-      changed[place] ^= 1 << UInt8(place % 8)
+      changed[index] ^= 1 << UInt8(index % 8)
       let recording = try FlightRecording(changed)
       // Either half of one record is rejected: the whole record, or its outcome.
       let strangers = recording.entries.filter { !known.contains($0.record) }
@@ -197,11 +197,11 @@ struct RecordingTests {
   func headers() throws {
     let bytes = try RecordedEngine(capacity: 3).bytes
     let header = try FlightRecording(bytes).header
-    for place in 0..<64 {
+    for index in 0..<64 {
       var changed = bytes
-      changed[place] ^= 0x40
+      changed[index] ^= 0x40
       #expect(try FlightRecording(changed).header == header)
-      changed[2048 + place] ^= 0x40
+      changed[2048 + index] ^= 0x40
       #expect(throws: FlightRecordingError.self) { try FlightRecording(changed) }
     }
     for version: UInt8 in [1, 3] {

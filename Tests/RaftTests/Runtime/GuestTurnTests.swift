@@ -74,8 +74,8 @@ struct GuestTurnTests {
     configuration.snapshotAfter = nil
     let clock = PausableClock()
     let machines = (0..<count).map { _ in Tracked(clock: clock) }
-    let nodes = try machines.enumerated().map { place, machine in
-      let id = NodeID(UInt64(place + 1))
+    let nodes = try machines.enumerated().map { index, machine in
+      let id = NodeID(UInt64(index + 1))
       return try RaftNode(
         id: id, machine: machine, logStore: store ?? MemoryLogStore(),
         snapshotStore: MemorySnapshotStore(),

@@ -8,7 +8,7 @@ import Testing
 @Suite("A machine that takes commands at once", .timeLimit(.minutes(5)))
 struct InlineApplyTests {
   /// Who applied a command.
-  private enum Place: Sendable {
+  private enum Applier: Sendable {
     case core
     case worker
   }
@@ -29,7 +29,7 @@ struct InlineApplyTests {
     var durableStore: (any DurableStore)?
     var count = 0
 
-    mutating func apply(_ command: [UInt8], in context: ApplyContext) throws -> Place {
+    mutating func apply(_ command: [UInt8], in context: ApplyContext) throws -> Applier {
       if command == [66] { throw Failure() }
       self.count += 1
       // Some commands take a while.
@@ -38,7 +38,7 @@ struct InlineApplyTests {
       return .core
     }
 
-    mutating func apply(_ command: [UInt8], in context: ApplyContext) async throws -> Place {
+    mutating func apply(_ command: [UInt8], in context: ApplyContext) async throws -> Applier {
       self.count += 1
       return .worker
     }
@@ -113,8 +113,8 @@ struct InlineApplyTests {
     ]
     for (node, clock) in zip(nodes, clocks) {
       _ = try await Self.serve(node, holding: clock) { node in
-        let place = try await node.write([1])
-        #expect(place == .worker)
+        let index = try await node.write([1])
+        #expect(index == .worker)
       }
     }
   }
@@ -165,8 +165,8 @@ struct InlineApplyTests {
     let node = try Self.node(on: clock)
     _ = try await Self.serve(node, holding: clock) { node in
       for command in [78, 1, 78, 78] as [UInt8] {
-        let place = try await node.write([command])
-        #expect(place == .core)
+        let index = try await node.write([command])
+        #expect(index == .core)
       }
       let last = try await node.write([2])
       #expect(last == .worker)
@@ -179,12 +179,12 @@ struct InlineApplyTests {
     let node = try Self.node(on: clock)
     _ = try await Self.serve(node, holding: clock) { node in
       let commands = [[77]] + (0..<99).map { [UInt8($0 % 50)] }
-      let places = try await node.write(contentsOf: commands)
-      #expect(places.count == 100)
-      let first = places.firstIndex(of: .worker) ?? 0
+      let locations = try await node.write(contentsOf: commands)
+      #expect(locations.count == 100)
+      let first = locations.firstIndex(of: .worker) ?? 0
       #expect((1..<100).contains(first))
-      #expect(places[..<first].allSatisfy { $0 == .core })
-      #expect(places[first...].allSatisfy { $0 == .worker })
+      #expect(locations[..<first].allSatisfy { $0 == .core })
+      #expect(locations[first...].allSatisfy { $0 == .worker })
       let count = try await node.read { $0.count }
       #expect(count == 100)
     }

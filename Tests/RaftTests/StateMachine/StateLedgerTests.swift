@@ -83,8 +83,8 @@ struct StateLedgerTests {
   mutating func useless() {
     _ = Self.note([(1, 0, 7)], in: &self.ledger)
     #expect(Self.note([(1, 5, 7), (2, 5, 8)], in: &self.ledger) == [])
-    for place in 1...UInt64(DigestTracker.rowsMax) {
-      _ = Self.note([(1, LogIndex(4 * place), 7)], in: &self.ledger)
+    for index in 1...UInt64(DigestTracker.rowsMax) {
+      _ = Self.note([(1, LogIndex(4 * index), 7)], in: &self.ledger)
     }
     #expect(Self.note([(2, 0, 8)], in: &self.ledger) == [])
     #expect(self.ledger.divergences == [])

@@ -30,7 +30,7 @@ enum Fault: String, CaseIterable, Sendable {
   case endsNoCallsWhenItCloses
   case reusesAClosedConnection
   case neverConnectsAgain
-  case losesAPlaceWithEachConnection
+  case losesASlotWithEachConnection
   case keepsTheEndOfConnectionsToItself
   case hidesWhyAStreamedAppendWasRejected
   case streamsHeartbeatsBehindAppends
@@ -91,7 +91,7 @@ enum Fault: String, CaseIterable, Sendable {
     case .reusesAClosedConnection: "A closed connection takes no more calls"
     case .neverConnectsAgain:
       "Old and new connections work after the peer has started again at its address"
-    case .losesAPlaceWithEachConnection:
+    case .losesASlotWithEachConnection:
       "Many connections that open and close at once leave the node reachable"
     }
   }

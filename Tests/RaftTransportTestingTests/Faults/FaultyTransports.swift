@@ -64,7 +64,7 @@ private struct FaultyTransport: Transport {
   let fault: Fault?
   /// The member of the first connection.
   private let first = Guarded<Member?>(nil)
-  private let places = Guarded(50)
+  private let slots = Guarded(50)
 
   init(base: any Transport, fault: Fault?) {
     self.base = base
@@ -76,9 +76,9 @@ private struct FaultyTransport: Transport {
       first = first ?? member
       return first ?? member
     }
-    let hasPlace = self.places.withLock { places in
-      places -= 1
-      return places >= 0
+    let hasSlot = self.slots.withLock { indices in
+      indices -= 1
+      return indices >= 0
     }
     let target = self.fault == .sendsAllToOneMember ? first : member
     guard let base = self.base.connection(to: target) as? any AppendStreaming else {
@@ -86,6 +86,6 @@ private struct FaultyTransport: Transport {
     }
     return FaultyConnection(
       base: base, fault: self.fault,
-      isUseless: self.fault == .losesAPlaceWithEachConnection && !hasPlace)
+      isUseless: self.fault == .losesASlotWithEachConnection && !hasSlot)
   }
 }

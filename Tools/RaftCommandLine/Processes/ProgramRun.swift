@@ -25,10 +25,10 @@ package struct ProgramRun: Sendable {
   // Not part of the initializer: an exit through `self` there crashes in release builds of Swift 6.3.1.
   @inline(never)
   private static func requireTextArguments(of program: String) {
-    for place in (0..<Int(CommandLine.argc)).dropFirst() {
-      guard let word = CommandLine.unsafeArgv[place], String(validatingCString: word) == nil
+    for index in (0..<Int(CommandLine.argc)).dropFirst() {
+      guard let word = CommandLine.unsafeArgv[index], String(validatingCString: word) == nil
       else { continue }
-      let error = UsageError("argument \(place) is not valid UTF-8")
+      let error = UsageError("argument \(index) is not valid UTF-8")
       Output.writeError("\(program): \(error.text(of: program))\n")
       exit(error.code.rawValue)
     }

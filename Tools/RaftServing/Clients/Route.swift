@@ -37,8 +37,8 @@ package final class Route: Sendable {
   /// Makes this server the next one to ask: it leads.
   package func lead(to address: SocketAddress) {
     self.state.withLock { state in
-      if let place = state.addresses.firstIndex(of: address) {
-        state.current = place
+      if let index = state.addresses.firstIndex(of: address) {
+        state.current = index
       } else if state.addresses.count < Self.addressMax {
         state.addresses.append(address)
         state.current = state.addresses.count - 1

@@ -48,7 +48,7 @@ package struct GroupServer: Sendable {
   private static let limit = Duration.seconds(4)
 
   private let id: NodeID?
-  private let place: ServerPlace
+  private let location: ServerLocation
   private let advertised: String?
   private let peers: [String]
   private let clusterName: String?
@@ -67,7 +67,7 @@ package struct GroupServer: Sendable {
   /// Reads the options of ``guide(of:)``.
   package init(_ arguments: Arguments) throws(UsageError) {
     self.id = try arguments.number("id", in: 0...UInt64.max).map { NodeID($0) }
-    self.place = ServerPlace(
+    self.location = ServerLocation(
       api: try arguments.address(arguments.required("api-addr"), of: "--api-addr"),
       raft: try arguments.address(arguments.required("raft-addr"), of: "--raft-addr"),
       data: try arguments.required("data"))
@@ -85,8 +85,8 @@ package struct GroupServer: Sendable {
   /// Runs the server until a signal arrives, and exits.
   package func run(as program: String) -> Never {
     ProgramRun(program).perform(parent: self.parent, .stopsInOrder) { stop in
-      await LogOptions().report(of: self.id ?? 0, in: self.place.data) { logger in
-        let (address, data) = ("\(self.place.raft)", self.place.data)
+      await LogOptions().report(of: self.id ?? 0, in: self.location.data) { logger in
+        let (address, data) = ("\(self.location.raft)", self.location.data)
         switch self.store {
         case .file:
           let host = try await RaftHost(
@@ -114,11 +114,11 @@ package struct GroupServer: Sendable {
     guard let loop = host.executor as? EventLoop else { return }
     var settings = HTTPServer.Configuration()
     settings.handlerExecutor = loop
-    let port = try await HTTPServer.bind(to: self.place.api, on: loop, settings) {
+    let port = try await HTTPServer.bind(to: self.location.api, on: loop, settings) {
       await self.respond(to: $0, host)
     }
     try await host.run {
-      Announcement(member: host.member, apiAddress: self.place.api).print()
+      Announcement(member: host.member, apiAddress: self.location.api).print()
       _ = await stop.value()
       await port.shutdown(within: Self.limit)
     }

@@ -24,8 +24,8 @@ package final class ServerList<ID: Equatable & Sendable>: Sendable {
   package func serve(
     _ id: ID, program: String, data: String, options: [String], once: [String]
   ) async throws(Failure) -> ServerProcess<ID> {
-    let place = try ServerPlace(data: data)
-    let server = ServerProcess(id, at: place) { $0.serve(program, id: id) + options }
+    let location = try ServerLocation(data: data)
+    let server = ServerProcess(id, at: location) { $0.serve(program, id: id) + options }
     try await server.startOnFreePorts(with: once)
     self.add(server)
     return server

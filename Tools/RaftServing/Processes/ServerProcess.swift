@@ -6,10 +6,10 @@ package import RaftSockets
 /// A server in a child process that demos, benchmarks and fault tests start, kill and restart.
 package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
   /// Returns the program and the arguments that run the server at a location.
-  package typealias Launcher = @Sendable (ServerPlace) throws(Failure) -> [String]
+  package typealias Launcher = @Sendable (ServerLocation) throws(Failure) -> [String]
 
   private struct State {
-    var place: ServerPlace
+    var location: ServerLocation
     var child: ChildProcess?
     var isEndExpected = false
     var earlierFailures: [String] = []
@@ -30,21 +30,23 @@ package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
   private let state: Guarded<State>
 
   /// Creates a server that is not started yet; its standard error is appended to the file `log`.
-  package init(_ id: ID, at place: ServerPlace, log: String? = nil, command: @escaping Launcher) {
+  package init(
+    _ id: ID, at location: ServerLocation, log: String? = nil, command: @escaping Launcher
+  ) {
     self.id = id
-    self.log = log ?? "\(place.data).log"
+    self.log = log ?? "\(location.data).log"
     self.command = command
-    self.state = Guarded(State(place: place))
+    self.state = Guarded(State(location: location))
   }
 
   /// The address for clients.
-  package var api: SocketAddress { self.state.withLock { $0.place.api } }
+  package var api: SocketAddress { self.state.withLock { $0.location.api } }
   /// The address for peers.
-  package var raft: SocketAddress { self.state.withLock { $0.place.raft } }
+  package var raft: SocketAddress { self.state.withLock { $0.location.raft } }
   /// The data directory; a change applies from the next start.
   package var data: String {
-    get { self.state.withLock { $0.place.data } }
-    set { self.state.withLock { $0.place.data = newValue } }
+    get { self.state.withLock { $0.location.data } }
+    set { self.state.withLock { $0.location.data = newValue } }
   }
 
   /// The latest process; `nil` before the first start.
@@ -67,9 +69,11 @@ package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
   /// Starts the process without waiting for a ready line.
   @discardableResult
   package func launch(with options: [String] = []) async throws(Failure) -> ChildProcess {
-    let words = try self.command(self.state.withLock { $0.place }) + options
+    let words = try self.command(self.state.withLock { $0.location }) + options
     let child = try await ChildProcess.start(words[0], Array(words[1...]), standardError: self.log)
-    self.state.withLock { $0 = State(place: $0.place, child: child, earlierFailures: $0.failures) }
+    self.state.withLock {
+      $0 = State(location: $0.location, child: child, earlierFailures: $0.failures)
+    }
     return child
   }
 
@@ -87,8 +91,8 @@ package final class ServerProcess<ID: Equatable & Sendable>: Sendable {
   package func startOnFreePorts(with options: [String] = []) async throws(Failure) {
     let failures = self.state.withLock { $0.failures }
     for attempt in 1... {
-      let place = try ServerPlace(data: self.data)
-      self.state.withLock { $0 = State(place: place, earlierFailures: failures) }
+      let location = try ServerLocation(data: self.data)
+      self.state.withLock { $0 = State(location: location, earlierFailures: failures) }
       do {
         return try await self.start(with: options)
       } catch {

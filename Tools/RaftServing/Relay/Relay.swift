@@ -120,21 +120,21 @@ package final class Relay: Sendable {
     for listener in state.listeners where ready.contains(listener.descriptor) {
       self.accept(at: listener, into: &state.flows)
     }
-    for place in state.flows.indices where !state.held.contains(state.flows[place].way) {
-      if ready.contains(state.flows[place].source) {
-        state.flows[place].receive(through: &state.buffer, at: raft_monotonic_time())
+    for index in state.flows.indices where !state.held.contains(state.flows[index].way) {
+      if ready.contains(state.flows[index].source) {
+        state.flows[index].receive(through: &state.buffer, at: raft_monotonic_time())
       }
-      if ready.contains(state.flows[place].target) { state.flows[place].isBlocked = false }
-      state.flows[place].deliver(at: raft_monotonic_time())
+      if ready.contains(state.flows[index].target) { state.flows[index].isBlocked = false }
+      state.flows[index].deliver(at: raft_monotonic_time())
     }
-    for place in stride(from: state.flows.count - 2, through: 0, by: -2)
-    where state.flows[place].isDone && state.flows[place + 1].isDone {
-      for flow in state.flows[place...place + 1] { self.release(flow.source) }
-      state.flows.removeSubrange(place...place + 1)
+    for index in stride(from: state.flows.count - 2, through: 0, by: -2)
+    where state.flows[index].isDone && state.flows[index + 1].isDone {
+      for flow in state.flows[index...index + 1] { self.release(flow.source) }
+      state.flows.removeSubrange(index...index + 1)
     }
     var due: UInt64?
-    for place in state.flows.indices {
-      let (flow, opposite) = (state.flows[place], state.flows[place ^ 1])
+    for index in state.flows.indices {
+      let (flow, opposite) = (state.flows[index], state.flows[index ^ 1])
       var interest: UInt32 = 0
       if !state.held.contains(flow.way) {
         if flow.wantsInput { interest |= UInt32(POLLIN) }
@@ -142,7 +142,7 @@ package final class Relay: Sendable {
       }
       if opposite.isBlocked, !state.held.contains(opposite.way) { interest |= UInt32(POLLOUT) }
       self.watch(flow.source, for: interest, insteadOf: flow.interest)
-      state.flows[place].interest = interest
+      state.flows[index].interest = interest
     }
     return due
   }

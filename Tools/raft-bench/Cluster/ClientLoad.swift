@@ -99,10 +99,10 @@ final class ClientLoad {
 
   private func connected(_ connection: Connection, to server: SocketAddress) {
     guard self.completion != nil else { return connection.close() }
-    let place = self.clients.count
+    let index = self.clients.count
     let write = RequestBytes.write(
       self.plan.valueBytes, to: server, of: self.plan.system,
-      session: self.plan.sessions.isEmpty ? nil : self.plan.sessions[place])
+      session: self.plan.sessions.isEmpty ? nil : self.plan.sessions[index])
     let client = LoadClient(connection, writing: write, of: self)
     connection.handler = client
     if let channel = self.plan.security?.connect(to: server, member: nil) {

@@ -31,7 +31,7 @@ extension ClusterReport {
     let curves = self.percentiles { rows, name in
       Chart.Curve(
         values: rows.map { $0.median(name) },
-        places: rows.map { $0.median("operationsPerSecond") / marks[1] },
+        indices: rows.map { $0.median("operationsPerSecond") / marks[1] },
         notes: rows.map { "\($0.clients)" })
     }
     return Chart(

@@ -65,15 +65,15 @@ struct ClusterReport: Sendable {
         Double(processorTime) / 1e3 / count, Double(outcome.processorTime) / 1e3 / count,
         Double(outcome.rejections + outcome.errors),
       ]
-    let place =
+    let index =
       self.rows.firstIndex {
         ($0.system, $0.clients) == (system, clients) && $0.roundTrip == roundTrip
       }
       ?? self.rows.count
-    if place == self.rows.count {
+    if index == self.rows.count {
       self.rows.append(Row(system: system, clients: clients, roundTrip: roundTrip))
     }
-    self.rows[place].rounds.append(figures)
+    self.rows[index].rounds.append(figures)
   }
 
   // MARK: Telling

@@ -64,8 +64,8 @@ struct RequestBytes {
   mutating func setSerial(_ number: Int) {
     for start in self.serialStarts {
       var rest = Self.firstSerial + number
-      for place in (start..<start + 10).reversed() {
-        self.bytes[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+      for index in (start..<start + 10).reversed() {
+        self.bytes[index] = UInt8(ascii: "0") + UInt8(rest % 10)
         rest /= 10
       }
     }
@@ -74,8 +74,8 @@ struct RequestBytes {
   /// Asks for the key with this number from now on.
   mutating func setKey(_ number: Int) {
     var rest = number
-    for place in self.keyStart..<self.keyStart + Self.keyLength {
-      self.bytes[place] = Self.letters[rest & 63]
+    for index in self.keyStart..<self.keyStart + Self.keyLength {
+      self.bytes[index] = Self.letters[rest & 63]
       rest >>= 6
     }
   }

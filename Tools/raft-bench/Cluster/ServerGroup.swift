@@ -8,7 +8,7 @@ import RaftSockets
 /// The servers of one system that form a cluster, each a process.
 struct ServerGroup: Sendable {
   let system: ServerSystem
-  private let places: [ServerPlace]
+  private let locations: [ServerLocation]
   /// The addresses at which the servers reach each other: their own, or those of the relay.
   private let peers: [SocketAddress]
   /// How connections to the servers are encrypted; `nil` for plain ones.
@@ -32,27 +32,27 @@ struct ServerGroup: Sendable {
     var configuration = HTTPClient.Configuration()
     configuration.security = self.security
     self.http = HTTPClient(on: loop, configuration)
-    self.places = try (1...options.servers).map { id throws(Failure) in
-      try ServerPlace(data: "\(directory)/\(system.rawValue)-\(id)")
+    self.locations = try (1...options.servers).map { id throws(Failure) in
+      try ServerLocation(data: "\(directory)/\(system.rawValue)-\(id)")
     }
-    self.peers = try self.places.enumerated().map { number, place throws(Failure) in
+    self.peers = try self.locations.enumerated().map { number, location throws(Failure) in
       // All senders share one port for each receiver.
-      let port = try relay?.listen(for: Way(from: 0, to: number + 1), to: place.raft.port)
-      return port.map { .loopback(port: $0) } ?? place.raft
+      let port = try relay?.listen(for: Way(from: 0, to: number + 1), to: location.raft.port)
+      return port.map { .loopback(port: $0) } ?? location.raft
     }
-    for (id, place) in zip(1..., self.places) {
+    for (id, location) in zip(1..., self.locations) {
       let command = try system.command(
-        of: id, at: place, peers: self.peers, directory: directory, options)
-      self.servers.add(ServerProcess(id, at: place) { _ in command })
+        of: id, at: location, peers: self.peers, directory: directory, options)
+      self.servers.add(ServerProcess(id, at: location) { _ in command })
     }
   }
 
   /// Starts all servers and waits until one leads the others.
   func start() async throws(Failure) {
     for server in self.servers.all { try await server.launch() }
-    if let (path, body) = self.system.founding(self.places, peers: self.peers) {
+    if let (path, body) = self.system.founding(self.locations, peers: self.peers) {
       try await self.find("the bootstrap") {
-        await self.ask(self.places[0].api, path, body)?.starts(with: self.system.success) == true
+        await self.ask(self.locations[0].api, path, body)?.starts(with: self.system.success) == true
           ? () : nil
       }
     }
@@ -63,9 +63,9 @@ struct ServerGroup: Sendable {
   func leader() async throws(Failure) -> SocketAddress {
     let (path, body) = self.system.leaderQuestion
     return try await self.find("a leader") {
-      for place in self.places {
-        guard let response = await self.ask(place.api, path, body) else { continue }
-        if self.system.isLeader(response) { return place.api }
+      for location in self.locations {
+        guard let response = await self.ask(location.api, path, body) else { continue }
+        if self.system.isLeader(response) { return location.api }
       }
       return nil
     }
@@ -75,8 +75,9 @@ struct ServerGroup: Sendable {
   func etcdStatus() async throws(Failure) -> (version: String, revision: Int) {
     let (path, body) = self.system.leaderQuestion
     return try await self.find("the leader's status") {
-      for place in self.places {
-        guard let response = await self.ask(place.api, path, body), self.system.isLeader(response),
+      for location in self.locations {
+        guard let response = await self.ask(location.api, path, body),
+          self.system.isLeader(response),
           let status = try? JSONDocument(response),
           let version = try? status.root["version"].string(),
           let revision = try? Int(status.root["header"]["revision"].string())
@@ -90,12 +91,13 @@ struct ServerGroup: Sendable {
   /// The servers that get the load; waits until they take writes.
   func targets() async throws(Failure) -> [SocketAddress] {
     let leader = try await self.leader()
-    guard self.system == .followers, self.places.count > 1 else { return [leader] }
-    let followers = self.places.filter { $0.api != leader }
+    guard self.system == .followers, self.locations.count > 1 else { return [leader] }
+    let followers = self.locations.filter { $0.api != leader }
     let (path, body) = ServerSystem.raftKV.leaderQuestion
-    for place in followers {
+    for location in followers {
       try await self.find("a forwarded write") {
-        await self.ask(place.api, path, body)?.starts(with: self.system.success) == true ? () : nil
+        await self.ask(location.api, path, body)?.starts(with: self.system.success) == true
+          ? () : nil
       }
     }
     return followers.map(\.api)
@@ -106,9 +108,9 @@ struct ServerGroup: Sendable {
     var sessions: [UInt64] = []
     guard self.system == .sessions else { return sessions }
     return try await self.find("sessions") {
-      for place in self.places {
+      for location in self.locations {
         while sessions.count < count,
-          let response = await self.ask(place.api, "/write", #"{"OpenSession":{}}"#),
+          let response = await self.ask(location.api, "/write", #"{"OpenSession":{}}"#),
           let document = try? JSONDocument(response),
           let session = try? document.root["Ok"]["data"]["session"].uint64()
         {

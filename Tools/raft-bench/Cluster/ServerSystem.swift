@@ -19,7 +19,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   ///
   /// - Parameter peers: The addresses at which the servers reach each other.
   func command(
-    of id: Int, at place: ServerPlace, peers: [SocketAddress], directory: String,
+    of id: Int, at location: ServerLocation, peers: [SocketAddress], directory: String,
     _ options: ClusterOptions
   ) throws(Failure) -> [String] {
     let advertised = peers[id - 1]
@@ -28,17 +28,17 @@ enum ServerSystem: String, CaseIterable, Sendable {
       let security =
         self == .encrypted
         ? ["--tls", Self.certificates(in: directory).directory(ofMember: UInt64(id))] : []
-      let relayed = advertised == place.raft ? [] : ["--advertise-raft-addr", "\(advertised)"]
-      return place.serve(try Self.program(options), id: id) + security + relayed
+      let relayed = advertised == location.raft ? [] : ["--advertise-raft-addr", "\(advertised)"]
+      return location.serve(try Self.program(options), id: id) + security + relayed
         + (self == .followers ? ["--forward-writes"] : []) + options.serverOptions
     case .etcd:
       let cluster = zip(1..., peers).map { "n\($0)=http://\($1)" }.joined(separator: ",")
       // It has no option that binds it to the process which starts it.
       return [
         "/usr/bin/setpriv", "--pdeathsig", "KILL", "etcd", "--name", "n\(id)",
-        "--data-dir", place.data, "--listen-client-urls", "http://\(place.api)",
-        "--advertise-client-urls", "http://\(place.api)", "--listen-peer-urls",
-        "http://\(place.raft)", "--initial-advertise-peer-urls", "http://\(advertised)",
+        "--data-dir", location.data, "--listen-client-urls", "http://\(location.api)",
+        "--advertise-client-urls", "http://\(location.api)", "--listen-peer-urls",
+        "http://\(location.raft)", "--initial-advertise-peer-urls", "http://\(advertised)",
         "--initial-cluster", cluster, "--log-level", "error",
       ]
     }
@@ -77,9 +77,11 @@ enum ServerSystem: String, CaseIterable, Sendable {
 
   /// What makes a cluster of servers that belong to none: a path and a body; `nil` if they form it
   /// by themselves.
-  func founding(_ places: [ServerPlace], peers: [SocketAddress]) -> (path: String, body: String)? {
+  func founding(_ locations: [ServerLocation], peers: [SocketAddress]) -> (
+    path: String, body: String
+  )? {
     guard self != .etcd else { return nil }
-    let members = zip(1..., zip(places, peers)).map {
+    let members = zip(1..., zip(locations, peers)).map {
       "[\($0),{\"data\":\"\($1.0.api)\",\"raft_addr\":\"\($1.1)\"}]"
     }
     return ("/init", "[\(members.joined(separator: ","))]")

@@ -113,19 +113,19 @@ struct StateBench: Sendable {
     -> Figures
   {
     let before = try await self.insert(into: group, on: loop).operationsPerSecond
-    let place = try ServerPlace(data: "\(directory)/new")
+    let location = try ServerLocation(data: "\(directory)/new")
     let command = try ServerSystem.raftKV.command(
-      of: 4, at: place, peers: Array(repeating: place.raft, count: 4), directory: directory,
+      of: 4, at: location, peers: Array(repeating: location.raft, count: 4), directory: directory,
       self.options)
-    let server = ServerProcess(4, at: place) { _ in command }
+    let server = ServerProcess(4, at: location) { _ in command }
     group.servers.add(server)
     try await server.start()
     let leader = try await group.leader()
-    let member = #"{"node_id":4,"api_addr":"\#(place.api)","raft_addr":"\#(place.raft)"}"#
+    let member = #"{"node_id":4,"api_addr":"\#(location.api)","raft_addr":"\#(location.raft)"}"#
     async let _ = group.ask(leader, "/add-learner", member)
     var (operations, seconds, end) = (0, 0.0, UInt64.max)
     // It has caught up when it is less than a second behind.
-    while try await group.index("last_applied", at: place.api) < end {
+    while try await group.index("last_applied", at: location.api) < end {
       guard seconds < 3600 else { throw Failure(.failed, "the new member did not catch up") }
       end = try await group.index("last_applied", at: leader)
       let outcome = try await self.insert(into: group, for: .seconds(1), on: loop)
@@ -194,7 +194,7 @@ private struct Dqlite {
   }
 
   func insertsPerSecond(writers: Int, valueBytes: Int, seconds: Int) async throws -> Double {
-    let addresses = try (0..<3).map { _ in "\(try ServerPlace(data: "").api)" }
+    let addresses = try (0..<3).map { _ in "\(try ServerLocation(data: "").api)" }
     let driver = [
       "--driver", "--cluster", addresses.joined(separator: ","), "--workers", "\(writers)",
       "--duration", "\(seconds)", "--key-size", "16", "--value-size", "\(valueBytes)",

@@ -14,7 +14,7 @@ struct EngineCluster {
 
   /// An input for a node.
   struct QueuedInput {
-    let place: Int
+    let index: Int
     let input: Input
   }
 
@@ -101,7 +101,7 @@ struct EngineCluster {
   // MARK: Looking
 
   /// The first copy of a node.
-  func engine(_ place: Int) -> Engine { self.nodes[place][0] }
+  func engine(_ index: Int) -> Engine { self.nodes[index][0] }
 
   /// The index of the node that leads under the latest vote; `nil` if none does.
   var leader: Int? {
@@ -137,11 +137,11 @@ struct EngineCluster {
   }
 
   /// Delivers an input to a node, and carries out all that results from it.
-  mutating func tell(_ place: Int, _ input: Input) throws(BenchFailure) {
-    self.posts.append(QueuedInput(place: place, input: input))
+  mutating func tell(_ index: Int, _ input: Input) throws(BenchFailure) {
+    self.posts.append(QueuedInput(index: index, input: input))
     while !self.posts.isEmpty {
       let post = self.posts.removeFirst()
-      try self.step(post.place, post.input)
+      try self.step(post.index, post.input)
     }
   }
 
@@ -152,32 +152,32 @@ struct EngineCluster {
   /// Lets a heartbeat's time go by for everybody who can be reached.
   mutating func beat() throws(BenchFailure) {
     self.advance(milliseconds: 50)
-    for place in self.nodes.indices where !self.unreachable.contains(place) {
-      try self.tell(place, .elapsed)
+    for index in self.nodes.indices where !self.unreachable.contains(index) {
+      try self.tell(index, .elapsed)
     }
   }
 
   /// Delivers a tick to the nodes whose deadlines have passed.
   mutating func tick() throws(BenchFailure) {
-    for place in self.nodes.indices where self.nodes[place][0].deadline <= self.now {
-      try self.tell(place, .elapsed)
+    for index in self.nodes.indices where self.nodes[index][0].deadline <= self.now {
+      try self.tell(index, .elapsed)
     }
   }
 
   /// A block: the same step of every copy.
-  private mutating func step(_ place: Int, _ input: Input) throws(BenchFailure) {
-    let state = self.nodes[place][0].serverState
+  private mutating func step(_ index: Int, _ input: Input) throws(BenchFailure) {
+    let state = self.nodes[index][0].serverState
     let now = self.now
     let allocations = ProcessFigures.allocations
     let start = ProcessFigures.threadTime()
-    self.nodes[place].withUnsafeMutableBufferPointer { copies in
+    self.nodes[index].withUnsafeMutableBufferPointer { copies in
       for copy in copies.indices { copies[copy].stepUnchecked(input, at: now) }
     }
     let end = ProcessFigures.threadTime()
     let asked = ProcessFigures.allocations - allocations
     for copy in (0..<Self.copies).reversed() {
       self.commands.removeAll(keepingCapacity: true)
-      self.nodes[place][copy].instructions.drain(into: &self.commands)
+      self.nodes[index][copy].instructions.drain(into: &self.commands)
     }
     if self.isMeasuring {
       self.ledger.add(
@@ -187,7 +187,7 @@ struct EngineCluster {
         steps: Self.copies, nanoseconds: Int64(end - start) - self.clockCost, allocations: asked)
     }
     let commands = self.commands
-    for command in commands { try self.carryOut(command, of: place, handling: input) }
+    for command in commands { try self.carryOut(command, of: index, handling: input) }
   }
 
   /// What two looks at the clock cost: the median of many.

@@ -41,16 +41,16 @@ struct EngineCosts {
 
   /// In the order in which the kinds were first seen.
   private(set) var rows: [Row] = []
-  private var places: [Kind: Int] = [:]
+  private var indices: [Kind: Int] = [:]
 
   mutating func add(
     _ kind: Kind, steps: Int, nanoseconds: Int64, allocations: UInt64
   ) {
-    let place = self.places[kind] ?? self.rows.count
-    if place == self.rows.count {
-      self.places[kind] = place
+    let index = self.indices[kind] ?? self.rows.count
+    if index == self.rows.count {
+      self.indices[kind] = index
       self.rows.append(Row(kind))
     }
-    self.rows[place].add(steps: steps, nanoseconds: nanoseconds, allocations: allocations)
+    self.rows[index].add(steps: steps, nanoseconds: nanoseconds, allocations: allocations)
   }
 }

@@ -161,14 +161,15 @@ private struct HostCluster: GroupCluster {
 
   init(groups: Int, in directory: String, _ http: HTTPClient) throws {
     (self.groups, self.http) = (groups, http)
-    let (program, places) = (
-      try CurrentExecutable.path(), try (1...3).map { try ServerPlace(data: "\(directory)-\($0)") }
+    let (program, indices) = (
+      try CurrentExecutable.path(),
+      try (1...3).map { try ServerLocation(data: "\(directory)-\($0)") }
     )
     let options = [
-      "--groups", "\(groups)", "--peers", places.map { "\($0.raft)" }.joined(separator: ","),
+      "--groups", "\(groups)", "--peers", indices.map { "\($0.raft)" }.joined(separator: ","),
     ]
-    for (id, place) in zip(1..., places) {
-      self.servers.add(ServerProcess(id, at: place) { $0.serve(program, id: id) + options })
+    for (id, index) in zip(1..., indices) {
+      self.servers.add(ServerProcess(id, at: index) { $0.serve(program, id: id) + options })
     }
   }
 

@@ -13,16 +13,17 @@ struct NATSCluster: GroupCluster {
       throw Failure(.unusable, "--peer needs the program nats-server")
     }
     self.streams = streams
-    let places = try (1...3).map { try ServerPlace(data: "\(directory)-\($0)") }
-    for (id, place) in zip(1..., places) {
+    let locations = try (1...3).map { try ServerLocation(data: "\(directory)-\($0)") }
+    for (id, location) in zip(1..., locations) {
       let command = [
         "/usr/bin/setpriv", "--pdeathsig", "KILL", program, "--jetstream", "--store_dir",
-        place.data,
-        "--name", "n\(id)", "--addr", "127.0.0.1", "--port", "\(place.api.port)", "--cluster_name",
-        "bench", "--cluster", "nats://\(place.raft)", "--routes",
-        places.map { "nats://\($0.raft)" }.joined(separator: ","),
+        location.data,
+        "--name", "n\(id)", "--addr", "127.0.0.1", "--port", "\(location.api.port)",
+        "--cluster_name",
+        "bench", "--cluster", "nats://\(location.raft)", "--routes",
+        locations.map { "nats://\($0.raft)" }.joined(separator: ","),
       ]
-      self.servers.add(ServerProcess(id, at: place) { _ in command })
+      self.servers.add(ServerProcess(id, at: location) { _ in command })
     }
   }
 
@@ -61,10 +62,10 @@ struct NATSCluster: GroupCluster {
       sent = sent.filter {
         open.contains($0.key) && $0.value + .milliseconds(count > 16 ? 250 : 1000) > .now
       }
-      for place in open.filter({ sent[$0] == nil }).sorted().prefix(count - sent.count) {
-        let (subject, body) = requests[place]
-        text += "PUB \(subject) reply.\(place) \(body.utf8.count)\r\n\(body)\r\n"
-        sent[place] = .now
+      for index in open.filter({ sent[$0] == nil }).sorted().prefix(count - sent.count) {
+        let (subject, body) = requests[index]
+        text += "PUB \(subject) reply.\(index) \(body.utf8.count)\r\n\(body)\r\n"
+        sent[index] = .now
       }
       guard write(socket, text, text.utf8.count) == text.utf8.count else { break }
       try await ContinuousClock().sleep(for: .milliseconds(5))
@@ -76,8 +77,8 @@ struct NATSCluster: GroupCluster {
       input.removeFirst(end + 1)
       text = lines.contains("PING") ? "PONG\r\n" : ""
       for (head, body) in zip(lines, lines.dropFirst()) where head.hasPrefix("MSG reply.") {
-        if !body.contains("\"error\""), let place = Int(head.dropFirst(10).prefix { $0 != " " }) {
-          open.remove(place)
+        if !body.contains("\"error\""), let index = Int(head.dropFirst(10).prefix { $0 != " " }) {
+          open.remove(index)
         }
       }
     }

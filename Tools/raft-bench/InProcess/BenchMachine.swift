@@ -48,8 +48,8 @@ struct BenchMachine: SynchronousStateMachine {
     var bytes: [UInt8] = []
     while let piece = try await content.next() { bytes += piece }
     guard bytes.count == 24 else { throw BenchFailure("a snapshot of \(bytes.count) bytes") }
-    let numbers = (0..<3).map { place in
-      bytes[(8 * place)..<(8 * place + 8)].reversed().reduce(0 as UInt64) { $0 << 8 | UInt64($1) }
+    let numbers = (0..<3).map { index in
+      bytes[(8 * index)..<(8 * index + 8)].reversed().reduce(0 as UInt64) { $0 << 8 | UInt64($1) }
     }
     self.state = State(count: numbers[0], byteCount: numbers[1], fingerprint: numbers[2])
   }

@@ -11,7 +11,7 @@ struct LatencyHistogram: Sendable {
   private var total: UInt64 = 0
 
   mutating func add(_ nanoseconds: UInt64) {
-    self.counts[Self.place(of: nanoseconds)] += 1
+    self.counts[Self.index(of: nanoseconds)] += 1
     self.total += 1
   }
 
@@ -20,14 +20,14 @@ struct LatencyHistogram: Sendable {
     guard self.total > 0 else { return 0 }
     let rank = min(self.total - 1, UInt64(Double(self.total) * share))
     var seen: UInt64 = 0
-    for (place, count) in self.counts.enumerated() {
+    for (index, count) in self.counts.enumerated() {
       seen += count
-      if seen > rank { return Self.middle(of: place) }
+      if seen > rank { return Self.middle(of: index) }
     }
     preconditionFailure("\(seen) of \(self.total) calls were counted")
   }
 
-  private static func place(of value: UInt64) -> Int {
+  private static func index(of value: UInt64) -> Int {
     guard value >= UInt64(Self.exact) else { return Int(value) }
     let doublings = 63 - value.leadingZeroBitCount - 6
     let step = Int(value >> UInt64(doublings)) - Self.steps
@@ -35,9 +35,9 @@ struct LatencyHistogram: Sendable {
   }
 
   /// The middle of the times that are counted there.
-  private static func middle(of place: Int) -> UInt64 {
-    guard place >= Self.exact else { return UInt64(place) }
-    let (doublings, step) = (place - Self.exact).quotientAndRemainder(dividingBy: Self.steps)
+  private static func middle(of index: Int) -> UInt64 {
+    guard index >= Self.exact else { return UInt64(index) }
+    let (doublings, step) = (index - Self.exact).quotientAndRemainder(dividingBy: Self.steps)
     let width = UInt64(1) << UInt64(doublings)
     return UInt64(Self.steps + step) * width + width / 2
   }

@@ -34,9 +34,9 @@ struct LogBench: Sendable {
     let rounds = UInt64(3)
     let share = UInt64(self.options.seconds) * 1_000_000_000 / rounds
     func measureDisks() throws(FileError) {
-      for (place, part) in [4, 16, 16].enumerated() {
-        try disks[place].measure(
-          pieceSize: sizes[place], in: directory, for: share / UInt64(part))
+      for (index, part) in [4, 16, 16].enumerated() {
+        try disks[index].measure(
+          pieceSize: sizes[index], in: directory, for: share / UInt64(part))
       }
     }
     var outcome = LogWriters.Outcome()

@@ -127,9 +127,9 @@ struct BenchRow {
   private var partsText: String {
     guard self.options.parts > 1 else { return "" }
     let head = ["", "part", "puts/s", "CPU us", "allocations", "MiB at its end"]
-    let rows = self.parts.enumerated().map { place, part in
+    let rows = self.parts.enumerated().map { index, part in
       [
-        "", "\(place + 1)", "\(Int(part.putsPerSecond))", "\(Figure(part.microsecondsPerPut))",
+        "", "\(index + 1)", "\(Int(part.putsPerSecond))", "\(Figure(part.microsecondsPerPut))",
         "\(Figure(part.allocationsPerPut))", "\(part.memory >> 20)",
       ]
     }

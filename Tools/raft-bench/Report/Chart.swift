@@ -4,7 +4,7 @@ struct Chart {
     var name = ""
     let values: [Double]
     /// Where each value stands, counted in labels from the first one; `nil`: one at each label.
-    var places: [Double]?
+    var indices: [Double]?
     /// What stands at each value.
     var notes: [String] = []
     /// The number of its color; `nil` for its index among the curves.
@@ -54,8 +54,8 @@ struct Chart {
       <rect width="\(Self.width)" height="\(height)" fill="white"/>
 
       """
-    for (place, chart) in charts.enumerated() {
-      text += "<g transform=\"translate(0 \(place * Self.height))\">\n\(chart.content)</g>\n"
+    for (index, chart) in charts.enumerated() {
+      text += "<g transform=\"translate(0 \(index * Self.height))\">\n\(chart.content)</g>\n"
     }
     return text + "</svg>\n"
   }
@@ -88,28 +88,28 @@ struct Chart {
 
         """
     }
-    for (place, label) in self.labels.enumerated() {
+    for (index, label) in self.labels.enumerated() {
       text += """
-        <text x="\(self.x(Double(place)))" y="372" text-anchor="middle">\(label)</text>
+        <text x="\(self.x(Double(index)))" y="372" text-anchor="middle">\(label)</text>
 
         """
     }
     text += "<text x=\"280\" y=\"392\" text-anchor=\"middle\">\(self.axis)</text>\n"
     // From the lowest end upwards, so that a name can move above the one before it.
     var floor = Int.max
-    for (place, curve) in self.curves.enumerated()
+    for (index, curve) in self.curves.enumerated()
       .sorted(by: { $0.element.values.last ?? 0 < $1.element.values.last ?? 0 })
     {
       guard let last = curve.values.last else { continue }
       floor = min(self.y(last) + 4, floor - 13)
-      let color = Self.colors[(curve.color ?? place) % Self.colors.count]
+      let color = Self.colors[(curve.color ?? index) % Self.colors.count]
       text += self.line(curve, color, nameAt: floor)
     }
     return text
   }
 
-  private func x(_ place: Double) -> Int {
-    80 + Int(place * 400 / Double(max(1, self.labels.count - 1)))
+  private func x(_ index: Double) -> Int {
+    80 + Int(index * 400 / Double(max(1, self.labels.count - 1)))
   }
 
   private func y(decade: Double) -> Int { 350 - Int(decade * 300 / Double(self.decades)) }
@@ -133,8 +133,8 @@ struct Chart {
   }
 
   private func line(_ curve: Curve, _ color: String, nameAt nameY: Int) -> String {
-    let places = curve.places ?? curve.values.indices.map(Double.init)
-    let points = zip(places, curve.values).map { (x: self.x($0), y: self.y($1)) }
+    let indices = curve.indices ?? curve.values.indices.map(Double.init)
+    let points = zip(indices, curve.values).map { (x: self.x($0), y: self.y($1)) }
     guard let last = points.last else { return "" }
     let notes = zip(points, curve.notes).map { point, note in
       """

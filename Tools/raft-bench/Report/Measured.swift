@@ -33,8 +33,8 @@ extension [Measured] {
   func median(_ name: String) -> Double { Self.median(self.compactMap { $0.figures[name] }) }
 
   /// The middle value of a figure of one part.
-  func median(_ name: String, ofPart place: Int) -> Double {
-    Self.median(self.compactMap { $0.parts.indices.contains(place) ? $0.parts[place][name] : nil })
+  func median(_ name: String, ofPart index: Int) -> Double {
+    Self.median(self.compactMap { $0.parts.indices.contains(index) ? $0.parts[index][name] : nil })
   }
 
   private static func median(_ values: [Double]) -> Double {

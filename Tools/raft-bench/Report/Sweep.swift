@@ -28,9 +28,9 @@ struct Sweep {
       }
     }
     for round in 1...self.options.rounds {
-      for place in lines.indices {
-        Output.writeError("\rround \(round) of \(self.options.rounds), row \(place + 1) ")
-        lines[place].measured.append(try Measured(lines[place].options))
+      for index in lines.indices {
+        Output.writeError("\rround \(round) of \(self.options.rounds), row \(index + 1) ")
+        lines[index].measured.append(try Measured(lines[index].options))
       }
     }
     Output.writeError("\r                              \r")

@@ -67,9 +67,9 @@ struct Workload: Sendable {
           isElsewhere
           ? self.readsAreStale ? .local : .follower
           : Bool.random(using: &random) ? .lease : .linearizable
-        let place = isElsewhere ? self.client.anybody : address
+        let index = isElsewhere ? self.client.anybody : address
         let outcome = await self.history.read(
-          key, reading, byClient: number, with: self.client, at: place)
+          key, reading, byClient: number, with: self.client, at: index)
         if case .done(let found?) = outcome { lastVersions[key] = found.version }
       }
       await self.rest(&random)

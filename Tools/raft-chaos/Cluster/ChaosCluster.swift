@@ -59,7 +59,7 @@ final class ChaosCluster: Sendable {
   func add() async throws(Failure) -> ChaosServer {
     let server = try await self.create()
     try await self.start(server)
-    self.client.setServers(self.servers.map(\.place.api))
+    self.client.setServers(self.servers.map(\.location.api))
     return server
   }
 
@@ -69,9 +69,9 @@ final class ChaosCluster: Sendable {
         defer { state.nextID += 1 }
         return state.nextID
       })
-    let place = try await self.network.add(Int(id.rawValue))
+    let index = try await self.network.add(Int(id.rawValue))
     let server = try ChaosServer(
-      id, at: place, in: self.network, directory: "\(self.directory)/server-\(id)", self.launch)
+      id, at: index, in: self.network, directory: "\(self.directory)/server-\(id)", self.launch)
     self.state.withLock { $0.servers.append(server) }
     for other in self.servers where other.isRunning {
       other.control.redirect(self.network.redirections(of: other.number))
@@ -85,21 +85,21 @@ final class ChaosCluster: Sendable {
     for _ in 0..<count { _ = try await self.add() }
     let members = self.servers.map { server in
       Member(
-        id: server.id, address: "\(server.place.raft)",
-        metadata: [NodeInfo.apiKey: "\(server.place.api)"])
+        id: server.id, address: "\(server.location.raft)",
+        metadata: [NodeInfo.apiKey: "\(server.location.api)"])
     }
     var writer = JSONWriter()
     writer.array(members) { writer, member in writer.write(NumberedMember(member)) }
-    try await self.client.found(writer.finish(), at: self.servers[0].place.api)
+    try await self.client.found(writer.finish(), at: self.servers[0].location.api)
     try await self.wait(for: "a leader of the new cluster") { await self.leader() != nil }
   }
 
   /// Starts so many servers in any order, and waits until they have formed a cluster.
   private func form(_ count: Int) async throws(Failure) {
     for _ in 0..<count { _ = try await self.create() }
-    self.state.withLock { $0.peers = $0.servers.map(\.place.raft) }
+    self.state.withLock { $0.peers = $0.servers.map(\.location.raft) }
     for server in self.servers.shuffled() { try await self.start(server) }
-    self.client.setServers(self.servers.map(\.place.api))
+    self.client.setServers(self.servers.map(\.location.api))
     for server in self.servers {
       try await self.wait(for: "server \(server.id) to vote") { await self.isVoter(server) }
     }
@@ -108,7 +108,7 @@ final class ChaosCluster: Sendable {
   /// Starts a server again; the others can let it in if its data is corrupt.
   func start(_ server: ChaosServer) async throws(Failure) {
     try await server.start(
-      others: self.servers.filter { $0.id != server.id }.map(\.place.api),
+      others: self.servers.filter { $0.id != server.id }.map(\.location.api),
       peers: self.state.withLock { $0.peers })
   }
 
@@ -161,7 +161,7 @@ final class ChaosCluster: Sendable {
   func leader() async -> ChaosServer? {
     var best: (term: Term, server: ChaosServer)?
     for server in self.servers where server.isRunning {
-      guard let report = await self.client.metrics(of: server.place.api),
+      guard let report = await self.client.metrics(of: server.location.api),
         report.state == .leader, report.vote.leader.term >= best?.term ?? Term(0)
       else { continue }
       best = (report.vote.leader.term, server)
@@ -172,10 +172,10 @@ final class ChaosCluster: Sendable {
   /// Whether the server, with its present data, is a voter by a committed membership.
   func isVoter(_ server: ChaosServer) async -> Bool {
     guard self.launch.groups == nil else {
-      return await self.client.status(of: server.place.api).map { $0.problem == nil } ?? false
+      return await self.client.status(of: server.location.api).map { $0.problem == nil } ?? false
     }
-    guard await self.client.isReady(server.place.api),
-      let report = await self.client.metrics(of: server.place.api),
+    guard await self.client.isReady(server.location.api),
+      let report = await self.client.metrics(of: server.location.api),
       report.committedMembership == report.effectiveMembership,
       let membership = report.committedMembership.membership
     else { return false }

@@ -32,7 +32,7 @@ final class ChaosServer: Sendable {
   /// Held while the certificate is written, which a start and a fault may do at once.
   private let issuing = Guarded(())
   let id: NodeID
-  let place: NetworkPlace
+  let location: NetworkLocation
   /// Everything that belongs to it.
   let directory: String
   let control: FaultControl
@@ -42,11 +42,11 @@ final class ChaosServer: Sendable {
   private let state = Guarded(State())
 
   init(
-    _ id: NodeID, at place: NetworkPlace, in network: any Network, directory: String,
+    _ id: NodeID, at location: NetworkLocation, in network: any Network, directory: String,
     _ launch: Launch
   ) throws(Failure) {
     self.id = id
-    self.place = place
+    self.location = location
     self.directory = directory
     self.network = network
     self.launch = launch
@@ -54,13 +54,14 @@ final class ChaosServer: Sendable {
       throw Failure(.unusable, "\(directory) cannot be made: \(systemMessage(errno))")
     }
     self.control = try FaultControl(at: directory + "/faults")
-    let place = ServerPlace(api: place.api, raft: place.raft, data: directory + "/data")
+    let location = ServerLocation(api: location.api, raft: location.raft, data: directory + "/data")
     let environment = [
       "LD_PRELOAD=\(launch.library)", "RAFT_FAULTS_CONTROL=\(self.control.path)",
-      "RAFT_FAULTS_DATA=\(place.data)", "RAFT_FAULTS_MEDIUM=\(directory)/medium",
+      "RAFT_FAULTS_DATA=\(location.data)", "RAFT_FAULTS_MEDIUM=\(directory)/medium",
     ]
-    self.process = ServerProcess(id, at: place, log: directory + "/log") { place throws(Failure) in
-      let serve = place.serve(launch.program, id: id) + launch.arguments
+    self.process = ServerProcess(id, at: location, log: directory + "/log") {
+      location throws(Failure) in
+      let serve = location.serve(launch.program, id: id) + launch.arguments
       let words = network.command("env", environment + serve, at: Int(id.rawValue))
       guard let program = SystemTool.path(of: words[0]) else {
         throw Failure(.unusable, "'\(words[0])' is not installed")

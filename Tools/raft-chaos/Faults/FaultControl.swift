@@ -55,9 +55,9 @@ final class FaultControl: Sendable {
   /// Has connections to the first port of each pair go to the second.
   func redirect(_ pairs: [(from: UInt16, to: UInt16)]) {
     precondition(pairs.count * 2 + Self.firstRedirection <= Self.wordCount, "too many ports")
-    for (place, pair) in pairs.enumerated() {
-      self.write(Int64(pair.from), at: Self.firstRedirection + 2 * place)
-      self.write(Int64(pair.to), at: Self.firstRedirection + 2 * place + 1)
+    for (index, pair) in pairs.enumerated() {
+      self.write(Int64(pair.from), at: Self.firstRedirection + 2 * index)
+      self.write(Int64(pair.to), at: Self.firstRedirection + 2 * index + 1)
     }
     self[.redirections] = Int64(pairs.count)
   }
@@ -68,17 +68,17 @@ final class FaultControl: Sendable {
     for word in [Word.failWrites, .failSyncs, .stall] { self[word] = 0 }
   }
 
-  private func read(_ place: Int) -> Int64 {
+  private func read(_ index: Int) -> Int64 {
     var value: Int64 = 0
     withUnsafeMutableBytes(of: &value) { bytes in
-      _ = pread(self.descriptor, bytes.baseAddress, bytes.count, off_t(place * 8))
+      _ = pread(self.descriptor, bytes.baseAddress, bytes.count, off_t(index * 8))
     }
     return value
   }
 
-  private func write(_ value: Int64, at place: Int) {
+  private func write(_ value: Int64, at index: Int) {
     withUnsafeBytes(of: value) { bytes in
-      _ = pwrite(self.descriptor, bytes.baseAddress, bytes.count, off_t(place * 8))
+      _ = pwrite(self.descriptor, bytes.baseAddress, bytes.count, off_t(index * 8))
     }
   }
 }

@@ -66,21 +66,21 @@ struct PowerCut {
     let areNamesKept = isThere && !self.isTotal && Bool.random(using: &random)
     for name in try self.files.names(in: areNamesKept ? live : tree) {
       let path = "\(directory)/\(name)"
-      let place = areNamesKept ? "\(live)/\(name)" : "\(tree)/\(name)"
-      guard let status = try self.files.status(of: place) else { continue }
+      let location = areNamesKept ? "\(live)/\(name)" : "\(tree)/\(name)"
+      guard let status = try self.files.status(of: location) else { continue }
       if status.kind == .directory {
         guard try self.files.status(of: self.medium + "/tree" + path) != nil else { continue }
         lost += try self.keep(path, in: left, objects, &random)
         continue
       }
-      let identity = FileIdentity.of(place)
+      let identity = FileIdentity.of(location)
       let pair: (synced: String?, seen: String)
       if areNamesKept {
         let number = "\(self.medium)/objects/\(identity)"
         let isKnown = try self.files.status(of: number) != nil
-        pair = (isKnown ? number : nil, place)
+        pair = (isKnown ? number : nil, location)
       } else {
-        pair = (place, objects[identity] ?? place)
+        pair = (location, objects[identity] ?? location)
       }
       lost += try self.keep(synced: pair.synced, seen: pair.seen, as: left + path, &random)
     }

@@ -64,17 +64,17 @@ struct SealedData {
   ) throws(FileError) -> Flip? {
     let total = stretches.reduce(0) { $0 + $1.length }
     guard total > 0 else { return nil }
-    var place = Int.random(in: 0..<total, using: &random)
+    var index = Int.random(in: 0..<total, using: &random)
     let bit = Int.random(in: 0..<8, using: &random)
     for stretch in stretches {
-      guard place >= stretch.length else {
+      guard index >= stretch.length else {
         let file = try self.files.open(stretch.path, .readWrite)
         defer { file.close() }
-        let byte = try file.read(exactly: 1, at: place)[0]
-        try file.write([byte ^ (1 << bit)], at: place)
-        return Flip(path: stretch.path, offset: place, bit: bit)
+        let byte = try file.read(exactly: 1, at: index)[0]
+        try file.write([byte ^ (1 << bit)], at: index)
+        return Flip(path: stretch.path, offset: index, bit: bit)
       }
-      place -= stretch.length
+      index -= stretch.length
     }
     return nil
   }

@@ -73,20 +73,21 @@ extension Storm {
       return self.tell("server \(server.id) stays: \(kind.rawValue)")
     }
     await server.retire()
-    self.cluster.client.setServers(self.cluster.servers.map(\.place.api))
+    self.cluster.client.setServers(self.cluster.servers.map(\.location.api))
     self.note(kind, "server \(server.id)")
   }
 
   private func membership() async -> Membership? {
     guard let leader = await self.cluster.leader() else { return nil }
-    return await self.cluster.client.metrics(of: leader.place.api)?
+    return await self.cluster.client.metrics(of: leader.location.api)?
       .committedMembership.membership
   }
 
   private static func description(of server: ChaosServer) -> JSON {
     [
       "node_id": .number(JSONNumber(server.id.rawValue)),
-      "api_addr": .string("\(server.place.api)"), "raft_addr": .string("\(server.place.raft)"),
+      "api_addr": .string("\(server.location.api)"),
+      "raft_addr": .string("\(server.location.raft)"),
     ]
   }
 }

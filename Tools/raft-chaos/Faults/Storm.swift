@@ -82,7 +82,7 @@ struct Storm: Sendable {
       .leaderTransferred:
       try await self.change(kind, &random)
     case .groupMoved, .serverDrained:
-      await self.place(kind, &random)
+      await self.pick(kind, &random)
     }
   }
 

@@ -64,8 +64,8 @@ final class Ledger: Sendable {
     var found = keys.keys.filter { $0.hasPrefix("again-") }.sorted().map {
       "\($0.dropFirst("again-".count)) was applied twice"
     }
-    for (place, (line, version)) in state.acknowledged.enumerated()
-    where place < from.acknowledged || version <= newest {
+    for (index, (line, version)) in state.acknowledged.enumerated()
+    where index < from.acknowledged || version <= newest {
       guard keys[line.key] != ServerClient.StoredValue(value: line.value, version: version) else {
         continue
       }

@@ -27,7 +27,7 @@ final class NamespaceNetwork: Network {
     try await Self.ip(["link", "set", Self.bridge, "up"])
   }
 
-  func add(_ server: Int) async throws(Failure) -> NetworkPlace {
+  func add(_ server: Int) async throws(Failure) -> NetworkLocation {
     precondition((1..<254).contains(server), "there is no address for server \(server)")
     let (name, outer) = (Self.name(server), Self.link(server))
     try await Self.ip(["netns", "add", name])
@@ -42,7 +42,7 @@ final class NamespaceNetwork: Network {
       try await Self.ip(["-n", name] + words)
     }
     _ = self.servers.withLock { $0.insert(server) }
-    return NetworkPlace(
+    return NetworkLocation(
       api: try Self.address(server, Self.apiPort), raft: try Self.address(server, Self.raftPort))
   }
 

@@ -8,7 +8,7 @@ protocol Network: Sendable {
   var explanation: String { get }
 
   /// Attaches a server to the network; returns where it is to listen.
-  func add(_ server: Int) async throws(Failure) -> NetworkPlace
+  func add(_ server: Int) async throws(Failure) -> NetworkLocation
 
   /// Detaches a server.
   func remove(_ server: Int) async
@@ -27,7 +27,7 @@ protocol Network: Sendable {
 }
 
 /// Where a server listens.
-struct NetworkPlace: Sendable {
+struct NetworkLocation: Sendable {
   let api: SocketAddress
   let raft: SocketAddress
 }

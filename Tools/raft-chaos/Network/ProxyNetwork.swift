@@ -13,7 +13,7 @@ final class ProxyNetwork: Network {
   let explanation: String
   private let relay: Relay
   private struct State {
-    var places: [Int: NetworkPlace] = [:]
+    var indices: [Int: NetworkLocation] = [:]
     var relays: [Way: [(from: UInt16, to: UInt16)]] = [:]
   }
   private let state = Guarded(State())
@@ -26,19 +26,19 @@ final class ProxyNetwork: Network {
       + (delay == .zero ? "" : "; \(delay)")
   }
 
-  func add(_ server: Int) async throws(Failure) -> NetworkPlace {
-    let place = NetworkPlace(api: try .freePort(), raft: try .freePort())
-    for (other, theirs) in self.state.withLock({ $0.places }) where other != server {
+  func add(_ server: Int) async throws(Failure) -> NetworkLocation {
+    let location = NetworkLocation(api: try .freePort(), raft: try .freePort())
+    for (other, theirs) in self.state.withLock({ $0.indices }) where other != server {
       try self.open(Way(from: server, to: other), theirs)
-      try self.open(Way(from: other, to: server), place)
+      try self.open(Way(from: other, to: server), location)
     }
-    self.state.withLock { $0.places[server] = place }
-    return place
+    self.state.withLock { $0.indices[server] = location }
+    return location
   }
 
-  private func open(_ way: Way, _ place: NetworkPlace) throws(Failure) {
+  private func open(_ way: Way, _ index: NetworkLocation) throws(Failure) {
     var pairs: [(from: UInt16, to: UInt16)] = []
-    for port in [place.raft.port, place.api.port] {
+    for port in [index.raft.port, index.api.port] {
       pairs.append((port, try self.relay.listen(for: way, to: port)))
     }
     self.state.withLock { $0.relays[way] = pairs }
@@ -46,7 +46,7 @@ final class ProxyNetwork: Network {
 
   func remove(_ server: Int) async {
     self.state.withLock { state in
-      state.places[server] = nil
+      state.indices[server] = nil
       state.relays = state.relays.filter { $0.key.from != server && $0.key.to != server }
     }
     self.relay.stopListening { $0.from == server || $0.to == server }

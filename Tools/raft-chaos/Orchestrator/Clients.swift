@@ -59,10 +59,10 @@ final class Clients: Sendable {
   /// Writes at each server until it is cancelled; three quarters of the groups stay idle.
   func run() async {
     await withDiscardingTaskGroup { tasks in
-      for place in 0..<Self.serversMax {
+      for index in 0..<Self.serversMax {
         tasks.addTask {
           while !Task.isCancelled {
-            if let address = self.addresses.withLock({ $0.dropFirst(place).first }) {
+            if let address = self.addresses.withLock({ $0.dropFirst(index).first }) {
               await self.write(group: .random(in: 0...(self.groups - 1) / 4), at: address)
             }
             try? await ContinuousClock().sleep(for: .milliseconds(80))
@@ -84,9 +84,9 @@ extension Ledger {
   /// What is lost or foreign in any replica; the argument has the replicas of each group.
   func violations(inReplicas groups: [[[String: ServerClient.StoredValue]]]) -> [String] {
     let mark = self.mark
-    for place in 0..<max(1, groups.map(\.count).max() ?? 0) {
+    for index in 0..<max(1, groups.map(\.count).max() ?? 0) {
       // A whole state, from one replica of each group.
-      let keys = groups.compactMap { $0.dropFirst(place).first ?? $0.first }
+      let keys = groups.compactMap { $0.dropFirst(index).first ?? $0.first }
         .reduce(into: [:]) { $0.merge($1) { first, _ in first } }
       let foreign = self.foreign(among: keys.keys).prefix(5).map {
         "\($0) is a foreign write, by a client of \(keys[$0]?.value ?? "")"

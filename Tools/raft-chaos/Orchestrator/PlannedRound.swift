@@ -23,13 +23,13 @@ struct PlannedRound: Equatable, Sendable {
     let namesFirst = Bool.random(using: &random)
     var asks = Set(options.kinds.filter { _ in Bool.random(using: &random) })
     var pass: [OperationKind] = []
-    return (0..<options.rounds).map { place in
+    return (0..<options.rounds).map { index in
       if pass.isEmpty { pass = options.kinds.shuffled(using: &random) }
       let kind = pass.removeLast()
       asks.formSymmetricDifference([kind])
-      let isNamed = (place / self.roundsPerCluster).isMultiple(of: 2) == namesFirst
+      let isNamed = (index / self.roundsPerCluster).isMultiple(of: 2) == namesFirst
       return PlannedRound(
-        number: place + 1, kind: kind,
+        number: index + 1, kind: kind,
         asksCanStop: options.gate == .both ? asks.contains(kind) : options.gate == .canStop,
         hasClusterName: options.naming == .both ? isNamed : options.naming == .with,
         seed: random.next())

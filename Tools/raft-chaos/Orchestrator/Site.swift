@@ -89,9 +89,10 @@ final class Site: Sendable {
   func server(_ label: String, at raft: SocketAddress, peers: [SocketAddress], clusterName: String?)
     throws(Failure) -> ServerProcess<String>
   {
-    let place = ServerPlace(api: try .freePort(), raft: raft, data: "\(self.directory)/\(label)")
-    var words = self.preload + [self.programs.server, "serve", "--data", place.data]
-    words += ["--api-addr", "\(place.api)", "--raft-addr", "\(raft)", "--parent", "\(getpid())"]
+    let location = ServerLocation(
+      api: try .freePort(), raft: raft, data: "\(self.directory)/\(label)")
+    var words = self.preload + [self.programs.server, "serve", "--data", location.data]
+    words += ["--api-addr", "\(location.api)", "--raft-addr", "\(raft)", "--parent", "\(getpid())"]
     words += ["--advertise-raft-addr", Self.name(of: raft)]
     words += ["--peers", peers.map(Self.name).joined(separator: ",")]
     words += ["--store", self.options.shared.store.rawValue]
@@ -103,7 +104,7 @@ final class Site: Sendable {
       words += ["--election-timeout-max", "\(self.options.electionTimeout * 9 / 5)"]
       words += Self.serverArguments
     }
-    let server = ServerProcess(label, at: place) { [words] _ in words }
+    let server = ServerProcess(label, at: location) { [words] _ in words }
     self.processes.add(server)
     return server
   }

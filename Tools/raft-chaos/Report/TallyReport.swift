@@ -43,8 +43,8 @@ struct TallyReport {
       return "nothing acknowledged was lost, every history is linearizable"
     }
     let lines = self.tally.findings.map { "\n  seed \($0.seed): \($0.what)" }.joined()
-    let place = self.kept.map { "\nlogs, history and data are kept in \($0)" } ?? ""
-    return "\(counted(self.tally.findings.count, "finding"))\(lines)\(place)"
+    let location = self.kept.map { "\nlogs, history and data are kept in \($0)" } ?? ""
+    return "\(counted(self.tally.findings.count, "finding"))\(lines)\(location)"
   }
 
   /// One object on one line.

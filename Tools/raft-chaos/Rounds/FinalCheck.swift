@@ -38,7 +38,7 @@ struct FinalCheck: Sendable {
   /// Whether a leader has all voters it needs behind it, and nobody is being rebuilt.
   private func isSettled() async -> Bool {
     guard let leader = await self.cluster.leader(),
-      let report = await self.cluster.client.metrics(of: leader.place.api),
+      let report = await self.cluster.client.metrics(of: leader.location.api),
       report.hasQuorumContact, let membership = report.effectiveMembership.membership,
       report.committedMembership == report.effectiveMembership, !membership.isJoint,
       membership.members.allSatisfy({ membership.isVoter($0.id) || !$0.isPromotedWhenCaughtUp })
@@ -48,7 +48,7 @@ struct FinalCheck: Sendable {
     }
     for member in membership.members {
       guard let server = self.cluster.server(member.id), !server.isBeingRebuilt,
-        let own = await self.cluster.client.metrics(of: server.place.api),
+        let own = await self.cluster.client.metrics(of: server.location.api),
         own.applied.map({ $0.index }) ?? LogIndex(0) >= report.committed.map({ $0.index })
           ?? LogIndex(0)
       else { return false }
@@ -60,7 +60,7 @@ struct FinalCheck: Sendable {
   private func picture() async -> String {
     var lines: [String] = []
     for server in self.cluster.servers {
-      guard let report = await self.cluster.client.metrics(of: server.place.api) else {
+      guard let report = await self.cluster.client.metrics(of: server.location.api) else {
         lines.append("server \(server.id) does not respond: \(server.process.logTail)")
         continue
       }
@@ -89,7 +89,7 @@ struct FinalCheck: Sendable {
       }
     }
     guard (try? await self.settle()) != nil, let leader = await self.cluster.leader(),
-      let report = await self.cluster.client.metrics(of: leader.place.api),
+      let report = await self.cluster.client.metrics(of: leader.location.api),
       let members = report.committedMembership.membership?.members
     else { return ["the cluster is whole no more: \(await self.picture())"] }
     var findings = report.divergences.map { "states differ: \($0.explanation)" }
@@ -155,10 +155,10 @@ struct FinalCheck: Sendable {
         group.addTask {
           var tries = 0
           while let key = rest.withLock({ $0.popFirst() }) {
-            var outcome = await client.read(key, .local, at: server.place.api)
+            var outcome = await client.read(key, .local, at: server.location.api)
             while case .unknown = outcome, tries < Self.readTries, !Task.isCancelled {
               tries += 1
-              outcome = await client.read(key, .local, at: server.place.api)
+              outcome = await client.read(key, .local, at: server.location.api)
             }
             guard case .done(let value) = outcome else { return "\(outcome)" }
             found.withLock { $0[key] = .some(value?.value) }

@@ -100,7 +100,7 @@ struct FlipRound: Sendable {
     tally.withLock { $0.count(.bytesFlipped) }
     try await self.cluster.wait(for: "server \(server.id) to be rebuilt after \(flip)") {
       guard server.isRunning, !server.isBeingRebuilt, let leader = await self.cluster.leader(),
-        let report = await self.cluster.client.metrics(of: leader.place.api)
+        let report = await self.cluster.client.metrics(of: leader.location.api)
       else { return false }
       return report.committedMembership.membership?.isVoter(server.id) == true
     }

@@ -59,7 +59,7 @@ struct GroupsRound: Sendable {
       try await self.cluster.wait(for: "all groups to be well and silent") {
         statuses = []
         for server in self.cluster.servers {
-          statuses.append(await self.cluster.client.status(of: server.place.api))
+          statuses.append(await self.cluster.client.status(of: server.location.api))
         }
         return statuses.allSatisfy { $0?.awake == 0 && $0?.problem == nil }
           && statuses.reduce(0) { $0 + ($1?.replicas ?? 0) } == 3 * self.groups
@@ -88,7 +88,7 @@ struct GroupsRound: Sendable {
       let replicas = try await poll(
         for: "the keys of server \(server.id)", within: ChaosCluster.stepTimeout
       ) {
-        await client.keys(at: server.place.api)
+        await client.keys(at: server.location.api)
       }
       for (group, keys) in replicas {
         tally.withLock { $0.lookups += keys.count }
@@ -104,7 +104,7 @@ struct GroupsRound: Sendable {
 
 extension Storm {
   /// Moves some groups to any three servers, or drains a server for a while.
-  func place(_ kind: FaultKind, _ random: inout SeededGenerator) async {
+  func pick(_ kind: FaultKind, _ random: inout SeededGenerator) async {
     let (client, ids) = (self.cluster.client, self.cluster.servers.map(\.number))
     guard kind == .groupMoved else {
       let id = JSON.number(JSONNumber(ids.randomElement(using: &random) ?? 1))

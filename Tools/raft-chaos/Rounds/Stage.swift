@@ -155,10 +155,10 @@ struct Stage: Sendable {
     _ total: inout Tally,
     _ play: @escaping @Sendable (ChaosCluster, UInt64, String) async throws(Failure) -> Tally
   ) async -> Ending {
-    let place = TemporaryDirectory(existing: "\(self.directory.path)/round-\(seed)")
-    guard mkdir(place.path, 0o700) == 0 else {
+    let location = TemporaryDirectory(existing: "\(self.directory.path)/round-\(seed)")
+    guard mkdir(location.path, 0o700) == 0 else {
       return .failed(
-        Failure(.unusable, "\(place.path) cannot be made: \(systemMessage(errno))"))
+        Failure(.unusable, "\(location.path) cannot be made: \(systemMessage(errno))"))
     }
     self.timeline.tell("round with seed \(seed)")
     var configuration = HTTPClient.Configuration(connectionsPerServer: 64, idlePerServer: 64)
@@ -170,8 +170,8 @@ struct Stage: Sendable {
     let http = HTTPClient(on: loop, configuration)
     let cluster = ChaosCluster(
       in: network, client: ServerClient(http: http, writesAnywhere: self.options.isSelfHealing),
-      directory: place.path, self.launch)
-    let result = await stop.race { await outcome { try await play(cluster, seed, place.path) } }
+      directory: location.path, self.launch)
+    let result = await stop.race { await outcome { try await play(cluster, seed, location.path) } }
     await cluster.killAll()
     for server in cluster.servers { await server.retire() }
     try? await network.cut([])
@@ -186,16 +186,16 @@ struct Stage: Sendable {
         Failure(
           failure.code,
           "the round with seed \(seed) could not be played: \(failure)\n\(words)"
-            + "its files are kept in \(place.path)"))
+            + "its files are kept in \(location.path)"))
     case .success(let tally):
       total.add(tally)
       for finding in tally.findings { self.timeline.tell("FOUND: \(finding.what)") }
       if tally.findings.isEmpty, !self.options.isKept {
-        place.remove()
+        location.remove()
       } else {
         let report = TallyReport(
-          tally: tally, network: network.explanation, kept: place.path)
-        _ = Output.write(report.text, toFile: place.path + "/report")
+          tally: tally, network: network.explanation, kept: location.path)
+        _ = Output.write(report.text, toFile: location.path + "/report")
       }
       return .finished
     }

@@ -53,7 +53,7 @@ struct Demo: Sendable {
   private func formCluster() async throws(Failure) -> KVClient {
     let program = try CurrentExecutable.path()
     for id: NodeID in [1, 2, 3] {
-      let location = try ServerPlace(data: "\(self.directory)/node-\(id)")
+      let location = try ServerLocation(data: "\(self.directory)/node-\(id)")
       self.servers.add(
         ServerProcess(id, at: location) { $0.serve(program, id: id) + ServerList.timeoutOptions })
     }

@@ -61,10 +61,10 @@ struct ChangeHistory: Sendable {
   /// The last page reaches at least through `applied`, an index that the map has applied.
   func page(under prefix: Key, since revision: UInt64, applied: UInt64 = 0) -> Page? {
     guard revision >= self.forgotten else { return nil }
-    let place = self.changes.partitioningIndex { $0.revision > revision }
+    let index = self.changes.partitioningIndex { $0.revision > revision }
     var page = Page(revision: max(revision, self.revision, applied))
     var byteCount = 0
-    for change in self.changes[place...] where change.key.begins(with: prefix) {
+    for change in self.changes[index...] where change.key.begins(with: prefix) {
       if page.changes.count >= Self.pageCount || byteCount >= Self.pageBytes,
         let last = page.changes.last?.revision, last < change.revision
       {

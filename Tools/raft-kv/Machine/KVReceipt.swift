@@ -69,8 +69,8 @@ extension KVResponse: JSONShape {
       case .transaction(let isMet, let results):
         writer.member("succeeded", isMet)
         writer.member("results") { writer in
-          writer.array(results.indices) { writer, place in
-            writer.object { self.write(results[place], at: place + 1, to: &$0) }
+          writer.array(results.indices) { writer, index in
+            writer.object { self.write(results[index], at: index + 1, to: &$0) }
           }
         }
       case .session(let session): writer.member("session", session.rawValue)
@@ -80,8 +80,8 @@ extension KVResponse: JSONShape {
   }
 
   /// An omitted value has no member `value`, so that no client takes it for an empty or absent one.
-  private func write(_ value: VersionedValue?, at place: Int, to writer: inout JSONWriter) {
-    guard place >= self.fullCount, let value, value.value.utf8.count > ResponseBudget.freeBytes
+  private func write(_ value: VersionedValue?, at index: Int, to writer: inout JSONWriter) {
+    guard index >= self.fullCount, let value, value.value.utf8.count > ResponseBudget.freeBytes
     else { return writer.member("value", value) }
     writer.member("value") { writer in
       writer.object { writer in

@@ -64,11 +64,11 @@ struct MapFingerprint: Sendable {
             var (a, b) = (Self.start(changes[0]), Self.start(changes[1]))
             var (c, d) = (Self.start(changes[2]), Self.start(changes[3]))
             let common = min(min(first.count, second.count), min(third.count, fourth.count))
-            for place in 0..<common {
-              Self.add(UInt64(first[place]), to: &a)
-              Self.add(UInt64(second[place]), to: &b)
-              Self.add(UInt64(third[place]), to: &c)
-              Self.add(UInt64(fourth[place]), to: &d)
+            for index in 0..<common {
+              Self.add(UInt64(first[index]), to: &a)
+              Self.add(UInt64(second[index]), to: &b)
+              Self.add(UInt64(third[index]), to: &c)
+              Self.add(UInt64(fourth[index]), to: &d)
             }
             for byte in first[common...] { Self.add(UInt64(byte), to: &a) }
             for byte in second[common...] { Self.add(UInt64(byte), to: &b) }

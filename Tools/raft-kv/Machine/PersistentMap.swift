@@ -51,12 +51,12 @@ struct PersistentMap: DatabaseMap {
     let (key, replaced): (Key, VersionedValue?)
     var written: VersionedValue?
     switch command {
-    case .set(let place, let value):
-      key = place
+    case .set(let index, let value):
+      key = index
       replaced = try self.value(of: key)
       written = VersionedValue(value: value, version: version)
-    case .compareAndSet(let place, let expectedVersion, let value):
-      key = place
+    case .compareAndSet(let index, let expectedVersion, let value):
+      key = index
       replaced = try self.value(of: key)
       if replaced?.version == expectedVersion {
         written = VersionedValue(value: value, version: version)

@@ -20,25 +20,25 @@ extension API {
   /// Writes the commands; those that are invalid or rejected are left to ``answer(_:)``.
   func respond(batch requests: [HTTPRequest]) async -> [HTTPResponse?] {
     var responses = [HTTPResponse?](repeating: nil, count: requests.count)
-    var (commands, places): ([KVReplica.Command], [Int]) = ([], [])
+    var (commands, locations): ([KVReplica.Command], [Int]) = ([], [])
     commands.reserveCapacity(requests.count)
-    places.reserveCapacity(requests.count)
-    for place in requests.indices {
-      guard let command = Self.command(in: requests[place].body),
+    locations.reserveCapacity(requests.count)
+    for index in requests.indices {
+      guard let command = Self.command(in: requests[index].body),
         command.version == 1 || self.node.metrics.machineVersion >= command.version
       else { continue }
       commands.append(.plain(command))
-      places.append(place)
+      locations.append(index)
     }
     typealias Outcome = Envelope<ClientWriteResponse<KVResponse>, WriteError>
     do throws(WriteError) {
-      for (place, receipt) in zip(places, try await self.node.write(contentsOf: commands)) {
+      for (index, receipt) in zip(locations, try await self.node.write(contentsOf: commands)) {
         let response = self.response(to: receipt)
-        responses[place] = Self.response(Outcome.success(response), size: response.data.textBytes)
+        responses[index] = Self.response(Outcome.success(response), size: response.data.textBytes)
       }
     } catch {
       guard error == .outcomeUnknown else { return responses }
-      for place in places { responses[place] = Self.response(Outcome.failure(error)) }
+      for index in locations { responses[index] = Self.response(Outcome.failure(error)) }
     }
     return responses
   }

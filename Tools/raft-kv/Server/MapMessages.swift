@@ -19,10 +19,10 @@ struct WriteRequest: JSONShape, Sendable {
     case ("Once", let content)?:
       try RequestNames.write.check(json, takes: ["Once"])
       try RequestNames.write.check(content, takes: ["session", "serial", "settled", "command"])
-      let place = SessionCommand<KVCommand>.Place(
+      let location = SessionCommand<KVCommand>.Place(
         SessionID(try content["session"].uint64()), serial: try content["serial"].uint64(),
         settled: try content["settled"].uint64())
-      self.command = .once(try KVCommand(request: content["command"]), place)
+      self.command = .once(try KVCommand(request: content["command"]), location)
     case ("OpenSession", let content)?:
       try RequestNames.write.check(json, takes: ["OpenSession"])
       try RequestNames.write.check(content, takes: ["lifetime_ms"])
@@ -39,11 +39,11 @@ struct WriteRequest: JSONShape, Sendable {
   func write(to writer: inout JSONWriter) {
     switch self.command {
     case .plain(let command): writer.write(command)
-    case .once(let command, let place):
+    case .once(let command, let location):
       Self.write("Once", to: &writer) { writer in
-        writer.member("session", place.session.rawValue)
-        writer.member("serial", place.serial)
-        writer.member("settled", place.settled)
+        writer.member("session", location.session.rawValue)
+        writer.member("serial", location.serial)
+        writer.member("settled", location.settled)
         writer.member("command", command)
       }
     case .open(let lifetime):

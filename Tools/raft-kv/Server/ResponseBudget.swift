@@ -20,11 +20,11 @@ struct ResponseBudget {
     var response = response
     let values = response.values
     response.textBytes = 160 + 96 * values.count
-    for (place, value) in values.enumerated() {
+    for (index, value) in values.enumerated() {
       let size = self.rest >= 0 ? value?.escapedByteCount ?? 0 : 0
       self.rest -= size
-      guard self.rest >= 0 || place < self.guaranteed else {
-        response.fullCount = place
+      guard self.rest >= 0 || index < self.guaranteed else {
+        response.fullCount = index
         break
       }
       response.textBytes += size

@@ -53,13 +53,13 @@ struct SteeringVerb: Equatable, Sendable {
     _ name: String, _ state: String, _ arguments: Arguments
   ) throws(UsageError) -> Wish {
     let names = SwitchesReport.all.map { $0 == "pre_vote" ? "pre-vote" : $0 }
-    guard let place = names.firstIndex(of: name) else {
+    guard let index = names.firstIndex(of: name) else {
       throw arguments.error("NAME must be one of \(names.joined(separator: ", ")), not '\(name)'")
     }
     guard ["on", "off"].contains(state) else {
       throw arguments.error("STATE must be on or off, not '\(state)'")
     }
-    return .turn(SwitchesReport.all[place], on: state == "on")
+    return .turn(SwitchesReport.all[index], on: state == "on")
   }
 
   /// Sends the request, and reports the response.

@@ -50,15 +50,15 @@ struct Runner {
   private func serve(_ workers: inout [Worker]) -> Bool {
     var polled = workers.map { pollfd(fd: $0.output, events: Int16(POLLIN), revents: 0) }
     guard poll(&polled, nfds_t(polled.count), -1) > 0 else { return true }
-    for place in workers.indices.reversed() where polled[place].revents != 0 {
-      guard let lines = workers[place].lines() else {
-        let worker = workers.remove(at: place)
+    for index in workers.indices.reversed() where polled[index].revents != 0 {
+      guard let lines = workers[index].lines() else {
+        let worker = workers.remove(at: index)
         guard self.isWell(worker) else { return false }
         continue
       }
       for line in lines {
         guard let report = ReportLine.report(line, of: self.scenario) else { continue }
-        workers[place].told(of: report.scenario.seed)
+        workers[index].told(of: report.scenario.seed)
         guard self.report(report) else { return false }
       }
     }

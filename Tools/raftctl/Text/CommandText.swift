@@ -44,16 +44,16 @@ enum CommandText {
 
   private static func sessionHead(_ reader: inout PayloadReader) throws -> String? {
     func number() throws -> UInt64 { try reader.read() }
-    func place() throws -> String {
+    func index() throws -> String {
       try "session \(number()), serial \(number()), settled \(number())"
     }
     switch try reader.read(UInt8.self) {
     case 1: return "open a session for \(Duration.nanoseconds(try number()))"
-    case 2: return try place()
+    case 2: return try index()
     case 3:
       let session = try number()
       return session == .max && !reader.isAtEnd
-        ? "look up \(try place())" : "close session \(session)"
+        ? "look up \(try index())" : "close session \(session)"
     default: return nil
     }
   }

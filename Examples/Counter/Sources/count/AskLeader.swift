@@ -8,8 +8,8 @@ func askLeader<Reply>(
   _ ask: (NodeID) async throws(WriteError) -> Reply
 ) async throws(WriteError) -> Reply {
   let deadline = ContinuousClock.now + limit
-  var place = 0
-  var target = servers[place]
+  var index = 0
+  var target = servers[index]
   while true {
     do {
       return try await ask(target)
@@ -20,8 +20,8 @@ func askLeader<Reply>(
       case .transferring(to: let hint): target = hint.id
       case .noQuorum, .overloaded: break  // the same server, a little later
       default:
-        place = (place + 1) % servers.count
-        target = servers[place]
+        index = (index + 1) % servers.count
+        target = servers[index]
       }
       guard ContinuousClock.now < deadline, !Task.isCancelled else { throw error }
     }

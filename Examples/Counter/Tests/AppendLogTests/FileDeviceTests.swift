@@ -18,13 +18,13 @@ struct FileStores: StoreFactory {
     mkdir(path, 0o755)
     return DirectoryStores(path: path, snapshots: MemorySnapshotStore())
   }
-  func openStores(at place: DirectoryStores) throws -> StorePair {
+  func openStores(at location: DirectoryStores) throws -> StorePair {
     StorePair(
-      log: AppendLog(on: try FileDevice(directory: place.path)), snapshots: place.snapshots)
+      log: AppendLog(on: try FileDevice(directory: location.path)), snapshots: location.snapshots)
   }
-  func removePlace(_ place: DirectoryStores) {
-    unlink(place.path + "/counter.log")
-    rmdir(place.path)
+  func removePlace(_ location: DirectoryStores) {
+    unlink(location.path + "/counter.log")
+    rmdir(location.path)
   }
 }
 

@@ -53,46 +53,46 @@ struct DeviceStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFac
 
   func makePlace() -> Place { Place() }
 
-  func openStores(at place: Place) async throws -> StorePair {
-    let store = try await FileStore.open(directory: "/data", node: 1, fileSystem: place.files)
+  func openStores(at location: Place) async throws -> StorePair {
+    let store = try await FileStore.open(directory: "/data", node: 1, fileSystem: location.files)
     let other = store.log
     return StorePair(
-      log: AppendLog(on: place.device) { await other.close() }, snapshots: store.snapshots)
+      log: AppendLog(on: location.device) { await other.close() }, snapshots: store.snapshots)
   }
 
-  func removePlace(_ place: Place) {}
+  func removePlace(_ location: Place) {}
 
-  func remains(of place: Place, seed: UInt64) -> Place {
-    let device = place.device.remains(seed: seed)  // first: snapshots may be ahead, never behind
-    let files = place.files.copy()
+  func remains(of location: Place, seed: UInt64) -> Place {
+    let device = location.device.remains(seed: seed)  // first: snapshots may be ahead, never behind
+    let files = location.files.copy()
     files.crash(.torn(seed: seed))
     return Place(device: device, files: files)
   }
 
-  func breakDevice(of place: Place) {
-    place.device.breaks(true)
-    place.files.failEverything(with: .ioError)
+  func breakDevice(of location: Place) {
+    location.device.breaks(true)
+    location.files.failEverything(with: .ioError)
   }
 
-  func repairDevice(of place: Place) {
-    place.device.breaks(false)
-    place.files.failEverything(with: nil)
+  func repairDevice(of location: Place) {
+    location.device.breaks(false)
+    location.files.failEverything(with: nil)
   }
 
-  func byteCount(of medium: StoreMedium, at place: Place) throws -> Int {
+  func byteCount(of medium: StoreMedium, at location: Place) throws -> Int {
     switch medium {
-    case .log: place.device.readAll().count
-    case .snapshots: try place.files.readFile(at: Self.snapshot(of: place)).count
+    case .log: location.device.readAll().count
+    case .snapshots: try location.files.readFile(at: Self.snapshot(of: location)).count
     }
   }
 
-  func copy(of place: Place, damaging medium: StoreMedium, at offset: Int) throws -> Place {
-    var bytes = place.device.readAll()
-    let files = place.files.copy()
+  func copy(of location: Place, damaging medium: StoreMedium, at offset: Int) throws -> Place {
+    var bytes = location.device.readAll()
+    let files = location.files.copy()
     switch medium {
     case .log: bytes[offset] = ~bytes[offset]
     case .snapshots:
-      let path = try Self.snapshot(of: place)
+      let path = try Self.snapshot(of: location)
       var content = try files.readFile(at: path)
       content[offset] = ~content[offset]
       try files.replaceFile(at: path, with: content)
@@ -101,9 +101,9 @@ struct DeviceStores: CrashingStoreFactory, FailingStoreFactory, DamagingStoreFac
   }
 
   /// The file of the newest snapshot.
-  private static func snapshot(of place: Place) throws -> String {
+  private static func snapshot(of location: Place) throws -> String {
     let directory = "/data/snapshots"
-    return FilePath.joining(directory, try place.files.names(in: directory).last ?? "")
+    return FilePath.joining(directory, try location.files.names(in: directory).last ?? "")
   }
 }
 

@@ -15,14 +15,14 @@ struct JournalStores: CrashingStoreFactory {
 
   func makePlace() -> Place { Place(journal: Journal(), snapshots: MemorySnapshotStore()) }
 
-  func openStores(at place: Place) -> StorePair {
-    StorePair(log: JournalStore(over: place.journal), snapshots: place.snapshots)
+  func openStores(at location: Place) -> StorePair {
+    StorePair(log: JournalStore(over: location.journal), snapshots: location.snapshots)
   }
 
-  func removePlace(_ place: Place) {}
+  func removePlace(_ location: Place) {}
 
-  func remains(of place: Place, seed: UInt64) -> Place {
-    Place(journal: place.journal.copy(), snapshots: place.snapshots)
+  func remains(of location: Place, seed: UInt64) -> Place {
+    Place(journal: location.journal.copy(), snapshots: location.snapshots)
   }
 }
 

@@ -78,24 +78,24 @@ struct JobQueue: SynchronousStateMachine, Codable {
       self.jobs.append(Job(name: name, work: work))
       return .done
     case .take(let worker, let milliseconds):
-      guard let place = self.next(for: worker, at: now) else { return .empty }
-      let job = self.jobs[place]
+      guard let index = self.next(for: worker, at: now) else { return .empty }
+      let job = self.jobs[index]
       let token = context.logID.index.rawValue
-      self.jobs[place].lease = Lease(
+      self.jobs[index].lease = Lease(
         worker: worker, token: token, end: Self.end(now, milliseconds))
       return .leased(job: Assignment(name: job.name, work: job.work, token: token))
     case .renew(let name, let token, let milliseconds):
-      guard let place = self.place(of: name, under: token) else { return .leaseLost }
-      self.jobs[place].lease?.end = Self.end(now, milliseconds)
+      guard let index = self.index(of: name, under: token) else { return .leaseLost }
+      self.jobs[index].lease?.end = Self.end(now, milliseconds)
       return .done
     case .giveBack(let name, let token):
-      guard let place = self.place(of: name, under: token) else { return .leaseLost }
-      let job = self.jobs.remove(at: place)
+      guard let index = self.index(of: name, under: token) else { return .leaseLost }
+      let job = self.jobs.remove(at: index)
       self.jobs.append(Job(name: job.name, work: job.work))
       return .done
     case .finish(let name, let token):
-      guard let place = self.place(of: name, under: token) else { return .leaseLost }
-      self.jobs.remove(at: place)
+      guard let index = self.index(of: name, under: token) else { return .leaseLost }
+      self.jobs.remove(at: index)
       return .done
     }
   }
@@ -113,7 +113,7 @@ struct JobQueue: SynchronousStateMachine, Codable {
   }
 
   /// A lease counts until another worker has the job, even if its time is over.
-  private func place(of name: String, under token: UInt64) -> Int? {
+  private func index(of name: String, under token: UInt64) -> Int? {
     self.jobs.firstIndex { $0.name == name && $0.lease?.token == token }
   }
 }

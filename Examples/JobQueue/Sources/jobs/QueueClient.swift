@@ -6,7 +6,7 @@ actor QueueClient {
   private let servers: [SocketAddress]
   private let http: HTTPClient
   /// The server that responded last.
-  private var place = 0
+  private var index = 0
 
   enum Failure: Error, CustomStringConvertible {
     /// The servers accept no such request.
@@ -39,11 +39,11 @@ actor QueueClient {
   private func send<Reply: Decodable>(_ request: HTTPRequest) async throws -> Reply {
     let deadline = ContinuousClock.now + .seconds(30)
     while true {
-      let place = self.place
+      let index = self.index
       let failure: String
       do {
         let response = try await self.http.send(
-          request, to: self.servers[place], within: .seconds(3))
+          request, to: self.servers[index], within: .seconds(3))
         switch response.status {
         case .ok: return try JSONDecoder().decode(Reply.self, from: Data(response.body))
         case .badRequest: throw Failure.refused(response.text)
@@ -54,7 +54,7 @@ actor QueueClient {
       }
       guard ContinuousClock.now < deadline else { throw Failure.noResponse(failure) }
       // Another request may have moved on already.
-      if self.place == place { self.place = (place + 1) % self.servers.count }
+      if self.index == index { self.index = (index + 1) % self.servers.count }
       try await ContinuousClock().sleep(for: .milliseconds(50))
     }
   }

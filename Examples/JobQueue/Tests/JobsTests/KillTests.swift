@@ -56,9 +56,9 @@ struct KillTests {
   private static func addJobs(to processes: Processes, killing kills: Seeded) async throws {
     var random = kills
     let queue = try QueueClient(of: processes.cluster)
-    for (place, job) in self.jobs.dropLast().enumerated() {
+    for (index, job) in self.jobs.dropLast().enumerated() {
       #expect(try await queue.send(.add(name: job.name, work: job.text)) == .done)
-      guard place % 2 == 1 else { continue }
+      guard index % 2 == 1 else { continue }
       let pause = Duration.milliseconds(Int.random(in: 0...300, using: &random))
       try await ContinuousClock().sleep(for: pause)
       processes.resumeWorkers()

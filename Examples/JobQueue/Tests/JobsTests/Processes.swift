@@ -32,24 +32,24 @@ final class Processes {
   }
 
   /// Kills a server, and starts it again over its directory.
-  func restartServer(_ place: Int) throws {
-    self.kill(self.servers[place])
-    let number = place + 1
-    self.servers[place] = try self.start(["serve", "\(number)", "server-\(number)"])
+  func restartServer(_ index: Int) throws {
+    self.kill(self.servers[index])
+    let number = index + 1
+    self.servers[index] = try self.start(["serve", "\(number)", "server-\(number)"])
   }
 
   /// Kills a worker, and starts another one.
-  func replaceWorker(_ place: Int) throws {
-    self.kill(self.workers[place])
-    self.workers[place] = try self.start(["work", "results"])
+  func replaceWorker(_ index: Int) throws {
+    self.kill(self.workers[index])
+    self.workers[index] = try self.start(["work", "results"])
   }
 
   /// Suspends a worker, perhaps until another one has its job, and starts another one.
-  func suspendWorker(_ place: Int, for time: Duration) throws {
-    let process = self.workers[place]
+  func suspendWorker(_ index: Int, for time: Duration) throws {
+    let process = self.workers[index]
     Foundation.kill(process.processIdentifier, SIGSTOP)
     self.suspended.append((process, .now + time))
-    self.workers[place] = try self.start(["work", "results"])
+    self.workers[index] = try self.start(["work", "results"])
   }
 
   /// Lets those workers go on whose time has come by then.

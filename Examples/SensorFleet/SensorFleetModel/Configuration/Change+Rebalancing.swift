@@ -4,13 +4,13 @@ extension Change {
   mutating func rebalance() {
     guard self.configuration.servers.contains(where: { $0.state == .inService }) else { return }
     let desired = self.configuration.placement.servers
-    for (place, servers) in desired.enumerated() { self.trim(place, servers) }
+    for (index, servers) in desired.enumerated() { self.trim(index, servers) }
     // Shards that lack a replica come before those with a replica on the wrong server.
-    for (place, servers) in desired.enumerated() {
-      let shard = self.configuration.shards[place]
-      if shard.inSync.count < servers.count { self.fill(place, servers) }
+    for (index, servers) in desired.enumerated() {
+      let shard = self.configuration.shards[index]
+      if shard.inSync.count < servers.count { self.fill(index, servers) }
     }
-    for (place, servers) in desired.enumerated() { self.fill(place, servers) }
+    for (index, servers) in desired.enumerated() { self.fill(index, servers) }
     let gone = self.configuration.servers.filter {
       $0.state == .leaving && self.holdsNothing($0.id)
     }
@@ -21,20 +21,20 @@ extension Change {
   mutating func balance() throws(FleetRejection) {
     guard !self.configuration.shards.isEmpty else { throw .notFounded }
     var rest = self.configuration.parameters.shardsInMotion
-    for (place, servers) in self.configuration.placement.servers.enumerated() {
-      let shard = self.configuration.shards[place]
+    for (index, servers) in self.configuration.placement.servers.enumerated() {
+      let shard = self.configuration.shards[index]
       guard rest > 0, let first = servers.first, shard.primary != nil, shard.primary != first,
         shard.inSync.contains(first), shard.filling.isEmpty
       else { continue }
-      self.configuration.shards[place].primary = first
+      self.configuration.shards[index].primary = first
       self.causes[shard.shard] = "balance"
       rest -= 1
     }
   }
 
   /// Ends fillings that are no longer needed, and removes surplus replicas.
-  private mutating func trim(_ place: Int, _ desired: [ServerID]) {
-    var shard = self.configuration.shards[place]
+  private mutating func trim(_ index: Int, _ desired: [ServerID]) {
+    var shard = self.configuration.shards[index]
     let old = shard
     shard.filling.removeAll { !desired.contains($0.server) }
     let surplus = shard.inSync.filter { !desired.contains($0) }
@@ -49,19 +49,19 @@ extension Change {
       shard.inSync.removeAll { $0 == server }
     }
     guard shard != old else { return }
-    self.configuration.shards[place] = shard
+    self.configuration.shards[index] = shard
     self.causes[shard.shard] = self.causes[shard.shard] ?? "moved"
   }
 
   /// Begins to fill a missing replica, unless too many shards are in motion.
-  private mutating func fill(_ place: Int, _ desired: [ServerID]) {
-    let shard = self.configuration.shards[place]
+  private mutating func fill(_ index: Int, _ desired: [ServerID]) {
+    let shard = self.configuration.shards[index]
     guard shard.primary != nil, shard.filling.isEmpty,
       self.configuration.shardsInMotion < self.configuration.parameters.shardsInMotion,
       let missing = desired.first(where: { !shard.inSync.contains($0) })
     else { return }
     // `finish` sets the epoch.
-    self.configuration.shards[place].filling = [.init(server: missing, since: .zero)]
+    self.configuration.shards[index].filling = [.init(server: missing, since: .zero)]
     self.causes[shard.shard] = self.causes[shard.shard] ?? "server \(missing) is to be filled"
   }
 }

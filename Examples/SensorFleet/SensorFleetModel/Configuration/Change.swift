@@ -16,23 +16,23 @@ struct Change {
 
   /// Returns the configuration with the new epochs.
   consuming func finish() -> FleetConfiguration {
-    for place in self.configuration.shards.indices {
-      let old = place < self.before.count ? self.before[place] : nil
-      guard old != self.configuration.shards[place] else { continue }
-      let cause = self.causes[ShardID(place)] ?? "founded"
-      self.note(place, after: old, cause)
+    for index in self.configuration.shards.indices {
+      let old = index < self.before.count ? self.before[index] : nil
+      guard old != self.configuration.shards[index] else { continue }
+      let cause = self.causes[ShardID(index)] ?? "founded"
+      self.note(index, after: old, cause)
     }
     return self.configuration
   }
 
-  private mutating func note(_ place: Int, after old: ShardAssignment?, _ cause: String) {
-    var shard = self.configuration.shards[place]
+  private mutating func note(_ index: Int, after old: ShardAssignment?, _ cause: String) {
+    var shard = self.configuration.shards[index]
     shard.epoch = (old?.epoch ?? .zero).next
     if shard.tenure == .zero || shard.primary != old?.primary { shard.tenure = shard.epoch }
     shard.filling = shard.filling.map {
       old?.filling.contains($0) == true ? $0 : .init(server: $0.server, since: shard.epoch)
     }
-    self.configuration.shards[place] = shard
+    self.configuration.shards[index] = shard
     let entry = EpochChange(index: self.index, cause: cause, assignment: shard)
     self.configuration.history.append(entry)
     self.configuration.changeCount += 1
@@ -57,74 +57,74 @@ struct Change {
     self.configuration.parameters = parameters
     self.configuration.shards = (0..<count).map { ShardAssignment(ShardID($0)) }
     // The shards are empty, so empty replicas are complete.
-    for (place, servers) in self.configuration.placement.servers.enumerated() {
-      self.configuration.shards[place].inSync = servers.sorted()
-      self.configuration.shards[place].primary = servers.first
+    for (index, servers) in self.configuration.placement.servers.enumerated() {
+      self.configuration.shards[index].inSync = servers.sorted()
+      self.configuration.shards[index].primary = servers.first
     }
   }
 
   mutating func register(
     _ id: ServerID, zone: String, address: String, store: String
   ) throws(FleetRejection) {
-    guard let place = self.place(of: id) else {
+    guard let index = self.index(of: id) else {
       if self.configuration.name.isEmpty { self.configuration.name = store }
       self.configuration.servers.append(
         FleetServer(id: id, zone: zone, address: address, store: store))
       self.configuration.servers.sort { $0.id < $1.id }
       return
     }
-    let known = self.configuration.servers[place].store
+    let known = self.configuration.servers[index].store
     guard known == store else { throw .otherStore(id, expected: known) }
-    self.configuration.servers[place].zone = zone
-    self.configuration.servers[place].address = address
+    self.configuration.servers[index].zone = zone
+    self.configuration.servers[index].address = address
   }
 
   mutating func started(_ id: ServerID, store: String) throws(FleetRejection) {
-    guard let place = self.place(of: id) else { throw .unknownServer(id) }
-    let known = self.configuration.servers[place].store
+    guard let index = self.index(of: id) else { throw .unknownServer(id) }
+    let known = self.configuration.servers[index].store
     guard known == store else { throw .otherStore(id, expected: known) }
-    self.configuration.servers[place].starts += 1
-    if self.configuration.servers[place].state != .leaving {
-      self.configuration.servers[place].state = .inService
+    self.configuration.servers[index].starts += 1
+    if self.configuration.servers[index].state != .leaving {
+      self.configuration.servers[index].state = .inService
     }
-    for place in self.configuration.shards.indices {
-      let shard = self.configuration.shards[place]
+    for index in self.configuration.shards.indices {
+      let shard = self.configuration.shards[index]
       guard shard.primary == id || (shard.primary == nil && shard.inSync.contains(id)) else {
         continue
       }
       self.causes[shard.shard] = "server \(id) started"
       // The last process may have lost records that only it had, so prefer another replica in sync.
       let others = self.candidates(for: shard, without: id)
-      self.configuration.shards[place].primary = others.first ?? id
+      self.configuration.shards[index].primary = others.first ?? id
       // The primary may be the same server, but it is another process, which must not use the same
       // epochs.
-      self.configuration.shards[place].tenure = .zero
+      self.configuration.shards[index].tenure = .zero
     }
   }
 
   mutating func lost(_ id: ServerID, starts: UInt64) throws(FleetRejection) {
-    guard let place = self.place(of: id) else { throw .unknownServer(id) }
-    let server = self.configuration.servers[place]
+    guard let index = self.index(of: id) else { throw .unknownServer(id) }
+    let server = self.configuration.servers[index]
     guard server.starts == starts else { throw .startedSince(id) }
     guard server.state != .failed else { return }
-    self.configuration.servers[place].state = .failed
+    self.configuration.servers[index].state = .failed
     self.withdraw(id, "server \(id) lost")
     if server.state == .leaving, self.holdsNothing(id) {
-      self.configuration.servers.remove(at: place)
+      self.configuration.servers.remove(at: index)
     }
   }
 
   mutating func leave(_ id: ServerID) throws(FleetRejection) {
-    guard let place = self.place(of: id) else { throw .unknownServer(id) }
-    switch self.configuration.servers[place].state {
+    guard let index = self.index(of: id) else { throw .unknownServer(id) }
+    switch self.configuration.servers[index].state {
     case .leaving: return
-    case .inService: self.configuration.servers[place].state = .leaving
+    case .inService: self.configuration.servers[index].state = .leaving
     case .joining, .failed:
       if let shard = self.configuration.shards.first(where: { $0.inSync.contains(id) }) {
         throw .lastInSync(shard.shard, id)
       }
       self.withdraw(id, "server \(id) left")
-      self.configuration.servers.remove(at: place)
+      self.configuration.servers.remove(at: index)
     }
   }
 
@@ -175,20 +175,20 @@ struct Change {
     }
     let (desired, cause) = (self.configuration.placement.servers, "given up with server \(id)")
     for shard in lost {
-      let place = shard.rawValue
+      let index = shard.rawValue
       self.configuration.abandoned.removeAll { $0.assignment.shard == shard }
       self.configuration.abandoned.append(
-        EpochChange(index: self.index, cause: cause, assignment: self.before[place]))
+        EpochChange(index: self.index, cause: cause, assignment: self.before[index]))
       // The shard is empty, so empty replicas are complete.
-      self.configuration.shards[place].inSync = desired[place].sorted()
-      self.configuration.shards[place].primary = desired[place].first
+      self.configuration.shards[index].inSync = desired[index].sorted()
+      self.configuration.shards[index].primary = desired[index].first
       self.causes[shard] = cause
     }
   }
 
   // MARK: Helpers
 
-  func place(of id: ServerID) -> Int? {
+  func index(of id: ServerID) -> Int? {
     self.configuration.servers.firstIndex { $0.id == id }
   }
 
@@ -205,21 +205,21 @@ struct Change {
 
   /// Removes a server that does not respond from all shards; the last replica in sync stays.
   private mutating func withdraw(_ id: ServerID, _ cause: String) {
-    for place in self.configuration.shards.indices {
-      let shard = self.configuration.shards[place]
+    for index in self.configuration.shards.indices {
+      let shard = self.configuration.shards[index]
       guard shard.members.contains(id) else { continue }
       self.causes[shard.shard] = cause
-      self.configuration.shards[place].filling.removeAll { $0.server == id }
+      self.configuration.shards[index].filling.removeAll { $0.server == id }
       guard shard.inSync.contains(id) else { continue }
       if shard.inSync.count > 1 {
-        self.configuration.shards[place].inSync.removeAll { $0 == id }
+        self.configuration.shards[index].inSync.removeAll { $0 == id }
         if shard.primary == id {
-          self.configuration.shards[place].primary =
+          self.configuration.shards[index].primary =
             self.candidates(for: shard, without: id).first
         }
       } else {
-        self.configuration.shards[place].primary = nil
-        self.configuration.shards[place].filling = []
+        self.configuration.shards[index].primary = nil
+        self.configuration.shards[index].filling = []
       }
     }
   }

@@ -70,9 +70,9 @@ extension ServerID: JSONWritable {
 
 extension ShardID: JSONWritable {
   package init(json: JSONNode) throws(JSONError) {
-    let place = try json.int()
-    guard place >= 0 else { throw json.mismatch(expected: "the number of a shard") }
-    self.rawValue = place
+    let index = try json.int()
+    guard index >= 0 else { throw json.mismatch(expected: "the number of a shard") }
+    self.rawValue = index
   }
 
   package func write(to writer: inout JSONWriter) { writer.number(Int64(self.rawValue)) }

@@ -48,10 +48,10 @@ package struct LogShape: Equatable, Sendable {
 
   /// How far the records after `previous` are of this epoch, at most through `sequence`.
   package func reach(of epoch: Epoch, after previous: UInt64, through sequence: UInt64) -> UInt64 {
-    guard let place = self.runs.lastIndex(where: { $0.first <= previous + 1 }),
-      self.runs[place].epoch == epoch, previous < self.last.sequence
+    guard let index = self.runs.lastIndex(where: { $0.first <= previous + 1 }),
+      self.runs[index].epoch == epoch, previous < self.last.sequence
     else { return previous }
-    let next = place + 1 < self.runs.count ? self.runs[place + 1].first : self.last.sequence + 1
+    let next = index + 1 < self.runs.count ? self.runs[index + 1].first : self.last.sequence + 1
     return min(sequence, next - 1)
   }
 }

@@ -41,15 +41,15 @@ struct NumberedReadings: Equatable, Sendable {
   static func lines(_ numbers: some Collection<Int>) -> [UInt8] {
     [UInt8](unsafeUninitializedCapacity: numbers.count * Self.lineMax) { buffer, count in
       guard let start = buffer.baseAddress else { return }
-      var pen = BufferWriter(place: start)
+      var pen = BufferWriter(pointer: start)
       for number in numbers { pen.write(reading: number) }
-      count = pen.place - start
+      count = pen.pointer - start
     }
   }
 
   /// Writes text into memory that has room for it; strings would cost more than the servers' work.
   private struct BufferWriter {
-    var place: UnsafeMutablePointer<UInt8>
+    var pointer: UnsafeMutablePointer<UInt8>
 
     /// Writes the line of a reading.
     mutating func write(reading number: Int) {
@@ -71,18 +71,18 @@ struct NumberedReadings: Equatable, Sendable {
 
     /// Copies text of this program.
     private mutating func write(_ text: StaticString) {
-      self.place.update(from: text.utf8Start, count: text.utf8CodeUnitCount)
-      self.place += text.utf8CodeUnitCount
+      self.pointer.update(from: text.utf8Start, count: text.utf8CodeUnitCount)
+      self.pointer += text.utf8CodeUnitCount
     }
 
     /// Writes so many digits, with zeros before them.
     private mutating func write(_ number: UInt64, digits: Int) {
       var rest = number
       for offset in (0..<digits).reversed() {
-        self.place[offset] = UInt8(truncatingIfNeeded: 0x30 + rest % 10)
+        self.pointer[offset] = UInt8(truncatingIfNeeded: 0x30 + rest % 10)
         rest /= 10
       }
-      self.place += digits
+      self.pointer += digits
     }
   }
 }

@@ -22,13 +22,13 @@ final class MeasuredInfluxDB: MeasuredStore {
   ///   - directory: Where its data, its configuration and its log go.
   ///   - http: The client that creates the database.
   init(program: String, directory: String, http: HTTPClient) throws(Failure) {
-    let (place, path) = (
-      try ServerPlace(data: "\(directory)/influxdb"), "\(directory)/influxdb.conf"
+    let (index, path) = (
+      try ServerLocation(data: "\(directory)/influxdb"), "\(directory)/influxdb.conf"
     )
-    guard Output.write(Self.configuration(at: place), toFile: path) else {
+    guard Output.write(Self.configuration(at: index), toFile: path) else {
       throw Failure(.unusable, "\(path) cannot be written")
     }
-    self.server = ServerProcess("influxd", at: place) { _ in [program, "-config", path] }
+    self.server = ServerProcess("influxd", at: index) { _ in [program, "-config", path] }
     self.http = http
   }
 
@@ -51,11 +51,11 @@ final class MeasuredInfluxDB: MeasuredStore {
   func stop() async throws(Failure) { try await self.server.stop(within: .seconds(120)) }
 
   /// What differs from the defaults: locations, and what would write beside the readings.
-  private static func configuration(at place: ServerPlace) -> String {
-    let data = place.data
+  private static func configuration(at location: ServerLocation) -> String {
+    let data = location.data
     return """
       reporting-disabled = true
-      bind-address = "\(place.raft)"
+      bind-address = "\(location.raft)"
       [meta]
         dir = "\(data)/meta"
       [data]
@@ -65,7 +65,7 @@ final class MeasuredInfluxDB: MeasuredStore {
       [monitor]
         store-enabled = false
       [http]
-        bind-address = "\(place.api)"
+        bind-address = "\(location.api)"
         log-enabled = false
 
       """

@@ -21,7 +21,7 @@ struct StoreFigures: Sendable {
   static func table(_ columns: [StoreFigures]) -> String {
     let rows = columns.map(\.rows)
     var cells = [[""] + columns.map(\.name)]
-    for place in rows[0].indices { cells.append([rows[0][place].0] + rows.map { $0[place].1 }) }
+    for index in rows[0].indices { cells.append([rows[0][index].0] + rows.map { $0[index].1 }) }
     return TextTable.aligned(cells, left: 1)
   }
 

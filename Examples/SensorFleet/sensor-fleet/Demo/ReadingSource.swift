@@ -77,8 +77,8 @@ final class ReadingSource: Sendable {
   private func made(_ number: Int) -> [Reading] {
     let device = "device-\(number % self.deviceCount)"
     let round = number / self.deviceCount
-    return (0..<self.batch).map { place in
-      let moment = round * self.batch + place
+    return (0..<self.batch).map { index in
+      let moment = round * self.batch + index
       let noise = StableHash.of(self.seed ^ UInt64(number % self.deviceCount), UInt64(moment))
       return Reading(
         device: device, time: Self.start + Int64(moment) * 1000,

@@ -69,11 +69,11 @@ struct FastLineParser {
   }
 
   private mutating func note(
-    _ word: ArraySlice<UInt8>, as place: Int, in words: WritableKeyPath<Self, NameIndex>,
-    _ places: WritableKeyPath<Self, [Int]>
+    _ word: ArraySlice<UInt8>, as index: Int, in words: WritableKeyPath<Self, NameIndex>,
+    _ indices: WritableKeyPath<Self, [Int]>
   ) {
-    let slot = word.withUnsafeBytes { self[keyPath: words].place(of: $0) }
-    if slot == self[keyPath: places].count { self[keyPath: places].append(place) }
+    let slot = word.withUnsafeBytes { self[keyPath: words].index(of: $0) }
+    if slot == self[keyPath: indices].count { self[keyPath: indices].append(index) }
   }
 
   /// Takes a line of known words and plain numbers; returns `false` for every other one.
@@ -81,22 +81,22 @@ struct FastLineParser {
     guard let space = line.firstIndex(of: 0x20),
       let word = self.words.existing(UnsafeRawBufferPointer(rebasing: line[..<space]))
     else { return false }
-    var place = space + 1
+    var index = space + 1
     self.values.removeAll(keepingCapacity: true)
     repeat {
-      let start = place
-      while place < line.count, line[place] != UInt8(ascii: "=") { place += 1 }
-      guard place < line.count,
-        let name = self.fields.existing(UnsafeRawBufferPointer(rebasing: line[start..<place]))
+      let start = index
+      while index < line.count, line[index] != UInt8(ascii: "=") { index += 1 }
+      guard index < line.count,
+        let name = self.fields.existing(UnsafeRawBufferPointer(rebasing: line[start..<index]))
       else { return false }
-      place += 1
-      guard let value = Self.number(line, &place) else { return false }
+      index += 1
+      guard let value = Self.number(line, &index) else { return false }
       self.values.append((self.names[name], value))
-      guard place < line.count else { return false }
-      place += 1
-    } while line[place - 1] == UInt8(ascii: ",")
-    guard line[place - 1] == 0x20, self.values.count <= Reading.valuesMax,
-      let time = self.time(line, from: place), time >= 0, time <= self.now + Reading.futureMax
+      guard index < line.count else { return false }
+      index += 1
+    } while line[index - 1] == UInt8(ascii: ",")
+    guard line[index - 1] == 0x20, self.values.count <= Reading.valuesMax,
+      let time = self.time(line, from: index), time >= 0, time <= self.now + Reading.futureMax
     else { return false }
     self.batch.take(number, device: self.devices[word], time: time, self.values)
     return true
@@ -119,14 +119,14 @@ struct FastLineParser {
   ]
 
   /// Reads a number of at most 15 digits, which a division gives exactly as its text means it.
-  private static func number(_ line: UnsafeRawBufferPointer, _ place: inout Int) -> Double? {
-    let isNegative = place < line.count && line[place] == UInt8(ascii: "-")
-    if isNegative { place += 1 }
+  private static func number(_ line: UnsafeRawBufferPointer, _ index: inout Int) -> Double? {
+    let isNegative = index < line.count && line[index] == UInt8(ascii: "-")
+    if isNegative { index += 1 }
     var digits: Int64 = 0
     var count = 0
     var point: Int?
-    while place < line.count {
-      let byte = line[place]
+    while index < line.count {
+      let byte = line[index]
       if (0x30...0x39).contains(byte) {
         digits = digits &* 10 &+ Int64(byte - 0x30)
         count += 1
@@ -135,7 +135,7 @@ struct FastLineParser {
       } else {
         break
       }
-      place += 1
+      index += 1
     }
     guard (1...15).contains(count), point != count else { return nil }
     let number = Double(digits) / Self.powers[count - (point ?? count)]

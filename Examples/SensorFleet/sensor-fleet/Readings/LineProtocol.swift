@@ -7,7 +7,7 @@
 struct LineProtocol {
   private let bytes: UnsafeRawBufferPointer
   private let isInflux: Bool
-  private var place: Int
+  private var index: Int
   /// The first thing that is wrong; the line is still read to its end.
   private var fault: FieldError?
 
@@ -36,7 +36,7 @@ struct LineProtocol {
     _ text: UnsafeRawBufferPointer, from start: Int, _ number: Int, now: Int64,
     _ moments: MomentReader, _ isInflux: Bool, into rows: inout ParsedRows
   ) -> Int {
-    var line = LineProtocol(bytes: text, isInflux: isInflux, place: start)
+    var line = LineProtocol(bytes: text, isInflux: isInflux, index: start)
     while line.take(" \t\r") {}
     if !line.isAtEnd, !line.take("#") {
       rows.take(number) { leftOut throws(FieldError) in
@@ -52,17 +52,17 @@ struct LineProtocol {
           values: values, now: now, valuesMax: isInflux ? Reading.fieldsMax : Reading.valuesMax)
       }
     }
-    while !line.isAtEnd { line.place += 1 }
-    return line.place
+    while !line.isAtEnd { line.index += 1 }
+    return line.index
   }
 
   private var isAtEnd: Bool {
-    self.place == self.bytes.count || self.bytes[self.place] == UInt8(ascii: "\n")
+    self.index == self.bytes.count || self.bytes[self.index] == UInt8(ascii: "\n")
   }
 
   private mutating func take(_ characters: String) -> Bool {
-    guard !self.isAtEnd, characters.utf8.contains(self.bytes[self.place]) else { return false }
-    self.place += 1
+    guard !self.isAtEnd, characters.utf8.contains(self.bytes[self.index]) else { return false }
+    self.index += 1
     return true
   }
 
@@ -74,10 +74,10 @@ struct LineProtocol {
   private mutating func word(upTo separators: String) -> String {
     if separators == " " { while self.take(" ") {} }
     var text: [UInt8] = []
-    while !self.isAtEnd, !separators.utf8.contains(self.bytes[self.place]) {
-      self.place += 1
-      if self.bytes[self.place - 1] == UInt8(ascii: "\\") { _ = self.take(" ,=#\\") }
-      text.append(self.bytes[self.place - 1])
+    while !self.isAtEnd, !separators.utf8.contains(self.bytes[self.index]) {
+      self.index += 1
+      if self.bytes[self.index - 1] == UInt8(ascii: "\\") { _ = self.take(" ,=#\\") }
+      text.append(self.bytes[self.index - 1])
     }
     while self.isAtEnd, text.last == UInt8(ascii: "\r") { text.removeLast() }
     return String(decoding: text, as: UTF8.self)
@@ -135,18 +135,18 @@ struct LineProtocol {
 
   /// Reads a text with its quotes; `nil` if none is next.
   private mutating func quoted(of name: String) -> String? {
-    let start = self.place
+    let start = self.index
     guard self.take("\"") else { return nil }
-    while self.place < self.bytes.count, self.bytes[self.place] != UInt8(ascii: "\"") {
-      let step = self.bytes[self.place] == UInt8(ascii: "\\") ? 2 : 1
-      self.place = min(self.place + step, self.bytes.count)
+    while self.index < self.bytes.count, self.bytes[self.index] != UInt8(ascii: "\"") {
+      let step = self.bytes[self.index] == UInt8(ascii: "\\") ? 2 : 1
+      self.index = min(self.index + step, self.bytes.count)
     }
     let isClosed = self.take("\"")
-    let text = String(decoding: self.bytes[start..<self.place], as: UTF8.self)
+    let text = String(decoding: self.bytes[start..<self.index], as: UTF8.self)
     if !isClosed || !self.word(upTo: ", ").isEmpty {
       var lines = text.utf8.split(separator: UInt8(ascii: "\n")).count
-      if !self.isInflux, let end = self.bytes[start..<self.place].firstIndex(of: 0x0A) {
-        (self.place, lines) = (end, 1)
+      if !self.isInflux, let end = self.bytes[start..<self.index].firstIndex(of: 0x0A) {
+        (self.index, lines) = (end, 1)
       }
       self.fault = FieldError(
         name, "its quote is not closed" + (lines > 1 ? ", so \(lines) lines are not read" : ""))

@@ -248,8 +248,8 @@ extension FleetAPI {
   /// Stores readings that another server forwarded, if this server owns their shard.
   func ingestHere(_ request: HTTPRequest) async -> HTTPResponse {
     if self.isBacklogged { return Self.busy }
-    guard let place = request.queryValue("shard").flatMap({ Int($0) }),
-      let shard = self.fleet.host.configuration.shard(ShardID(max(0, place)))?.shard, place >= 0
+    guard let index = request.queryValue("shard").flatMap({ Int($0) }),
+      let shard = self.fleet.host.configuration.shard(ShardID(max(0, index)))?.shard, index >= 0
     else { return .text("shard: there is no such shard\n", .badRequest) }
     guard
       let payload = try? SampleBlock.isBlock(request.body)

@@ -31,9 +31,9 @@ extension ReplicationMessage {
   ) throws(MalformedBlock) {
     let payload =
       record.payload.isEmpty ? [] : try SampleBlock(trusted: record.payload).formerBytes()
-    for place in 0..<record.span {
+    for index in 0..<record.span {
       writer.write(record.point.epoch.rawValue)
-      writer.writeCounted(place == 0 || place == record.span - 1 ? payload : [])
+      writer.writeCounted(index == 0 || index == record.span - 1 ? payload : [])
     }
   }
 

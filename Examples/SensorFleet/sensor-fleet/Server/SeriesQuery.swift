@@ -112,7 +112,7 @@ extension MomentReader {
   ///   process has one zone for all requests.
   init(_ request: HTTPRequest) throws(FieldError) {
     try self.init { request.option($0) }
-    if case .place(let name) = self.zone {
+    if case .named(let name) = self.zone {
       throw FieldError("time-zone", "'\(name)' is no offset such as +01:00")
     }
   }

@@ -110,8 +110,8 @@ struct SeriesResponse {
   }
 
   private func write(_ row: Row, to writer: inout JSONWriter) {
-    writer.array([0, 1]) { writer, place in
-      if place == 0 {
+    writer.array([0, 1]) { writer, index in
+      if index == 0 {
         writer.number(row.time)
       } else {
         JSONNumber(self.number(of: row)).map { writer.number($0) } ?? writer.null()

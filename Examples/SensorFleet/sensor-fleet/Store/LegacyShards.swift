@@ -14,8 +14,8 @@ enum LegacyShards {
     in directory: String, _ files: any FileSystem
   ) throws(FileError) -> [(shard: ShardID, path: String)] {
     try files.names(in: directory).compactMap { name in
-      guard name.hasPrefix("shard-"), let place = Int(name.dropFirst(6)) else { return nil }
-      return (ShardID(place), FilePath.joining(directory, name))
+      guard name.hasPrefix("shard-"), let index = Int(name.dropFirst(6)) else { return nil }
+      return (ShardID(index), FilePath.joining(directory, name))
     }
   }
 

@@ -10,7 +10,7 @@ struct SeriesScan {
 
   /// Values of one name from the record at this index of the shard.
   private struct Part {
-    let place: Int
+    let index: Int
     let name: String
     var series: SeriesTable.Series
   }
@@ -50,7 +50,7 @@ struct SeriesScan {
     let end = self.unread.last?.first ?? .max
     var piece = Piece()
     // Of two values with one timestamp, that of the later record counts.
-    self.parts.sort { $0.place < $1.place }
+    self.parts.sort { $0.index < $1.index }
     for (index, part) in self.parts.enumerated() {
       let early = part.series.part(in: .min..<end)
       if early.times.isEmpty { continue }
@@ -68,7 +68,7 @@ struct SeriesScan {
 
   /// Drops values that a later record replaces, so that repeated readings are in memory once.
   private mutating func dropReplaced() {
-    self.parts.sort { ($0.name, $0.place) < ($1.name, $1.place) }
+    self.parts.sort { ($0.name, $0.index) < ($1.name, $1.index) }
     var seen: (name: String, times: Set<Int64>) = ("", [])
     for index in self.parts.indices.reversed() {
       let part = self.parts[index]
@@ -91,9 +91,9 @@ struct SeriesScan {
         return 0
       }
       // Another device, perhaps with a wrong clock, can make every block begin early.
-      if record.place < content.blocks.count, outline.first > self.unread.last?.first ?? .max {
+      if record.index < content.blocks.count, outline.first > self.unread.last?.first ?? .max {
         let index = self.unread.partitioningIndex { $0.first < outline.first }
-        self.unread.insert(.init(place: record.place, first: outline.first), at: index)
+        self.unread.insert(.init(index: record.index, first: outline.first), at: index)
         return 0
       }
       var table = SeriesTable()
@@ -102,7 +102,7 @@ struct SeriesScan {
         let name = table.names[series.name]
         guard self.wanted == nil || self.wanted == name else { continue }
         self.parts.append(
-          Part(place: record.place, name: name, series: series.part(in: self.times)))
+          Part(index: record.index, name: name, series: series.part(in: self.times)))
       }
       return table.count
     }

@@ -13,7 +13,7 @@ struct ShardContent: Sendable {
   /// A record with values.
   struct Record {
     /// Its index among the blocks and then the payloads.
-    let place: Int
+    let index: Int
     /// None of the values that matter is earlier.
     let first: Int64
   }
@@ -21,16 +21,16 @@ struct ShardContent: Sendable {
   /// The records that may have values of these times, in their order.
   func records(in times: Range<Int64>) -> [Record] {
     var records: [Record] = []
-    func consider(_ place: Int, _ first: Int64, _ last: Int64) {
+    func consider(_ index: Int, _ first: Int64, _ last: Int64) {
       guard first < times.upperBound, last >= times.lowerBound else { return }
-      records.append(Record(place: place, first: first))
+      records.append(Record(index: index, first: first))
     }
-    for (place, block) in self.blocks.enumerated() where block.size > 0 {
-      consider(place, block.firstTime, block.lastTime)
+    for (index, block) in self.blocks.enumerated() where block.size > 0 {
+      consider(index, block.firstTime, block.lastTime)
     }
-    for (place, payload) in self.payloads.enumerated() where !payload.isEmpty {
+    for (index, payload) in self.payloads.enumerated() where !payload.isEmpty {
       guard let extent = SampleBlock.extent(of: payload) else { continue }
-      consider(self.blocks.count + place, extent.first, extent.last)
+      consider(self.blocks.count + index, extent.first, extent.last)
     }
     return records
   }
@@ -40,8 +40,8 @@ struct ShardContent: Sendable {
     _ record: Record, _ body: (BlockHead, [UInt8]) throws(MalformedBlock) -> Value
   ) throws(StoreError) -> Value {
     let block =
-      record.place < self.blocks.count
-      ? try self.blocks[record.place].payload() : self.payloads[record.place - self.blocks.count]
+      record.index < self.blocks.count
+      ? try self.blocks[record.index].payload() : self.payloads[record.index - self.blocks.count]
     do throws(MalformedBlock) {
       return try body(try BlockHead(block), block)
     } catch {

@@ -125,12 +125,12 @@ final class ShardLog {
   func records(after sequence: UInt64, bytes limit: Int) throws(StoreError) -> [ShardRecord] {
     guard sequence < self.shape.last.sequence else { return [] }
     if let block = self.blocks.last, sequence < block.point.sequence {
-      let place = self.blocks.partitioningIndex { $0.point.sequence > sequence }
-      return [try self.blocks[place].record().after(sequence)]
+      let index = self.blocks.partitioningIndex { $0.point.sequence > sequence }
+      return [try self.blocks[index].record().after(sequence)]
     }
-    let place = self.recent.partitioningIndex { $0.record.point.sequence > sequence }
+    let index = self.recent.partitioningIndex { $0.record.point.sequence > sequence }
     var taken = 0
-    return self.recent[place...].prefix { recent in
+    return self.recent[index...].prefix { recent in
       defer { taken += recent.record.size }
       return taken == 0 || taken + recent.record.size <= limit
     }.map { $0.record.after(sequence) }

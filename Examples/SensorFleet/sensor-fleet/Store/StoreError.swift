@@ -21,9 +21,9 @@ enum StoreError: Error, CustomStringConvertible {
     switch self {
     case .file(let error): "\(error)"
     case .log(let error): error.message
-    case .corrupt(let place):
-      "corrupt data, the disk cannot be trusted: \(place); use a new directory and node ID"
-    case .unreadable(let place): "a mistake of sensor-fleet: it cannot read \(place)"
+    case .corrupt(let index):
+      "corrupt data, the disk cannot be trusted: \(index); use a new directory and node ID"
+    case .unreadable(let index): "a mistake of sensor-fleet: it cannot read \(index)"
     }
   }
 }

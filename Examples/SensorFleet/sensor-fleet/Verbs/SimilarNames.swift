@@ -16,7 +16,7 @@ struct SimilarNames {
   mutating func take(_ readings: [Reading]) {
     for reading in readings where self.seen.count < Self.namesMax {
       let count = self.seen.count
-      guard self.seen.place(of: reading.device) == count else { continue }
+      guard self.seen.index(of: reading.device) == count else { continue }
       var key = reading.device.withPlainSigns.lowercased()[...]
       while key.last.map(".,;:".contains) == true { key.removeLast() }
       if let first = self.firsts[key] {

@@ -23,7 +23,7 @@ struct TrialReport {
     for reading in readings {
       self.earliest = min(self.earliest, reading.time)
       self.latest = max(self.latest, reading.time)
-      if self.devices.count < Self.devicesMax { _ = self.devices.place(of: reading.device) }
+      if self.devices.count < Self.devicesMax { _ = self.devices.index(of: reading.device) }
     }
   }
 

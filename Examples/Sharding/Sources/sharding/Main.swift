@@ -42,8 +42,8 @@ import RaftMemoryStore
 
   private static func show(_ node: RaftNode<Owners>) async throws {
     let shards = try await node.read { $0.shards }
-    for (place, shard) in shards.enumerated() {
-      print("shard \(place): server \(shard.owner) in epoch \(shard.epoch)")
+    for (index, shard) in shards.enumerated() {
+      print("shard \(index): server \(shard.owner) in epoch \(shard.epoch)")
     }
   }
 }
@@ -54,9 +54,9 @@ import RaftMemoryStore
 func assignShards(_ node: RaftNode<Owners>, to servers: [UInt64]) async {
   await node.whileLeading { leadership in
     guard let shards = try? await leadership.read(.readIndex, { $0.shards }) else { return }
-    for (place, shard) in shards.enumerated() where shard.owner == 0 {
+    for (index, shard) in shards.enumerated() where shard.owner == 0 {
       let move = Owners.Move(
-        shard: UInt64(place), epoch: shard.epoch, owner: servers[place % servers.count])
+        shard: UInt64(index), epoch: shard.epoch, owner: servers[index % servers.count])
       _ = try? await leadership.write(move)
     }
   }

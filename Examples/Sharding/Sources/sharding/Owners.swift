@@ -22,9 +22,9 @@ struct Owners: StateMachine, Codable {
   /// Returns whether the shard moved.
   mutating func apply(_ move: Move, in context: ApplyContext) -> Bool {
     guard move.shard < self.shards.count else { return false }
-    let place = Int(move.shard)
-    guard self.shards[place].epoch == move.epoch else { return false }
-    self.shards[place] = Shard(epoch: move.epoch + 1, owner: move.owner)
+    let index = Int(move.shard)
+    guard self.shards[index].epoch == move.epoch else { return false }
+    self.shards[index] = Shard(epoch: move.epoch + 1, owner: move.owner)
     return true
   }
 }

@@ -21,13 +21,13 @@ struct ExactlyOnce {
     case notWritten
   }
 
-  private struct Place: Hashable {
+  private struct Position: Hashable {
     let session: SessionID
     let serial: UInt64
   }
 
   private var expected: any CoordinationMachine
-  private var responses: [Place: Response] = [:]
+  private var responses: [Position: Response] = [:]
   /// The responses of the commands of sessions that took effect.
   private var effects: [Command: [Response]] = [:]
   private var calls: [(command: Command, outcome: Outcome)] = []
@@ -47,7 +47,7 @@ struct ExactlyOnce {
     case (.plain(let command), .done(let response)):
       effect = CoordinationEffect(command: command, response: response, context: context)
     case (.once(let command, let place), .done(let response)):
-      let place = Place(session: place.session, serial: place.serial)
+      let place = Position(session: place.session, serial: place.serial)
       if let first = self.responses[place] {
         guard response == first else {
           throw Self.broken(

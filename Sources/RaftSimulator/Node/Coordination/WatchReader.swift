@@ -8,7 +8,7 @@ final class WatchReader: @unchecked Sendable {
   private let prefix: String
   private var client: CoordinationClient
   private var changes: ChangeWatch.Iterator
-  private var place = WatchedChanges.Place()
+  private var position = WatchedChanges.Position()
   private var keys: [String: [UInt8]] = [:]
   /// Whether the keys must be read again, since changes of them are forgotten.
   private var isBehind = false
@@ -27,7 +27,7 @@ final class WatchReader: @unchecked Sendable {
   /// Goes on with another client, from the last revision that was read.
   func move(to client: CoordinationClient) {
     self.client = client
-    self.changes = client.watch(self.prefix, since: self.place.revision).makeAsyncIterator()
+    self.changes = client.watch(self.prefix, since: self.position.revision).makeAsyncIterator()
   }
 
   /// Reads for some virtual nanoseconds.
@@ -41,13 +41,13 @@ final class WatchReader: @unchecked Sendable {
   /// Reads until it has everything, while nothing is wrong with the servers any more.
   func readToTheEnd() async {
     let deadline = self.world.now + 30_000_000_000
-    while self.isBehind || !self.record.changes.isComplete(under: self.prefix, at: self.place) {
+    while self.isBehind || !self.record.changes.isComplete(under: self.prefix, at: self.position) {
       guard self.world.violation == nil else { return }
       guard self.world.now < deadline else {
         self.world.fail(
           Finding(
             .watchedChanges,
-            "a watch of \(self.prefix) delivers nothing after \(self.place.revision)"))
+            "a watch of \(self.prefix) delivers nothing after \(self.position.revision)"))
         return
       }
       await self.read(for: 100_000_000)
@@ -77,7 +77,7 @@ final class WatchReader: @unchecked Sendable {
   }
 
   private func take(_ event: ChangeWatch.Event) throws(Finding) {
-    try self.record.changes.delivered(event, under: self.prefix, after: &self.place)
+    try self.record.changes.delivered(event, under: self.prefix, after: &self.position)
     switch event {
     case .commit(let commit):
       self.world.coverage.changesWatched += 1

@@ -11,7 +11,7 @@ struct WatchedChanges {
   private static let kept = 10_000
 
   /// How far a reader has come.
-  struct Place {
+  struct Position {
     /// How many transactions lie behind it.
     fileprivate var count = 0
     /// The revision from which on it watches.
@@ -48,7 +48,7 @@ struct WatchedChanges {
   }
 
   /// The transaction that a reader must get next; `nil` if it has everything.
-  private func next(under prefix: String, after place: Place) -> (Int, [Coordination.Change])? {
+  private func next(under prefix: String, after place: Position) -> (Int, [Coordination.Change])? {
     for (offset, transaction) in self.transactions[place.count...].enumerated() {
       let changes = transaction.changes.filter { $0.key.hasPrefix(prefix) }
       if !changes.isEmpty { return (place.count + offset, changes) }
@@ -57,13 +57,13 @@ struct WatchedChanges {
   }
 
   /// Whether a reader has got everything.
-  func isComplete(under prefix: String, at place: Place) -> Bool {
+  func isComplete(under prefix: String, at place: Position) -> Bool {
     self.next(under: prefix, after: place) == nil
   }
 
   /// A reader got something.
   func delivered(
-    _ event: ChangeWatch.Event, under prefix: String, after place: inout Place
+    _ event: ChangeWatch.Event, under prefix: String, after place: inout Position
   ) throws(Finding) {
     switch event {
     case .commit(let commit):
@@ -78,7 +78,7 @@ struct WatchedChanges {
             + (next.map { "\(self.transactions[$0.0].revision) with \(ValueFormatter.brief($0.1))" }
               ?? "nothing"))
       }
-      place = Place(count: next.0 + 1, revision: commit.revision)
+      place = Position(count: next.0 + 1, revision: commit.revision)
     case .gap(let revision):
       let passed = place.count < self.transactions.count ? self.transactions[place.count].before : 0
       guard revision > place.revision, self.count - passed > Self.kept else {
@@ -88,7 +88,7 @@ struct WatchedChanges {
             + "though all \(self.count - passed) changes are kept")
       }
       let count = self.transactions.prefix { $0.revision <= revision }.count
-      place = Place(count: count, revision: revision)
+      place = Position(count: count, revision: revision)
     }
   }
 

@@ -86,10 +86,10 @@ final class CallHistory: @unchecked Sendable {
 
   private func record(_ call: Call, _ outcome: Outcome) {
     let time = UInt64(self.world.now)
-    for (place, operation) in call.operations.enumerated() {
+    for (index, operation) in call.operations.enumerated() {
       switch outcome {
-      case .written(let responses) where place < responses.count:
-        self.history.succeed(operation, with: responses[place].response, at: time)
+      case .written(let responses) where index < responses.count:
+        self.history.succeed(operation, with: responses[index].response, at: time)
       case .read(let value, _):
         self.history.succeed(operation, with: .read(RegisterState(simulated: value)), at: time)
       case .rejected, .notRead: self.history.fail(operation, at: time)

@@ -5,20 +5,20 @@ struct NodeChecks {
   private let lines: [SimulatedMachine.Line]
   private let calls: [CallHistory.Call]
   /// Where each value stands in the lines.
-  private let places: [UInt64: Int]
+  private let indices: [UInt64: Int]
 
   /// Looks at the commands that the cluster agreed on, and the calls.
   init(lines: [SimulatedMachine.Line], calls: [CallHistory.Call]) {
     self.lines = lines
     self.calls = calls
-    self.places = Dictionary(
+    self.indices = Dictionary(
       lines.enumerated().map { ($1.command.value, $0) }, uniquingKeysWith: { first, _ in first })
   }
 
   /// The first rule that is broken; `nil` if none is.
   func violation() -> Finding? {
-    if self.places.count != self.lines.count {
-      let twice = self.lines.enumerated().first { self.places[$1.command.value] != $0 }
+    if self.indices.count != self.lines.count {
+      let twice = self.lines.enumerated().first { self.indices[$1.command.value] != $0 }
       return Finding(.clientOracle, "\(twice?.element.command.description ?? "") was applied twice")
     }
     for call in self.calls {
@@ -39,7 +39,7 @@ struct NodeChecks {
     case (.write(let commands), .written(let responses)):
       return self.lost(commands, responses)
     case (.write(let commands), .rejected):
-      let applied = commands.first { self.places[$0.value] != nil }
+      let applied = commands.first { self.indices[$0.value] != nil }
       return applied.map { "promised not to take effect, but \($0) did" }
     case (.write(let commands), .unknown):
       return self.torn(commands)
@@ -53,12 +53,12 @@ struct NodeChecks {
   ) -> String? {
     guard commands.count == responses.count else { return "\(responses.count) responses" }
     for (command, response) in zip(commands, responses) {
-      guard let place = self.places[command.value] else { return "acknowledged and lost" }
-      let line = self.lines[place]
+      guard let index = self.indices[command.value] else { return "acknowledged and lost" }
+      let line = self.lines[index]
       guard line.command == command, line.index == response.index,
         line.isEffective == response.isEffective
       else { return "acknowledged as \(response), applied as \(line)" }
-      guard response.found == self.value(of: command.key, before: place) else {
+      guard response.found == self.value(of: command.key, before: index) else {
         return "the register did not hold what the response \(response) says"
       }
     }
@@ -67,10 +67,10 @@ struct NodeChecks {
 
   /// Of several commands the first ones take effect, and nothing comes between them.
   private func torn(_ commands: [SimulatedCommand]) -> String? {
-    let places = commands.map { self.places[$0.value] }
-    for (place, next) in zip(places, places.dropFirst()) {
-      switch (place, next) {
-      case (let place?, let next?) where next != place + 1: return "something came between"
+    let locations = commands.map { self.indices[$0.value] }
+    for (index, next) in zip(locations, locations.dropFirst()) {
+      switch (index, next) {
+      case (let index?, let next?) where next != index + 1: return "something came between"
       case (nil, .some): return "a later command took effect without an earlier one"
       default: break
       }
@@ -78,8 +78,8 @@ struct NodeChecks {
     return nil
   }
 
-  private func value(of key: Int, before place: Int) -> UInt64 {
-    self.lines[..<place].last { $0.command.key == key && $0.isEffective }?.command.value ?? 0
+  private func value(of key: Int, before index: Int) -> UInt64 {
+    self.lines[..<index].last { $0.command.key == key && $0.isEffective }?.command.value ?? 0
   }
 
   /// Every command that was applied was asked for.
@@ -97,8 +97,8 @@ struct NodeChecks {
   /// With the agreed order of all commands at hand this is linearizability, checked in one pass.
   private func disorder() -> String? {
     var moments = self.calls.indices.map { (time: self.calls[$0].begun, call: $0) }
-    for (place, call) in self.calls.enumerated() {
-      if let ended = call.ended { moments.append((time: ended, call: place)) }
+    for (index, call) in self.calls.enumerated() {
+      if let ended = call.ended { moments.append((time: ended, call: index)) }
     }
     moments.sort { $0.time < $1.time }
     /// How far the calls reach that have ended.
@@ -123,13 +123,13 @@ struct NodeChecks {
   private func extent(of call: CallHistory.Call) -> (Int, Int)? {
     switch (call.wish, call.outcome) {
     case (.write(let commands), .written), (.write(let commands), .unknown):
-      let places = commands.compactMap { self.places[$0.value] }
-      guard let first = places.first, let last = places.last else { return nil }
+      let locations = commands.compactMap { self.indices[$0.value] }
+      guard let first = locations.first, let last = locations.last else { return nil }
       return (2 * first, 2 * last)
     case (.read, .read(_, let index)):
       guard let index else { return (-1, -1) }
-      let place = self.lines.lastIndex { $0.index <= index } ?? -1
-      return (2 * place + 1, 2 * place + 1)
+      let position = self.lines.lastIndex { $0.index <= index } ?? -1
+      return (2 * position + 1, 2 * position + 1)
     default:
       return nil
     }

@@ -42,10 +42,10 @@ struct NodeClient {
     case 55..<75: await self.compareAndSet(at: life, &random)
     case 75..<84: await self.read(key: self.key(&random), at: life)
     case 84..<88: await self.readBehindBarrier(key: self.key(&random), at: life)
-    case let place:
+    case let index:
       let running = cluster.running
       guard !running.isEmpty, let other = random.pick(running).life else { return }
-      if place < 92 {
+      if index < 92 {
         await self.read(key: self.key(&random), at: other, barrierFrom: life)
       } else {
         await self.readCurrent(key: self.key(&random), at: other)

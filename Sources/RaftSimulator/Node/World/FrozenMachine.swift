@@ -10,14 +10,14 @@ struct FrozenMachine: FrozenState {
     var piece = PayloadWriter()
     piece.write(self.lastTimestamp.nanoseconds)
     piece.write(UInt64(self.lines.count))
-    for (place, line) in self.lines.enumerated() {
+    for (index, line) in self.lines.enumerated() {
       var bytes = PayloadWriter()
       bytes.write(line.index.rawValue)
       bytes.write(line.isEffective ? 1 as UInt64 : 0)
       line.command.write(to: &bytes)
       piece.write(UInt64(bytes.bytes.count))
       piece.write(bytes.bytes)
-      guard place % 64 == 63 else { continue }
+      guard index % 64 == 63 else { continue }
       try await sink.write(piece.bytes)
       piece = PayloadWriter()
     }

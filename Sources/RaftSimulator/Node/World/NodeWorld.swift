@@ -152,10 +152,10 @@ final class NodeWorld: @unchecked Sendable {
 
   /// A machine applied a command: every machine must apply this one at this index.
   func noteApplied(_ command: AppliedCommand, on id: NodeID) {
-    let place = Int(command.logID.index.rawValue)
-    while self.agreed.count <= place { self.agreed.append(nil) }
-    guard let known = self.agreed[place] else {
-      self.agreed[place] = command
+    let index = Int(command.logID.index.rawValue)
+    while self.agreed.count <= index { self.agreed.append(nil) }
+    guard let known = self.agreed[index] else {
+      self.agreed[index] = command
       self.coverage.commits += 1
       return
     }

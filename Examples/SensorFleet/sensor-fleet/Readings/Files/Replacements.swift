@@ -55,11 +55,11 @@ struct Replacements {
 
   private mutating func compare(_ old: Row?, _ new: Row) {
     var (labels, values): ([String], [String]) = ([], [])
-    for (place, column) in new.columns.enumerated() where !self.skipped.contains(column) {
+    for (index, column) in new.columns.enumerated() where !self.skipped.contains(column) {
       guard let old, let other = old.columns.firstIndex(of: column),
-        old.cells[other] != new.cells[place]
+        old.cells[other] != new.cells[index]
       else { continue }
-      let isValue = new.measured.contains(place) || old.measured.contains(other)
+      let isValue = new.measured.contains(index) || old.measured.contains(other)
       if isValue { values.append(column) } else { labels.append(column) }
     }
     self.mergesSeries = self.mergesSeries || !labels.isEmpty && !values.isEmpty

@@ -27,7 +27,7 @@ struct JSONPieces {
 
   private let text: TextPieces
   private var bytes: [UInt8] = []
-  private var place = 0
+  private var index = 0
   private var containers: [Container] = []
 
   init(_ text: TextPieces) {
@@ -57,8 +57,8 @@ struct JSONPieces {
           self.containers.append(.object)
           break
         }
-        let value = Array(self.bytes[self.place..<(self.place + length)])
-        self.place += length
+        let value = Array(self.bytes[self.index..<(self.index + length)])
+        self.index += length
         if case .array(let series) = container { return .value(value, in: series) }
         guard container != nil else { return .value(value, in: nil) }
         guard name == nil else { return .member }
@@ -66,7 +66,7 @@ struct JSONPieces {
         guard name != nil else { return .broken("the name of a member is expected") }
         continue
       }
-      self.place += 1
+      self.index += 1
     }
     defer { self.containers = [] }
     return self.containers.isEmpty ? nil : .broken("the file ends within a list")
@@ -111,7 +111,7 @@ struct JSONPieces {
   private mutating func skipLine() throws(Failure) -> Piece {
     var count = 0
     while let byte = try self.byte(0), byte != UInt8(ascii: "\n") {
-      self.place += 1
+      self.index += 1
       count += 1
     }
     if try self.byte(0) == nil { self.containers = [] }
@@ -121,12 +121,12 @@ struct JSONPieces {
 
   /// The byte at this distance; `nil` at the end.
   private mutating func byte(_ distance: Int) throws(Failure) -> UInt8? {
-    while self.place + distance >= self.bytes.count {
+    while self.index + distance >= self.bytes.count {
       guard let piece = try self.text.next() else { return nil }
-      self.bytes.removeSubrange(..<self.place)
-      self.place = 0
+      self.bytes.removeSubrange(..<self.index)
+      self.index = 0
       self.bytes += piece
     }
-    return self.bytes[self.place + distance]
+    return self.bytes[self.index + distance]
   }
 }

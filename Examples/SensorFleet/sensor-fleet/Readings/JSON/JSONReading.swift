@@ -83,8 +83,8 @@ struct JSONReading {
     try Self.flatten(self.node, as: "", isValue: false, options, into: &members)
     let columns = members.map { ColumnName($0.isValue ? "" : $0.name) }
     let cells = members.map { Self.text(of: $0.node) }
-    func text(at places: [Int]) -> String? {
-      places.isEmpty ? nil : places.map { cells[$0].withPlainSpaces }.joined(separator: "/")
+    func text(at indices: [Int]) -> String? {
+      indices.isEmpty ? nil : indices.map { cells[$0].withPlainSpaces }.joined(separator: "/")
     }
     let devices = try Self.devices(members, columns, options)
     guard let device = text(at: devices) ?? options.device else {
@@ -93,10 +93,10 @@ struct JSONReading {
     }
     let times = try Self.times(columns, cells, options)
     let named = try columns.required(options.nameColumn)
-    var free = members.indices.filter { !(devices + named + (times?.places ?? [])).contains($0) }
+    var free = members.indices.filter { !(devices + named + (times?.indices ?? [])).contains($0) }
     let hasValues = (try? self.node.member("values")?.kind) == .object
     var time = now
-    if let times, !members[times.places[0]].node.isNull {
+    if let times, !members[times.indices[0]].node.isNull {
       time = try times.milliseconds(cells, of: "time")
     } else if !hasValues || free.contains(where: { !members[$0].isValue }) {
       throw FieldError(
@@ -113,19 +113,19 @@ struct JSONReading {
     }
     let only = single.count == 1 && quantity != nil ? single[0] : nil
     var (values, measured): ([Reading.Value], [Int]) = ([], [])
-    for place in free where !members[place].node.isNull {
-      let member = members[place]
+    for index in free where !members[index].node.isNull {
+      let member = members[index]
       let name =
-        place == only ? quantity ?? "" : quantity.map { "\($0).\(member.name)" } ?? member.name
-      if only ?? place == place, member.isValue == hasValues, !name.isEmpty,
-        let value = try Self.number(member.node, cells[place], of: name, options),
+        index == only ? quantity ?? "" : quantity.map { "\($0).\(member.name)" } ?? member.name
+      if only ?? index == index, member.isValue == hasValues, !name.isEmpty,
+        let value = try Self.number(member.node, cells[index], of: name, options),
         !options.missing.contains(value)
       {
         values.append(.init(name: name, value: value))
-        measured.append(place)
+        measured.append(index)
       } else {
         let text = String(decoding: member.node.fragment.bytes.prefix(40), as: UTF8.self)
-        leftOut.append(.init(field: place == only ? name : member.name, text: text))
+        leftOut.append(.init(field: index == only ? name : member.name, text: text))
       }
     }
     return (
@@ -138,21 +138,21 @@ struct JSONReading {
   private static func devices(
     _ members: [Member], _ columns: [ColumnName], _ options: ReadingOptions
   ) throws(FieldError) -> [Int] {
-    var places = try columns.required(options.deviceColumn)
-    if places.isEmpty {
+    var locations = try columns.required(options.deviceColumn)
+    if locations.isEmpty {
       let all = columns.indices.filter { ColumnName.devices.contains(columns[$0].common) }
       // A nested member, such as sensor.name, does not overrule the option.
       let plain = all.filter { options.device == nil || !columns[$0].text.contains(".") }
       let best =
         plain.first { columns[$0].text == "device" }
         ?? plain.first { members[$0].node.kind == .string }
-      places = (best ?? plain.first).map { [$0] } ?? []
+      locations = (best ?? plain.first).map { [$0] } ?? []
     }
-    for node in places.map({ members[$0].node })
+    for node in locations.map({ members[$0].node })
     where node.kind != .string && Int128(Self.text(of: node)) == nil {
       throw FieldError("device", "it must be a text, or a number without a point")
     }
-    return places
+    return locations
   }
 
   /// The members with the time; of several candidates, the first one counts.
@@ -163,10 +163,10 @@ struct JSONReading {
     var options = options
     if let times = try? TimeColumns(columns, options) {
       // Beside a complete time, a date is a member like any other.
-      guard options.timeColumn == nil, times.places.count == 2,
-        (try? times.moments.milliseconds(cells[times.places[1]], of: "time")) ?? 0 > 0
+      guard options.timeColumn == nil, times.indices.count == 2,
+        (try? times.moments.milliseconds(cells[times.indices[1]], of: "time")) ?? 0 > 0
       else { return times }
-      options.timeColumn = columns[times.places[1]].text
+      options.timeColumn = columns[times.indices[1]].text
     }
     options.timeColumn = options.timeColumn ?? columns.first(where: \.hasTimes)?.text
     return try TimeColumns(columns, options)

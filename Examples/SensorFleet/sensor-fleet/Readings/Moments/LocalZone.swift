@@ -5,7 +5,7 @@ enum LocalZone: Equatable, Sendable {
   /// A fixed distance to UTC, in seconds.
   case offset(Int)
   /// A zone of the system's list, such as `Europe/Paris`.
-  case place(String)
+  case named(String)
 
   static let utc = LocalZone.offset(0)
 
@@ -27,7 +27,7 @@ enum LocalZone: Equatable, Sendable {
         field,
         "'\(text)' is no offset such as +01:00, and no zone of \(directory) such as Europe/Paris")
     }
-    self = .place(text)
+    self = .named(text)
   }
 
   /// The times in UTC at which clocks show this local time; all in seconds since 1970.
@@ -36,7 +36,7 @@ enum LocalZone: Equatable, Sendable {
   func moments(of local: Int) -> [Int] {
     switch self {
     case .offset(let seconds): return [local - seconds]
-    case .place(let name):
+    case .named(let name):
       Self.use(name)
       let around = [local - 86_400, local + 86_400].map(Self.distance)
       let distances = around[0] == around[1] ? [around[0]] : around

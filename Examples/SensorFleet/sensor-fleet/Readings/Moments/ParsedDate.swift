@@ -111,9 +111,9 @@ struct ParsedDate {
 
   private static func month(_ word: String) throws(MomentReader.Fault) -> Int {
     guard
-      let place = Self.fullMonths.firstIndex(of: word) ?? Self.months.firstIndex(of: word)
+      let index = Self.fullMonths.firstIndex(of: word) ?? Self.months.firstIndex(of: word)
         ?? (word == "sept" ? 8 : nil)
     else { throw .unknown }
-    return place + 1
+    return index + 1
   }
 }

@@ -76,24 +76,24 @@ struct ColumnName: Equatable {
 
 extension [ColumnName] {
   /// The indexes of the columns that an option names, separated by commas; `nil` if one is missing.
-  func places(of option: String) -> [Int]? {
-    func place(of name: some StringProtocol) -> Int? {
+  func indices(of option: String) -> [Int]? {
+    func index(of name: some StringProtocol) -> Int? {
       self.firstIndex { $0.text == name || $0.name == name }
         ?? self.firstIndex { $0.text.lowercased() == name.lowercased() }
     }
     // A name may have a comma, too.
-    if let place = place(of: option) { return [place] }
-    let places = option.split(separator: ",").map { place(of: $0) }
-    return places.isEmpty || places.contains(nil) ? nil : places.compactMap(\.self)
+    if let index = index(of: option) { return [index] }
+    let indices = option.split(separator: ",").map { index(of: $0) }
+    return indices.isEmpty || indices.contains(nil) ? nil : indices.compactMap(\.self)
   }
 
   /// The same for an option whose columns must exist; empty if it is not given.
   func required(_ option: String?) throws(FieldError) -> [Int] {
     guard let option else { return [] }
-    guard let places = self.places(of: option) else {
+    guard let indices = self.indices(of: option) else {
       throw FieldError(
         option, "there is no such column among \(self.map(\.text).joined(separator: ", "))")
     }
-    return places
+    return indices
   }
 }

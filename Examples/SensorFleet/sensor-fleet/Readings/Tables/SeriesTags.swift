@@ -17,9 +17,9 @@ struct SeriesTags: Sendable {
       self.known[key] = tags
       return
     }
-    for (place, (old, new)) in zip(head.tags, zip(first, tags)) where old != new {
+    for (index, (old, new)) in zip(head.tags, zip(first, tags)) where old != new {
       throw FieldError(
-        head.cells[place],
+        head.cells[index],
         "\(name) of \(device) has '\(old)' and '\(new)', which may be two series; the option skip "
           + "makes one of them, and device-column can tell them apart")
     }

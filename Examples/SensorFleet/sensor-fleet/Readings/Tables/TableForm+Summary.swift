@@ -10,14 +10,14 @@ extension TableForm {
       switch self.head.time.moments.zone ?? .utc {
       case .offset(0): "UTC"
       case .offset(let seconds): "UTC\(seconds < 0 ? "" : "+")\(Double(seconds) / 3600) hours"
-      case .place(let name): name
+      case .named(let name): name
       }
-    func names(_ places: [Int]) -> String { places.map { cells[$0] }.joined(separator: " and ") }
-    let times = names(self.head.time.places)
+    func names(_ indices: [Int]) -> String { indices.map { cells[$0] }.joined(separator: " and ") }
+    let times = names(self.head.time.indices)
     let naming = self.head.quantity.isEmpty ? "" : ", named by \(names(self.head.quantity))"
     let values = self.head.values.map { column in
-      (column.name ?? cells[column.place]) + naming
-        + (self.truths.contains(column.place) ? " (true is 1, false is 0)" : "")
+      (column.name ?? cells[column.index]) + naming
+        + (self.truths.contains(column.index) ? " (true is 1, false is 0)" : "")
     }
     return [
       "text: \(encoding), separated by \(separators[self.separator] ?? ""), with the head in row "

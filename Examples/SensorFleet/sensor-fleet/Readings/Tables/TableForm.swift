@@ -20,7 +20,7 @@ struct TableForm: Sendable {
   let truths: Set<Int>
 
   private typealias Candidate = (
-    separator: UInt8, rows: [TableRow], place: Int, head: TableHead
+    separator: UInt8, rows: [TableRow], index: Int, head: TableHead
   )
 
   /// Finds the form that makes most columns of the first rows.
@@ -43,23 +43,23 @@ struct TableForm: Sendable {
       let isSpace = separator == 0x20
       if isSpace, best != nil || problem != nil || unproven != nil { break }
       let rows = Self.rows(path, sample, isWhole: text.isShort, separator)
-      for (place, row) in rows.enumerated()
+      for (index, row) in rows.enumerated()
       where row.cells.count > max(1, best?.head.cells.count ?? 0) {
-        let below = rows[(place + 1)...].prefix(4)
+        let below = rows[(index + 1)...].prefix(4)
         if isSpace, !below.contains(where: { $0.cells.count >= row.cells.count }) { continue }
         // The units of an unclear head do not take its place.
-        if let above = problem?.row, place > 0, above == rows[place - 1],
+        if let above = problem?.row, index > 0, above == rows[index - 1],
           TableHead.isDescribed(above.cells, by: row.cells)
         {
           continue
         }
         do throws(FieldError) {
           guard let head = try TableHead(row.cells, options) else { continue }
-          guard Self.hasTimes(rows[(place + 1)...], of: head) else {
-            unproven = unproven ?? (separator, rows, place, head)
+          guard Self.hasTimes(rows[(index + 1)...], of: head) else {
+            unproven = unproven ?? (separator, rows, index, head)
             continue
           }
-          best = (separator, rows, place, head)
+          best = (separator, rows, index, head)
           break
         } catch {
           if row.cells.count > problem?.row.cells.count ?? 0 { problem = (row, error) }
@@ -79,10 +79,10 @@ struct TableForm: Sendable {
       while try rows.next() != nil {}
     }
     var options = options
-    if let place = best.head.quantity.first, !isExport {
+    if let index = best.head.quantity.first, !isExport {
       // A column such as `field` has numbers of its own where it names no others.
-      let names = best.rows[(best.place + 1)...].compactMap { row in
-        place < row.cells.count ? row.cells[place].withPlainSpaces : nil
+      let names = best.rows[(best.index + 1)...].compactMap { row in
+        index < row.cells.count ? row.cells[index].withPlainSpaces : nil
       }
       options.isWide =
         names.contains { Double($0) != nil } && names.allSatisfy { Double($0) != nil || $0.isEmpty }
@@ -91,23 +91,23 @@ struct TableForm: Sendable {
     self.options = options
     self.separator = best.separator
     self.head = best.head
-    self.headRow = best.rows[best.place].number
+    self.headRow = best.rows[best.index].number
     var numbers = NumberReader()
     numbers.mark = options.decimalMark
     numbers.expectsPoint = best.separator == UInt8(ascii: ",")
     var words: Set<Int> = []
     var truths: Set<Int> = []
-    let readings = best.rows[(best.place + 1)...].filter { best.head.time.canBeTime($0.cells) }
+    let readings = best.rows[(best.index + 1)...].filter { best.head.time.canBeTime($0.cells) }
     for column in best.head.values {
-      let contents = best.rows[(best.place + 1)...].compactMap { row in
-        column.place < row.cells.count ? try? numbers.read(row.cells[column.place], of: "") : nil
+      let contents = best.rows[(best.index + 1)...].compactMap { row in
+        column.index < row.cells.count ? try? numbers.read(row.cells[column.index], of: "") : nil
       }
       let hasNumber = contents.contains { if case .number = $0 { true } else { false } }
-      if !hasNumber, contents.contains(.text) { words.insert(column.place) }
+      if !hasNumber, contents.contains(.text) { words.insert(column.index) }
       let cells = readings.compactMap {
-        $0.cells.count > column.place ? $0.cells[column.place] : nil
+        $0.cells.count > column.index ? $0.cells[column.index] : nil
       }
-      if TruthValue.isAll(of: cells) { truths.insert(column.place) }
+      if TruthValue.isAll(of: cells) { truths.insert(column.index) }
     }
     self.numbers = numbers
     self.words = words

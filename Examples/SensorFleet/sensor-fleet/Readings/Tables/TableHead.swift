@@ -2,7 +2,7 @@
 struct TableHead: Equatable, Sendable {
   /// A column with measured values.
   struct ValueColumn: Equatable, Sendable {
-    let place: Int
+    let index: Int
     /// The name of its values; `nil` if another column has it.
     let name: String?
   }
@@ -44,9 +44,9 @@ struct TableHead: Equatable, Sendable {
       }
     }
     let isInflux = columns.contains { $0.text == "_time" }
-    var free = columns.indices.filter { place in
-      !isSkipped[place] && !time.places.contains(place)
-        && !(isInflux && ColumnName.influxColumns.contains(columns[place].text))
+    var free = columns.indices.filter { index in
+      !isSkipped[index] && !time.indices.contains(index)
+        && !(isInflux && ColumnName.influxColumns.contains(columns[index].text))
     }
     let device = try Self.device(columns, free, options)
     self.device = device
@@ -59,25 +59,25 @@ struct TableHead: Equatable, Sendable {
     let values = free.filter { ColumnName.values.contains(columns[$0].common) }
     if values.count == 1, !named.isEmpty || !options.isWide && quantities.count == 1 {
       self.quantity = named.isEmpty ? quantities : named
-      self.values = [ValueColumn(place: values[0], name: nil)]
+      self.values = [ValueColumn(index: values[0], name: nil)]
     } else {
       self.quantity = named
       // Further columns with times are no values.
       free.removeAll { columns[$0].hasTimes }
-      self.values = free.map { place in
-        let name = columns[place].name
-        let isUnique = free.allSatisfy { $0 == place || columns[$0].name != name }
-        return ValueColumn(place: place, name: isUnique ? name : columns[place].text)
+      self.values = free.map { index in
+        let name = columns[index].name
+        let isUnique = free.allSatisfy { $0 == index || columns[$0].name != name }
+        return ValueColumn(index: index, name: isUnique ? name : columns[index].text)
       }
     }
-    let used = Set(time.places + self.values.map(\.place) + self.device + self.quantity)
+    let used = Set(time.indices + self.values.map(\.index) + self.device + self.quantity)
     let ignored = columns.indices.filter { !used.contains($0) && !columns[$0].text.isEmpty }
     self.ignored = ignored.map { columns[$0].text }
     let isLongInflux = isInflux && !self.quantity.isEmpty
-    self.tags = ignored.filter { place in
-      isLongInflux && !isSkipped[place]
-        && (!ColumnName.influxColumns.contains(columns[place].text)
-          || columns[place].text == "_measurement")
+    self.tags = ignored.filter { index in
+      isLongInflux && !isSkipped[index]
+        && (!ColumnName.influxColumns.contains(columns[index].text)
+          || columns[index].text == "_measurement")
     }
     guard !self.values.isEmpty else {
       throw FieldError("values", "no column is left for them")

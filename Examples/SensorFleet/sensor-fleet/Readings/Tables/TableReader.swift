@@ -96,7 +96,7 @@ final class TableReader: ReadingsFile {
     if !self.expectsHead, self.head.time.canBeTime(row.cells) {
       // A unit of times may have digits, as `ISO 8601` has.
       let isUnit =
-        isBelowHead && row.cells[self.head.time.places[0]].first?.isLetter == true
+        isBelowHead && row.cells[self.head.time.indices[0]].first?.isLetter == true
         && (try? self.head.time.milliseconds(row.cells, of: "")) == nil
       if !isUnit {
         self.hasReadings = true
@@ -143,8 +143,8 @@ final class TableReader: ReadingsFile {
   /// Whether a value begins as a number does; units below the head do not.
   private func hasNumber(_ row: TableRow) -> Bool {
     self.head.values.contains { column in
-      guard column.place < row.cells.count else { return false }
-      let cell = row.cells[column.place].utf8.drop(while: " +-".utf8.contains)
+      guard column.index < row.cells.count else { return false }
+      let cell = row.cells[column.index].utf8.drop(while: " +-".utf8.contains)
       return cell.first.map { (48...57).contains($0) } == true && !cell.starts(with: "1/".utf8)
     }
   }
@@ -156,9 +156,9 @@ final class TableReader: ReadingsFile {
     else {
       throw FieldError("row", "it has \(counted(cells.count, "cell")), and the head has \(count)")
     }
-    func text(at places: [Int]) -> String? {
-      let text = places.map { cells[$0].withPlainSpaces }.joined(separator: "/")
-      return places.isEmpty
+    func text(at indices: [Int]) -> String? {
+      let text = indices.map { cells[$0].withPlainSpaces }.joined(separator: "/")
+      return indices.isEmpty
         ? nil : self.head.cells == ExportTable.head ? ExportTable.name(in: text) : text
     }
     let device = text(at: self.head.device) ?? self.options.device ?? ""
@@ -167,21 +167,21 @@ final class TableReader: ReadingsFile {
     }
     let quantity = text(at: self.head.quantity)
     let time = try self.head.time.milliseconds(
-      cells, of: self.head.cells[self.head.time.places[0]])
+      cells, of: self.head.cells[self.head.time.indices[0]])
     var values: [Reading.Value] = []
     var measured: [Int] = []
     for column in self.head.values {
       let name = quantity.map { $0 + (column.name.map { ".\($0)" } ?? "") } ?? column.name ?? ""
-      let cell = cells[column.place]
-      switch try self.content(of: cell, in: column.place, named: name) {
+      let cell = cells[column.index]
+      switch try self.content(of: cell, in: column.index, named: name) {
       case .empty: break
       case .number(let number, _) where self.options.missing.contains(number): fallthrough
-      case .text: self.leftOut.count(cell: cell, of: self.head.cells[column.place], in: row.number)
+      case .text: self.leftOut.count(cell: cell, of: self.head.cells[column.index], in: row.number)
       case .number(let number, let unit):
         try self.check(unit, of: name, cell)
         try self.tags.check(cells, self.head, device: device, name: name)
         values.append(.init(name: name, value: number))
-        measured.append(column.place)
+        measured.append(column.index)
       }
     }
     guard !values.isEmpty else {
@@ -198,17 +198,17 @@ final class TableReader: ReadingsFile {
 
   /// Reads a cell: a text with digits is a corrupt number among numbers, and a remark among words.
   private func content(
-    of cell: String, in place: Int, named name: String
+    of cell: String, in index: Int, named name: String
   ) throws(FieldError) -> NumberReader.Content {
-    if self.truths.contains(place), let number = TruthValue.number(cell) {
+    if self.truths.contains(index), let number = TruthValue.number(cell) {
       return .number(number, unit: TruthValue.unit)
     }
     do throws(FieldError) {
       let content = try self.numbers.read(cell, of: name)
       switch content {
-      case .number where !self.words.isEmpty: self.words.remove(place)
+      case .number where !self.words.isEmpty: self.words.remove(index)
       // Spreadsheets write #DIV/0! where they have no value.
-      case .text where !self.words.contains(place) && cell.first != "#":
+      case .text where !self.words.contains(index) && cell.first != "#":
         guard !cell.utf8.contains(where: { (48...57).contains($0) }) else {
           throw FieldError(name, "'\(cell)' is no number; the option skip leaves a column out")
         }
@@ -218,7 +218,7 @@ final class TableReader: ReadingsFile {
     } catch {
       // A date is no corrupt number, either.
       let isDate = Double(cell) == nil && (try? MomentReader().milliseconds(cell, of: name)) != nil
-      guard isDate || self.words.contains(place) else { throw error }
+      guard isDate || self.words.contains(index) else { throw error }
       return .text
     }
   }

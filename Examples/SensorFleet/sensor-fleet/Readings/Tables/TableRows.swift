@@ -48,7 +48,7 @@ struct TableRows {
       if self.start < self.bytes.count {
         var parser = RowParser(self.bytes, from: self.start, self.separator, isEnd: self.isAtEnd)
         if let cells = try parser.row(at: (self.path, self.count + 1)) {
-          self.start = parser.place
+          self.start = parser.index
           self.count += 1
           return TableRow(number: self.count, cells: cells)
         }
@@ -81,11 +81,11 @@ private struct RowParser {
   private let separator: UInt8
   private let isEnd: Bool
   /// Where the row begins, and then the offset after it.
-  private(set) var place: Int
+  private(set) var index: Int
 
-  init(_ bytes: [UInt8], from place: Int, _ separator: UInt8, isEnd: Bool) {
+  init(_ bytes: [UInt8], from index: Int, _ separator: UInt8, isEnd: Bool) {
     self.bytes = bytes
-    self.place = place
+    self.index = index
     self.separator = separator
     self.isEnd = isEnd
   }
@@ -95,12 +95,12 @@ private struct RowParser {
     var cells: [String] = []
     while true {
       // A run of spaces is one separator.
-      while self.separator == 0x20, self.place < self.bytes.count, self.bytes[self.place] == 0x20 {
-        self.place += 1
+      while self.separator == 0x20, self.index < self.bytes.count, self.bytes[self.index] == 0x20 {
+        self.index += 1
       }
       guard let bytes = try self.cell(position) else { return nil }
       // The cell may go on, and end within a character here.
-      guard self.place < self.bytes.count || self.isEnd else { return nil }
+      guard self.index < self.bytes.count || self.isEnd else { return nil }
       guard let cell = String(validating: bytes, as: UTF8.self) else {
         throw Failure(
           .unusable,
@@ -108,15 +108,15 @@ private struct RowParser {
             + "--encoding names the right encoding, such as latin1 or gb18030")
       }
       cells.append(cell)
-      guard self.place < self.bytes.count else { return cells }
-      let byte = self.bytes[self.place]
-      self.place += 1
+      guard self.index < self.bytes.count else { return cells }
+      let byte = self.bytes[self.index]
+      self.index += 1
       if byte == self.separator { continue }
       // A line feed may follow in bytes that are not read yet.
       if byte == UInt8(ascii: "\r") {
-        guard self.place < self.bytes.count || self.isEnd else { return nil }
-        if self.place < self.bytes.count, self.bytes[self.place] == UInt8(ascii: "\n") {
-          self.place += 1
+        guard self.index < self.bytes.count || self.isEnd else { return nil }
+        if self.index < self.bytes.count, self.bytes[self.index] == UInt8(ascii: "\n") {
+          self.index += 1
         }
       }
       return cells
@@ -131,14 +131,14 @@ private struct RowParser {
   private mutating func cell(
     _ position: (path: String, row: Int)
   ) throws(Failure) -> ArraySlice<UInt8>? {
-    var start = self.place
+    var start = self.index
     while start < self.bytes.count, self.bytes[start] == 0x20, self.separator != 0x20 { start += 1 }
     if start < self.bytes.count, self.bytes[start] == UInt8(ascii: "\"") {
       return try self.quotedCell(from: start + 1, position)
     }
-    start = self.place
-    while self.place < self.bytes.count, !self.isLimit(self.bytes[self.place]) { self.place += 1 }
-    return self.bytes[start..<self.place]
+    start = self.index
+    while self.index < self.bytes.count, !self.isLimit(self.bytes[self.index]) { self.index += 1 }
+    return self.bytes[start..<self.index]
   }
 
   private mutating func quotedCell(
@@ -146,14 +146,14 @@ private struct RowParser {
   ) throws(Failure) -> ArraySlice<UInt8>? {
     var cell: [UInt8] = []
     var isOpen = true
-    self.place = start
-    while self.place < self.bytes.count {
-      let byte = self.bytes[self.place]
+    self.index = start
+    while self.index < self.bytes.count {
+      let byte = self.bytes[self.index]
       if byte == UInt8(ascii: "\"") {
-        let next = self.place + 1
+        let next = self.index + 1
         if isOpen, next < self.bytes.count, self.bytes[next] == byte {
           cell.append(byte)
-          self.place += 1
+          self.index += 1
         } else {
           isOpen.toggle()
         }
@@ -162,7 +162,7 @@ private struct RowParser {
       } else {
         cell.append(byte)
       }
-      self.place += 1
+      self.index += 1
     }
     guard self.isEnd else { return nil }
     guard !isOpen else {

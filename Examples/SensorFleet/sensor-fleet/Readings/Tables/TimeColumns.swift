@@ -1,7 +1,7 @@
 /// The columns that together give the time of a row.
 struct TimeColumns: Equatable, Sendable {
   /// Their indexes: of one column, of date and time of day, or of year, month, day and so on.
-  let places: [Int]
+  let indices: [Int]
   /// How their cells are understood; the head may say more than the options.
   private(set) var moments: MomentReader
 
@@ -11,8 +11,8 @@ struct TimeColumns: Equatable, Sendable {
   init?(_ columns: [ColumnName], _ options: ReadingOptions) throws(FieldError) {
     self.moments = options.moments
     if let option = options.timeColumn {
-      guard let places = columns.places(of: option) else { return nil }
-      self.places = places
+      guard let indices = columns.indices(of: option) else { return nil }
+      self.indices = indices
     } else {
       func all(_ names: Set<String>) -> [Int] {
         columns.indices.filter { names.contains(columns[$0].moment.name) }
@@ -26,22 +26,22 @@ struct TimeColumns: Equatable, Sendable {
         }
       }
       if let parts, parts.count >= 3, (dates + clocks + moments).isEmpty {
-        self.places = parts.map(\.0)
+        self.indices = parts.map(\.0)
       } else if let exact = columns.firstIndex(where: { $0.text == "time" }), dates.isEmpty {
-        self.places = [exact]
+        self.indices = [exact]
       } else if dates.count == 1, clocks.count == 1 {
-        self.places = dates + clocks
+        self.indices = dates + clocks
       } else {
         let candidates = moments.isEmpty ? dates.isEmpty ? clocks : dates : moments
         guard candidates.count <= 1 else {
           let names = candidates.map { columns[$0].text }.joined(separator: ", ")
           throw FieldError("time", "several columns may have it: \(names); time-column names it")
         }
-        guard let place = candidates.first else { return nil }
-        self.places = [place]
+        guard let index = candidates.first else { return nil }
+        self.indices = [index]
       }
     }
-    for place in self.places { try self.regard(columns[place]) }
+    for index in self.indices { try self.regard(columns[index]) }
   }
 
   /// Takes the unit or the zone from the name of a column, unless an option says it.
@@ -57,19 +57,19 @@ struct TimeColumns: Equatable, Sendable {
 
   /// The time of a row, in milliseconds since 1970.
   func milliseconds(_ cells: [String], of field: String) throws(FieldError) -> Int64 {
-    guard self.places.count > 1 else {
-      return try self.moments.milliseconds(cells[self.places[0]], of: field)
+    guard self.indices.count > 1 else {
+      return try self.moments.milliseconds(cells[self.indices[0]], of: field)
     }
-    let parts = self.places.compactMap { UInt16(cells[$0].withPlainSigns) }
-    if parts.count >= 3, parts.count == self.places.count {
+    let parts = self.indices.compactMap { UInt16(cells[$0].withPlainSigns) }
+    if parts.count >= 3, parts.count == self.indices.count {
       let two = (parts + [0, 0, 0]).map { $0 < 10 ? "0\($0)" : "\($0)" }
       var moments = self.moments
       moments.order = moments.order ?? .ymd
       return try moments.milliseconds(
         two[..<3].joined(separator: "-") + " " + two[3..<6].joined(separator: ":"), of: field)
     }
-    var date = cells[self.places[0]].withPlainSigns
-    let clock = self.places.dropFirst().map { cells[$0].withPlainSigns }.joined(separator: " ")
+    var date = cells[self.indices[0]].withPlainSigns
+    let clock = self.indices.dropFirst().map { cells[$0].withPlainSigns }.joined(separator: " ")
     if let days = Double(date), date.utf8.count < 8 {
       // The date is a number of days, and the time can be a part of one.
       if let part = Double(clock) {
@@ -91,8 +91,8 @@ struct TimeColumns: Equatable, Sendable {
 
   /// Whether these cells can be a time, even an unclear one; titles and units cannot.
   func canBeTime(_ cells: [String]) -> Bool {
-    self.places.allSatisfy { place in
-      place < cells.count && cells[place].utf8.contains { (48...57).contains($0) }
+    self.indices.allSatisfy { index in
+      index < cells.count && cells[index].utf8.contains { (48...57).contains($0) }
     }
   }
 }

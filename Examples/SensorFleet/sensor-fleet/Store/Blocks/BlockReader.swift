@@ -71,8 +71,8 @@ struct BlockReader {
     }
     let bytes = try self.take((count * width + 7) / 8)
     let mask = UInt64.max >> UInt64(64 - width)
-    for place in 0..<count {
-      let start = place * width
+    for index in 0..<count {
+      let start = index * width
       let (offset, shift) = (start >> 3, start & 7)
       var number = Self.word(of: bytes, at: offset) >> UInt64(shift)
       if shift + width > 64 { number |= UInt64(bytes[offset + 8]) << UInt64(64 - shift) }
@@ -87,8 +87,8 @@ struct BlockReader {
       return UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
     }
     var word: UInt64 = 0
-    for place in offset..<bytes.count {
-      word |= UInt64(bytes[place]) << UInt64(8 * (place - offset))
+    for index in offset..<bytes.count {
+      word |= UInt64(bytes[index]) << UInt64(8 * (index - offset))
     }
     return word
   }

@@ -16,16 +16,16 @@ struct NameIndex {
   /// The number of a name; `nil` if it is new.
   func existing(_ name: UnsafeRawBufferPointer) -> Int? {
     if self.slots.isEmpty { return nil }
-    let place = self.slots[self.slot(of: name, ContentHash.of(name))]
-    return place < 0 ? nil : Int(place)
+    let index = self.slots[self.slot(of: name, ContentHash.of(name))]
+    return index < 0 ? nil : Int(index)
   }
 
   /// The slot that has the name, or a free one for it.
   private func slot(of name: UnsafeRawBufferPointer, _ hash: UInt64) -> Int {
     var slot = Int(truncatingIfNeeded: hash) & (self.slots.count - 1)
     while self.slots[slot] >= 0 {
-      let place = Int(self.slots[slot])
-      if self.hashes[place] == hash, self.withBytes(of: place, { $0.hasSameBytes(as: name) }) {
+      let index = Int(self.slots[slot])
+      if self.hashes[index] == hash, self.withBytes(of: index, { $0.hasSameBytes(as: name) }) {
         break
       }
       slot = (slot + 1) & (self.slots.count - 1)
@@ -34,7 +34,7 @@ struct NameIndex {
   }
 
   /// The number of a name, which is added if it is new.
-  mutating func place(of name: UnsafeRawBufferPointer) -> Int {
+  mutating func index(of name: UnsafeRawBufferPointer) -> Int {
     if 2 * (self.count + 1) > self.slots.count { self.grow() }
     let hash = ContentHash.of(name)
     let slot = self.slot(of: name, hash)
@@ -47,35 +47,35 @@ struct NameIndex {
   }
 
   /// The number of a name, which is added if it is new.
-  mutating func place(of name: String) -> Int {
+  mutating func index(of name: String) -> Int {
     var name = name
-    return name.withUTF8 { self.place(of: UnsafeRawBufferPointer($0)) }
+    return name.withUTF8 { self.index(of: UnsafeRawBufferPointer($0)) }
   }
 
   private mutating func grow() {
     self.slots = Array(repeating: -1, count: max(16, 2 * self.slots.count))
-    for (place, hash) in self.hashes.enumerated() {
+    for (index, hash) in self.hashes.enumerated() {
       var slot = Int(truncatingIfNeeded: hash) & (self.slots.count - 1)
       while self.slots[slot] >= 0 { slot = (slot + 1) & (self.slots.count - 1) }
-      self.slots[slot] = Int32(place)
+      self.slots[slot] = Int32(index)
     }
   }
 
   /// Calls the body with the bytes of a name.
-  func withBytes<Value>(of place: Int, _ body: (UnsafeRawBufferPointer) -> Value) -> Value {
-    let start = place == 0 ? 0 : self.ends[place - 1]
-    let end = self.ends[place]
+  func withBytes<Value>(of index: Int, _ body: (UnsafeRawBufferPointer) -> Value) -> Value {
+    let start = index == 0 ? 0 : self.ends[index - 1]
+    let end = self.ends[index]
     return self.text.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[start..<end])) }
   }
 
   /// A name as text.
-  subscript(place: Int) -> String {
-    self.withBytes(of: place) { String(decoding: $0, as: UTF8.self) }
+  subscript(index: Int) -> String {
+    self.withBytes(of: index) { String(decoding: $0, as: UTF8.self) }
   }
 
   /// The numbers of these names, sorted by their bytes.
-  func sorted(_ places: some Collection<Int>) -> [Int] {
-    places.sorted { left, right in
+  func sorted(_ locations: some Collection<Int>) -> [Int] {
+    locations.sorted { left, right in
       self.withBytes(of: left) { left in
         self.withBytes(of: right) { left.lexicographicallyPrecedes($0) }
       }

@@ -61,20 +61,20 @@ enum PackedNumbers {
   private static func scale(
     _ frame: UnsafeBufferPointer<Double>, into whole: UnsafeMutableBufferPointer<Int64>
   ) -> Int? {
-    var place = 0
+    var index = 0
     var power = 0
-    while place < frame.count {
-      let number = frame[place]
+    while index < frame.count {
+      let number = frame[index]
       let scaled = (number * Self.powers[power]).rounded()
       // By way of a whole number, which has no negative zero.
       let found = abs(scaled) < 0x1p53 ? Int64(scaled) : 0
       if (Double(found) / Self.powers[power]).bitPattern == number.bitPattern {
-        whole[place] = found
-        place += 1
+        whole[index] = found
+        index += 1
       } else {
         // Numbers before it may be whole with more decimals, too: begin again.
         power += 1
-        place = 0
+        index = 0
         guard power < Self.powers.count else { return nil }
       }
     }
@@ -86,8 +86,8 @@ enum PackedNumbers {
     of frame: UnsafeBufferPointer<Double>, into whole: UnsafeMutableBufferPointer<Int64>
   ) -> Int {
     let shift = min(63, frame.reduce(0) { $0 | $1.bitPattern }.trailingZeroBitCount)
-    for (place, number) in frame.enumerated() {
-      whole[place] = Int64(bitPattern: number.bitPattern) >> Int64(shift)
+    for (index, number) in frame.enumerated() {
+      whole[index] = Int64(bitPattern: number.bitPattern) >> Int64(shift)
     }
     return shift
   }

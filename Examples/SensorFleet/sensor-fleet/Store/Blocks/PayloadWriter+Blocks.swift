@@ -27,8 +27,8 @@ extension PayloadWriter {
     guard width > 0, count > 0 else { return }
     var word: UInt64 = 0
     var used = 0
-    for place in 0..<count {
-      let bits = number(place)
+    for index in 0..<count {
+      let bits = number(index)
       word |= bits << UInt64(used)
       used += width
       if used >= 64 {

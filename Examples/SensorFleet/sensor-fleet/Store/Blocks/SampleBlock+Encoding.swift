@@ -9,10 +9,10 @@ extension SampleBlock {
     let series = devices.map { table.settled($0) }
     let first = series.joined().lazy.compactMap(\.times.first).min() ?? 0
     let last = series.joined().lazy.compactMap(\.times.last).max() ?? 0
-    var places = [Int](repeating: -1, count: table.names.count)
+    var indices = [Int](repeating: -1, count: table.names.count)
     var names: [Int] = []
-    for name in series.joined().lazy.map(\.name) where places[name] < 0 {
-      places[name] = names.count
+    for name in series.joined().lazy.map(\.name) where indices[name] < 0 {
+      indices[name] = names.count
       names.append(name)
     }
     var chunks = PayloadWriter()
@@ -20,7 +20,7 @@ extension SampleBlock {
     var before: [UInt8] = []
     for (device, series) in zip(devices, series) {
       let start = chunks.bytes.count
-      Self.write(series, after: first, names: places, to: &chunks)
+      Self.write(series, after: first, names: indices, to: &chunks)
       let name = table.devices.withBytes(of: device) { Array($0) }
       let shared = zip(before, name).prefix { $0 == $1 }.count
       directory.writeVariable(shared)
@@ -57,10 +57,10 @@ extension SampleBlock {
     var groups: [[SeriesTable.Series]] = []
     for series in series {
       // A search among all groups would take quadratic time.
-      if let place = groups.suffix(Reading.valuesMax).firstIndex(where: {
+      if let index = groups.suffix(Reading.valuesMax).firstIndex(where: {
         $0[0].times == series.times
       }) {
-        groups[place].append(series)
+        groups[index].append(series)
       } else {
         groups.append([series])
       }

@@ -123,9 +123,9 @@ struct BlockHead: Sendable {
 
   /// The device with this name.
   func device(_ name: [UInt8]) -> Device? {
-    let place = self.devices.partitioningIndex { !$0.name.lexicographicallyPrecedes(name) }
-    return place < self.devices.count && self.devices[place].name == name
-      ? self.devices[place] : nil
+    let index = self.devices.partitioningIndex { !$0.name.lexicographicallyPrecedes(name) }
+    return index < self.devices.count && self.devices[index].name == name
+      ? self.devices[index] : nil
   }
 
   /// Adds the values of all devices to a table.
@@ -133,9 +133,9 @@ struct BlockHead: Sendable {
     let names = self.names.map { name in name.withUnsafeBytes { table.name($0) } }
     var left = self.count
     for device in self.devices {
-      let place = device.name.withUnsafeBytes { table.device($0) }
+      let index = device.name.withUnsafeBytes { table.device($0) }
       try self.lend(device, of: bytes) { chunk throws(MalformedBlock) in
-        try self.read(chunk, of: place, names: names, &left, into: &table)
+        try self.read(chunk, of: index, names: names, &left, into: &table)
       }
     }
   }
@@ -145,10 +145,10 @@ struct BlockHead: Sendable {
     _ device: Device, from bytes: [UInt8], into table: inout SeriesTable
   ) throws(MalformedBlock) {
     let names = self.names.map { name in name.withUnsafeBytes { table.name($0) } }
-    let place = device.name.withUnsafeBytes { table.device($0) }
+    let index = device.name.withUnsafeBytes { table.device($0) }
     var left = self.count
     try self.lend(device, of: bytes) { chunk throws(MalformedBlock) in
-      try self.read(chunk, of: place, names: names, &left, into: &table)
+      try self.read(chunk, of: index, names: names, &left, into: &table)
     }
   }
 

@@ -40,12 +40,12 @@ struct SeriesTable {
       }
       var times: [Int64] = []
       var values: [Double] = []
-      for place in order {
-        if times.last == self.times[place] {
-          values[values.count - 1] = self.values[place]
+      for index in order {
+        if times.last == self.times[index] {
+          values[values.count - 1] = self.values[index]
         } else {
-          times.append(self.times[place])
-          values.append(self.values[place])
+          times.append(self.times[index])
+          values.append(self.values[index])
         }
       }
       (self.times, self.values) = (times, values)
@@ -63,39 +63,39 @@ struct SeriesTable {
   /// How many series were added.
   private(set) var seriesCount = 0
   /// By device and name, the indexes of series that are too far back for a linear search.
-  private var places: [SIMD2<Int>: Int] = [:]
+  private var indices: [SIMD2<Int>: Int] = [:]
 
   var isEmpty: Bool { self.count == 0 }
 
   /// The number of a device, which is added if it is new.
   mutating func device(_ name: UnsafeRawBufferPointer) -> Int {
-    let place = self.devices.place(of: name)
-    if place == self.series.count { self.series.append([]) }
-    return place
+    let index = self.devices.index(of: name)
+    if index == self.series.count { self.series.append([]) }
+    return index
   }
 
   /// The number of a name of values, which is added if it is new.
-  mutating func name(_ name: UnsafeRawBufferPointer) -> Int { self.names.place(of: name) }
+  mutating func name(_ name: UnsafeRawBufferPointer) -> Int { self.names.index(of: name) }
 
   /// The number of a name of values, which is added if it is new.
-  mutating func name(_ name: String) -> Int { self.names.place(of: name) }
+  mutating func name(_ name: String) -> Int { self.names.index(of: name) }
 
   /// Adds a value.
   mutating func add(device: Int, name: Int, time: Int64, value: Double) {
-    let place = self.place(of: name, in: device)
-    self.series[device][place].times.append(time)
-    self.series[device][place].values.append(value)
+    let index = self.index(of: name, in: device)
+    self.series[device][index].times.append(time)
+    self.series[device][index].values.append(value)
     self.count += 1
   }
 
   /// Adds a reading, and returns the number of its device.
   @discardableResult
   mutating func add(_ reading: Reading) -> Int {
-    let device = self.devices.place(of: reading.device)
+    let device = self.devices.index(of: reading.device)
     if device == self.series.count { self.series.append([]) }
     for value in reading.values {
       self.add(
-        device: device, name: self.names.place(of: value.name), time: reading.time,
+        device: device, name: self.names.index(of: value.name), time: reading.time,
         value: value.value)
     }
     return device
@@ -103,25 +103,25 @@ struct SeriesTable {
 
   /// Adds values of one name, all at once.
   mutating func add(device: Int, name: Int, times: [Int64], values: [Double]) {
-    let place = self.place(of: name, in: device)
+    let index = self.index(of: name, in: device)
     self.count += times.count
-    guard !self.series[device][place].times.isEmpty else {
-      self.series[device][place].times = times
-      self.series[device][place].values = values
+    guard !self.series[device][index].times.isEmpty else {
+      self.series[device][index].times = times
+      self.series[device][index].values = values
       return
     }
-    self.series[device][place].times += times
-    self.series[device][place].values += values
+    self.series[device][index].times += times
+    self.series[device][index].values += values
   }
 
-  private mutating func place(of name: Int, in device: Int) -> Int {
+  private mutating func index(of name: Int, in device: Int) -> Int {
     let count = self.series[device].count
-    for place in 0..<min(count, Reading.valuesMax) where self.series[device][place].name == name {
-      return place
+    for index in 0..<min(count, Reading.valuesMax) where self.series[device][index].name == name {
+      return index
     }
     if count >= Reading.valuesMax {
-      if let place = self.places[SIMD2(device, name)] { return place }
-      self.places[SIMD2(device, name)] = count
+      if let index = self.indices[SIMD2(device, name)] { return index }
+      self.indices[SIMD2(device, name)] = count
     }
     self.series[device].append(Series(name: name))
     self.seriesCount += 1

@@ -4,7 +4,7 @@ import RaftPlatform
 package import RaftSockets
 
 /// The addresses and the data directory of a server process.
-package struct ServerPlace: Sendable {
+package struct ServerLocation: Sendable {
   /// The address for clients.
   package let api: SocketAddress
   /// The address for peers.
