@@ -4,7 +4,7 @@ import TestPace
 import Testing
 
 /// Two connected sockets, and a queue that can watch them.
-private final class Bench {
+private final class Harness {
   var queue = raft_queue()
   let near: Int32
   let far: Int32
@@ -47,72 +47,72 @@ struct ReadinessTests {
 
   @Test("A descriptor is reported under its name, for as long as it is ready")
   func levels() throws {
-    let bench = try Bench()
-    bench.watch(for: Int32(POLLIN), named: 7 << 32 | 1)
-    #expect(bench.reports() == [:])
+    let fixture = try Harness()
+    fixture.watch(for: Int32(POLLIN), named: 7 << 32 | 1)
+    #expect(fixture.reports() == [:])
     var byte: UInt8 = 1
-    #expect(write(bench.far, &byte, 1) == 1)
-    #expect(bench.reports(within: Self.long) == [7 << 32 | 1: UInt32(POLLIN)])
-    #expect(bench.reports(within: Self.long) == [7 << 32 | 1: UInt32(POLLIN)])
-    #expect(read(bench.near, &byte, 1) == 1)
-    #expect(bench.reports() == [:])
+    #expect(write(fixture.far, &byte, 1) == 1)
+    #expect(fixture.reports(within: Self.long) == [7 << 32 | 1: UInt32(POLLIN)])
+    #expect(fixture.reports(within: Self.long) == [7 << 32 | 1: UInt32(POLLIN)])
+    #expect(read(fixture.near, &byte, 1) == 1)
+    #expect(fixture.reports() == [:])
   }
 
   @Test("Interest can change, and with it the name")
   func changes() throws {
-    let bench = try Bench()
-    bench.watch(for: Int32(POLLIN), named: 1)
+    let fixture = try Harness()
+    fixture.watch(for: Int32(POLLIN), named: 1)
     var byte: UInt8 = 1
-    #expect(write(bench.far, &byte, 1) == 1)
-    #expect(raft_change_watch(bench.queue, bench.near, UInt32(POLLIN | POLLOUT), 2) == 0)
-    #expect(bench.reports(within: Self.long) == [2: UInt32(POLLIN | POLLOUT)])
-    #expect(raft_change_watch(bench.queue, bench.near, UInt32(POLLOUT), 3) == 0)
-    #expect(try #require(bench.reports(within: Self.long)[3]) & UInt32(POLLOUT) != 0)
-    #expect(raft_change_watch(bench.queue, bench.near, 0, 4) == 0)
+    #expect(write(fixture.far, &byte, 1) == 1)
+    #expect(raft_change_watch(fixture.queue, fixture.near, UInt32(POLLIN | POLLOUT), 2) == 0)
+    #expect(fixture.reports(within: Self.long) == [2: UInt32(POLLIN | POLLOUT)])
+    #expect(raft_change_watch(fixture.queue, fixture.near, UInt32(POLLOUT), 3) == 0)
+    #expect(try #require(fixture.reports(within: Self.long)[3]) & UInt32(POLLOUT) != 0)
+    #expect(raft_change_watch(fixture.queue, fixture.near, 0, 4) == 0)
     // Bytes that nobody asks for may be reported once.
-    _ = bench.reports()
-    #expect(bench.reports() == [:])
-    #expect(raft_change_watch(bench.queue, bench.near, UInt32(POLLIN), 5) == 0)
-    #expect(bench.reports(within: Self.long) == [5: UInt32(POLLIN)])
-    raft_end_watch(bench.queue, bench.near)
-    #expect(bench.reports() == [:])
+    _ = fixture.reports()
+    #expect(fixture.reports() == [:])
+    #expect(raft_change_watch(fixture.queue, fixture.near, UInt32(POLLIN), 5) == 0)
+    #expect(fixture.reports(within: Self.long) == [5: UInt32(POLLIN)])
+    raft_end_watch(fixture.queue, fixture.near)
+    #expect(fixture.reports() == [:])
   }
 
   @Test("The end of the other side is readable")
   func end() throws {
-    let bench = try Bench()
-    bench.watch(for: Int32(POLLIN), named: 1)
-    #expect(shutdown(bench.far, Int32(SHUT_WR)) == 0)
-    #expect(try #require(bench.reports(within: Self.long)[1]) & UInt32(POLLIN) != 0)
+    let fixture = try Harness()
+    fixture.watch(for: Int32(POLLIN), named: 1)
+    #expect(shutdown(fixture.far, Int32(SHUT_WR)) == 0)
+    #expect(try #require(fixture.reports(within: Self.long)[1]) & UInt32(POLLIN) != 0)
     var byte: UInt8 = 1
-    #expect(read(bench.near, &byte, 1) == 0)
+    #expect(read(fixture.near, &byte, 1) == 0)
   }
 
   @Test("Any thread can wake the queue, once for any number of calls, also before the wait")
   func wake() async throws {
-    let bench = try Bench()
-    let queue = bench.queue
+    let fixture = try Harness()
+    let queue = fixture.queue
     raft_wake(queue)
     raft_wake(queue)
-    #expect(bench.reports(within: Self.long) == [RAFT_WAKE_NAME: UInt32(POLLIN)])
-    #expect(bench.reports() == [:])
+    #expect(fixture.reports(within: Self.long) == [RAFT_WAKE_NAME: UInt32(POLLIN)])
+    #expect(fixture.reports() == [:])
     let thread = try SystemThread.start(named: "waker") { raft_wake(queue) }
-    #expect(bench.reports(within: Self.long) == [RAFT_WAKE_NAME: UInt32(POLLIN)])
+    #expect(fixture.reports(within: Self.long) == [RAFT_WAKE_NAME: UInt32(POLLIN)])
     thread.join()
   }
 
   @Test("A wait ends with its time, not before")
   func limit() throws {
-    let bench = try Bench()
+    let fixture = try Harness()
     let start = raft_monotonic_time()
-    #expect(bench.reports(within: 20) == [:])
+    #expect(fixture.reports(within: 20) == [:])
     #expect(raft_monotonic_time() - start >= 20_000_000)
   }
 
   @Test("A closed descriptor cannot be watched")
   func rejection() throws {
-    let bench = try Bench()
-    #expect(raft_watch(bench.queue, -1, UInt32(POLLIN), 1) == -1)
+    let fixture = try Harness()
+    #expect(raft_watch(fixture.queue, -1, UInt32(POLLIN), 1) == -1)
     #expect(errno == EBADF)
   }
 }

@@ -55,7 +55,8 @@ enum Main {
     case .status(let options): return try await options.perform()
     case .demo(let options): return try await DemoVerb(options: options).play(until: stop)
     case .verify(let verb): return try await verb.play(until: stop)
-    case .bench(let options): return try await BenchVerb(options: options).measure(until: stop)
+    case .bench(let options):
+      return try await BenchSubcommand(options: options).measure(until: stop)
     }
   }
 }

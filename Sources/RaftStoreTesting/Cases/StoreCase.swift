@@ -19,14 +19,14 @@ public struct StoreCase: Sendable, Identifiable {
   /// What the case does to the stores besides using them.
   public let trial: StoreTrial
 
-  private let body: @Sendable (StoreBench) async throws -> Void
+  private let body: @Sendable (StoreFixture) async throws -> Void
 
   /// The name.
   public var id: String { self.name }
 
   init(
     _ name: String, contract: String, retention: StoreRetention = .untilClosed,
-    trial: StoreTrial = .use, body: @escaping @Sendable (StoreBench) async throws -> Void
+    trial: StoreTrial = .use, body: @escaping @Sendable (StoreFixture) async throws -> Void
   ) {
     self.name = name
     self.contract = contract
@@ -87,7 +87,7 @@ public struct StoreCase: Sendable, Identifiable {
     _ location: Factory.Place, of factory: Factory, waitingAtMost limit: Duration?
   ) async -> Result<Void, any Error> {
     do {
-      let bench = try await StoreBench(
+      let fixture = try await StoreFixture(
         waitingAtMost: limit, device: StoreDevice(of: location, made: factory),
         opening: { try await factory.openStores(at: location) },
         askingAnother: {
@@ -99,11 +99,11 @@ public struct StoreCase: Sendable, Identifiable {
           return stored
         })
       do {
-        try await self.body(bench)
-        await bench.close()
+        try await self.body(fixture)
+        await fixture.close()
         return .success(())
       } catch {
-        await bench.close()
+        await fixture.close()
         return .failure(error)
       }
     } catch {

@@ -10,33 +10,33 @@ internal import Raft
 public enum DamageSuite {
   /// The cases.
   public static let cases: [StoreCase] = [
-    rule("Damage to a durable write is an error, never taken for an unfinished write") { bench in
-      bench.adopt(ClusterID(high: 3, low: 4, generation: 5))
-      bench.save(Vote(leader: bench.leader, isCommitted: false))
-      try await bench.settle()
-      bench.append(Memberships.simple)
-      bench.append(byteCounts: [16, 0, 40])
-      try await bench.settle()
-      bench.save(Vote(leader: bench.leader, isCommitted: true))
+    rule("Damage to a durable write is an error, never taken for an unfinished write") { fixture in
+      fixture.adopt(ClusterID(high: 3, low: 4, generation: 5))
+      fixture.save(Vote(leader: fixture.leader, isCommitted: false))
+      try await fixture.settle()
+      fixture.append(Memberships.simple)
+      fixture.append(byteCounts: [16, 0, 40])
+      try await fixture.settle()
+      fixture.save(Vote(leader: fixture.leader, isCommitted: true))
       for byteCount in [7, 90, 1] {
-        bench.append(byteCounts: [byteCount])
-        try await bench.settle()
+        fixture.append(byteCounts: [byteCount])
+        try await fixture.settle()
       }
-      let before = bench.model
-      bench.append(count: 1)
-      try await bench.settle()
-      try await bench.expectLogCorruptionReported([bench.model, before])
+      let before = fixture.model
+      fixture.append(count: 1)
+      try await fixture.settle()
+      try await fixture.expectLogCorruptionReported([fixture.model, before])
     },
-    rule("Damage to a snapshot is an error, and is never returned as content") { bench in
-      let meta = StoreBench.meta(at: 10)
-      let content = StoreBench.content(700, seed: 1)
-      try await bench.store(meta, pieces: StoreBench.pieces(content, [300]))
-      try await bench.expectSnapshotCorruptionReported(meta, content: content)
+    rule("Damage to a snapshot is an error, and is never returned as content") { fixture in
+      let meta = StoreFixture.meta(at: 10)
+      let content = StoreFixture.content(700, seed: 1)
+      try await fixture.store(meta, pieces: StoreFixture.pieces(content, [300]))
+      try await fixture.expectSnapshotCorruptionReported(meta, content: content)
     },
   ]
 
   private static func rule(
-    _ name: String, body: @escaping @Sendable (StoreBench) async throws -> Void
+    _ name: String, body: @escaping @Sendable (StoreFixture) async throws -> Void
   ) -> StoreCase {
     StoreCase(
       name, contract: "corruption is an error of kind corrupted, and is never taken for absence",
@@ -44,7 +44,7 @@ public enum DamageSuite {
   }
 }
 
-extension StoreBench {
+extension StoreFixture {
   /// The greatest number of changed bytes in one case.
   private static let corruptionsMax = 600
 

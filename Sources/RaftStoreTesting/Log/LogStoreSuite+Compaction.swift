@@ -7,25 +7,25 @@ extension LogStoreSuite {
   /// Reads around the purged position.
   static let compaction: [StoreCase] = [
     StoreCase("Reads around the purged position return only the entries left", contract: apart) {
-      bench in
-      for count in [5, 1, 10, 1, 3] { bench.append(count: count) }
+      fixture in
+      for count in [5, 1, 10, 1, 3] { fixture.append(count: count) }
       for index in LogIndex(0)...19 {
-        bench.purge(through: index)
-        try await bench.expectBoundary()
+        fixture.purge(through: index)
+        try await fixture.expectBoundary()
       }
-      bench.append(count: 2)
-      try await bench.expectBoundary()
+      fixture.append(count: 2)
+      try await fixture.expectBoundary()
     },
     StoreCase(
       "Entries that were read before a purge stay as they were",
       contract: "entries are immutable, also after a purge"
-    ) { bench in
-      bench.append(byteCounts: [100, 2000, 30_000])
-      let model = bench.model
-      let held = try await bench.log.entries(from: 0, through: 2, byteLimit: StoreBench.ample)
-      bench.purge(through: 2)
-      for _ in 0..<20 { bench.append(byteCounts: [4000, 4000]) }
-      bench.purge(through: 30)
+    ) { fixture in
+      fixture.append(byteCounts: [100, 2000, 30_000])
+      let model = fixture.model
+      let held = try await fixture.log.entries(from: 0, through: 2, byteLimit: StoreFixture.ample)
+      fixture.purge(through: 2)
+      for _ in 0..<20 { fixture.append(byteCounts: [4000, 4000]) }
+      fixture.purge(through: 30)
       for (entry, expected) in zip(held.flatMap(ModelEntry.list), model.entries) {
         try expected.expectSame(entry)
       }
@@ -33,25 +33,25 @@ extension LogStoreSuite {
     StoreCase(
       "A log can be purged while a snapshot is written",
       contract: "log and snapshots are used side by side"
-    ) { bench in
-      bench.append(count: 20)
-      let content = StoreBench.content(90_000, seed: 4)
-      let meta = StoreBench.meta(at: 15)
-      let writer = try await bench.snapshots.begin(meta)
-      for (number, piece) in StoreBench.pieces(content, [30_000, 30_000]).enumerated() {
+    ) { fixture in
+      fixture.append(count: 20)
+      let content = StoreFixture.content(90_000, seed: 4)
+      let meta = StoreFixture.meta(at: 15)
+      let writer = try await fixture.snapshots.begin(meta)
+      for (number, piece) in StoreFixture.pieces(content, [30_000, 30_000]).enumerated() {
         try await writer.write(piece)
-        bench.append(count: 2)
-        bench.purge(through: LogIndex(UInt64(number * 3)))
+        fixture.append(count: 2)
+        fixture.purge(through: LogIndex(UInt64(number * 3)))
       }
       _ = try await writer.commit()
-      bench.purge(through: 15)
-      try await bench.expectBoundary()
-      try await bench.expectLatest(meta, content: content)
+      fixture.purge(through: 15)
+      try await fixture.expectBoundary()
+      try await fixture.expectLatest(meta, content: content)
     },
   ]
 }
 
-extension StoreBench {
+extension StoreFixture {
   /// Expects correct results of reads that begin before, at and after the purged position.
   func expectBoundary() async throws {
     try await self.expectContents()

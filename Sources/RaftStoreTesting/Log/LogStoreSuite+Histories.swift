@@ -8,28 +8,28 @@ extension LogStoreSuite {
     StoreCase(
       "Reads beside appends give whole and unmixed entries",
       contract: "a write is readable as soon as the call returns; reads may run at the same time"
-    ) { bench in
-      try await Self.readBesideAppends(bench)
+    ) { fixture in
+      try await Self.readBesideAppends(fixture)
     },
     StoreCase(
       "A long mixed history reads like its model",
       contract: "all writes form one ordered sequence; an entry is read as it was appended"
-    ) { bench in
+    ) { fixture in
       var history = MixedHistory(seed: 1)
       for _ in 0..<12 {
-        history.write(25, on: bench)
-        try await bench.expectContents()
-        try await bench.settle()
+        history.write(25, on: fixture)
+        try await fixture.expectContents()
+        try await fixture.settle()
       }
-      try bench.completions.expectOnce()
+      try fixture.completions.expectOnce()
     },
   ]
 
-  private static func readBesideAppends(_ bench: StoreBench) async throws {
-    bench.append(count: 3)
-    let end = Guarded<LogIndex>(bench.model.next)
-    let log = bench.log
-    let leader = bench.leader
+  private static func readBesideAppends(_ fixture: StoreFixture) async throws {
+    fixture.append(count: 3)
+    let end = Guarded<LogIndex>(fixture.model.next)
+    let log = fixture.log
+    let leader = fixture.leader
     try await withThrowingTaskGroup(of: Void.self) { group in
       for reader in 0..<3 {
         group.addTask {
@@ -43,14 +43,14 @@ extension LogStoreSuite {
         }
       }
       for round in 0..<300 {
-        bench.append(
-          byteCounts: (0...(round % 4)).map { Self.byteCount(at: bench.model.next + $0) })
-        end.withLock { $0 = bench.model.next }
+        fixture.append(
+          byteCounts: (0...(round % 4)).map { Self.byteCount(at: fixture.model.next + $0) })
+        end.withLock { $0 = fixture.model.next }
         await Task.yield()
       }
       try await group.waitForAll()
     }
-    try await bench.expectContents()
+    try await fixture.expectContents()
   }
 
   /// Reads once, and compares the entries with the expected ones.
@@ -58,8 +58,8 @@ extension LogStoreSuite {
     _ log: any LogStore, from first: LogIndex, by leader: LeaderID
   ) async throws {
     let last = first + 20
-    let slices = try await log.entries(from: first, through: last, byteLimit: StoreBench.ample)
-    try StoreBench.expectOrder(of: slices, from: first, through: last)
+    let slices = try await log.entries(from: first, through: last, byteLimit: StoreFixture.ample)
+    try StoreFixture.expectOrder(of: slices, from: first, through: last)
     for entry in slices.lazy.flatMap(ModelEntry.list) {
       let logID = LogID(leader: leader, index: entry.logID.index)
       try expect(entry.logID, is: logID, "position of entry \(logID.index)")

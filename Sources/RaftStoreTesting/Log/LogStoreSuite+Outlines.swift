@@ -3,67 +3,67 @@ internal import Raft
 extension LogStoreSuite {
   /// Summaries of the log for the start of a node.
   static let outlines: [StoreCase] = [
-    rule("An outline states the leadership of each entry") { bench in
+    rule("An outline states the leadership of each entry") { fixture in
       for term in 1...6 as ClosedRange<UInt64> {
-        bench.leader = LeaderID(term: Term(term), node: NodeID(term % 3))
-        bench.append(.blank)
-        bench.append(count: Int(term))
-        bench.appendEach(count: 3)
+        fixture.leader = LeaderID(term: Term(term), node: NodeID(term % 3))
+        fixture.append(.blank)
+        fixture.append(count: Int(term))
+        fixture.appendEach(count: 3)
       }
     },
-    rule("An outline has exactly the memberships in the log") { bench in
-      bench.append(Memberships.simple)
-      bench.append(count: 5)
-      bench.append(Memberships.joint)
-      bench.append(Memberships.dropping)
-      bench.truncate(after: bench.model.last?.index.previous)
-      bench.append(count: 300)
-      try await bench.settle()
-      bench.purge(through: 2)
+    rule("An outline has exactly the memberships in the log") { fixture in
+      fixture.append(Memberships.simple)
+      fixture.append(count: 5)
+      fixture.append(Memberships.joint)
+      fixture.append(Memberships.dropping)
+      fixture.truncate(after: fixture.model.last?.index.previous)
+      fixture.append(count: 300)
+      try await fixture.settle()
+      fixture.purge(through: 2)
     },
-    rule("An outline distinguishes the log of a witness from that of a replica") { bench in
-      bench.append(Memberships.simple)
-      bench.append(.withheld)
-      bench.append(.blank)
+    rule("An outline distinguishes the log of a witness from that of a replica") { fixture in
+      fixture.append(Memberships.simple)
+      fixture.append(.withheld)
+      fixture.append(.blank)
     },
-    rule("An outline follows truncations and purges, durable or not") { bench in
+    rule("An outline follows truncations and purges, durable or not") { fixture in
       for round in 1...8 as ClosedRange<UInt64> {
-        bench.leader = LeaderID(term: Term(round), node: 1)
-        bench.append(byteCounts: [900, 900, 900, 10])
-        try await bench.expectOutline()
-        bench.truncate(after: bench.model.last?.index.previous?.previous)
-        bench.leader = LeaderID(term: Term(round), node: 2)
-        bench.append(Memberships.joint)
-        try await bench.expectOutline()
-        bench.purge(through: bench.model.start + 1)
-        bench.append(count: 2)
-        if round % 2 == 0 { try await bench.settle() }
-        try await bench.expectOutline()
+        fixture.leader = LeaderID(term: Term(round), node: 1)
+        fixture.append(byteCounts: [900, 900, 900, 10])
+        try await fixture.expectOutline()
+        fixture.truncate(after: fixture.model.last?.index.previous?.previous)
+        fixture.leader = LeaderID(term: Term(round), node: 2)
+        fixture.append(Memberships.joint)
+        try await fixture.expectOutline()
+        fixture.purge(through: fixture.model.start + 1)
+        fixture.append(count: 2)
+        if round % 2 == 0 { try await fixture.settle() }
+        try await fixture.expectOutline()
       }
     },
-    rule("The outline of a long mixed history is that of its entries") { bench in
+    rule("The outline of a long mixed history is that of its entries") { fixture in
       var history = MixedHistory(seed: 9)
       for _ in 0..<12 {
-        history.write(25, on: bench)
-        try await bench.settle()
-        try await bench.expectOutline()
+        history.write(25, on: fixture)
+        try await fixture.settle()
+        try await fixture.expectOutline()
       }
     },
   ]
 
   private static func rule(
-    _ name: String, body: @escaping @Sendable (StoreBench) async throws -> Void
+    _ name: String, body: @escaping @Sendable (StoreFixture) async throws -> Void
   ) -> StoreCase {
     StoreCase(
       name, contract: "outline summarizes the entries without their payloads"
-    ) { bench in
-      try await body(bench)
-      try await bench.expectOutline()
+    ) { fixture in
+      try await body(fixture)
+      try await fixture.expectOutline()
     }
   }
 }
 
-extension StoreBench {
+extension StoreFixture {
   /// Expects the outlines of the log and of its later half to match the model.
   func expectOutline() async throws {
     guard let last = self.model.last?.index, !self.model.entries.isEmpty else { return }

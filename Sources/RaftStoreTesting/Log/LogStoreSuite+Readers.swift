@@ -11,34 +11,34 @@ extension LogStoreSuite {
     StoreCase(
       "A read after a truncation gives nothing that was read before it",
       contract: "truncate removes all entries after the position; an append follows"
-    ) { bench in
-      bench.append(count: 12)
-      try await bench.expectContents()
+    ) { fixture in
+      fixture.append(count: 12)
+      try await fixture.expectContents()
       for term in 2...6 {
-        bench.truncate(after: 3)
-        try await bench.expectContents()
-        bench.leader = LeaderID(term: Term(UInt64(term)), node: 1)
-        bench.append(count: 12 - term)
-        try await bench.expectContents()
+        fixture.truncate(after: 3)
+        try await fixture.expectContents()
+        fixture.leader = LeaderID(term: Term(UInt64(term)), node: 1)
+        fixture.append(count: 12 - term)
+        try await fixture.expectContents()
       }
     },
     StoreCase("Reads beside truncations give no entry that was cut off before", contract: beside) {
-      bench in
-      try await Self.readBeside(bench, rounds: 150) { round in
-        bench.leader = LeaderID(term: Term(UInt64(round + 2)), node: 1)
+      fixture in
+      try await Self.readBeside(fixture, rounds: 150) { round in
+        fixture.leader = LeaderID(term: Term(UInt64(round + 2)), node: 1)
         if round % 3 == 2 {
-          let index = max(bench.model.start.rawValue, bench.model.next.rawValue - 4)
-          bench.truncate(after: LogIndex(index))
+          let index = max(fixture.model.start.rawValue, fixture.model.next.rawValue - 4)
+          fixture.truncate(after: LogIndex(index))
         }
-        bench.append(byteCounts: [round % 50, 30, 0])
+        fixture.append(byteCounts: [round % 50, 30, 0])
       }
     },
     StoreCase(
       "Reads beside purges give whole entries, or say that they are missing", contract: beside
-    ) { bench in
-      try await Self.readBeside(bench, rounds: 150) { round in
-        bench.append(byteCounts: [round % 50, 300])
-        if round % 4 == 3 { bench.purge(through: bench.model.next.advanced(by: -5)) }
+    ) { fixture in
+      try await Self.readBeside(fixture, rounds: 150) { round in
+        fixture.append(byteCounts: [round % 50, 300])
+        if round % 4 == 3 { fixture.purge(through: fixture.model.next.advanced(by: -5)) }
       }
     },
   ]
@@ -52,11 +52,11 @@ extension LogStoreSuite {
 
   /// Writes while other tasks read, and compares their results with the model.
   private static func readBeside(
-    _ bench: StoreBench, rounds: Int, write: (Int) -> Void
+    _ fixture: StoreFixture, rounds: Int, write: (Int) -> Void
   ) async throws {
-    bench.append(byteCounts: [8, 8, 8, 8, 8, 8])
-    let standing = Guarded(PublishedState(model: bench.model))
-    let log = bench.log
+    fixture.append(byteCounts: [8, 8, 8, 8, 8, 8])
+    let standing = Guarded(PublishedState(model: fixture.model))
+    let log = fixture.log
     try await withThrowingTaskGroup(of: Void.self) { group in
       for reader in 0..<3 {
         group.addTask {
@@ -70,7 +70,7 @@ extension LogStoreSuite {
       for round in 0..<rounds {
         standing.withLock { $0.version += 1 }
         write(round)
-        let model = bench.model
+        let model = fixture.model
         standing.withLock { standing in
           standing.version += 1
           standing.model = model
@@ -79,7 +79,7 @@ extension LogStoreSuite {
       }
       try await group.waitForAll()
     }
-    try await bench.expectContents()
+    try await fixture.expectContents()
   }
 
   private static func read(
@@ -93,7 +93,7 @@ extension LogStoreSuite {
     let last = first + 9
     let slices: [EntrySlice]
     do throws(StorageError) {
-      slices = try await log.entries(from: first, through: last, byteLimit: StoreBench.ample)
+      slices = try await log.entries(from: first, through: last, byteLimit: StoreFixture.ample)
     } catch {
       let isQuiet = before.version % 2 == 0 && standing.withLock { $0.version } == before.version
       guard error.kind == .missing, !isQuiet else {
@@ -102,7 +102,7 @@ extension LogStoreSuite {
       }
       return
     }
-    try StoreBench.expectOrder(of: slices, from: first, through: last)
+    try StoreFixture.expectOrder(of: slices, from: first, through: last)
     let found = slices.flatMap(ModelEntry.list)
     for entry in found {
       let payload = EntryFactory.payload(of: entry.logID, byteCount: entry.payload.count)

@@ -12,22 +12,22 @@ public enum LogStoreSuite {
     StoreCase(
       "A fresh log store holds nothing but its incarnation",
       contract: "load returns what the store holds"
-    ) { bench in
-      try bench.model.expectSame(bench.loaded)
+    ) { fixture in
+      try fixture.model.expectSame(fixture.loaded)
     },
     StoreCase(
       "A fresh log has no entry to read",
       contract: "a read whose first entry was never there fails with kind missing"
-    ) { bench in
-      try await bench.expectMissing(0, because: "the log is empty")
-      try await bench.expectMissing(5, because: "the log is empty")
+    ) { fixture in
+      try await fixture.expectMissing(0, because: "the log is empty")
+      try await fixture.expectMissing(5, because: "the log is empty")
     },
     StoreCase(
       "Every fresh log store is another incarnation",
       contract: "an incarnation is a random number made together with the node's data"
-    ) { bench in
-      let other = try await bench.loadedElsewhere().incarnation
-      guard other == bench.loaded.incarnation else { return }
+    ) { fixture in
+      let other = try await fixture.loadedElsewhere().incarnation
+      guard other == fixture.loaded.incarnation else { return }
       throw ExpectationFailure(
         expected: "two incarnations of two fresh stores", found: "\(other) in both of them")
     },

@@ -13,7 +13,7 @@ extension StateMachineSuite {
     precondition(count > 0, "a recording needs commands")
     return try await self.recording {
       var histories: [[MachineRecording.Step]] = []
-      for bench in self.benches { histories.append(try await bench.history(ofFirst: count)) }
+      for fixture in self.fixtures { histories.append(try await fixture.history(ofFirst: count)) }
       return histories
     }
   }
@@ -28,7 +28,7 @@ extension StateMachineSuite {
   public func record(
     log: any LogStore, snapshots: any SnapshotStore
   ) async throws(StoreFinding) -> [UInt8] {
-    try await self.recording { [try await self.bench.history(in: log, snapshots)] }
+    try await self.recording { [try await self.fixture.history(in: log, snapshots)] }
   }
 
   /// The cases that replay the recording of an earlier build against this one.
@@ -44,7 +44,7 @@ extension StateMachineSuite {
     return names.map { restarts, name in
       StateMachineCase(name, contract: Self.unchanged) {
         for steps in try MachineRecording(bytes: recording).histories {
-          try await self.bench.replay(steps, restarts: restarts)
+          try await self.fixture.replay(steps, restarts: restarts)
         }
       }
     }

@@ -12,7 +12,7 @@ public import Raft
 /// func conforms(_ rule: StateMachineCase) async throws { try await rule.run() }
 /// ```
 public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendable>: Sendable {
-  private(set) var bench: MachineBench<Machine, State>
+  private(set) var fixture: MachineFixture<Machine, State>
 
   /// Creates a suite.
   ///
@@ -26,7 +26,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
     makingCommand: @escaping @Sendable (Int) -> Machine.Command,
     observing: @escaping @Sendable (Machine) async throws -> State
   ) {
-    self.bench = MachineBench(
+    self.fixture = MachineFixture(
       makingMachine: makingMachine, makingCommand: makingCommand, observing: observing)
   }
 
@@ -36,32 +36,33 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
   /// reject are left out. For a machine of a higher version they are repeated from that version and
   /// from the one before it.
   public var cases: [StateMachineCase] {
-    self.benches.flatMap { bench in
+    self.fixtures.flatMap { fixture in
       var suite = self
-      suite.bench = bench
+      suite.fixture = fixture
       let cases = suite.applying + suite.freezing + suite.restoring + suite.failing
-      return bench.firstVersion == 1 ? cases : cases.map { $0.from(version: bench.firstVersion) }
+      return fixture.firstVersion == 1
+        ? cases : cases.map { $0.from(version: fixture.firstVersion) }
     }
   }
 
   /// A fixture for each version that histories begin under.
-  var benches: [MachineBench<Machine, State>] {
+  var fixtures: [MachineFixture<Machine, State>] {
     Set([1, Machine.version - 1, Machine.version]).filter { $0 >= 1 }.sorted().map { version in
-      var bench = self.bench
-      bench.firstVersion = version
-      return bench
+      var fixture = self.fixture
+      fixture.firstVersion = version
+      return fixture
     }
   }
 
   private var applying: [StateMachineCase] {
-    let bench = self.bench
+    let fixture = self.fixture
     return [
       StateMachineCase(
         "Commands change the state, so that the suite sees something",
         contract: "apply changes the state; the suite's closures show it"
       ) {
-        let fresh = try await bench.observe(bench.machine(after: 0))
-        let changed = try await bench.observe(bench.machine(after: 50))
+        let fresh = try await fixture.observe(fixture.machine(after: 0))
+        let changed = try await fixture.observe(fixture.machine(after: 50))
         guard changed == fresh else { return }
         throw ExpectationFailure(
           expected: "another state after fifty commands than before", found: "the same")
@@ -69,99 +70,99 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
       StateMachineCase(
         "A single command has the same effect on every machine", contract: Self.determined
       ) {
-        let one = try await bench.observe(bench.machine(after: 1))
-        let other = try await bench.observe(bench.machine(after: 1))
+        let one = try await fixture.observe(fixture.machine(after: 1))
+        let other = try await fixture.observe(fixture.machine(after: 1))
         try expect(other, is: one, "state after one command")
       },
       StateMachineCase(
         "Many commands have the same effect on every machine", contract: Self.determined
       ) {
-        let one = try await bench.observe(bench.machine(after: 50))
-        let other = try await bench.observe(bench.machine(after: 50))
+        let one = try await fixture.observe(fixture.machine(after: 50))
+        let other = try await fixture.observe(fixture.machine(after: 50))
         try expect(other, is: one, "state after fifty commands")
       },
     ]
   }
 
   private var freezing: [StateMachineCase] {
-    let bench = self.bench
+    let fixture = self.fixture
     return [
       StateMachineCase(
         "Freezing leaves the state as it is", contract: "freeze takes the state as it is now"
       ) {
-        var machine = try await bench.machine(after: 25)
-        let before = try await bench.observe(machine)
-        _ = try await bench.snapshot(of: machine.freeze(), after: 25)
-        try expect(try await bench.observe(machine), is: before, "state after freezing")
+        var machine = try await fixture.machine(after: 25)
+        let before = try await fixture.observe(machine)
+        _ = try await fixture.snapshot(of: machine.freeze(), after: 25)
+        try expect(try await fixture.observe(machine), is: before, "state after freezing")
       },
       StateMachineCase(
         "A frozen state does not see later commands",
         contract: "the frozen state is written out while apply goes on"
       ) {
-        var machine = try await bench.machine(after: 25)
-        let before = try await bench.observe(machine)
+        var machine = try await fixture.machine(after: 25)
+        let before = try await fixture.observe(machine)
         let frozen = try await machine.freeze()
-        try await bench.apply(25..<50, to: &machine)
-        let snapshot = try await bench.snapshot(of: frozen, after: 25)
-        let restored = try await bench.machine(restoredFrom: snapshot)
+        try await fixture.apply(25..<50, to: &machine)
+        let snapshot = try await fixture.snapshot(of: frozen, after: 25)
+        let restored = try await fixture.machine(restoredFrom: snapshot)
         try expect(
-          try await bench.observe(restored), is: before, "state restored from what was frozen")
+          try await fixture.observe(restored), is: before, "state restored from what was frozen")
       },
     ]
   }
 
   private var restoring: [StateMachineCase] {
-    let bench = self.bench
+    let fixture = self.fixture
     return [
       StateMachineCase(
         "A snapshot restores the state on another machine", contract: Self.replaced
-      ) { try await bench.expectRestored(after: 50) },
+      ) { try await fixture.expectRestored(after: 50) },
       StateMachineCase(
         "A snapshot of the first state restores that state", contract: Self.replaced
-      ) { try await bench.expectRestored(after: 0) },
+      ) { try await fixture.expectRestored(after: 0) },
       StateMachineCase(
         "Restoring leaves nothing of the state before", contract: Self.replaced
       ) {
-        var source = try await bench.machine(after: 1)
-        let snapshot = try await bench.snapshot(of: source.freeze(), after: 1)
-        var machine = try await bench.machine(after: 50)
+        var source = try await fixture.machine(after: 1)
+        let snapshot = try await fixture.snapshot(of: source.freeze(), after: 1)
+        var machine = try await fixture.machine(after: 50)
         try await machine.restore(from: snapshot.meta, reading: snapshot.read())
         try expect(
-          try await bench.observe(machine), is: try await bench.observe(source),
+          try await fixture.observe(machine), is: try await fixture.observe(source),
           "state of a machine that had another one")
       },
       StateMachineCase(
         "A restored machine goes on like the one that was frozen", contract: Self.determined
       ) {
-        var source = try await bench.machine(after: 25)
-        let snapshot = try await bench.snapshot(of: source.freeze(), after: 25)
-        var restored = try await bench.machine(restoredFrom: snapshot)
-        try await bench.apply(25..<50, to: &source)
-        try await bench.apply(25..<50, to: &restored)
+        var source = try await fixture.machine(after: 25)
+        let snapshot = try await fixture.snapshot(of: source.freeze(), after: 25)
+        var restored = try await fixture.machine(restoredFrom: snapshot)
+        try await fixture.apply(25..<50, to: &source)
+        try await fixture.apply(25..<50, to: &restored)
         try expect(
-          try await bench.observe(restored), is: try await bench.observe(source),
+          try await fixture.observe(restored), is: try await fixture.observe(source),
           "state after 25 more commands")
       },
       StateMachineCase(
         "Content is understood in pieces of any size",
         contract: "a reader gives the content piece by piece, cut anywhere"
       ) {
-        for size in [1, 7, 1 << 30] { try await bench.expectRestored(after: 50, by: size) }
+        for size in [1, 7, 1 << 30] { try await fixture.expectRestored(after: 50, by: size) }
       },
     ]
   }
 
   private var failing: [StateMachineCase] {
-    let bench = self.bench
+    let fixture = self.fixture
     return [
       StateMachineCase(
         "Restoring from content that breaks off fails",
         contract: "an error of the reader is an error of restore"
       ) {
-        var source = try await bench.machine(after: 50)
-        let content = try await bench.content(of: source.freeze(), after: 50)
+        var source = try await fixture.machine(after: 50)
+        let content = try await fixture.content(of: source.freeze(), after: 50)
         let reader = BreakingReader(content.bytes)
-        var machine = try await bench.machine(after: 0)
+        var machine = try await fixture.machine(after: 0)
         do {
           try await machine.restore(from: content.meta, reading: reader)
         } catch {
@@ -175,7 +176,7 @@ public struct StateMachineSuite<Machine: StateMachine, State: Equatable & Sendab
         "Writing to a sink that refuses fails",
         contract: "an error of the sink is an error of write; the snapshot is abandoned"
       ) {
-        var machine = try await bench.machine(after: 50)
+        var machine = try await fixture.machine(after: 50)
         let frozen = try await machine.freeze()
         let writer = RejectingWriter()
         do {

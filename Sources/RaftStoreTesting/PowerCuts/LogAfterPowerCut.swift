@@ -17,8 +17,8 @@ struct LogAfterPowerCut {
     var next = self.stored.purged.nextIndex
     while next <= last.index {
       let slices = try await log.entries(
-        from: next, through: last.index, byteLimit: StoreBench.ample)
-      try StoreBench.expectOrder(of: slices, from: next, through: last.index)
+        from: next, through: last.index, byteLimit: StoreFixture.ample)
+      try StoreFixture.expectOrder(of: slices, from: next, through: last.index)
       for slice in slices { self.entries += ModelEntry.list(slice) }
       next = slices[slices.count - 1].last.next
     }

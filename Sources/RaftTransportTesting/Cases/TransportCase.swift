@@ -15,14 +15,14 @@ public struct TransportCase: Sendable, Identifiable {
   /// The part of the contract with this rule.
   public let contract: String
 
-  private let body: @Sendable (TransportBench) async throws -> Void
+  private let body: @Sendable (TransportFixture) async throws -> Void
 
   /// The name.
   public var id: String { self.name }
 
   init(
     _ name: String, contract: String,
-    body: @escaping @Sendable (TransportBench) async throws -> Void
+    body: @escaping @Sendable (TransportFixture) async throws -> Void
   ) {
     self.name = name
     self.contract = contract
@@ -41,16 +41,16 @@ public struct TransportCase: Sendable, Identifiable {
   ) async throws(TransportFinding) {
     do {
       let network = try await factory.makeNetwork()
-      let bench = TransportBench(of: factory, in: network, waitingAtMost: limit)
+      let fixture = TransportFixture(of: factory, in: network, waitingAtMost: limit)
       do {
-        try await self.body(bench)
+        try await self.body(fixture)
       } catch {
-        await bench.close()
+        await fixture.close()
         // The finding of the case is more important than an error of this call.
         try? await factory.removeNetwork(network)
         throw error
       }
-      await bench.close()
+      await fixture.close()
       try await factory.removeNetwork(network)
     } catch {
       throw TransportFinding(

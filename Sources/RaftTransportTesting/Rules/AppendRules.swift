@@ -21,16 +21,16 @@ enum AppendRules {
 
   private static let entries = TransportCase(
     "An append arrives unchanged", contract: MessageRules.unchanged
-  ) { bench in
-    let own = try await bench.server(1)
-    let peer = try await bench.server(2)
+  ) { fixture in
+    let own = try await fixture.server(1)
+    let peer = try await fixture.server(2)
     for contact in Samples.contacts {
       let connection = own.connection(to: peer)
       let first = Samples.append([Samples.entries(from: 0, [[1]])], contact: contact, session: 1)
       for request in [Samples.append(Self.mixed, contact: contact), first] {
         try await Self.exchange(
           request, AppendResponse(outcome: .matched(through: request.entries.last?.lastLogID)),
-          over: connection, to: peer, on: bench)
+          over: connection, to: peer, on: fixture)
       }
       connection.close()
     }
@@ -38,8 +38,8 @@ enum AppendRules {
 
   private static let responses = TransportCase(
     "Each answer to an append arrives unchanged", contract: MessageRules.unchanged
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     let request = Samples.append([Samples.entries(from: 30, [[1], [2]])])
     let end = request.entries.last?.lastLogID
     let previous = request.header.previous
@@ -58,68 +58,68 @@ enum AppendRules {
       AppendResponse(outcome: .higherVote(higher), digest: StateDigest(index: 0, value: 1)),
     ]
     for response in responses {
-      try await Self.exchange(request, response, over: connection, to: peer, on: bench)
+      try await Self.exchange(request, response, over: connection, to: peer, on: fixture)
     }
   }
 
   private static let heartbeats = TransportCase(
     "A heartbeat arrives unchanged", contract: MessageRules.unchanged
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     var probe = Samples.append([])
     probe.header = AppendHeader(
       vote: Samples.vote, previous: nil, committed: nil, promise: 0, session: 0)
     for request in [Samples.append([]), probe] {
       let response = AppendResponse(outcome: .matched(through: request.header.previous))
-      try await Self.exchange(request, response, over: connection, to: peer, on: bench)
+      try await Self.exchange(request, response, over: connection, to: peer, on: fixture)
     }
   }
 
   private static let large = TransportCase(
     "A large append arrives unchanged", contract: MessageRules.unchanged
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    let byteCount = min(bench.commandBytesMax ?? .max, 1 << 20)
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
+    let byteCount = min(fixture.commandBytesMax ?? .max, 1 << 20)
     let request = Samples.append([Samples.entries(from: 1, [Samples.content(byteCount)])])
     try await Self.exchange(
       request, AppendResponse(outcome: .matched(through: request.entries.last?.lastLogID)),
-      over: connection, to: peer, on: bench)
+      over: connection, to: peer, on: fixture)
   }
 
   private static let limit = TransportCase(
     "An append above the limit is refused as too large, and harms no other message",
     contract: "tooLarge: the message exceeds a limit; the node sends fewer entries"
-  ) { bench in
-    guard let bytesMax = bench.commandBytesMax else { return }
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    guard let bytesMax = fixture.commandBytesMax else { return }
+    let (connection, peer) = try await fixture.pair()
     let responding = peer.respondToAll { $0.succeed() }
     defer { responding.cancel() }
     let tooLarge = Samples.append([
       Samples.entries(from: 1, [[UInt8](repeating: 7, count: 2 * bytesMax)])
     ])
     for _ in 0..<2 {
-      let call = bench.call("an append above the limit") { () async throws(TransportError) in
-        try await connection.append(tooLarge, within: bench.timeout)
+      let call = fixture.call("an append above the limit") { () async throws(TransportError) in
+        try await connection.append(tooLarge, within: fixture.timeout)
       }
       let error = try await call.failure(because: "it has twice the largest length")
       guard case .tooLarge = error else {
         throw ExpectationFailure(expected: "the error tooLarge", error: error)
       }
       if let connection = connection as? any AppendStreaming {
-        try await Self.expectStreamRejects(tooLarge, over: connection, on: bench)
+        try await Self.expectStreamRejects(tooLarge, over: connection, on: fixture)
       }
       for kind in [MessageKind.append, .heartbeat, .vote] {
-        _ = try await bench.call(kind, over: connection).response()
+        _ = try await fixture.call(kind, over: connection).response()
       }
     }
   }
 
   private static func expectStreamRejects(
-    _ tooLarge: AppendRequest, over connection: any AppendStreaming, on bench: TransportBench
+    _ tooLarge: AppendRequest, over connection: any AppendStreaming, on fixture: TransportFixture
   ) async throws {
     let replies = Inbox<Result<AppendResponse, TransportError>>()
     connection.stream(tooLarge, reply: AppendReply { replies.add($0) })
-    let reply = await replies.next(within: bench.timeout)
+    let reply = await replies.next(within: fixture.timeout)
     guard case .failure(.tooLarge)? = reply else {
       throw ExpectationFailure(
         expected: "the error tooLarge of a streamed append",
@@ -130,11 +130,11 @@ enum AppendRules {
   /// Sends an append, and compares what arrives on both sides.
   private static func exchange(
     _ request: AppendRequest, _ response: AppendResponse, over connection: any PeerConnection,
-    to peer: TestServer, on bench: TransportBench
+    to peer: TestServer, on fixture: TransportFixture
   ) async throws {
     let name = request.entries.isEmpty ? "a heartbeat" : "an append"
-    let call = bench.call(name) { () async throws(TransportError) in
-      try await connection.append(request, within: bench.timeout)
+    let call = fixture.call(name) { () async throws(TransportError) in
+      try await connection.append(request, within: fixture.timeout)
     }
     let arrival = try await peer.next(of: call)
     guard case .append(let arrived, let reply) = arrival else {

@@ -19,11 +19,11 @@ enum ErrorRules {
   private static let rejections = TransportCase(
     "The refusal of a message reaches the sender as the node gave it",
     contract: "rejected: pass on the ContactRefusal unchanged"
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    for kind in try await bench.kinds(over: connection, to: peer) {
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
+    for kind in try await fixture.kinds(over: connection, to: peer) {
       for rejection in Self.all {
-        let call = bench.call(kind, over: connection)
+        let call = fixture.call(kind, over: connection)
         try await peer.next(of: call).fail(.refused(rejection))
         let error = try await call.failure(because: "the node rejected it")
         try expect(error, is: .refused(rejection), "error of \(kind.name)")
@@ -34,12 +34,12 @@ enum ErrorRules {
   private static let failures = TransportCase(
     "Another error of the node reaches the sender as one of the peer",
     contract: "remote: the peer returned another RequestError"
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     let errors: [RequestError] = [.busy, .malformed, .stopped(.shutdown)]
-    for kind in try await bench.kinds(over: connection, to: peer) {
+    for kind in try await fixture.kinds(over: connection, to: peer) {
       for response in errors {
-        let call = bench.call(kind, over: connection)
+        let call = fixture.call(kind, over: connection)
         try await peer.next(of: call).fail(response)
         let error = try await call.failure(because: "the node responded with \(response)")
         guard case .remote = error else {
@@ -54,14 +54,14 @@ enum ErrorRules {
   private static let down = TransportCase(
     "A peer that is down is neither unknown to this kind of message nor answering it",
     contract: "Never throw unsupported for a peer that is down: it counts as consent to a pre-vote"
-  ) { bench in
-    let own = try await bench.server(1)
-    let peer = try await bench.server(2)
+  ) { fixture in
+    let own = try await fixture.server(1)
+    let peer = try await fixture.server(2)
     let connection = own.connection(to: peer)
-    let kinds = try await bench.kinds(over: connection, to: peer)
-    await bench.stop(peer)
+    let kinds = try await fixture.kinds(over: connection, to: peer)
+    await fixture.stop(peer)
     for connection in [connection, own.connection(to: peer)] {
-      let calls = kinds.map { bench.call($0, over: connection, within: .seconds(1)) }
+      let calls = kinds.map { fixture.call($0, over: connection, within: .seconds(1)) }
       for (kind, call) in zip(kinds, calls) {
         let error = try await call.failure(because: "the peer is down")
         switch error {

@@ -10,17 +10,17 @@ enum IndependenceRules {
 
   private static let ownResponses = TransportCase(
     "Concurrent calls get their own answers", contract: Self.beside
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     @Sendable func vote(_ term: UInt64) -> Vote {
       Vote(leader: LeaderID(term: Term(term), node: 1), isCommitted: false)
     }
     let terms: ClosedRange<UInt64> = 1...8
     let calls = terms.map { term in
-      bench.call("a vote request") { () async throws(TransportError) in
+      fixture.call("a vote request") { () async throws(TransportError) in
         try await connection.vote(
           VoteRequest(vote: vote(term), lastLogID: nil), contact: Samples.contact,
-          within: bench.timeout)
+          within: fixture.timeout)
       }
     }
     var responses: [(Vote, PendingResponse<VoteResponse>)] = []
@@ -42,15 +42,15 @@ enum IndependenceRules {
   private static let besideAppend = TransportCase(
     "Heartbeats and votes do not wait for an append that the peer is still storing",
     contract: Self.beside
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    let byteCount = min(bench.commandBytesMax ?? .max, 1 << 20)
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
+    let byteCount = min(fixture.commandBytesMax ?? .max, 1 << 20)
     let request = Samples.append([Samples.entries(from: 1, [Samples.content(byteCount)])])
-    let append = bench.call("an append") { () async throws(TransportError) in
-      try await connection.append(request, within: bench.timeout * 4)
+    let append = fixture.call("an append") { () async throws(TransportError) in
+      try await connection.append(request, within: fixture.timeout * 4)
     }
     let stored = try await peer.next(of: append)
-    try await Self.expectSignals(over: connection, to: peer, on: bench)
+    try await Self.expectSignals(over: connection, to: peer, on: fixture)
     stored.succeed()
     _ = try await append.response()
   }
@@ -58,43 +58,43 @@ enum IndependenceRules {
   private static let besideSnapshot = TransportCase(
     "Heartbeats, votes and appends do not wait for a snapshot that is under way",
     contract: Self.beside
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     let content = Samples.content(3 << 20)
     let request = Samples.snapshot(content)
-    let snapshot = bench.call("a snapshot") { () async throws(TransportError) in
-      try await connection.installSnapshot(request, within: bench.timeout * 4)
+    let snapshot = fixture.call("a snapshot") { () async throws(TransportError) in
+      try await connection.installSnapshot(request, within: fixture.timeout * 4)
     }
     let arrival = try await peer.next(of: snapshot)
     guard case .snapshot(let arrived, _) = arrival else {
       throw arrival.unexpected(insteadOf: snapshot.name)
     }
     // The peer has not begun to read the content.
-    try await Self.expectSignals(over: connection, to: peer, on: bench)
-    try await Self.expectResponse(to: .append, over: connection, at: peer, on: bench)
-    let received = try await arrived.content.content(waitingAtMost: bench.timeout)
+    try await Self.expectSignals(over: connection, to: peer, on: fixture)
+    try await Self.expectResponse(to: .append, over: connection, at: peer, on: fixture)
+    let received = try await arrived.content.content(waitingAtMost: fixture.timeout)
     guard received == content else {
       throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
     }
     // Nor has it installed the snapshot.
-    try await Self.expectSignals(over: connection, to: peer, on: bench)
+    try await Self.expectSignals(over: connection, to: peer, on: fixture)
     arrival.succeed()
     _ = try await snapshot.response()
   }
 
   private static func expectSignals(
-    over connection: any PeerConnection, to peer: TestServer, on bench: TransportBench
+    over connection: any PeerConnection, to peer: TestServer, on fixture: TransportFixture
   ) async throws {
     for kind in [MessageKind.heartbeat, .vote] {
-      try await Self.expectResponse(to: kind, over: connection, at: peer, on: bench)
+      try await Self.expectResponse(to: kind, over: connection, at: peer, on: fixture)
     }
   }
 
   private static func expectResponse(
     to kind: MessageKind, over connection: any PeerConnection, at peer: TestServer,
-    on bench: TransportBench
+    on fixture: TransportFixture
   ) async throws {
-    let call = bench.call(kind, over: connection)
+    let call = fixture.call(kind, over: connection)
     let arrival = try await peer.next(of: call)
     guard arrival.kind == kind.name else { throw arrival.unexpected(insteadOf: kind.name) }
     arrival.succeed()
@@ -104,20 +104,20 @@ enum IndependenceRules {
   private static let members = TransportCase(
     "Each member gets its own messages",
     contract: "A connection leads to the member it was made for"
-  ) { bench in
-    let own = try await bench.server(1)
-    let peers = [try await bench.server(2), try await bench.server(3)]
+  ) { fixture in
+    let own = try await fixture.server(1)
+    let peers = [try await fixture.server(2), try await fixture.server(3)]
     let connections = peers.map { own.connection(to: $0) }
     for _ in 0..<2 {
       for (connection, peer) in zip(connections, peers) {
-        try await Self.expectResponse(to: .vote, over: connection, at: peer, on: bench)
+        try await Self.expectResponse(to: .vote, over: connection, at: peer, on: fixture)
         for other in peers { try expect(other.arrivalCount, is: 0, "further messages") }
       }
     }
     // The way back, in the peer's name: a transport may know who sends.
     let back = peers[0].connection(to: own)
-    let timeout = bench.timeout
-    let call = bench.call("a vote request") { () async throws(TransportError) in
+    let timeout = fixture.timeout
+    let call = fixture.call("a vote request") { () async throws(TransportError) in
       try await back.vote(
         VoteRequest(vote: Samples.vote.uncommitted, lastLogID: Samples.position(3)),
         contact: Contact(cluster: nil, sender: 2, receiver: 1), within: timeout)

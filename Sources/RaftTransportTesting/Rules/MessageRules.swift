@@ -23,15 +23,15 @@ enum MessageRules {
 
   private static let votes = TransportCase(
     "A vote request and its answer arrive unchanged", contract: Self.unchanged
-  ) { bench in
-    let own = try await bench.server(1)
-    let peer = try await bench.server(2)
+  ) { fixture in
+    let own = try await fixture.server(1)
+    let peer = try await fixture.server(2)
     // A transport may send what does not change in a header once for each connection.
     for contact in Samples.contacts {
       let connection = own.connection(to: peer)
       for (request, response) in zip(Self.voteRequests, Self.voteResponses) {
-        let call = bench.call("a vote request") { () async throws(TransportError) in
-          try await connection.vote(request, contact: contact, within: bench.timeout)
+        let call = fixture.call("a vote request") { () async throws(TransportError) in
+          try await connection.vote(request, contact: contact, within: fixture.timeout)
         }
         let arrival = try await peer.next(of: call)
         guard case .vote(let arrived, let header, let reply) = arrival else {
@@ -49,12 +49,12 @@ enum MessageRules {
   private static let preVotes = TransportCase(
     "A pre-vote request and its answer arrive unchanged, if the transport has pre-votes",
     contract: Self.unchanged
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard try await bench.kinds(over: connection, to: peer).contains(.preVote) else { return }
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
+    guard try await fixture.kinds(over: connection, to: peer).contains(.preVote) else { return }
     for (request, response) in zip(Self.voteRequests, Self.voteResponses) {
-      let call = bench.call("a pre-vote request") { () async throws(TransportError) in
-        try await connection.preVote(request, contact: Samples.contact, within: bench.timeout)
+      let call = fixture.call("a pre-vote request") { () async throws(TransportError) in
+        try await connection.preVote(request, contact: Samples.contact, within: fixture.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .preVote(let arrived, let header, let reply) = arrival else {
@@ -69,8 +69,8 @@ enum MessageRules {
 
   private static let transfers = TransportCase(
     "A transfer request and its answer arrive unchanged", contract: Self.unchanged
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     let other = Vote(leader: Samples.earlier, isCommitted: false)
     let exchanges: [(TransferRequest, TransferResponse)] = [
       (TransferRequest(from: Samples.vote, to: 2, lastLogID: Samples.position(9)), .accepted),
@@ -84,9 +84,9 @@ enum MessageRules {
       ),
     ]
     for (request, response) in exchanges {
-      let call = bench.call("a transfer request") { () async throws(TransportError) in
+      let call = fixture.call("a transfer request") { () async throws(TransportError) in
         try await connection.transferLeadership(
-          request, contact: Samples.contact, within: bench.timeout)
+          request, contact: Samples.contact, within: fixture.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .transfer(let arrived, let header, let reply) = arrival else {
@@ -102,17 +102,17 @@ enum MessageRules {
   private static let reads = TransportCase(
     "The question for a read and its answer arrive unchanged, if the transport has it",
     contract: Self.unchanged
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    guard try await bench.kinds(over: connection, to: peer).contains(.readBarrier) else { return }
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
+    guard try await fixture.kinds(over: connection, to: peer).contains(.readBarrier) else { return }
     let exchanges: [(Bool, ReadBarrierResponse)] = [
       (true, .granted(Samples.position(77))), (false, .notLeader(Samples.vote)),
       (false, .unconfirmed),
     ]
     for (acceptsLease, response) in exchanges {
       let request = ReadBarrierRequest(acceptsLease: acceptsLease)
-      let call = bench.call("the question for a read") { () async throws(TransportError) in
-        try await connection.readBarrier(request, contact: Samples.contact, within: bench.timeout)
+      let call = fixture.call("the question for a read") { () async throws(TransportError) in
+        try await connection.readBarrier(request, contact: Samples.contact, within: fixture.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .readBarrier(let arrived, let header, let reply) = arrival else {

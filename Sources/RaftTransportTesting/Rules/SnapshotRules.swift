@@ -7,16 +7,16 @@ enum SnapshotRules {
 
   private static let whole = TransportCase(
     "A snapshot arrives whole, with its description", contract: MessageRules.unchanged
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     let response = SnapshotResponse(vote: Samples.vote, incarnation: Incarnation(.max))
     let contents: [([UInt8], SnapshotMeta.Form)] = [
       (Samples.content(3 << 20 | 1), .data), ([5], .handle), ([], .withheld),
     ]
     for (content, form) in contents {
       let request = Samples.snapshot(content, form: form)
-      let call = bench.call("a snapshot") { () async throws(TransportError) in
-        try await connection.installSnapshot(request, within: bench.timeout)
+      let call = fixture.call("a snapshot") { () async throws(TransportError) in
+        try await connection.installSnapshot(request, within: fixture.timeout)
       }
       let arrival = try await peer.next(of: call)
       guard case .snapshot(let arrived, let reply) = arrival else {
@@ -25,7 +25,7 @@ enum SnapshotRules {
       try expect(arrived.contact, is: request.contact, "header of the snapshot")
       try expect(arrived.vote, is: request.vote, "vote of the snapshot")
       try expect(arrived.snapshot, is: request.snapshot, "description of the snapshot")
-      let received = try await arrived.content.content(waitingAtMost: bench.timeout)
+      let received = try await arrived.content.content(waitingAtMost: fixture.timeout)
       try expect(received.count, is: content.count, "bytes of the snapshot")
       guard received == content else {
         throw ExpectationFailure(expected: "the content that was sent", found: "other bytes")
@@ -38,8 +38,8 @@ enum SnapshotRules {
   private static let broken = TransportCase(
     "A snapshot whose content cannot be read to its end is not answered as installed",
     contract: "Never invent a response"
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     var request = Samples.snapshot(Samples.content(300_000))
     request.content = BreakingReader([1, 2, 3, 4, 5, 6])
     let broken = request
@@ -47,7 +47,7 @@ enum SnapshotRules {
       guard case .snapshot(let request, let response) = arrival else { return }
       // As a node does: what breaks off is not installed.
       Task {
-        let content = try? await request.content.content(waitingAtMost: bench.timeout)
+        let content = try? await request.content.content(waitingAtMost: fixture.timeout)
         response(
           content?.count == 300_000
             ? .success(SnapshotResponse(vote: Samples.vote))
@@ -55,7 +55,7 @@ enum SnapshotRules {
       }
     }
     defer { installing.cancel() }
-    let call = bench.call("a snapshot") { () async throws(TransportError) in
+    let call = fixture.call("a snapshot") { () async throws(TransportError) in
       try await connection.installSnapshot(broken, within: .seconds(1))
     }
     _ = try await call.failure(because: "the content cannot be read")

@@ -19,13 +19,13 @@ enum StreamRules {
   private static func rule(
     _ name: String, contract: String,
     body:
-      @escaping @Sendable (TransportBench, any AppendStreaming, TestServer, Inbox<Reply>)
+      @escaping @Sendable (TransportFixture, any AppendStreaming, TestServer, Inbox<Reply>)
       async throws -> Void
   ) -> TransportCase {
-    TransportCase(name, contract: contract) { bench in
-      let (connection, peer) = try await bench.pair()
+    TransportCase(name, contract: contract) { fixture in
+      let (connection, peer) = try await fixture.pair()
       guard let connection = connection as? any AppendStreaming else { return }
-      try await body(bench, connection, peer, Inbox())
+      try await body(fixture, connection, peer, Inbox())
     }
   }
 
@@ -45,9 +45,9 @@ enum StreamRules {
 
   private static let order = Self.rule(
     "Streamed appends arrive in the order of the calls", contract: Self.orderly
-  ) { bench, connection, peer, replies in
+  ) { fixture, connection, peer, replies in
     let count = 200
-    try await Self.stream(0..<count, over: connection, replies, on: bench)
+    try await Self.stream(0..<count, over: connection, replies, on: fixture)
     for number in 0..<count {
       let arrival = try await peer.next("append \(number)")
       guard case .append(let request, let response) = arrival else {
@@ -56,14 +56,14 @@ enum StreamRules {
       try expect(request.header.session, is: UInt64(number), "number of the next append")
       response(.success(Self.response(to: number)))
     }
-    try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: bench)
+    try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: fixture)
   }
 
   private static let ownResponses = Self.rule(
     "Each streamed append gets its own answer, exactly once", contract: Self.once
-  ) { bench, connection, peer, replies in
+  ) { fixture, connection, peer, replies in
     let count = 5
-    try await Self.stream(0..<count, over: connection, replies, on: bench)
+    try await Self.stream(0..<count, over: connection, replies, on: fixture)
     // The transport may send the next append only when one has its response.
     var held: [(Int, PendingResponse<AppendResponse>)] = []
     var responded = 0
@@ -80,15 +80,15 @@ enum StreamRules {
         responded += 1
       }
     }
-    try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: bench)
+    try await Self.expectReplies(count, in: replies, over: connection, to: peer, on: fixture)
   }
 
   private static let failures = Self.rule(
     "A streamed append to a peer that is down fails, exactly once", contract: Self.once
-  ) { bench, connection, peer, replies in
-    await bench.stop(peer)
-    try await Self.stream(1..<2, over: connection, replies, on: bench)
-    guard let reply = await replies.next(within: bench.timeout) else {
+  ) { fixture, connection, peer, replies in
+    await fixture.stop(peer)
+    try await Self.stream(1..<2, over: connection, replies, on: fixture)
+    guard let reply = await replies.next(within: fixture.timeout) else {
       throw ExpectationFailure(expected: "a failure of the append", found: "no reply")
     }
     if case .success(let response) = reply.result {
@@ -101,11 +101,11 @@ enum StreamRules {
   private static let rejections = Self.rule(
     "The refusal of a streamed append reaches the sender as the node gave it",
     contract: "rejected: pass on the ContactRefusal unchanged"
-  ) { bench, connection, peer, replies in
+  ) { fixture, connection, peer, replies in
     let rejection = ContactRefusal.wrongNode(meant: 2, reached: 9)
-    try await Self.stream(0..<1, over: connection, replies, on: bench)
+    try await Self.stream(0..<1, over: connection, replies, on: fixture)
     try await peer.next("an append").fail(.refused(rejection))
-    guard case .failure(let error)? = await replies.next(within: bench.timeout)?.result else {
+    guard case .failure(let error)? = await replies.next(within: fixture.timeout)?.result else {
       throw ExpectationFailure(expected: "the rejection", found: "no failure")
     }
     try expect(error, is: .refused(rejection), "error of the append")
@@ -114,8 +114,8 @@ enum StreamRules {
   private static let heartbeats = Self.rule(
     "Streamed heartbeats do not wait for a streamed append that the peer is still storing",
     contract: "Heartbeats must not wait for appends"
-  ) { bench, connection, peer, replies in
-    try await Self.stream(0..<1, over: connection, replies, on: bench)
+  ) { fixture, connection, peer, replies in
+    try await Self.stream(0..<1, over: connection, replies, on: fixture)
     let stored = try await peer.next("an append")
     for number in 1...3 {
       connection.stream(Samples.append([]), reply: AppendReply { replies.add((number, $0)) })
@@ -125,25 +125,25 @@ enum StreamRules {
       }
       arrival.succeed()
       try expect(
-        await replies.next(within: bench.timeout)?.number, is: number, "number of the next reply")
+        await replies.next(within: fixture.timeout)?.number, is: number, "number of the next reply")
     }
     stored.succeed()
     try expect(
-      await replies.next(within: bench.timeout)?.number, is: 0, "number of the last reply")
+      await replies.next(within: fixture.timeout)?.number, is: 0, "number of the last reply")
   }
 
   private static let closing = Self.rule(
     "Streamed appends get one reply also when the connection closes, and later ones fail",
     contract: Self.once
-  ) { bench, connection, peer, replies in
-    try await Self.stream(0..<1, over: connection, replies, on: bench)
+  ) { fixture, connection, peer, replies in
+    try await Self.stream(0..<1, over: connection, replies, on: fixture)
     let stored = try await peer.next("an append")
     connection.close()
     stored.succeed()
-    try await Self.stream(1..<2, over: connection, replies, on: bench)
+    try await Self.stream(1..<2, over: connection, replies, on: fixture)
     var missing: Set = [0, 1]
     while !missing.isEmpty {
-      guard let reply = await replies.next(within: bench.timeout) else {
+      guard let reply = await replies.next(within: fixture.timeout) else {
         throw ExpectationFailure(
           expected: "a reply for each append", found: "none for \(missing.sorted())")
       }
@@ -163,9 +163,9 @@ enum StreamRules {
   /// Streams appends with these numbers; throws a deviation if that waits for the peer.
   private static func stream(
     _ numbers: Range<Int>, over connection: any AppendStreaming, _ replies: Inbox<Reply>,
-    on bench: TransportBench
+    on fixture: TransportFixture
   ) async throws {
-    let call = bench.call("the call of stream, which must return quickly") {
+    let call = fixture.call("the call of stream, which must return quickly") {
       () async throws(TransportError) in
       for number in numbers {
         connection.stream(Self.append(number), reply: AppendReply { replies.add((number, $0)) })
@@ -177,11 +177,11 @@ enum StreamRules {
   /// Expects one reply for each append, and no more until a later message has its response.
   private static func expectReplies(
     _ count: Int, in replies: Inbox<Reply>, over connection: any AppendStreaming,
-    to peer: TestServer, on bench: TransportBench
+    to peer: TestServer, on fixture: TransportFixture
   ) async throws {
     var missing = Set(0..<count)
     for _ in 0..<count {
-      guard let reply = await replies.next(within: bench.timeout) else {
+      guard let reply = await replies.next(within: fixture.timeout) else {
         throw ExpectationFailure(
           expected: "a reply for each of \(count) appends",
           found: "none for \(missing.sorted().prefix(10))")
@@ -198,7 +198,7 @@ enum StreamRules {
           expected: "the response to append \(reply.number)", error: error)
       }
     }
-    let call = bench.call(.append, over: connection)
+    let call = fixture.call(.append, over: connection)
     try await peer.next(of: call).succeed()
     _ = try await call.response()
     try expect(replies.count, is: 0, "further replies")

@@ -12,18 +12,18 @@ enum TimeRules {
 
   private static let silence = TransportCase(
     "A call ends within its time limit if the peer does not answer", contract: Self.inTime
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
-    let kinds = try await bench.kinds(over: connection, to: peer)
-    let errors = try await Self.errors(of: kinds, over: connection, on: bench)
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
+    let kinds = try await fixture.kinds(over: connection, to: peer)
+    let errors = try await Self.errors(of: kinds, over: connection, on: fixture)
     try await Self.expectTruth(in: errors, at: peer)
   }
 
   /// Sends a message of each kind at the same time, and returns how they fail.
   private static func errors(
-    of kinds: [MessageKind], over connection: any PeerConnection, on bench: TransportBench
+    of kinds: [MessageKind], over connection: any PeerConnection, on fixture: TransportFixture
   ) async throws -> [MessageKind: TransportError] {
-    let calls = kinds.map { bench.call($0, over: connection, within: Self.limit) }
+    let calls = kinds.map { fixture.call($0, over: connection, within: Self.limit) }
     var errors: [MessageKind: TransportError] = [:]
     for (kind, call) in zip(kinds, calls) {
       let error = try await call.failure(because: "no response comes")
@@ -57,16 +57,16 @@ enum TimeRules {
   private static let lateResponses = TransportCase(
     "An answer that comes too late is not taken for that to a later message",
     contract: Self.inTime
-  ) { bench in
-    let (connection, peer) = try await bench.pair()
+  ) { fixture in
+    let (connection, peer) = try await fixture.pair()
     func ask(_ term: UInt64, within limit: Duration) -> Call<VoteResponse> {
       let vote = Vote(leader: LeaderID(term: Term(term), node: 1), isCommitted: false)
-      return bench.call("a vote request") { () async throws(TransportError) in
+      return fixture.call("a vote request") { () async throws(TransportError) in
         try await connection.vote(
           VoteRequest(vote: vote, lastLogID: nil), contact: Samples.contact, within: limit)
       }
     }
-    let end = ContinuousClock.now + bench.timeout
+    let end = ContinuousClock.now + fixture.timeout
     var late: ReceivedMessage?
     while late == nil, ContinuousClock.now < end {
       // On a busy machine the time may be over before the message leaves.
@@ -81,7 +81,7 @@ enum TimeRules {
     let second = ask(2, within: .seconds(1))
     late.succeed()
     _ = try await second.failure(because: "only an earlier request got a response")
-    let third = ask(3, within: bench.timeout)
+    let third = ask(3, within: fixture.timeout)
     while true {
       let arrival = try await peer.next(of: third)
       guard case .vote(let request, _, let response) = arrival else {
@@ -98,27 +98,27 @@ enum TimeRules {
   private static let cut = TransportCase(
     "A call ends within its time limit while the link is cut, and messages arrive again after it",
     contract: Self.inTime
-  ) { bench in
-    guard let setCut = bench.setCut else { return }
-    let (connection, peer) = try await bench.pair()
-    let kinds = try await bench.kinds(over: connection, to: peer)
+  ) { fixture in
+    guard let setCut = fixture.setCut else { return }
+    let (connection, peer) = try await fixture.pair()
+    let kinds = try await fixture.kinds(over: connection, to: peer)
     for kind in kinds {
-      let call = bench.call(kind, over: connection)
+      let call = fixture.call(kind, over: connection)
       try await peer.next(of: call).succeed()
       _ = try await call.response()
     }
     try await setCut(true)
-    let errors = try await Self.errors(of: kinds, over: connection, on: bench)
+    let errors = try await Self.errors(of: kinds, over: connection, on: fixture)
     try await setCut(false)
     // What was sent may arrive late.
     try await Self.expectTruth(in: errors, at: peer)
     let responding = peer.respondToAll { $0.succeed() }
     defer { responding.cancel() }
-    for kind in kinds { try await bench.succeed(kind, over: connection) }
+    for kind in kinds { try await fixture.succeed(kind, over: connection) }
   }
 }
 
-extension TransportBench {
+extension TransportFixture {
   /// Sends messages until one succeeds: a connection may need some attempts after a failure.
   func succeed(_ kind: MessageKind, over connection: any PeerConnection) async throws {
     let end = ContinuousClock.now + self.timeout

@@ -3,7 +3,7 @@ import RaftConcurrency
 internal import RaftMemoryStore
 
 /// Creates machines of one type, applies commands to them and takes snapshots.
-struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendable {
+struct MachineFixture<Machine: StateMachine, State: Equatable & Sendable>: Sendable {
   let makingMachine: @Sendable () async throws -> Machine
   let makingCommand: @Sendable (Int) -> Machine.Command
   let observing: @Sendable (Machine) async throws -> State
@@ -76,7 +76,7 @@ struct MachineBench<Machine: StateMachine, State: Equatable & Sendable>: Sendabl
     of frozen: any FrozenState, after count: Int
   ) async throws -> (meta: SnapshotMeta, bytes: [UInt8]) {
     let snapshot = try await self.snapshot(of: frozen, after: count)
-    return (snapshot.meta, try await StoreBench.rest(of: snapshot.read()))
+    return (snapshot.meta, try await StoreFixture.rest(of: snapshot.read()))
   }
 
   /// Expects that a snapshot after `count` commands restores its state on another machine, with the

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftConcurrency
 
 /// What a case works with: servers in a network, and calls between them.
-final class TransportBench: Sendable {
+final class TransportFixture: Sendable {
   typealias Opening =
     @Sendable (RaftNode<SilentMachine>, String?) async throws -> TransportDoor
 

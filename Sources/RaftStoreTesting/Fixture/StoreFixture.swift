@@ -1,7 +1,7 @@
 internal import Raft
 
 /// The stores of one case, used like a node uses them, with a model of their expected content.
-final class StoreBench {
+final class StoreFixture {
   /// The present log store.
   private(set) var log: any LogStore
   /// The present snapshot store.

@@ -1,7 +1,7 @@
 internal import Raft
 internal import RaftMemoryStore
 
-extension MachineBench {
+extension MachineFixture {
   typealias Step = MachineRecording.Step
   typealias Position = MachineRecording.Position
 
@@ -45,7 +45,7 @@ extension MachineBench {
       let storedTerms = meta.membership.membership?.terms ?? terms
       let copy = MachineRecording.Snapshot(
         position: Position(meta.lastLogID, meta.timestamp, storedTerms), form: meta.form.rawValue,
-        content: try await StoreBench.rest(of: latest.read()))
+        content: try await StoreFixture.rest(of: latest.read()))
       snapshot = copy
       if stored.purged != nil || stored.last.map({ $0 < meta.lastLogID }) ?? true {
         machine = try await self.machine(restoredFrom: copy)

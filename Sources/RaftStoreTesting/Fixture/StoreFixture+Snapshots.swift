@@ -1,6 +1,6 @@
 internal import Raft
 
-extension StoreBench {
+extension StoreFixture {
   /// Writes and commits a snapshot with these pieces.
   @discardableResult
   func store(

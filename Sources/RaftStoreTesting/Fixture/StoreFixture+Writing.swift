@@ -1,6 +1,6 @@
 internal import Raft
 
-extension StoreBench {
+extension StoreFixture {
   /// Appends commands with payloads of these lengths, as one chunk.
   func append(byteCounts: [Int]) {
     self.append(

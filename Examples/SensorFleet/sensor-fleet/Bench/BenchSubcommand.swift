@@ -7,7 +7,7 @@ import RaftServing
 import SensorFleetModel
 
 /// The verb that measures how many readings a second are stored.
-struct BenchVerb {
+struct BenchSubcommand {
   let options: BenchOptions
 
   /// Runs the benchmark, and reports the rate and the servers' writes and syncs.
@@ -80,7 +80,7 @@ struct BenchVerb {
 }
 
 /// With a number of readings, the verb measures whole systems, one after the other.
-extension BenchVerb {
+extension BenchSubcommand {
   /// Checks first what would only show after the fleet was measured.
   private func compare(
     _ count: Int, until stop: Promise<ExitCode>

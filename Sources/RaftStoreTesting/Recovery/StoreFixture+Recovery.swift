@@ -1,6 +1,6 @@
 internal import Raft
 
-extension StoreBench {
+extension StoreFixture {
   /// Runs a node's recovery on the stores, and expects the state of the model and these values.
   ///
   /// Without `committed`, the log must be committed exactly through `applied`.

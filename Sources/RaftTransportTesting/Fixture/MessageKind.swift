@@ -50,7 +50,7 @@ enum MessageKind: CaseIterable, Sendable {
   }
 }
 
-extension TransportBench {
+extension TransportFixture {
   /// Begins to send a message of this kind.
   func call(
     _ kind: MessageKind, over connection: any PeerConnection, within limit: Duration? = nil

@@ -1,6 +1,6 @@
 internal import Raft
 
-extension StoreBench {
+extension StoreFixture {
   /// More than all payloads of any case.
   static let ample = 1 << 30
 
@@ -9,7 +9,7 @@ extension StoreBench {
   /// - Returns: The number of entries.
   @discardableResult
   func read(
-    from first: LogIndex, through last: LogIndex, byteLimit: Int = StoreBench.ample
+    from first: LogIndex, through last: LogIndex, byteLimit: Int = StoreFixture.ample
   ) async throws -> Int {
     let slices = try await self.slices(from: first, through: last, byteLimit: byteLimit)
     try Self.expectOrder(of: slices, from: first, through: last)
@@ -43,7 +43,7 @@ extension StoreBench {
   /// - Returns: The number of calls.
   @discardableResult
   func readAll(
-    from first: LogIndex, through last: LogIndex, byteLimit: Int = StoreBench.ample
+    from first: LogIndex, through last: LogIndex, byteLimit: Int = StoreFixture.ample
   ) async throws -> Int {
     var calls = 0
     var next = first
@@ -62,7 +62,7 @@ extension StoreBench {
     let slices: [EntrySlice]
     do {
       slices = try await self.log.entries(
-        from: index, through: last ?? index + 9, byteLimit: StoreBench.ample)
+        from: index, through: last ?? index + 9, byteLimit: StoreFixture.ample)
     } catch {
       guard error.kind != .missing else { return }
       throw ExpectationFailure(expected: expected, found: "the error \"\(error.kind)\": \(error)")

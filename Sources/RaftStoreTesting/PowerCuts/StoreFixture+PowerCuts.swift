@@ -1,6 +1,6 @@
 internal import Raft
 
-extension StoreBench {
+extension StoreFixture {
   /// From now on, takes a copy after a simulated power cut at each report and after each call.
   func cutEverywhere() throws {
     guard let cut = self.device.cut else {
