@@ -48,7 +48,7 @@ enum Main {
       for seed in seeds {
         print("seed \(seed)")
         fflush(nil)
-        do { _ = try await SharedLife.crashEverywhere(seed: seed) } catch {
+        do { _ = try await SharedRun.crashEverywhere(seed: seed) } catch {
           print("found crash test\n\(error)")
           exit(1)
         }

@@ -22,8 +22,8 @@ public final class MemoryLogStore: LogStore {
 
   /// Creates an empty store; its incarnation is random unless given.
   public init(incarnation: Incarnation? = nil) {
-    let life = incarnation ?? Incarnation(.random(in: .min ... .max))
-    self.state = Guarded(State(stored: StoredLog(incarnation: life)))
+    let instance = incarnation ?? Incarnation(.random(in: .min ... .max))
+    self.state = Guarded(State(stored: StoredLog(incarnation: instance)))
   }
 
   /// Returns the content of the store; opens it again if it was closed.

@@ -31,14 +31,14 @@ struct RocksDBTests {
       let loop = try EventLoop.start(named: "test-client")
       let http = HTTPClient(on: loop)
       var written = 0
-      for life in 0..<3 {
+      for incarnation in 0..<3 {
         let child = try await Program.start(
           Self.serve(1, ["--data", "\(directory)/data", "--store", "rocksdb"]), in: directory)
         let line = try #require(await child.line(within: .seconds(60)))
         let api = try SocketAddress(
           parsing: try JSONDocument(line).root["ready"]["api_addr"].string())
         let client = KVClient([api], http: http, timeout: .ample)
-        if life == 0 { try await client.found(at: api) }
+        if incarnation == 0 { try await client.found(at: api) }
         for number in 0..<written {
           let value = try await client.read(Key("key-\(number)"))
           #expect(value?.value == "value-\(number)")

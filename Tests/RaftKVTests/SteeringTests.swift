@@ -128,8 +128,8 @@ struct SteeringTests {
   @Test("A peer lacks what it has not confirmed, and everything if its data was replaced")
   func lag() {
     let matched = LogID(term: 1, node: 1, index: 7)
-    func peer(_ matched: LogID?, _ life: Incarnation? = nil) -> MetricsReport.Peer {
-      MetricsReport.Peer(id: 2, matched: matched, acknowledgedAt: nil, replacedBy: life)
+    func peer(_ matched: LogID?, _ incarnation: Incarnation? = nil) -> MetricsReport.Peer {
+      MetricsReport.Peer(id: 2, matched: matched, acknowledgedAt: nil, replacedBy: incarnation)
     }
     #expect(peer(matched).lag(behind: 10) == 3)
     #expect(peer(matched).lag(behind: 7) == 0)

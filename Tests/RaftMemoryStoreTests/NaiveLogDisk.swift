@@ -22,8 +22,8 @@ struct NaiveLogDisk: Sendable {
 
   init(fault: LogFault?) {
     self.fault = fault
-    let life = fault == .constantIncarnation ? 1 : UInt64.random(in: .min ... .max)
-    self.stored = StoredLog(incarnation: Incarnation(life))
+    let incarnation = fault == .constantIncarnation ? 1 : UInt64.random(in: .min ... .max)
+    self.stored = StoredLog(incarnation: Incarnation(incarnation))
     if fault == .bornWithVote { self.stored.vote = .initial }
   }
 

@@ -153,13 +153,13 @@ struct DurableMachineTests {
   func keys() async throws {
     try await BackupSite.with { site in
       let disk = Disk()
-      for life in 0..<4 {
+      for run in 0..<4 {
         let server = try await site.cluster(Numbers(disk: disk), in: "data", of: 1)[0]
-        for number in 0...life {
+        for number in 0...run {
           #expect(
             try await server.write(number, key: "\(number)", within: Self.limit) == number + 1)
         }
-        if life > 0 {
+        if run > 0 {
           try await server.read(within: Self.limit) { _ in }
           let applied = try #require(server.node.metrics.applied)
           server.node.triggers.buildSnapshot()

@@ -14,7 +14,7 @@ struct HostTests {
   private static let limit = HostGroup.limit
 
   @Test("Groups take writes at any member, once, and return after a restart with a new address")
-  func life() async throws {
+  func run() async throws {
     try await HostGroup.with { hosts in
       #expect(try await hosts[1].createGroup("a", within: Self.limit))
       #expect(try await hosts[2].createGroup("a", within: Self.limit) == false)

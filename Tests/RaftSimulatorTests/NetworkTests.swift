@@ -13,7 +13,7 @@ struct NetworkTests {
     let entries = log((0..<entryCount).map { id(1, 1, $0) })
     let sent = SentRequest(peer: node, session: 1, message: 1, at: Instant(nanoseconds: 0))
     return Packet(
-      from: 1, fromLife: 1, to: node, life: 0, content: .append(self.header, entries[...], sent))
+      from: 1, fromRun: 1, to: node, run: 0, content: .append(self.header, entries[...], sent))
   }
 
   @Test("Where entries are stuck, heartbeats pass")

@@ -57,11 +57,11 @@ final class RaftCore: Sendable {
   let tickInterval: Int64
   /// Timers of the executor on which the core runs; `nil` if it offers none.
   private let timer = Guarded<(any TimingExecutor)?>(nil)
-  private let life = Guarded(Life.made)
+  private let phase = Guarded(Phase.made)
   /// Fulfilled with the reason when the node stops accepting requests.
   private let ended = Promise<NodeFailure>()
 
-  private enum Life {
+  private enum Phase {
     case made
     case run
     /// The node was stopped before it ran.
@@ -193,9 +193,9 @@ final class RaftCore: Sendable {
 
   /// Reads the stores and starts the node's tasks; `nil` if the node was stopped before.
   func launch(on executor: (any TaskExecutor)?) async -> [Task<Void, Never>]? {
-    let before = self.life.withLock { life in
-      defer { if life == .made { life = .run } }
-      return life
+    let before = self.phase.withLock { phase in
+      defer { if phase == .made { phase = .run } }
+      return phase
     }
     guard before == .made else {
       precondition(
@@ -289,9 +289,9 @@ final class RaftCore: Sendable {
 
   /// Stops the node, and waits until it takes no more requests; a node that never ran is closed.
   func stop() async {
-    let before = self.life.withLock { life in
-      defer { if life == .made { life = .stopped } }
-      return life
+    let before = self.phase.withLock { phase in
+      defer { if phase == .made { phase = .stopped } }
+      return phase
     }
     guard before == .made else {
       self.post(.stop(.shutdown))

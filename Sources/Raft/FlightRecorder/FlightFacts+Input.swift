@@ -57,9 +57,9 @@ extension FlightFacts {
       self.set(vote, at: 0)
       self.set(meta.lastLogID, at: 2)
       self.words[5] = meta.byteCount
-    case .appendResponded(let outcome, let sent, let life):
+    case .appendResponded(let outcome, let sent, let incarnation):
       self.init(outcome, to: sent)
-      self.words[5] = life?.rawValue ?? 0
+      self.words[5] = incarnation?.rawValue ?? 0
     case .voteResponded(let response, let peer, let vote):
       self.init(.voteAnswered, response, from: peer, under: vote)
     case .preVoteResponded(let response, let peer, let vote):
@@ -78,10 +78,10 @@ extension FlightFacts {
     case .connectionEnded(let peer):
       self.init(.connectionEnded)
       self.set(peer: peer)
-    case .contactRejected(let peer, let life):
+    case .contactRejected(let peer, let incarnation):
       self.init(.contactRefused)
       self.set(peer: peer)
-      self.words[0] = life.rawValue
+      self.words[0] = incarnation.rawValue
     case .transferResponded(let response, let peer, let vote):
       self.init(response, from: peer, under: vote)
     case .flushed(let io):

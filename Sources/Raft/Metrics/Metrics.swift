@@ -167,9 +167,9 @@ extension Metrics {
   private var faults: String {
     var text = ""
     for peer in self.replication {
-      guard let life = peer.replacedBy else { continue }
+      guard let incarnation = peer.replacedBy else { continue }
       text += """
-        ; the data of node \(peer.id) was replaced, it runs as incarnation \(life) and does not \
+        ; the data of node \(peer.id) was replaced, it runs as incarnation \(incarnation) and does not \
         count: remove the member and add it again
         """
     }

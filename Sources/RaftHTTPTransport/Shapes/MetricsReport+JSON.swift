@@ -173,8 +173,8 @@ extension MetricsReport: JSONShape {
     if let replaced {
       for (name, value) in try replaced.members() {
         let id = try NodeID(name: name, of: replaced)
-        let life = try Incarnation(json: value)
-        peers[id, default: Peer(id: id, matched: nil, acknowledgedAt: nil)].replacedBy = life
+        let incarnation = try Incarnation(json: value)
+        peers[id, default: Peer(id: id, matched: nil, acknowledgedAt: nil)].replacedBy = incarnation
       }
     }
     return peers.values.sorted { $0.id < $1.id }

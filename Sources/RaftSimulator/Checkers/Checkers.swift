@@ -147,9 +147,9 @@ struct Checkers {
 
   /// The disk may be lost since the peer responded; what it held then counts.
   private func holds(
-    _ peer: SimulatedNode, _ known: LogID, for leader: LeaderID, in life: Incarnation?
+    _ peer: SimulatedNode, _ known: LogID, for leader: LeaderID, in run: Incarnation?
   ) throws(Finding) {
-    let disk = peer.disk(of: life)
+    let disk = peer.disk(of: run)
     try self.progressSafety.responded(
       by: peer.id, to: leader, known: known, isHeld: disk?.holdsDurably(known) ?? false,
       vote: disk?.durable.vote)
@@ -163,7 +163,7 @@ struct Checkers {
     let leader = node.engine.vote.leader
     try self.witnessSafety.elected(leader)
     try self.exclusiveLease.elected(node, among: nodes, at: now)
-    try self.electionSafety.elected(leader, node: node.id, life: node.life)
+    try self.electionSafety.elected(leader, node: node.id, run: node.run)
     if let membership = node.engine.effective {
       try self.electionSafety.chosen(leader, by: membership) { id in
         let voter = nodes[Int(id.rawValue) - 1]
@@ -182,7 +182,7 @@ struct Checkers {
     try self.committedNeverLost.committed(
       logID,
       memberships: [state.effective.membership, state.committed.membership].compactMap(\.self)
-    ) { id, life in nodes[Int(id.rawValue) - 1].disk(of: life)?.holdsDurably(logID) ?? false
+    ) { id, run in nodes[Int(id.rawValue) - 1].disk(of: run)?.holdsDurably(logID) ?? false
     }
     try self.witnessSafety.committed(
       logID, holders: nodes.filter { $0.disk.holdsDurably(logID) }.map(\.id))

@@ -5,7 +5,7 @@ import RaftEngine
 struct ElectionSafety {
   private struct Elected {
     let leader: LeaderID
-    let life: Int
+    let run: Int
   }
 
   let rule: LeadershipRule
@@ -16,7 +16,7 @@ struct ElectionSafety {
     self.rule = rule
   }
 
-  mutating func elected(_ leader: LeaderID, node: NodeID, life: Int) throws(Finding) {
+  mutating func elected(_ leader: LeaderID, node: NodeID, run: Int) throws(Finding) {
     guard leader.node == node else {
       throw Finding(.electionSafety, "node \(node) leads under \(leader), another node's vote")
     }
@@ -27,12 +27,12 @@ struct ElectionSafety {
       guard known.leader != leader else {
         throw Finding(
           .electionSafety,
-          "node \(node) leads under \(leader) in incarnations \(known.life) and \(life)")
+          "node \(node) leads under \(leader) in incarnations \(known.run) and \(run)")
       }
       try self.check(leader, known.leader)
     }
     if index < self.elected.count { try self.check(leader, self.elected[index].leader) }
-    self.elected.insert(Elected(leader: leader, life: life), at: index)
+    self.elected.insert(Elected(leader: leader, run: run), at: index)
   }
 
   /// Who leads was chosen: a quorum's durable votes are for it, or have gone on since (§3.4).

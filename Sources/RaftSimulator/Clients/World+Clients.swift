@@ -158,7 +158,7 @@ extension World {
     let floor = self.checkers.clientOracle.acknowledged
     guard node.pausedUntil <= self.now else {
       self.eventQueue.add(
-        .readAsked(node.id, life: node.life, call: call, floor: floor), at: self.now)
+        .readAsked(node.id, run: node.run, call: call, floor: floor), at: self.now)
       return
     }
     try self.read(call, wish, floor: floor, on: node)

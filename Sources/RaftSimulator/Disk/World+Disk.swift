@@ -15,7 +15,7 @@ extension World {
     guard !node.isFlushing, node.disk.pendingCount > 0 else { return }
     node.isFlushing = true
     let time = max(node.stalledUntil, self.now) + self.random.duration(upTo: self.flushDelay)
-    self.eventQueue.add(.flush(node.id, life: node.life), at: time)
+    self.eventQueue.add(.flush(node.id, run: node.run), at: time)
   }
 
   /// Some of the oldest writes become durable; the report may come late, and after later ones.
@@ -23,7 +23,7 @@ extension World {
     // The end of a stall flushes at once what was to be flushed later.
     guard node.isFlushing, node.disk.pendingCount > 0 else { return }
     guard node.stalledUntil <= self.now else {
-      self.eventQueue.add(.flush(node.id, life: node.life), at: node.stalledUntil)
+      self.eventQueue.add(.flush(node.id, run: node.run), at: node.stalledUntil)
       return
     }
     if node.failsNextFlush {
@@ -37,7 +37,7 @@ extension World {
     let count = self.random.happens(perMille: 300) ? self.random.number(in: 1...pending) : pending
     if let io = node.disk.flush(count) {
       let delay = self.random.duration(upTo: self.flushDelay)
-      self.eventQueue.add(.flushed(node.id, life: node.life, io), at: self.now + delay)
+      self.eventQueue.add(.flushed(node.id, run: node.run, io), at: self.now + delay)
     }
     self.startFlush(node)
   }

@@ -186,14 +186,14 @@ extension World {
       self.scenario.profile.weights.contains(where: { $0.fault == .crashDuringChange })
     else { return }
     self.eventQueue.add(
-      .ambush(node.id, life: node.life),
+      .ambush(node.id, run: node.run),
       at: self.now
         + self.random.duration(upTo: 4 * self.network.conditions.delay + 20 * milliseconds))
   }
 
-  func ambush(_ id: NodeID, life: Int) throws(Finding) {
+  func ambush(_ id: NodeID, run: Int) throws(Finding) {
     let node = self.node(id)
-    guard self.phase == .chaos, node.isUp, node.life == life else { return }
+    guard self.phase == .chaos, node.isUp, node.run == run else { return }
     try self.play(.ambush) {
       self.coverage.count(fault: "ambush")
       switch self.random.below(3) {

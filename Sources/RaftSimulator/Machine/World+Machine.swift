@@ -26,7 +26,7 @@ extension World {
     guard !node.isMachineBusy, !node.machine.queue.isEmpty else { return }
     node.isMachineBusy = true
     let delay = self.random.duration(upTo: self.machineDelay)
-    self.eventQueue.add(.machine(node.id, life: node.life), at: self.now + delay)
+    self.eventQueue.add(.machine(node.id, run: node.run), at: self.now + delay)
   }
 
   func work(_ node: SimulatedNode) throws(Finding) {
@@ -115,15 +115,15 @@ extension World {
     guard case .snapshot(_, _, _, let snapshot, _) = node.question(ticket) else { return }
     let delay = self.random.duration(upTo: 10 * self.network.conditions.delay)
     self.eventQueue.add(
-      .snapshotReceived(node.id, life: node.life, snapshot, ticket), at: self.now + delay)
+      .snapshotReceived(node.id, run: node.run, snapshot, ticket), at: self.now + delay)
   }
 
   func received(
     _ snapshot: SimulatedSnapshot, _ ticket: Ticket, on node: SimulatedNode
   ) throws(Finding) {
     if self.snapshotFails() {
-      if case .snapshot(let peer, let life, _, _, let sent) = node.responded(ticket) {
-        self.reportFailure(to: peer, life: life, sent, .always)
+      if case .snapshot(let peer, let run, _, _, let sent) = node.responded(ticket) {
+        self.reportFailure(to: peer, run: run, sent, .always)
       }
       return try self.step(node, .snapshotReceptionFailed(ticket))
     }

@@ -17,10 +17,10 @@ struct Packet {
 
   let from: NodeID
   /// The run in which the sender asked.
-  let fromLife: Int
+  let fromRun: Int
   let to: NodeID
   /// The run of the receiver that a response is for; 0 for requests, which any run may serve.
-  let life: Int
+  let run: Int
   let content: Content
   /// Who speaks to whom; responses do not state it.
   var contact: Contact?

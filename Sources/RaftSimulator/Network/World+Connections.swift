@@ -28,6 +28,6 @@ extension World {
     guard node.isUp, !self.network.isCut(from: peer.id, to: node.id) else { return }
     let delay = self.random.duration(upTo: 2 * self.network.conditions.delay)
     self.eventQueue.add(
-      .connectionEnded(node.id, life: node.life, with: peer.id), at: self.now + pause + delay)
+      .connectionEnded(node.id, run: node.run, with: peer.id), at: self.now + pause + delay)
   }
 }

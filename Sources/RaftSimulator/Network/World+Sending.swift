@@ -51,18 +51,18 @@ extension World {
     if self.isTraced { self.tracer.lost(packet, in: self) }
     switch packet.content {
     case .append(_, _, let sent):
-      self.reportFailure(to: packet.from, life: packet.fromLife, sent, .sometimes)
+      self.reportFailure(to: packet.from, run: packet.fromRun, sent, .sometimes)
     case .appendResponse(_, let sent):
-      self.reportFailure(to: packet.to, life: packet.life, sent, .sometimes)
+      self.reportFailure(to: packet.to, run: packet.run, sent, .sometimes)
     case .snapshot(_, _, let sent):
-      self.reportFailure(to: packet.from, life: packet.fromLife, sent, .always)
+      self.reportFailure(to: packet.from, run: packet.fromRun, sent, .always)
     case .snapshotResponse(_, _, let sent):
-      self.reportFailure(to: packet.to, life: packet.life, sent, .always)
+      self.reportFailure(to: packet.to, run: packet.run, sent, .always)
     case .transfer(let request):
-      self.reportLoss(of: request, to: packet.from, life: packet.fromLife, by: packet.to)
+      self.reportLoss(of: request, to: packet.from, run: packet.fromRun, by: packet.to)
     case .transferResponse(_, let vote):
       let request = TransferRequest(from: vote, to: packet.from, lastLogID: nil)
-      self.reportLoss(of: request, to: packet.to, life: packet.life, by: packet.from)
+      self.reportLoss(of: request, to: packet.to, run: packet.run, by: packet.from)
     case .vote, .voteResponse, .preVote, .preVoteResponse:
       break
     }
@@ -74,12 +74,12 @@ extension World {
     case always
   }
 
-  func reportFailure(to id: NodeID, life: Int, _ sent: SentRequest, _ certainty: FailureReporting) {
+  func reportFailure(to id: NodeID, run: Int, _ sent: SentRequest, _ certainty: FailureReporting) {
     let isScripted = self.plan.script != nil
     guard certainty == .always || isScripted || self.random.isHeads() else { return }
     let delay = isScripted ? milliseconds : self.random.duration(upTo: 200 * milliseconds)
     let failure = isScripted ? .lost : self.random.pick(PeerFailure.allCases)
-    self.eventQueue.add(.failed(id, life: life, failure, sent), at: self.now + delay)
+    self.eventQueue.add(.failed(id, run: run, failure, sent), at: self.now + delay)
   }
 
   /// A message meant another incarnation of its receiver's data.
@@ -95,16 +95,16 @@ extension World {
     guard !self.network.isCut(from: node.id, to: packet.from) else { return }
     let delay = self.random.duration(upTo: 20 * milliseconds)
     self.eventQueue.add(
-      .rejected(packet.from, life: packet.fromLife, by: node.id, reached), at: self.now + delay)
+      .rejected(packet.from, run: packet.fromRun, by: node.id, reached), at: self.now + delay)
   }
 
   private func reportLoss(
-    of request: TransferRequest, to id: NodeID, life: Int, by peer: NodeID
+    of request: TransferRequest, to id: NodeID, run: Int, by peer: NodeID
   ) {
     guard self.random.isHeads() else { return }
     let delay = self.random.duration(upTo: 200 * milliseconds)
     self.eventQueue.add(
-      .transferFailed(id, life: life, by: peer, under: request.from), at: self.now + delay)
+      .transferFailed(id, run: run, by: peer, under: request.from), at: self.now + delay)
   }
 
   func deliver(_ packet: Packet, to node: SimulatedNode) throws(Finding) {
@@ -119,7 +119,7 @@ extension World {
     switch packet.content {
     case .append(let header, let entries, let sent):
       let ticket = self.ticket(
-        .append(from: packet.from, life: packet.fromLife, sent), on: node)
+        .append(from: packet.from, run: packet.fromRun, sent), on: node)
       node.incoming = entries
       try self.step(node, .appendReceived(header, self.runs(of: entries), from: sender, ticket))
       node.incoming = []
@@ -127,19 +127,19 @@ extension World {
       try self.step(node, .appendResponded(outcome, sent, by: packet.incarnation))
     case .vote(let request):
       let ticket = self.ticket(
-        .vote(from: packet.from, life: packet.fromLife, request), on: node)
+        .vote(from: packet.from, run: packet.fromRun, request), on: node)
       try self.step(node, .voteRequested(request, from: sender, ticket))
     case .voteResponse(let response, let asked):
       try self.step(node, .voteResponded(response, from: packet.from, under: asked))
     case .preVote(let request):
       let ticket = self.ticket(
-        .preVote(from: packet.from, life: packet.fromLife, request), on: node)
+        .preVote(from: packet.from, run: packet.fromRun, request), on: node)
       try self.step(node, .preVoteRequested(request, from: sender, ticket))
     case .preVoteResponse(let response, let asked):
       try self.step(node, .preVoteResponded(response, from: packet.from, under: asked))
     case .snapshot(let vote, let snapshot, let sent):
       let ticket = self.ticket(
-        .snapshot(from: packet.from, life: packet.fromLife, asked: vote, snapshot, sent),
+        .snapshot(from: packet.from, run: packet.fromRun, asked: vote, snapshot, sent),
         on: node)
       try self.step(node, .snapshotOffered(vote, snapshot.meta, from: sender, ticket))
     case .snapshotResponse(let vote, let logID, let sent):
@@ -147,7 +147,7 @@ extension World {
         node, .snapshotResponded(vote, through: logID, sent, by: packet.incarnation))
     case .transfer(let request):
       let ticket = self.ticket(
-        .transfer(from: packet.from, life: packet.fromLife, request), on: node)
+        .transfer(from: packet.from, run: packet.fromRun, request), on: node)
       try self.step(node, .transferRequested(request, ticket))
     case .transferResponse(let reply, let vote):
       try self.step(node, .transferResponded(reply, from: packet.from, under: vote))

@@ -60,7 +60,7 @@ extension RecordedRun {
     for message in step.sent where self.messages[message].isSendingKnown {
       records.append(sending(message))
     }
-    if step.isLastOfLife {
+    if step.isLastOfRun {
       records.append(record(.fault, "ends; it started again later", mark: .wentDown))
     }
     return records

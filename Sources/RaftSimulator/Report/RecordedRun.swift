@@ -18,7 +18,7 @@ public struct RecordedRun: Sendable {
     /// The messages that left with the step.
     var sent: [Int] = []
     /// Whether the node's process ended after this step.
-    var isLastOfLife = false
+    var isLastOfRun = false
   }
 
   /// A message that a node received.
@@ -57,7 +57,7 @@ public struct RecordedRun: Sendable {
         time = max(time, entry.time &- zero)
         let isLast =
           index + 1 < entries.count && entries[index + 1].record.told.kind == .started
-        self.steps.append(Step(node: node, entry: entry, time: time, isLastOfLife: isLast))
+        self.steps.append(Step(node: node, entry: entry, time: time, isLastOfRun: isLast))
       }
     }
     self.steps.sort {

@@ -222,7 +222,7 @@ extension EngineTranscriptCluster {
     let node = self.node(id)
     node.stalledUntil = self.world.now
     if node.isUp, node.isFlushing {
-      self.world.eventQueue.add(.flush(node.id, life: node.life), at: self.world.now)
+      self.world.eventQueue.add(.flush(node.id, run: node.run), at: self.world.now)
     }
   }
 

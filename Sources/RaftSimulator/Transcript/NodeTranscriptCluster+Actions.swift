@@ -13,22 +13,22 @@ extension NodeTranscriptCluster {
     _ call: Int, at id: NodeID,
     _ body: @escaping @Sendable (RaftNode<SimulatedMachine>) async -> String
   ) {
-    guard let life = self.server(id).life else { return self.onResponse(call, CallText.down) }
+    guard let process = self.server(id).process else { return self.onResponse(call, CallText.down) }
     self.perform {
       Task {
-        let text = await body(life.node)
-        self.onResponse(call, life.isDead ? CallText.unknown : text)
+        let text = await body(process.node)
+        self.onResponse(call, process.isDead ? CallText.unknown : text)
       }
     }
   }
 
   func write(_ value: UInt64, to register: Int, at id: NodeID, call: Int) {
-    guard let life = self.server(id).life else { return self.onResponse(call, CallText.down) }
+    guard let process = self.server(id).process else { return self.onResponse(call, CallText.down) }
     let command = SimulatedCommand(value: value, key: register, expected: nil)
     let number = self.history.begin(.write([command]), by: call, at: id)
     self.perform {
       Task {
-        let (outcome, text) = await Self.write(command, life)
+        let (outcome, text) = await Self.write(command, process)
         self.history.end(number, outcome)
         self.onResponse(call, text)
       }
@@ -36,14 +36,14 @@ extension NodeTranscriptCluster {
   }
 
   private static func write(
-    _ command: SimulatedCommand, _ life: NodeLife
+    _ command: SimulatedCommand, _ process: NodeProcess
   ) async -> (CallHistory.Outcome, String) {
     do throws(WriteError) {
-      let response = try await life.node.write(command)
+      let response = try await process.node.write(command)
       return (.written([response]), CallText.done(at: response.index))
     } catch {
       // The response of a dead process is lost.
-      guard !life.isDead else { return (.unknown, CallText.unknown) }
+      guard !process.isDead else { return (.unknown, CallText.unknown) }
       return switch error {
       case .notLeader(let hint): (.rejected(error), CallText.rejected(hint?.id))
       case .noQuorum: (.rejected(error), CallText.noQuorum)
@@ -55,13 +55,13 @@ extension NodeTranscriptCluster {
   }
 
   func read(_ register: Int, at id: NodeID, barrierFrom other: NodeID, call: Int) {
-    guard let life = self.server(id).life, let leader = self.node(other) else {
+    guard let process = self.server(id).process, let leader = self.node(other) else {
       return self.onResponse(call, CallText.down)
     }
     let number = self.history.begin(.read(key: register), by: call, at: id)
     self.perform {
       Task {
-        let (outcome, text) = await Self.read(register, life, barrierFrom: leader)
+        let (outcome, text) = await Self.read(register, process, barrierFrom: leader)
         self.history.end(number, outcome)
         self.onResponse(call, text)
       }
@@ -69,17 +69,17 @@ extension NodeTranscriptCluster {
   }
 
   private static func read(
-    _ register: Int, _ life: NodeLife, barrierFrom leader: RaftNode<SimulatedMachine>
+    _ register: Int, _ process: NodeProcess, barrierFrom leader: RaftNode<SimulatedMachine>
   ) async -> (CallHistory.Outcome, String) {
     do throws(ReadError) {
       let barrier = try await leader.readBarrier()
-      try await life.node.waitUntilApplied(through: barrier)
-      let (value, index) = try await life.node.read {
+      try await process.node.waitUntilApplied(through: barrier)
+      let (value, index) = try await process.node.read {
         ($0.registers[register], $0.lines.last?.index)
       }
       return (.read(value, at: index), CallText.value(value, of: register))
     } catch {
-      guard !life.isDead else { return (.unknown, CallText.unknown) }
+      guard !process.isDead else { return (.unknown, CallText.unknown) }
       return switch error {
       case .notLeader: (.notRead, CallText.notLeader)
       case .noQuorum: (.notRead, CallText.noQuorum)
@@ -201,7 +201,7 @@ extension NodeTranscriptCluster {
   }
 
   func tell(_ append: TranscriptCommand.InjectedAppend, call: Int) {
-    guard let life = self.server(append.to).life else {
+    guard let process = self.server(append.to).process else {
       return self.onResponse(call, CallText.down)
     }
     let header = AppendHeader(
@@ -221,9 +221,9 @@ extension NodeTranscriptCluster {
           entries.append(entry.form(for: role))
         }
         let request = AppendRequest(contact: contact, header: header, entries: entries)
-        life.node.receive(request) { result in
+        process.node.receive(request) { result in
           switch result {
-          case _ where life.isDead: self.onResponse(call, CallText.unknown)
+          case _ where process.isDead: self.onResponse(call, CallText.unknown)
           case .success(let response): self.onResponse(call, CallText.append(response.outcome))
           case .failure(let error): self.onResponse(call, Self.text(error))
           }

@@ -65,7 +65,7 @@ final class NodeTranscriptCluster: TranscriptCluster, @unchecked Sendable {
   }
 
   func server(_ id: NodeID) -> NodeServer { self.cluster.network.server(of: id) }
-  func node(_ id: NodeID) -> RaftNode<SimulatedMachine>? { self.server(id).life?.node }
+  func node(_ id: NodeID) -> RaftNode<SimulatedMachine>? { self.server(id).process?.node }
 
   // MARK: Preparing
 

@@ -4,11 +4,11 @@ import RaftEngine
 final class SimulatedNode {
   /// Who sent a request, and what its response means.
   enum Question {
-    case append(from: NodeID, life: Int, SentRequest)
-    case vote(from: NodeID, life: Int, VoteRequest)
-    case preVote(from: NodeID, life: Int, VoteRequest)
-    case snapshot(from: NodeID, life: Int, asked: Vote, SimulatedSnapshot, SentRequest)
-    case transfer(from: NodeID, life: Int, TransferRequest)
+    case append(from: NodeID, run: Int, SentRequest)
+    case vote(from: NodeID, run: Int, VoteRequest)
+    case preVote(from: NodeID, run: Int, VoteRequest)
+    case snapshot(from: NodeID, run: Int, asked: Vote, SimulatedSnapshot, SentRequest)
+    case transfer(from: NodeID, run: Int, TransferRequest)
     case handover
     case bootstrap
     /// An operator wants another membership, perhaps only instead of the one of this entry.
@@ -57,7 +57,7 @@ final class SimulatedNode {
   private var lostDisks: [Incarnation: SimulatedDisk] = [:]
   var machine: RegisterMachine
   /// How often the server was started.
-  var life = 1
+  var run = 1
   var isUp = true
   /// The server stands still until then, as after SIGSTOP.
   var pausedUntil: Int64 = 0
@@ -173,7 +173,7 @@ final class SimulatedNode {
     self.isMachineBusy = false
     self.isUp = false
     self.led = nil
-    self.life += 1
+    self.run += 1
     return loss
   }
 
@@ -199,9 +199,9 @@ final class SimulatedNode {
 
   /// The disk with the data of this incarnation, which may be lost since; what a later incarnation
   /// has does not count for an earlier one.
-  func disk(of life: Incarnation?) -> SimulatedDisk? {
-    guard let life, life != self.incarnation else { return self.disk }
-    return self.lostDisks[life]
+  func disk(of run: Incarnation?) -> SimulatedDisk? {
+    guard let run, run != self.incarnation else { return self.disk }
+    return self.lostDisks[run]
   }
 
   /// The response as it leaves this server.

@@ -130,7 +130,7 @@ extension World {
     from node: SimulatedNode, to peer: NodeID, _ content: Packet.Content
   ) -> Packet {
     Packet(
-      from: node.id, fromLife: node.life, to: peer, life: 0, content: content,
+      from: node.id, fromRun: node.run, to: peer, run: 0, content: content,
       contact: node.engine.contact(to: peer), incarnation: node.incarnation)
   }
 
@@ -156,7 +156,7 @@ extension World {
     if !isSized || count < entries.count {
       self.eventQueue.add(
         .sized(
-          node.id, life: node.life, through: entries[entries.startIndex + count - 1].index,
+          node.id, run: node.run, through: entries[entries.startIndex + count - 1].index,
           byteCount: SimulatedEntry.byteCount * count, sent),
         at: self.now + self.random.duration(upTo: 40_000))
     }
@@ -281,10 +281,10 @@ extension World {
     }
     self.onResponse?(ticket, response)
     switch (question, response) {
-    case (.append(let peer, let life, let sent), .append(let outcome)):
+    case (.append(let peer, let run, let sent), .append(let outcome)):
       if case .matched(let through) = outcome { try self.confirms(through, of: node) }
-      self.respond(.appendResponse(outcome, sent), from: node, to: peer, life)
-    case (.vote(let peer, let life, let request), .vote(let reply)):
+      self.respond(.appendResponse(outcome, sent), from: node, to: peer, run)
+    case (.vote(let peer, let run, let request), .vote(let reply)):
       if reply.isGranted {
         try self.checkers.voteSafety.sentMessage(
           node.id, under: request.vote, durable: node.disk.durable.vote)
@@ -292,19 +292,19 @@ extension World {
         self.checkers.campaignValidity.rejected(request.vote.term, by: node.id)
       }
       self.respond(
-        .voteResponse(node.stating(reply), under: request.vote), from: node, to: peer, life)
-    case (.preVote(let peer, let life, let request), .vote(let reply)):
+        .voteResponse(node.stating(reply), under: request.vote), from: node, to: peer, run)
+    case (.preVote(let peer, let run, let request), .vote(let reply)):
       try self.checkers.preVoted(
         node, request, reply.isGranted, at: node.clock.instant(at: self.now))
       self.respond(
-        .preVoteResponse(node.stating(reply), under: request.vote), from: node, to: peer, life)
-    case (.snapshot(let peer, let life, let asked, let snapshot, let sent), .snapshot(let vote)):
+        .preVoteResponse(node.stating(reply), under: request.vote), from: node, to: peer, run)
+    case (.snapshot(let peer, let run, let asked, let snapshot, let sent), .snapshot(let vote)):
       let logID = snapshot.meta.lastLogID
       if vote == asked, vote == node.engine.vote { try self.confirms(logID, of: node) }
-      self.respond(.snapshotResponse(vote, through: logID, sent), from: node, to: peer, life)
-    case (.append(let peer, let life, let sent), .rejected),
-      (.snapshot(let peer, let life, _, _, let sent), .rejected):
-      self.reportFailure(to: peer, life: life, sent, .always)
+      self.respond(.snapshotResponse(vote, through: logID, sent), from: node, to: peer, run)
+    case (.append(let peer, let run, let sent), .rejected),
+      (.snapshot(let peer, let run, _, _, let sent), .rejected):
+      self.reportFailure(to: peer, run: run, sent, .always)
     case (.read(let call, let floor), .readable(let logID, let end)):
       try self.checkers.clientOracle.admitted(from: logID, floor: floor, node: node.id)
       self.admitRead(call, from: logID, while: end, on: self.node(self.calls[call].node))
@@ -315,8 +315,8 @@ extension World {
     case (.membership, .membershipRejected(let rejection)):
       try self.checkers.clientOracle.rejected(
         rejection, isJoint: node.engine.effective?.isJoint ?? false, node: node.id)
-    case (.transfer(let peer, let life, let request), .transfer(let reply)):
-      self.respond(.transferResponse(reply, under: request.from), from: node, to: peer, life)
+    case (.transfer(let peer, let run, let request), .transfer(let reply)):
+      self.respond(.transferResponse(reply, under: request.from), from: node, to: peer, run)
     case (.handover, .leadershipTransferred): self.coverage.transfersFinished += 1
     case (.handover, .transferRejected(.givenUp)): self.coverage.transfersGivenUp += 1
     case (.handover, .transferRejected(.replaced)): self.coverage.transfersReplaced += 1
@@ -352,11 +352,11 @@ extension World {
   }
 
   private func respond(
-    _ content: Packet.Content, from node: SimulatedNode, to peer: NodeID, _ life: Int
+    _ content: Packet.Content, from node: SimulatedNode, to peer: NodeID, _ run: Int
   ) {
     self.send(
       Packet(
-        from: node.id, fromLife: node.life, to: peer, life: life, content: content,
+        from: node.id, fromRun: node.run, to: peer, run: run, content: content,
         incarnation: node.incarnation))
   }
 }

@@ -73,7 +73,7 @@ extension World {
       node.pausedUntil = min(node.pausedUntil, self.now)
       node.stalledUntil = min(node.stalledUntil, self.now)
       if node.isUp, node.isFlushing {
-        self.eventQueue.add(.flush(node.id, life: node.life), at: self.now)
+        self.eventQueue.add(.flush(node.id, run: node.run), at: self.now)
       }
       if !node.isUp { self.eventQueue.add(.started(node.id), at: self.now) }
     }

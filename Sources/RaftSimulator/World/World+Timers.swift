@@ -18,6 +18,6 @@ extension World {
     guard due != .distantFuture, node.timer.map({ due < $0 }) ?? true else { return }
     node.timer = due
     let time = max(node.clock.worldTime(at: due), self.now)
-    self.eventQueue.add(.timer(node.id, life: node.life, due: due), at: time)
+    self.eventQueue.add(.timer(node.id, run: node.run, due: due), at: time)
   }
 }

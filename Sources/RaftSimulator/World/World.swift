@@ -8,23 +8,23 @@ import RaftEngine
 /// the step changed.
 final class World {
   enum Event {
-    case timer(NodeID, life: Int, due: Instant)
+    case timer(NodeID, run: Int, due: Instant)
     case delivered(Packet)
-    case failed(NodeID, life: Int, PeerFailure, SentRequest)
-    case sized(NodeID, life: Int, through: LogIndex, byteCount: Int, SentRequest)
-    case rejected(NodeID, life: Int, by: NodeID, Incarnation)
-    case transferFailed(NodeID, life: Int, by: NodeID, under: Vote)
-    case connectionEnded(NodeID, life: Int, with: NodeID)
-    case flush(NodeID, life: Int)
-    case flushed(NodeID, life: Int, IOID)
-    case machine(NodeID, life: Int)
-    case snapshotReceived(NodeID, life: Int, SimulatedSnapshot, Ticket)
+    case failed(NodeID, run: Int, PeerFailure, SentRequest)
+    case sized(NodeID, run: Int, through: LogIndex, byteCount: Int, SentRequest)
+    case rejected(NodeID, run: Int, by: NodeID, Incarnation)
+    case transferFailed(NodeID, run: Int, by: NodeID, under: Vote)
+    case connectionEnded(NodeID, run: Int, with: NodeID)
+    case flush(NodeID, run: Int)
+    case flushed(NodeID, run: Int, IOID)
+    case machine(NodeID, run: Int)
+    case snapshotReceived(NodeID, run: Int, SimulatedSnapshot, Ticket)
     case started(NodeID)
     case client
     case fault
-    case ambush(NodeID, life: Int)
+    case ambush(NodeID, run: Int)
     case plot(Plot)
-    case readAsked(NodeID, life: Int, call: Int, floor: LogIndex?)
+    case readAsked(NodeID, run: Int, call: Int, floor: LogIndex?)
   }
 
   /// The phase of a run: faults, recovery, or convergence without clients.
@@ -165,43 +165,41 @@ final class World {
 
   private func handle(_ event: Event) throws(Finding) {
     switch event {
-    case .timer(let id, let life, let due):
+    case .timer(let id, let run, let due):
       // Another timer may have been set since.
-      guard self.node(id).timer == due, let node = self.runnableNode(id, life, event) else {
-        return
-      }
+      guard self.node(id).timer == due, let node = self.runnableNode(id, run, event) else { return }
       try self.timerIsDue(node)
     case .delivered(let packet):
       guard self.node(packet.to).isUp else { return self.lost(packet) }
-      guard let node = self.runnableNode(packet.to, packet.life, event) else { return }
+      guard let node = self.runnableNode(packet.to, packet.run, event) else { return }
       try self.deliver(packet, to: node)
-    case .failed(let id, let life, let failure, let sent):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .failed(let id, let run, let failure, let sent):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.step(node, .peerFailed(failure, sent))
-    case .sized(let id, let life, let last, let byteCount, let sent):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .sized(let id, let run, let last, let byteCount, let sent):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.step(node, .appendSent(through: last, byteCount: byteCount, sent))
-    case .rejected(let id, let life, let peer, let reached):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .rejected(let id, let run, let peer, let reached):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.step(node, .contactRejected(by: peer, reached: reached))
-    case .transferFailed(let id, let life, let peer, let vote):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .transferFailed(let id, let run, let peer, let vote):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.step(node, .transferResponded(nil, from: peer, under: vote))
-    case .connectionEnded(let id, let life, let peer):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .connectionEnded(let id, let run, let peer):
+      guard let node = self.runnableNode(id, run, event) else { return }
       self.coverage.connectionsEnded += 1
       try self.step(node, .connectionEnded(with: peer))
-    case .flush(let id, let life):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .flush(let id, let run):
+      guard let node = self.runnableNode(id, run, event) else { return }
       self.flush(node)
-    case .flushed(let id, let life, let io):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .flushed(let id, let run, let io):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.step(node, .flushed(io))
-    case .machine(let id, let life):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .machine(let id, let run):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.work(node)
-    case .snapshotReceived(let id, let life, let snapshot, let ticket):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .snapshotReceived(let id, let run, let snapshot, let ticket):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.received(snapshot, ticket, on: node)
     case .started(let id):
       try self.start(self.node(id))
@@ -209,20 +207,20 @@ final class World {
       try self.stepClients()
     case .fault:
       try self.injectNextFault()
-    case .ambush(let id, let life):
-      try self.ambush(id, life: life)
+    case .ambush(let id, let run):
+      try self.ambush(id, run: run)
     case .plot(let plot):
       try self.advance(with: plot)
-    case .readAsked(let id, let life, let call, let floor):
-      guard let node = self.runnableNode(id, life, event) else { return }
+    case .readAsked(let id, let run, let call, let floor):
+      guard let node = self.runnableNode(id, run, event) else { return }
       try self.read(call, floor: floor, on: node)
     }
   }
 
   /// The node, unless it has restarted since; a paused node gets the event later.
-  private func runnableNode(_ id: NodeID, _ life: Int, _ event: Event) -> SimulatedNode? {
+  private func runnableNode(_ id: NodeID, _ run: Int, _ event: Event) -> SimulatedNode? {
     let node = self.node(id)
-    guard node.isUp, node.life == life || life == 0 else { return nil }
+    guard node.isUp, node.run == run || run == 0 else { return nil }
     guard node.pausedUntil <= self.now else {
       self.eventQueue.add(event, at: node.pausedUntil)
       return nil
@@ -356,9 +354,9 @@ final class World {
   /// Counts joint memberships that were left under another leader than the one that wrote them.
   private func noteFinished(_ entry: SimulatedEntry) {
     for member in self.memberships[Int(entry.membership)].members {
-      guard let life = member.incarnation, life.rawValue > UInt64(self.plan.nodeCount),
+      guard let run = member.incarnation, run.rawValue > UInt64(self.plan.nodeCount),
         self.memberships[Int(entry.membership)].isVoter(member.id),
-        self.rebuilt.insert(life).inserted
+        self.rebuilt.insert(run).inserted
       else { continue }
       self.coverage.rebuilds += 1
     }

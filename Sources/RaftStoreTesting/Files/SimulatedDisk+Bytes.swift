@@ -4,9 +4,9 @@ import RaftPlatform
 // Operations on open files.
 extension SimulatedDisk {
   func handle(
-    _ ticket: Int, of life: Int, _ operation: FileOperation, _ path: DiskPath
+    _ ticket: Int, of run: Int, _ operation: FileOperation, _ path: DiskPath
   ) throws(FileError) -> Handle {
-    guard life == self.life else { throw FileError(operation, path.description, .crashed) }
+    guard run == self.run else { throw FileError(operation, path.description, .crashed) }
     try self.checkRunning(operation, path)
     guard let handle = self.handles[ticket] else {
       throw FileError(operation, path.description, .closed)
@@ -98,8 +98,8 @@ extension SimulatedDisk {
     self.journal.record(.synced(handle.path.description), file: handle.node)
   }
 
-  mutating func close(_ ticket: Int, of life: Int) {
-    if life == self.life { self.handles[ticket] = nil }
+  mutating func close(_ ticket: Int, of run: Int) {
+    if run == self.run { self.handles[ticket] = nil }
   }
 
   /// Inverts a bit on the medium.

@@ -172,7 +172,7 @@ extension SimulatedDisk {
   ) throws(FileError) -> Int {
     guard !self.claims.values.contains(where: { $0.node == node && !($0.isShared && isShared) })
     else {
-      throw FileError(.lock, path.description, .locked(byPID: Int32(self.life)))
+      throw FileError(.lock, path.description, .locked(byPID: Int32(self.run)))
     }
     let ticket = self.newTicket()
     self.claims[ticket] = Claim(node: node, isShared: isShared)

@@ -14,7 +14,7 @@ struct SimulatedDisk {
   var claims: [Int: Claim] = [:]
   private var ticketCount = 0
   /// How often the disk was started; handles of an earlier run are invalid.
-  var life = 1
+  var run = 1
 
   var faults = FaultPlan()
   var halted = false
@@ -205,6 +205,6 @@ extension SimulatedDisk {
     self.faults = FaultPlan()
     self.halted = false
     self.observer = nil
-    self.life += 1
+    self.run += 1
   }
 }

@@ -6,14 +6,14 @@ final class SimulatedFile: File {
   let path: String
   private let spelled: DiskPath
   private let ticket: Int
-  private let life: Int
+  private let run: Int
   private let disk: Guarded<SimulatedDisk>
 
-  init(path: String, ticket: Int, life: Int, disk: Guarded<SimulatedDisk>) {
+  init(path: String, ticket: Int, run: Int, disk: Guarded<SimulatedDisk>) {
     self.path = path
     self.spelled = DiskPath(path)
     self.ticket = ticket
-    self.life = life
+    self.run = run
     self.disk = disk
   }
 
@@ -54,7 +54,7 @@ final class SimulatedFile: File {
   }
 
   func close() {
-    self.disk.withLock { $0.close(self.ticket, of: self.life) }
+    self.disk.withLock { $0.close(self.ticket, of: self.run) }
   }
 
   private func use<Result>(
@@ -62,7 +62,7 @@ final class SimulatedFile: File {
     _ body: (inout SimulatedDisk, SimulatedDisk.Handle) throws(FileError) -> Result
   ) throws(FileError) -> Result {
     try self.disk.withLock { (disk) throws(FileError) in
-      let handle = try disk.handle(self.ticket, of: self.life, operation, self.spelled)
+      let handle = try disk.handle(self.ticket, of: self.run, operation, self.spelled)
       return try body(&disk, handle)
     }
   }

@@ -53,7 +53,7 @@ extension SimulatedFileSystem {
   }
 
   /// The process id that locks name: 1 at first, and one more after each crash or copy.
-  public var processID: Int32 { self.disk.withLock { Int32($0.life) } }
+  public var processID: Int32 { self.disk.withLock { Int32($0.run) } }
 }
 
 // MARK: Faults

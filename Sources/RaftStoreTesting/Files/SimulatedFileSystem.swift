@@ -32,10 +32,10 @@ public final class SimulatedFileSystem: FileSystem {
 
   /// Opens or creates a file, depending on the mode.
   public func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
-    let (ticket, life) = try self.disk.withLock { (disk) throws(FileError) in
-      (try disk.open(DiskPath(path), mode), disk.life)
+    let (ticket, run) = try self.disk.withLock { (disk) throws(FileError) in
+      (try disk.open(DiskPath(path), mode), disk.run)
     }
-    return SimulatedFile(path: path, ticket: ticket, life: life, disk: self.disk)
+    return SimulatedFile(path: path, ticket: ticket, run: run, disk: self.disk)
   }
 
   /// The names in a directory, sorted.

@@ -46,8 +46,8 @@ package struct ModelEntry: Equatable, Sendable {
     let members = membership.members.map { member in
       let metadata = member.metadata.sorted { $0.key < $1.key }
         .map { "\($0.key)=\($0.value)" }.joined(separator: ",")
-      let life = member.incarnation.map(String.init(describing:)) ?? "-"
-      return "\(member) \"\(member.name)\" {\(metadata)} \(life) \(member.role)"
+      let run = member.incarnation.map(String.init(describing:)) ?? "-"
+      return "\(member) \"\(member.name)\" {\(metadata)} \(run) \(member.role)"
         + (member.isPromotedWhenCaughtUp ? " promoted when caught up" : "")
     }
     return "\(membership), leaving \(membership.leavingRule), terms \(membership.terms), "

@@ -181,7 +181,7 @@ struct IdentityTests {
 
   @Test("A node whose membership names another incarnation never stands for election")
   func wipedNeverStands() {
-    var wiped = Fixture.living(2, of: Self.three, life: Self.other)
+    var wiped = Fixture.living(2, of: Self.three, incarnation: Self.other)
     #expect(wiped.advance(by: 10_000) == [])
     #expect(wiped.step(.electionRequested) == [])
   }
@@ -190,7 +190,7 @@ struct IdentityTests {
   func latecomerNeverStands() {
     var founder = Fixture.living(2, of: .voters(1, 2, 3).naming(1))
     #expect(founder.step(.electionRequested) != [])
-    var latecomer = Fixture.living(2, of: .voters(1, 2, 3).naming(1), life: Self.other)
+    var latecomer = Fixture.living(2, of: .voters(1, 2, 3).naming(1), incarnation: Self.other)
     let leader = LeaderID.led(4, by: 3)
     _ = latecomer.append(
       [], after: LeaderID.led(0, by: 1).at(0), under: leader, committed: leader.at(50))
@@ -199,7 +199,7 @@ struct IdentityTests {
 
   @Test("A message for another incarnation is rejected, with what to do; a stranger's is not")
   func contacts() {
-    let node = Fixture.living(2, of: Self.three, life: Self.other).engine
+    let node = Fixture.living(2, of: Self.three, incarnation: Self.other).engine
     var contact = Contact(cluster: .test, sender: 1, receiver: 2)
     contact.receiverIncarnation = .usual(of: 2)
     let rejection = node.rejection(of: contact)

@@ -79,7 +79,7 @@ struct LeaseTests {
   }
 
   @Test("A promise of another incarnation of a voter's data counts for nothing")
-  func otherLife() {
+  func otherIncarnation() {
     var leader = Fixture.livingLeader(of: Self.voters(1, 2, 3).naming(1, 2, 3))
     leader.advance(by: 200)
     _ = leader.acknowledge(2, as: Incarnation(99))

@@ -93,15 +93,15 @@ struct NeededLearnerTests {
   }
 
   @Test("Only the recorded incarnation may campaign: another one could lead twice")
-  func lives() {
+  func incarnations() {
     let members = Membership.voters(1, 2, 3, learners: [4]).naming(1, 2, 3, 4)
-    for (life, stands) in [(Incarnation.usual(of: 4), true), (Incarnation(99), false)] {
-      var learner = Fixture.living(4, of: members, life: life)
+    for (incarnation, stands) in [(Incarnation.usual(of: 4), true), (Incarnation(99), false)] {
+      var learner = Fixture.living(4, of: members, incarnation: incarnation)
       _ = learner.askVote(.led(3, by: 2), last: nil)
       #expect((learner.engine.deadline < .distantFuture) == stands)
     }
     // A voter that lost its data is no learner.
-    var replaced = Fixture.living(3, of: members, life: Incarnation(99))
+    var replaced = Fixture.living(3, of: members, incarnation: Incarnation(99))
     _ = replaced.askVote(.led(3, by: 2), last: nil)
     #expect(replaced.engine.deadline == .distantFuture)
   }

@@ -14,10 +14,11 @@ struct WitnessMeetingTests {
   // MARK: Lost data
 
   /// A heartbeat reaches the witness, which has nothing any more.
-  private func forget(_ leader: inout Fixture, as life: Incarnation? = nil) -> [Instruction] {
+  private func forget(_ leader: inout Fixture, as incarnation: Incarnation? = nil) -> [Instruction]
+  {
     leader.advance(by: 50)
     let rejection = AppendOutcome.conflict(rejected: leader.engine.committed, hint: nil)
-    return leader.step(.appendResponded(rejection, leader.sent[3]!, by: life))
+    return leader.step(.appendResponded(rejection, leader.sent[3]!, by: incarnation))
   }
 
   @Test("A witness that lost data and may start over is a witness still")
@@ -32,7 +33,7 @@ struct WitnessMeetingTests {
   }
 
   @Test("Whoever may start over is still known by its incarnation")
-  func startsOverInItsLife() {
+  func startsOverInItsIncarnation() {
     let membership = Self.members.naming(1, 2, 3)
     var leader = Fixture.livingLeader(of: membership)
     _ = self.forget(&leader, as: .usual(of: 3))
@@ -64,7 +65,7 @@ struct WitnessMeetingTests {
   // MARK: Incarnations and roles
 
   @Test("A witness with a new disk neither elects nor confirms under its old number")
-  func otherLife() {
+  func otherIncarnation() {
     let membership = Self.members.naming(1, 2, 3)
     var candidate = Fixture.living(of: membership)
     _ = candidate.step(.electionRequested)

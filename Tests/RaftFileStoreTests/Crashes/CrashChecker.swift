@@ -5,20 +5,20 @@ import Testing
 
 /// Looks at what a crash has left, and expects what the run allows.
 struct CrashChecker {
-  let life: CrashLife
+  let run: CrashRun
   private let models: [StoreModel]
   /// How many crashes were judged.
   private(set) var count = 0
 
-  init(_ life: CrashLife) {
-    self.life = life
-    self.models = life.models
+  init(_ run: CrashRun) {
+    self.run = run
+    self.models = run.models
   }
 
   /// Crashes the disk of this point, and expects that all that was reported is there, nothing
   /// that was not begun is, and that the store takes more and keeps it.
-  mutating func expect(_ moment: CrashLife.Moment, after mode: CrashMode) async throws {
-    let location = "\(self.life.name), before operation \(moment.operation), \(mode)"
+  mutating func expect(_ moment: CrashRun.Moment, after mode: CrashMode) async throws {
+    let location = "\(self.run.name), before operation \(moment.operation), \(mode)"
     let disk = moment.disk.copy()
     disk.crash(mode)
     self.count += 1
@@ -28,21 +28,21 @@ struct CrashChecker {
     }
     disk.crash(.dropUnsynced)
     #expect(
-      try await self.life.open(disk).readAndClose() == found.after(step),
+      try await self.run.open(disk).readAndClose() == found.after(step),
       "\(location), a second time")
   }
 
   /// Lets the disk crash, then again before each operation of the start that follows.
-  mutating func expectStarts(_ moment: CrashLife.Moment, after mode: CrashMode) async throws {
+  mutating func expectStarts(_ moment: CrashRun.Moment, after mode: CrashMode) async throws {
     let disk = moment.disk.copy()
     disk.crash(mode)
     let copies = Copies()
     disk.observeOperations { copies.take($0, $1) }
-    let open = try await self.life.open(disk)
+    let open = try await self.run.open(disk)
     await open.store.close()
     for (operation, copy) in copies.all {
       let index =
-        "\(self.life.name), before operation \(moment.operation), \(mode), then before operation "
+        "\(self.run.name), before operation \(moment.operation), \(mode), then before operation "
         + "\(operation) of the start"
       copy.crash(.prefix(seed: UInt64(operation)))
       self.count += 1
@@ -52,12 +52,12 @@ struct CrashChecker {
 
   /// What the store on the disk holds, if that is allowed; then it takes a step.
   private func expectAllowed(
-    _ moment: CrashLife.Moment, on disk: SimulatedFileSystem, _ location: String,
+    _ moment: CrashRun.Moment, on disk: SimulatedFileSystem, _ location: String,
     then step: Step? = nil
   ) async throws -> StoreModel? {
     let open: OpenStore
     do {
-      open = try await self.life.open(disk)
+      open = try await self.run.open(disk)
     } catch {
       Issue.record("\(location): no start: \(error)")
       return nil

@@ -7,17 +7,17 @@ import Testing
 /// A part of this runs with all tests; `make crash-suite` runs the whole.
 @Suite("Crash suite: before each file operation, in every manner", .longRun, .serialized)
 struct CrashSuiteTests {
-  static let lives: [CrashLife] = {
+  static let runs: [CrashRun] = {
     let seeds = (0..<CrashScale.count(part: 1, whole: 6)).map { UInt64($0 + 1) }
     let scenarios =
       [
-        ("the life of the crash tests", LifeTests.steps),
+        ("the life of the crash tests", LifecycleTests.steps),
         ("the fixtures' life", FixtureTests.steps),
       ]
       + seeds.map { ("life \($0)", RandomSteps.draw(50, seed: $0)) }
     return scenarios.flatMap { name, steps in
       [SegmentAllocation.prewritten, .asWritten].map {
-        CrashLife(name: name, steps: steps, segmentSize: 1400, allocation: $0)
+        CrashRun(name: name, steps: steps, segmentSize: 1400, allocation: $0)
       }
     }
   }()
@@ -34,27 +34,27 @@ struct CrashSuiteTests {
 
   @Test(
     "What was reported is there after a crash before each operation, and nothing that was not begun",
-    arguments: Self.lives)
-  func crashes(_ life: CrashLife) async throws {
-    var judge = CrashChecker(life)
-    let moments = try await life.live()
+    arguments: Self.runs)
+  func crashes(_ run: CrashRun) async throws {
+    var judge = CrashChecker(run)
+    let moments = try await run.live()
     #expect(moments.map(\.operation) == Array(1...moments.count))
-    #expect(moments.last?.acknowledged == life.lastReported)
+    #expect(moments.last?.acknowledged == run.lastReported)
     for moment in moments {
       let isWanted = CrashScale.current == .whole || moment.operation % 3 == 0
       for mode in isWanted ? Self.modes(moment.operation) : [] {
         try await judge.expect(moment, after: mode)
       }
     }
-    CrashScale.report(judge.count, of: "crashes, \(life.testDescription)")
+    CrashScale.report(judge.count, of: "crashes, \(run.testDescription)")
   }
 
   @Test(
     "A start that crashes itself, before each of its operations, harms nothing",
-    arguments: Self.lives)
-  func crashesOfStarts(_ life: CrashLife) async throws {
-    var judge = CrashChecker(life)
-    let moments = try await life.live()
+    arguments: Self.runs)
+  func crashesOfStarts(_ run: CrashRun) async throws {
+    var judge = CrashChecker(run)
+    let moments = try await run.live()
     let step = CrashScale.count(part: 29, whole: 6)
     for index in stride(from: 0, to: moments.count, by: step) {
       let seed = UInt64(index)
@@ -62,23 +62,23 @@ struct CrashSuiteTests {
         try await judge.expectStarts(moments[index], after: mode)
       }
     }
-    CrashScale.report(judge.count, of: "crashes of starts, \(life.testDescription)")
+    CrashScale.report(judge.count, of: "crashes of starts, \(run.testDescription)")
   }
 
   @Test(
     "What was reported is there after a failure of each operation, with the power on or off",
-    arguments: Self.lives)
-  func failures(_ life: CrashLife) async throws {
-    var judge = CrashChecker(life)
-    let count = try await life.countOperations()
+    arguments: Self.runs)
+  func failures(_ run: CrashRun) async throws {
+    var judge = CrashChecker(run)
+    let count = try await run.countOperations()
     for operation in stride(from: 1, through: count, by: CrashScale.count(part: 11, whole: 1)) {
       for fault in FileFault.allCases {
-        let end = try await life.live(failingAt: operation, with: fault)
+        let end = try await run.live(failingAt: operation, with: fault)
         for mode in [CrashMode.dropUnsynced, .keepAll] {
           try await judge.expect(end, after: mode)
         }
       }
     }
-    CrashScale.report(judge.count, of: "failures, \(life.testDescription)")
+    CrashScale.report(judge.count, of: "failures, \(run.testDescription)")
   }
 }

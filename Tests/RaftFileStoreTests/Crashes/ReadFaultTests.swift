@@ -6,14 +6,14 @@ import Testing
 /// A part of this runs with all tests; `make crash-suite` runs the whole.
 @Suite("Crash suite: each read of a start, and of entries, fails or ends early")
 struct ReadFaultTests {
-  private static let lives =
-    CrashScale.current == .whole ? CrashSuiteTests.lives : Array(CrashSuiteTests.lives.prefix(2))
+  private static let runs =
+    CrashScale.current == .whole ? CrashSuiteTests.runs : Array(CrashSuiteTests.runs.prefix(2))
 
   /// What a start and a reading of everything find, if each is let go on.
   private static func contents(
-    _ life: CrashLife, _ disk: SimulatedFileSystem
+    _ run: CrashRun, _ disk: SimulatedFileSystem
   ) async throws(StorageError) -> StoreModel {
-    let open = try await life.open(disk)
+    let open = try await run.open(disk)
     do {
       return try await open.readAndClose()
     } catch {
@@ -23,9 +23,9 @@ struct ReadFaultTests {
 
   @Test(
     "A read that fails or ends early is reported, never taken for an end, and harms nothing",
-    arguments: Self.lives, [ReadFault.failed, .short])
-  func readsFail(_ life: CrashLife, _ fault: ReadFault) async throws {
-    let moments = try await life.live()
+    arguments: Self.runs, [ReadFault.failed, .short])
+  func readsFail(_ run: CrashRun, _ fault: ReadFault) async throws {
+    let moments = try await run.live()
     let ends = CrashScale.count(part: 1, whole: 8)
     var count = 0
     var told = 0
@@ -33,7 +33,7 @@ struct ReadFaultTests {
       let left = moments[index].disk
       left.crash(.keepAll)
       let whole = left.copy()
-      let model = try await Self.contents(life, whole)
+      let model = try await Self.contents(run, whole)
       let step = CrashScale.count(part: 7, whole: 1)
       for read in stride(from: 1, through: whole.readCount - left.readCount, by: step) {
         let disk = left.copy()
@@ -41,17 +41,17 @@ struct ReadFaultTests {
         count += 1
         do throws(StorageError) {
           // A second read may make up for it.
-          #expect(try await Self.contents(life, disk) == model, "\(fault) at read \(read)")
+          #expect(try await Self.contents(run, disk) == model, "\(fault) at read \(read)")
         } catch {
           told += 1
           #expect(error.kind == (fault == .failed ? .io : error.kind), "read \(read): \(error)")
           #expect([.io, .corrupted].contains(error.kind), "read \(read): \(error)")
         }
         // What the start that met it has mended is as whole as before.
-        #expect(try await Self.contents(life, disk) == model, "after \(fault) at read \(read)")
+        #expect(try await Self.contents(run, disk) == model, "after \(fault) at read \(read)")
       }
     }
     #expect(told > 0 || fault == .short)
-    CrashScale.report(count, of: "failed reads, \(life.testDescription)")
+    CrashScale.report(count, of: "failed reads, \(run.testDescription)")
   }
 }

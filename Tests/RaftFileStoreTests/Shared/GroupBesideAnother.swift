@@ -21,7 +21,7 @@ final class GroupBesideAnother: ForwardingLogStore {
     -> StorePair
   {
     let store = try await SharedStore.open(
-      directory: SharedLife.directory, node: 7, sizeMax: 1, configuration: configuration,
+      directory: SharedRun.directory, node: 7, sizeMax: 1, configuration: configuration,
       fileSystem: disk)
     do {
       for group in UInt64(1)...2 where !store.groups.contains(where: { $0.group == group }) {

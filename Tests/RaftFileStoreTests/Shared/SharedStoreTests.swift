@@ -9,18 +9,18 @@ import Testing
 
 @Suite("The log that groups share", .longRun)
 struct SharedStoreTests {
-  private static let logs = "\(SharedLife.directory)/log"
+  private static let logs = "\(SharedRun.directory)/log"
 
   /// A store whose group 1 has the steps of the fixtures, and whose group 2 is empty.
   private static func start(
-    on disk: any FileSystem, directory: String = SharedLife.directory, reserve: Int = 0
+    on disk: any FileSystem, directory: String = SharedRun.directory, reserve: Int = 0
   )
-    async throws -> SharedLife
+    async throws -> SharedRun
   {
-    let life = try await SharedLife(on: disk, directory: directory, reserve: reserve)
-    for group in UInt64(1)...2 { try await life.create(group) }
-    for step in FixtureTests.steps { try await life.take(step, in: 1) }
-    return life
+    let run = try await SharedRun(on: disk, directory: directory, reserve: reserve)
+    for group in UInt64(1)...2 { try await run.create(group) }
+    for step in FixtureTests.steps { try await run.take(step, in: 1) }
+    return run
   }
 
   private static func storeSnapshot(in log: GroupLog) async throws {
@@ -36,19 +36,19 @@ struct SharedStoreTests {
 
   @Test("A crash before any operation loses nothing, also while records are copied")
   func crashes() async throws {
-    let (crashes, oldest) = try await SharedLife.crashEverywhere(seed: 1)
+    let (crashes, oldest) = try await SharedRun.crashEverywhere(seed: 1)
     #expect(crashes > 200 && oldest > 8)
   }
 
   @Test("Writes that wait at the same time share one sync")
   func oneSync() async throws {
     let gated = GatedFileSystem()
-    let life = try await SharedLife(on: gated)
-    for group in UInt64(1)...10 { try await life.create(group) }
+    let run = try await SharedRun(on: gated)
+    for group in UInt64(1)...10 { try await run.create(group) }
     gated.syncs.shut()
     let results = try (UInt64(1)...10).map { group in
       let result = Promise<Int>()
-      _ = try life.log(group).adopt(
+      _ = try run.log(group).adopt(
         ClusterID(high: 1, low: group),
         completion: IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in
           result.keep(gated.simulated.operationCount)
@@ -60,41 +60,41 @@ struct SharedStoreTests {
     for result in results { moments.insert(await result.wait()) }
     // The first write may have begun before the others arrived.
     #expect(moments.count <= 2)
-    await life.store.close()
+    await run.store.close()
   }
 
   @Test("Space comes back although a group lags, and no files pile up over kills")
   func space() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
-    var life = try await Self.start(on: disk)
-    let lagging = life.models[1]
+    var run = try await Self.start(on: disk)
+    let lagging = run.models[1]
     var sizes: [Int] = []
     // tikv/raft-engine#407
     for _ in 0..<12 {
-      try await life.churn(25, in: 2)
+      try await run.churn(25, in: 2)
       disk.crashBefore(operation: 0)
-      await life.store.close()
+      await run.store.close()
       disk.crash(.keepAll)
-      life = try await SharedLife(on: disk)
+      run = try await SharedRun(on: disk)
       sizes.append(try Self.size(of: disk))
     }
-    #expect(life.models[1] == lagging)
+    #expect(run.models[1] == lagging)
     #expect(sizes.allSatisfy { $0 < 32 << 10 }, "\(sizes)")
-    await life.store.close()
+    await run.store.close()
   }
 
   @Test("A group with a long old log is asked for a snapshot")
   func asksForSnapshots() async throws {
-    let life = try await Self.start(on: SimulatedFileSystem(journal: .nothing))
+    let run = try await Self.start(on: SimulatedFileSystem(journal: .nothing))
     let asked = Guarded<Set<UInt64>>([])
-    life.store.observe { group in
+    run.store.observe { group in
       asked.withLock { _ = $0.insert(group) }
     } corruption: { _ in
     }
-    try await life.create(3)
-    for _ in 0..<40 { try await life.take(.append(term: 1, sizes: [500]), in: 3) }
-    try await life.churn(10, in: 2)
-    await life.store.close()
+    try await run.create(3)
+    for _ in 0..<40 { try await run.take(.append(term: 1, sizes: [500]), in: 3) }
+    try await run.churn(10, in: 2)
+    await run.store.close()
     #expect(asked.withLock { $0 } == [3])
   }
 
@@ -104,26 +104,26 @@ struct SharedStoreTests {
     let disk = SimulatedFileSystem(capacity: 1 << 30, journal: .nothing)
     let first = try await Self.start(on: disk, reserve: 64 << 10)
     await first.store.close()
-    disk.capacity = (1 << 30) - (try disk.availableBytes(at: SharedLife.directory))
-    let life = try await SharedLife(on: disk, reserve: 64 << 10)
-    #expect(life.models == first.models)
-    try await life.take(.vote(9), in: 1)
-    try await life.churn(2, in: 2)
-    #expect(life.store.shortage?.kind == .full)
+    disk.capacity = (1 << 30) - (try disk.availableBytes(at: SharedRun.directory))
+    let run = try await SharedRun(on: disk, reserve: 64 << 10)
+    #expect(run.models == first.models)
+    try await run.take(.vote(9), in: 1)
+    try await run.churn(2, in: 2)
+    #expect(run.store.shortage?.kind == .full)
     disk.capacity = nil
-    try await life.store.probe()
-    #expect(life.store.shortage == nil)
-    await life.store.close()
+    try await run.store.probe()
+    #expect(run.store.shortage == nil)
+    await run.store.close()
   }
 
   @Test("A corrupt body costs only its group, also after its segment is gone")
   func corruptBody() async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
-    var life = try await Self.start(on: disk)
-    try await life.take(.append(term: 5, sizes: [100]), in: 2)
-    try await life.take(.vote(9), in: 1)
-    let (intact, payload) = (life.models[1], try #require(life.models[2]?.entries.first?.payload))
-    await life.store.close()
+    var run = try await Self.start(on: disk)
+    try await run.take(.append(term: 5, sizes: [100]), in: 2)
+    try await run.take(.vote(9), in: 1)
+    let (intact, payload) = (run.models[1], try #require(run.models[2]?.entries.first?.payload))
+    await run.store.close()
     for name in try disk.names(in: Self.logs) {
       guard let range = try disk.readFile(at: "\(Self.logs)/\(name)").firstRange(of: payload) else {
         continue
@@ -131,12 +131,12 @@ struct SharedStoreTests {
       try disk.flip(bit: 0, at: range.lowerBound + 50, in: "\(Self.logs)/\(name)")
     }
     for group in UInt64(3)...4 {
-      life = try await SharedLife(on: disk)
-      #expect(life.models[1] == intact)
-      #expect(try life.log(2).corruption?.kind == .corrupted)
-      try await life.create(group)
-      try await life.churn(40, in: group)
-      await life.store.close()
+      run = try await SharedRun(on: disk)
+      #expect(run.models[1] == intact)
+      #expect(try run.log(2).corruption?.kind == .corrupted)
+      try await run.create(group)
+      try await run.churn(40, in: group)
+      await run.store.close()
     }
   }
 
@@ -144,14 +144,14 @@ struct SharedStoreTests {
   func newIncarnation() async throws {
     // cockroachdb/cockroach#7600
     let disk = SimulatedFileSystem(journal: .nothing)
-    let life = try await Self.start(on: disk)
-    let former = try life.log(1)
+    let run = try await Self.start(on: disk)
+    let former = try run.log(1)
     try await Self.storeSnapshot(in: former)
-    try await life.remove(1)
-    try await life.create(1, incarnation: 2)
+    try await run.remove(1)
+    try await run.create(1, incarnation: 2)
     former.purge(through: LogID(term: 9, node: 1, index: 99))
-    await life.store.close()
-    let again = try await SharedLife(on: disk)
+    await run.store.close()
+    let again = try await SharedRun(on: disk)
     #expect(again.models[1] == StoreModel())
     #expect(try await again.log(1).snapshots.latest() == nil)
     #expect(try disk.status(of: former.directory) == nil)
@@ -164,24 +164,24 @@ struct SharedStoreTests {
     try await Self.start(on: shared).store.close()
     try await OpenStore.open(single).store.close()
     await #expect(throws: StorageError.self) { try await OpenStore.open(shared) }
-    await #expect(throws: StorageError.self) { try await SharedLife(on: single) }
+    await #expect(throws: StorageError.self) { try await SharedRun(on: single) }
   }
 
   @Test("The fixture of the format is read")
   func fixture() async throws {
     if let directory = getenv("RAFT_WRITE_FIXTURE").map({ String(cString: $0) }) {
-      let life = try await Self.start(on: SystemFileSystem(), directory: "\(directory)/shared-1")
-      try await Self.storeSnapshot(in: life.log(1))
-      try await life.churn(30, in: 2)
-      try await life.remove(2)
-      return await life.store.close()
+      let run = try await Self.start(on: SystemFileSystem(), directory: "\(directory)/shared-1")
+      try await Self.storeSnapshot(in: run.log(1))
+      try await run.churn(30, in: 2)
+      try await run.remove(2)
+      return await run.store.close()
     }
-    let life = try await SharedLife(on: FixtureTests.disk("shared-1"))
+    let run = try await SharedRun(on: FixtureTests.disk("shared-1"))
     var model = FixtureTests.model
     (model.snapshot, model.committed) = (nil, nil)
-    #expect(life.models == [1: model])
-    #expect(try life.log(1).identity?.name == "g1")
-    #expect(try await life.log(1).snapshots.latest()?.meta.lastLogID == FixtureTests.model.snapshot)
-    await life.store.close()
+    #expect(run.models == [1: model])
+    #expect(try run.log(1).identity?.name == "g1")
+    #expect(try await run.log(1).snapshots.latest()?.meta.lastLogID == FixtureTests.model.snapshot)
+    await run.store.close()
   }
 }

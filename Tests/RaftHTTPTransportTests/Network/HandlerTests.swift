@@ -84,9 +84,10 @@ struct HandlerTests {
       #expect(node == #"{"Err":{"Refused":{"WrongNode":{"meant":3,"reached":1}}}}"#)
       let sender = try await rejection { $0.sender = 1 }
       #expect(sender == #"{"Err":{"Refused":{"OwnMessage":{"node_id":1}}}}"#)
-      let life = try await rejection { $0.receiverIncarnation = Incarnation(0) }
+      let incarnation = try await rejection { $0.receiverIncarnation = Incarnation(0) }
       #expect(
-        life.hasPrefix(#"{"Err":{"Refused":{"WrongIncarnation":{"meant":"0000000000000000""#))
+        incarnation.hasPrefix(#"{"Err":{"Refused":{"WrongIncarnation":{"meant":"0000000000000000""#)
+      )
     }
   }
 

@@ -93,16 +93,16 @@ struct CheckerTests {
   func electionSafety() {
     var checker = ElectionSafety(rule: .manyPerTerm)
     expectFinding(nil) {
-      try checker.elected(vote(1, 1).leader, node: 1, life: 1)
-      try checker.elected(vote(1, 2).leader, node: 2, life: 1)
-      try checker.elected(vote(2, 1).leader, node: 1, life: 2)
+      try checker.elected(vote(1, 1).leader, node: 1, run: 1)
+      try checker.elected(vote(1, 2).leader, node: 2, run: 1)
+      try checker.elected(vote(2, 1).leader, node: 1, run: 2)
     }
-    expectFinding(.electionSafety) { try checker.elected(vote(1, 1).leader, node: 1, life: 3) }
-    expectFinding(.electionSafety) { try checker.elected(vote(9, 1).leader, node: 2, life: 1) }
+    expectFinding(.electionSafety) { try checker.elected(vote(1, 1).leader, node: 1, run: 3) }
+    expectFinding(.electionSafety) { try checker.elected(vote(9, 1).leader, node: 2, run: 1) }
     var strict = ElectionSafety(rule: .onePerTerm)
     expectFinding(.electionSafety) {
-      try strict.elected(vote(3, 1).leader, node: 1, life: 1)
-      try strict.elected(vote(3, 2).leader, node: 2, life: 1)
+      try strict.elected(vote(3, 1).leader, node: 1, run: 1)
+      try strict.elected(vote(3, 2).leader, node: 2, run: 1)
     }
   }
 
@@ -197,8 +197,8 @@ struct CheckerTests {
     let named = three.binding(1, to: Incarnation(1)).binding(2, to: Incarnation(2))
     expectFinding(.committedNeverLost) {
       // Node 2 has the entry in a later incarnation than the one that is named.
-      try checker.committed(id(1, 1, 0), memberships: [named]) { id, life in
-        id == 1 || id == 2 && life == Incarnation(3)
+      try checker.committed(id(1, 1, 0), memberships: [named]) { id, run in
+        id == 1 || id == 2 && run == Incarnation(3)
       }
     }
     let held = simulatedLog([id(1, 1, 0), id(1, 1, 1)])

@@ -149,13 +149,13 @@ struct JoiningTests {
       let metrics = try await leader.until("replaced") { $0.replaced == [lost] }
       #expect("\(metrics)".contains("remove the member and add it again"))
       #expect(cluster.node(lost).metrics.lastLogID == nil)
-      let life = metrics.replication.first { $0.id == lost }?.replacedBy
+      let incarnation = metrics.replication.first { $0.id == lost }?.replacedBy
       await #expect(throws: MembershipChangeError.self) {
         try await leader.changeMembership(
-          .updateMembers([Member(id: lost, address: "node-\(lost)", incarnation: life)]))
+          .updateMembers([Member(id: lost, address: "node-\(lost)", incarnation: incarnation)]))
       }
       let receipt = try await leader.addVoter(TestCluster.member(lost))
-      #expect(receipt.membership.member(lost)?.incarnation == life)
+      #expect(receipt.membership.member(lost)?.incarnation == incarnation)
       #expect(receipt.membership.voters == [1, 2, 3] && leader.metrics.replaced == [])
       #expect(leader.metrics.refusals == [:])
       // With the other one gone, the rebuilt server's vote and copy are needed.

@@ -32,9 +32,9 @@ struct WitnessJoiningTests {
       await cluster.stop(3)
       try cluster.startAnew(3, as: .witness)
       try await leader.until("replaced") { $0.replaced == [3] }
-      let life = leader.metrics.replication.first { $0.id == 3 }?.replacedBy
+      let incarnation = leader.metrics.replication.first { $0.id == 3 }?.replacedBy
       let receipt = try await leader.addVoter(TestCluster.witness(3))
-      #expect(receipt.membership.member(3)?.incarnation == life)
+      #expect(receipt.membership.member(3)?.incarnation == incarnation)
       #expect(receipt.membership.isWitness(3))
       await cluster.stop(leader.id == 1 ? 2 : 1)
       _ = try await leader.write([2])

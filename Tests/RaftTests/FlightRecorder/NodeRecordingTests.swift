@@ -75,13 +75,13 @@ struct NodeRecordingTests {
   }
 
   @Test("A restarted node continues the file of its recording")
-  func nextLife() async throws {
+  func nextIncarnation() async throws {
     let file = TemporaryFile()
-    for life in 1...2 {
+    for run in 1...2 {
       try await withSoloLeader(SoloNode(Self.configuration(file: file))) { solo, _ in
       }
       let recording = try FlightRecording(try #require(file.content))
-      #expect(recording.kinds.filter { $0 == .started }.count == life)
+      #expect(recording.kinds.filter { $0 == .started }.count == run)
       #expect(recording.entries.allSatisfy { $0.missingBefore == 0 })
     }
   }

@@ -163,7 +163,7 @@ struct RecordingTests {
   }
 
   @Test("A node that starts again goes on in the ring, and each run has its own clock")
-  func lives() throws {
+  func restarts() throws {
     var first = try RecordedEngine(capacity: 8)
     first.step(.elapsed, at: 1)
     let second = try RecordedEngine(

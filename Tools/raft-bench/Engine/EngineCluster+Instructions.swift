@@ -162,23 +162,23 @@ extension EngineCluster {
     guard let question = self.questions.removeValue(forKey: ticket.number) else {
       throw BenchFailure("node \(index + 1) responds to \(ticket) twice: \(response)")
     }
-    let (id, life) = (self.nodes[index][0].id, self.nodes[index][0].incarnation)
+    let (id, incarnation) = (self.nodes[index][0].id, self.nodes[index][0].incarnation)
     switch (question, response) {
     case (.scenario, _):
       self.responses.append(response)
     case (.append(let leader, let sent), .append(let outcome)):
       guard !self.isCut(index, leader) else { return }
-      self.post(leader, .appendResponded(outcome, sent, by: life))
+      self.post(leader, .appendResponded(outcome, sent, by: incarnation))
     case (.vote(let candidate, let vote), .vote(var respond)):
-      respond.incarnation = life
+      respond.incarnation = incarnation
       self.post(candidate, .voteResponded(respond, from: id, under: vote))
     case (.preVote(let candidate, let vote), .vote(var respond)):
-      respond.incarnation = life
+      respond.incarnation = incarnation
       self.post(candidate, .preVoteResponded(respond, from: id, under: vote))
     case (.transfer(let leader, let vote), .transfer(let respond)):
       self.post(leader, .transferResponded(respond, from: id, under: vote))
     case (.snapshot(let leader, let meta, let sent), .snapshot(let vote)):
-      self.post(leader, .snapshotResponded(vote, through: meta.lastLogID, sent, by: life))
+      self.post(leader, .snapshotResponded(vote, through: meta.lastLogID, sent, by: incarnation))
     default:
       throw BenchFailure("node \(index + 1) responds to \(question) with \(response)")
     }

@@ -11,7 +11,7 @@ struct Workload: Sendable {
   /// How many registers there are at a time; after a while, others take their place, so that no
   /// history of one register grows without bound.
   var registers = 4
-  var registerLife: Duration = .seconds(3)
+  var registerLifetime: Duration = .seconds(3)
   /// How long a client rests between two calls, at most.
   var restMax = 12
   /// A planted mistake: reads at any server take what it has.
@@ -49,8 +49,8 @@ struct Workload: Sendable {
     let start = ContinuousClock.now
     var lastVersions: [Int: UInt64] = [:]
     while !Task.isCancelled {
-      let life = Int(start.duration(to: .now) / self.registerLife)
-      let key = life * self.registers + Int.random(in: 0..<self.registers, using: &random)
+      let run = Int(start.duration(to: .now) / self.registerLifetime)
+      let key = run * self.registers + Int.random(in: 0..<self.registers, using: &random)
       let isAstray = Int.random(in: 0..<8, using: &random) == 0
       let address = isAstray ? self.client.anybody : self.client.likelyLeader
       let writer = self.client.writesAnywhere ? self.client.anybody : address

@@ -35,9 +35,9 @@ extension LogInspection {
 
   private var owner: String {
     let node = self.node.map { "node \($0)" } ?? "an unknown node"
-    let life = self.incarnation.map { ", incarnation \($0)" } ?? ""
+    let incarnation = self.incarnation.map { ", incarnation \($0)" } ?? ""
     let cluster = self.cluster.map { "cluster \($0)" } ?? "no cluster"
-    return "\(node)\(life), \(cluster)"
+    return "\(node)\(incarnation), \(cluster)"
   }
 
   private static func text(_ value: (some Any)?, otherwise: String) -> String {

@@ -71,7 +71,7 @@ final class ClusterPlay: @unchecked Sendable {
 
   private func start(_ server: NodeServer, within limit: Int64) {
     self.world.executor.after(self.world.draw(0...limit)) {
-      if server.life == nil, self.world.isChaotic { self.cluster.start(server) }
+      if server.process == nil, self.world.isChaotic { self.cluster.start(server) }
     }
   }
 
@@ -183,13 +183,14 @@ final class ClusterPlay: @unchecked Sendable {
 
   /// An operator asks any server.
   private func request(_ request: Administration<SimulatedMachine>.Request) {
-    guard let life = self.world.pick(self.cluster.running)?.life, let server = life.server else {
+    guard let process = self.world.pick(self.cluster.running)?.process, let server = process.server
+    else {
       return
     }
-    self.world.note(.fault, life.host.id, "is asked to \(request)")
+    self.world.note(.fault, process.host.id, "is asked to \(request)")
     if case .remove(let id) = request {
       self.removals[id, default: 0] += 1
-      let down = self.cluster.servers.filter { $0.life == nil }.map { ($0.id, $0.lives) }
+      let down = self.cluster.servers.filter { $0.process == nil }.map { ($0.id, $0.processes) }
       if self.downAtRemoval[id] == nil {
         self.downAtRemoval[id] = .init(uniqueKeysWithValues: down)
       }
@@ -201,7 +202,7 @@ final class ClusterPlay: @unchecked Sendable {
         try await server.replica.administration.perform(request, within: .seconds(1))
         if case .transfer = request { self.world.coverage.transfersFinished += 1 }
       } catch {
-        self.world.note(.fault, life.host.id, "fails to \(request): \(error)")
+        self.world.note(.fault, process.host.id, "fails to \(request): \(error)")
         guard case .remove(let id) = request, !error.mayHaveTakenEffect else { return }
         self.removals[id, default: 0] -= 1
       }
@@ -215,7 +216,7 @@ final class ClusterPlay: @unchecked Sendable {
     else { return }
     for member in old.members where old.isVoter(member.id) && !rest.contains(member.id) {
       guard self.record.isIntact(member), let down = self.downAtRemoval[member.id] else { continue }
-      let running = rest.filter { down[$0] != self.cluster.network.server(of: $0).lives }
+      let running = rest.filter { down[$0] != self.cluster.network.server(of: $0).processes }
       guard running.count * 2 <= rest.count else { continue }
       self.world.fail(
         .invariant, "node \(member.id) is removed, but only \(running) of \(rest) run")
@@ -254,7 +255,7 @@ final class ClusterPlay: @unchecked Sendable {
 
   private func wait(for what: String, _ isMet: () -> Bool) async -> Bool {
     func obstacles() -> [String] {
-      self.cluster.servers.map { "node \($0.id): \($0.life?.server?.formation.obstacle ?? "-")" }
+      self.cluster.servers.map { "node \($0.id): \($0.process?.server?.formation.obstacle ?? "-")" }
     }
     return await self.play.wait(for: "\(what) (\(obstacles().joined(separator: "; ")))") {
       self.clearLostBootstrap()
@@ -265,12 +266,12 @@ final class ClusterPlay: @unchecked Sendable {
 
   /// The one case that needs an operator: servers have heard of a cluster whose only log is lost.
   private func clearLostBootstrap() {
-    let obstacles = self.cluster.servers.map { $0.life?.server?.formation.obstacle }
+    let obstacles = self.cluster.servers.map { $0.process?.server?.formation.obstacle }
     guard obstacles.allSatisfy({ $0?.hasPrefix("bootstrap lost") == true }) else { return }
     if !self.record.logs.isEmpty {
       self.world.fail(.invariant, "servers say that the bootstrap is lost, but one has entries")
     }
-    for server in self.cluster.servers where server.life?.node.metrics.cluster != nil {
+    for server in self.cluster.servers where server.process?.node.metrics.cluster != nil {
       self.world.note(.fault, server.id, "its directory is emptied")
       self.cluster.crash(server)
       server.replaceDisk()
@@ -288,7 +289,7 @@ final class ClusterPlay: @unchecked Sendable {
       membership.isVoter(server.id)
         && membership.acceptsIncarnation(server.disk.incarnation, as: server.id)
         && self.clients.served.contains(server.id) && self.probes.ready.contains(server.id)
-        && server.life?.server?.formation.obstacle == nil
+        && server.process?.server?.formation.obstacle == nil
     }
   }
 
@@ -297,7 +298,7 @@ final class ClusterPlay: @unchecked Sendable {
     guard let newest = self.record.newest, !self.record.hasQuorum(newest.effectiveMembership)
     else { return false }
     return self.remaining.allSatisfy {
-      $0.life?.server?.formation.obstacle?.hasPrefix("majority lost") == true
+      $0.process?.server?.formation.obstacle?.hasPrefix("majority lost") == true
     }
   }
 
@@ -307,7 +308,7 @@ final class ClusterPlay: @unchecked Sendable {
     }
     self.world.fail(self.clients.violation(in: lines))
     for server in self.cluster.servers {
-      guard let own = try? await server.life?.node.read({ $0.lines }) else { continue }
+      guard let own = try? await server.process?.node.read({ $0.lines }) else { continue }
       let isCurrent = self.play.isConverged && !self.record.isRemoved(server)
       if isCurrent ? own != lines : !lines.starts(with: own) {
         self.world.fail(.stateMachineSafety, "node \(server.id) skipped a command")

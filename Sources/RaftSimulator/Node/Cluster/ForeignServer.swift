@@ -72,7 +72,9 @@ final class ForeignServer: Transport, ServiceCaller, PeerConnection, @unchecked 
   ) async throws(TransportError) -> [UInt8] {
     await self.world.sleep(for: self.world.draw(self.world.profile.networkDelay))
     let target = self.cluster.running.first { self.world.profile.member($0.id).address == address }
-    guard let server = target?.life?.server else { throw .unreachable("injected: no connection") }
+    guard let server = target?.process?.server else {
+      throw .unreachable("injected: no connection")
+    }
     guard name == "hello" else { throw self.intrusion("the call '\(name)'") }
     guard
       let response = try? await server.replica.respond(to: ServiceRequest(name: name, body: body))

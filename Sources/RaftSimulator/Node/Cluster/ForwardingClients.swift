@@ -44,43 +44,43 @@ final class ForwardingClients: @unchecked Sendable {
         self.world.pieces[.request] = max(self.world.pieces[.request], number)
         guard self.world.scenario.requests.admits(number) else { continue }
       }
-      guard let life = self.server(&random) else { continue }
+      guard let process = self.server(&random) else { continue }
       switch random.below(10) {
       case 0..<4:
         // Concurrent writes share a batch.
         for seed in (0..<random.below(3)).map({ _ in random.next() }) {
-          self.spawn { await self.write(by: client, at: life, seed: seed) }
+          self.spawn { await self.write(by: client, at: process, seed: seed) }
         }
-        await self.write(by: client, at: life, seed: random.next())
-      case 4..<8: await self.write(by: client, at: life, isKeyed: true, seed: random.next())
-      case 8: await self.writeUnderLock(by: client, at: life, seed: random.next())
+        await self.write(by: client, at: process, seed: random.next())
+      case 4..<8: await self.write(by: client, at: process, isKeyed: true, seed: random.next())
+      case 8: await self.writeUnderLock(by: client, at: process, seed: random.next())
       default:
         // A former holder that has not noticed the end of its lease.
         guard let token = self.tokens.suffix(random.number(in: 1...2)).first else { continue }
         await self.write(
-          by: client, at: life, isKeyed: random.isHeads(), token: token, seed: random.next())
+          by: client, at: process, isKeyed: random.isHeads(), token: token, seed: random.next())
       }
     }
   }
 
-  private func server(_ random: inout Random) -> NodeLife? {
+  private func server(_ random: inout Random) -> NodeProcess? {
     let running = self.play.cluster.running
-    return running.isEmpty ? nil : random.pick(running).life
+    return running.isEmpty ? nil : random.pick(running).process
   }
 
-  private func writeUnderLock(by client: Int, at life: NodeLife, seed: UInt64) async {
-    try? await life.server?.replica.forwarding.coordination.withLock(
+  private func writeUnderLock(by client: Int, at process: NodeProcess, seed: UInt64) async {
+    try? await process.server?.replica.forwarding.coordination.withLock(
       Self.lock, lease: .milliseconds(400), within: .milliseconds(500)
     ) { token in
       self.world.coverage.permitsHeld += 1
       self.tokens.append(token)
-      await self.write(by: client, at: life, token: token, seed: seed)
+      await self.write(by: client, at: process, token: token, seed: seed)
     }
   }
 
   /// Writes one command; with a key, it is sent to several servers, even after a success.
   private func write(
-    by client: Int, at first: NodeLife, isKeyed: Bool = false, token: UInt64? = nil, seed: UInt64
+    by client: Int, at first: NodeProcess, isKeyed: Bool = false, token: UInt64? = nil, seed: UInt64
   ) async {
     var random = Random(seed: seed)
     self.play.lastValue += 1
@@ -90,7 +90,8 @@ final class ForwardingClients: @unchecked Sendable {
     let call = self.play.history.begin(.write([command]), by: client, at: first.host.id)
     var (response, isUncertain): (SimulatedMachine.Response?, Bool) = (nil, false)
     for attempt in 0..<(isKeyed ? random.number(in: 1...3) : 1) {
-      guard let life = attempt == 0 ? first : self.server(&random), let server = life.server else {
+      guard let process = attempt == 0 ? first : self.server(&random), let server = process.server
+      else {
         continue
       }
       if attempt > 0 { self.world.coverage.requestsDoubled += 1 }
@@ -103,13 +104,13 @@ final class ForwardingClients: @unchecked Sendable {
           self.world.fail(.clientOracle, "\(command) returns \(response), and its retry \(new)")
         }
         response = new
-        self.served.insert(life.host.id)
+        self.served.insert(process.host.id)
       } catch {
         isUncertain = isUncertain || error.mayHaveTakenEffect
         switch error.kind {
         case .unavailable, .overloaded, .tooLarge, .outcomeUnknown: break
         case .lockLost where token != nil && response == nil: self.world.coverage.tokensRefused += 1
-        default: self.world.fail(.clientOracle, "\(command) at node \(life.host.id): \(error)")
+        default: self.world.fail(.clientOracle, "\(command) at node \(process.host.id): \(error)")
         }
       }
     }

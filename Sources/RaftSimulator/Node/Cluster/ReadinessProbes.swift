@@ -23,13 +23,13 @@ final class ReadinessProbes: @unchecked Sendable {
   func run(whenAllReady action: () -> Void) async {
     while !Task.isCancelled {
       await self.world.sleep(for: 50 * milliseconds)
-      var passed: [NodeLife] = []
+      var passed: [NodeProcess] = []
       for server in self.cluster.servers where !server.isPaused {
-        guard let life = server.life, let formation = life.server?.formation,
-          await life.node.notReadyReason(formation) == nil, !life.isDead
+        guard let process = server.process, let formation = process.server?.formation,
+          await process.node.notReadyReason(formation) == nil, !process.isDead
         else { continue }
-        self.check(life)
-        passed.append(life)
+        self.check(process)
+        passed.append(process)
       }
       self.ready = Set(passed.filter { !$0.isDead }.map(\.host.id))
       let members = self.cluster.servers.filter { !self.record.isRemoved($0) }
@@ -37,8 +37,8 @@ final class ReadinessProbes: @unchecked Sendable {
     }
   }
 
-  private func check(_ life: NodeLife) {
-    let server = life.host
+  private func check(_ process: NodeProcess) {
+    let server = process.host
     // The record has not yet seen what was committed in this step.
     self.cluster.checkInvariants()
     if !self.record.voters.contains(server.disk.incarnation) {
@@ -48,8 +48,8 @@ final class ReadinessProbes: @unchecked Sendable {
     guard server.pausedUntil == 0 || server.pausedUntil + Self.lagMax < self.world.now else {
       return
     }
-    let time = max(life.startedAt, self.world.now - Self.lagMax) - Self.messageAgeMax
-    let (due, applied) = (self.record.commitEnd(at: time), life.node.metrics.applied)
+    let time = max(process.startedAt, self.world.now - Self.lagMax) - Self.messageAgeMax
+    let (due, applied) = (self.record.commitEnd(at: time), process.node.metrics.applied)
     guard applied.nextIndex < due else { return }
     self.world.fail(
       .invariant,

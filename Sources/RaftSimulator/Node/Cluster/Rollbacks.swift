@@ -2,8 +2,8 @@ import Raft
 
 /// Rolls the disks of followers back, one at a time, and checks by the messages how they heal.
 ///
-/// A rollback that no leader notices may lose data. So a disk forgets no vote and no membership here,
-/// and only entries that all other members have. Every other property then still holds.
+/// A rollback that no leader notices may lose data. So a disk forgets no vote and no membership
+/// here, and only entries that all other members have. Every other property then still holds.
 final class Rollbacks: @unchecked Sendable {
   typealias Reply<Response> = @Sendable (Result<Response, RequestError>) -> Void
 
@@ -37,7 +37,7 @@ final class Rollbacks: @unchecked Sendable {
 
   /// Copies the disk now, and restores the copy a little later if that is harmless.
   func begin(at server: NodeServer) {
-    guard let life = server.life, case let old = life.node.metrics, old.state == .follower,
+    guard let process = server.process, case let old = process.node.metrics, old.state == .follower,
       old.flushed.vote == old.vote, !self.isUnderWay,
       old.flushed.logID.nextIndex >= old.effectiveMembership.logID.nextIndex
     else { return }
@@ -45,8 +45,8 @@ final class Rollbacks: @unchecked Sendable {
     Task {
       guard let copy = try? await DiskCopy(of: server) else { return }
       await self.world.sleep(for: Int64(delay) * milliseconds)
-      for _ in 1...50 where self.world.isChaotic && !life.isDead && !self.isUnderWay {
-        if !copy.last.isAtLeast(server.disk.newest), self.isHarmless(at: life, since: old) {
+      for _ in 1...50 where self.world.isChaotic && !process.isDead && !self.isUnderWay {
+        if !copy.last.isAtLeast(server.disk.newest), self.isHarmless(at: process, since: old) {
           return await self.restore(copy, at: server, under: old.vote, seed: seed)
         }
         await self.world.sleep(for: 5 * milliseconds)
@@ -54,10 +54,10 @@ final class Rollbacks: @unchecked Sendable {
     }
   }
 
-  private func isHarmless(at life: NodeLife, since old: Metrics) -> Bool {
+  private func isHarmless(at process: NodeProcess, since old: Metrics) -> Bool {
     guard let membership = old.effectiveMembership.membership, !membership.isJoint,
-      let leader = self.cluster.leader?.life?.node.metrics, let lost = life.host.disk.newest,
-      [leader, life.node.metrics].allSatisfy({
+      let leader = self.cluster.leader?.process?.node.metrics, let lost = process.host.disk.newest,
+      [leader, process.node.metrics].allSatisfy({
         $0.vote == old.vote && $0.effectiveMembership == old.effectiveMembership
       }), self.record.committed == old.effectiveMembership
     else { return false }
@@ -91,12 +91,12 @@ final class Rollbacks: @unchecked Sendable {
     -> Reply<AppendResponse>
   {
     guard let last, last.server.id == request.contact.receiver, last.vote == request.header.vote,
-      let life = last.server.life, self.isUnderWay
+      let process = last.server.process, self.isUnderWay
     else { return reply }
     return { result in
       defer { reply(result) }
-      guard case .conflict? = try? result.get().outcome, !life.isDead else { return }
-      if request.entries.isEmpty { life.toldLoss = request.header.previous }
+      guard case .conflict? = try? result.get().outcome, !process.isDead else { return }
+      if request.entries.isEmpty { process.toldLoss = request.header.previous }
       guard self.last?.session == nil else { return }
       self.last?.session = request.header.session
       self.last?.end = self.cluster.network.server(of: request.contact.sender).disk.newest
@@ -105,22 +105,23 @@ final class Rollbacks: @unchecked Sendable {
 
   /// Checks that a server which knows of its loss grants no vote before it has the entries again.
   func watchingVote(of id: NodeID, _ reply: @escaping Reply<VoteResponse>) -> Reply<VoteResponse> {
-    guard let life = self.cluster.network.server(of: id).life, let lost = life.toldLoss else {
+    guard let process = self.cluster.network.server(of: id).process, let lost = process.toldLoss
+    else {
       return reply
     }
     return { result in
       reply(result)
-      guard (try? result.get())?.isGranted == true, !life.isDead else { return }
+      guard (try? result.get())?.isGranted == true, !process.isDead else { return }
       // The metrics show the log at the end of the turn.
       self.world.executor.after(1) {
-        guard !life.node.metrics.lastLogID.isAtLeast(lost) else { return }
+        guard !process.node.metrics.lastLogID.isAtLeast(lost) else { return }
         self.world.fail(.invariant, "node \(id) grants a vote, but knows that it has lost \(lost)")
       }
     }
   }
 
   /// Checks that a refill, which begins a new session, waits until the others block every quorum.
-  func check(_ request: AppendRequest, sentBy leader: NodeLife) {
+  func check(_ request: AppendRequest, sentBy leader: NodeProcess) {
     guard let last, !last.isRefilled, last.server.id == request.contact.receiver, !leader.isDead,
       last.vote == request.header.vote, request.header.session > last.session ?? .max
     else { return }

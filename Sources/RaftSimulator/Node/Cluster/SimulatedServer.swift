@@ -11,7 +11,7 @@ final class SimulatedServer: Sendable {
   convenience init(_ node: RaftNode<SimulatedMachine>, transport: SimulatedTransport) {
     let world = transport.network.world
     let logger = NodeLogger { [id = node.id] record in
-      guard !transport.life.isDead else { return }
+      guard !transport.process.isDead else { return }
       world.note(.command, id, "log (\(record.message): \(record.fields["reason"] ?? "-"))")
     }
     let member = world.profile.member(node.id)
@@ -51,18 +51,18 @@ extension SimulatedTransport: ServiceCaller {
     let world = self.network.world
     let id = NodeID(UInt64(address.drop { !$0.isNumber }) ?? 0)
     let host = self.network.server(of: id)
-    let isCut = self.life.life.map { self.network[$0.host.id, id].isCut } ?? true
-    if host.life == nil || isCut, world.happens(500) {
+    let isCut = self.process.process.map { self.network[$0.host.id, id].isCut } ?? true
+    if host.process == nil || isCut, world.happens(500) {
       await world.sleep(for: world.draw(world.profile.networkDelay))
       throw .unreachable("injected: no connection")
     }
     let request = ServiceRequest(name: name, body: body)
-    let connection = SimulatedConnection(network: self.network, life: self.life, to: id)
+    let connection = SimulatedConnection(network: self.network, process: self.process, to: id)
     // Only transcripts look at the kind.
     let response: Response = try await connection.exchange(
       .init(.read, "\(name) call", "\(body.count) bytes"), within: limit
     ) { _, reply in
-      guard let server = host.life?.server else { return }
+      guard let server = host.process?.server else { return }
       Task { reply(.success(await Self.deliver(request, to: server, world))) }
     }
     guard let bytes = response.bytes else { throw .connectionLost("injected: lost") }

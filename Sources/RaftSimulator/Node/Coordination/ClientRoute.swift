@@ -21,9 +21,9 @@ final class ClientRoute: @unchecked Sendable {
   }
 
   /// A server that runs: this one if it does, otherwise any.
-  private func server(_ id: NodeID?) -> NodeLife? {
+  private func server(_ id: NodeID?) -> NodeProcess? {
     let running = self.client.play.cluster.running
-    return (running.first { $0.id == id } ?? self.world.pick(running))?.life
+    return (running.first { $0.id == id } ?? self.world.pick(running))?.process
   }
 
   /// Whether a message is lost.
@@ -50,8 +50,8 @@ final class ClientRoute: @unchecked Sendable {
     await self.world.sleep(for: self.world.draw(self.world.profile.networkDelay))
     let index: LogIndex
     do throws(WriteError) {
-      guard let life = self.server(id) else { throw .notLeader(nil) }
-      index = try await self.client.write(writer.bytes, at: life)
+      guard let process = self.server(id) else { throw .notLeader(nil) }
+      index = try await self.client.write(writer.bytes, at: process)
     } catch {
       await self.clock.untilAwake()
       // Whoever is rejected may still have a copy under way that is not.
@@ -77,9 +77,9 @@ final class ClientRoute: @unchecked Sendable {
     Task {
       defer { self.copies -= 1 }
       await self.world.sleep(for: delay)
-      guard let life = self.server(self.client.play.cluster.leader?.id) else { return }
+      guard let process = self.server(self.client.play.cluster.leader?.id) else { return }
       // Nobody waits for its response.
-      _ = try? await self.client.write(bytes, at: life)
+      _ = try? await self.client.write(bytes, at: process)
     }
   }
 
@@ -99,16 +99,16 @@ final class ClientRoute: @unchecked Sendable {
   /// Asks any server.
   func ask(_ query: Coordination.Query) async throws -> Coordination.Answer {
     await self.clock.untilAwake()
-    guard !self.loses(), let life = self.server(nil) else {
+    guard !self.loses(), let process = self.server(nil) else {
       _ = await self.silence()
       throw ReadError.notLeader(nil)
     }
-    let response = try await life.node.read(query.consistency) {
+    let response = try await process.node.read(query.consistency) {
       ($0.guest as? any CoordinationReplica)?.respond(query)
     }
-    await life.host.untilAwake()
+    await process.host.untilAwake()
     await self.clock.untilAwake()
-    guard let response, !life.isDead else { throw ReadError.notLeader(nil) }
+    guard let response, !process.isDead else { throw ReadError.notLeader(nil) }
     return response
   }
 }

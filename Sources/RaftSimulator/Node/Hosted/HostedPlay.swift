@@ -101,8 +101,8 @@ final class HostedPlay: @unchecked Sendable {
       await self.world.sleep(
         for: self.world.profile.configuration.heartbeatInterval.nanoseconds * 3 / 2)
       let isSilent =
-        leader.life?.node.hosting?.isSilent == true
-        && follower.life?.node.hosting?.isSilent == false
+        leader.process?.node.hosting?.isSilent == true
+        && follower.process?.node.hosting?.isSilent == false
       _ = self.cluster.network.rules.release()
       self.require(!isSilent, "the leader is silent, but has not told its follower")
     case .followerStaysDown:
@@ -117,8 +117,8 @@ final class HostedPlay: @unchecked Sendable {
       self.cluster.start(follower)
       // It may have lost the newest commit position, which the leader must then tell it.
       let isCurrent =
-        (try? await follower.life?.node.withState(\.committed))
-        == leader.life?.node.metrics.committed
+        (try? await follower.process?.node.withState(\.committed))
+        == leader.process?.node.metrics.committed
       guard await self.settle(name) else { return false }
       self.require(
         !isCurrent || self.world.coverage.messagesSent == messages,
@@ -153,7 +153,7 @@ final class HostedPlay: @unchecked Sendable {
   /// Cuts off a quiescent leader whose host goes on reporting all servers; its reads must not be
   /// stale.
   private func misleadHost(of leader: NodeServer) async -> Bool {
-    guard let life = leader.life else { return true }
+    guard let process = leader.process else { return true }
     leader.host?.watch(false)
     for other in self.cluster.servers where other !== leader {
       self.cluster.network.change(between: leader.id, and: other.id) { $0.isCut = true }
@@ -161,7 +161,7 @@ final class HostedPlay: @unchecked Sendable {
     self.excused = [leader.id]
     guard await self.settle("a partition") else { return false }
     await self.write()
-    await self.client.read(key: 1, at: life, .lease)
+    await self.client.read(key: 1, at: process, .lease)
     self.cluster.network.heal()
     leader.host?.watch(true)
     self.excused = []
@@ -175,11 +175,11 @@ final class HostedPlay: @unchecked Sendable {
 
   /// A leader that was quiescent takes a write at once.
   private func write(expecting expected: WriteError? = nil) async {
-    guard let life = self.cluster.leader?.life else { return }
+    guard let process = self.cluster.leader?.process else { return }
     // Some values stand for commands that are too long.
     if (self.play.lastValue + 1).isMultiple(of: 61) { self.play.lastValue += 1 }
     do throws(WriteError) {
-      _ = try await self.client.write([], at: life)
+      _ = try await self.client.write([], at: process)
       self.require(expected == nil, "a write is taken beyond the host's budget")
     } catch {
       self.require(error == expected, "the first write after a silence fails: \(error)")
@@ -193,7 +193,7 @@ final class HostedPlay: @unchecked Sendable {
   // MARK: Settling
 
   private var membership: Membership? {
-    self.cluster.leader?.life?.node.metrics.effectiveMembership.membership
+    self.cluster.leader?.process?.node.metrics.effectiveMembership.membership
   }
 
   /// Waits until the members follow one leader, have its log, and have been quiescent for a while.
@@ -210,7 +210,7 @@ final class HostedPlay: @unchecked Sendable {
 
   private func isSettled() -> Bool {
     let leader = self.cluster.leader.flatMap {
-      self.excused.contains($0.id) ? nil : $0.life?.node.metrics
+      self.excused.contains($0.id) ? nil : $0.process?.node.metrics
     }
     let members = leader?.effectiveMembership.membership?.members.map(\.id)
     self.lastMembers = members ?? self.lastMembers
@@ -221,7 +221,7 @@ final class HostedPlay: @unchecked Sendable {
         if isSettled { self.cluster.crash(server) }
         continue
       }
-      guard let node = server.life?.node else {
+      guard let node = server.process?.node else {
         if self.lastMembers.contains(server.id) || self.excused.isEmpty {
           self.cluster.start(server)
         }

@@ -34,19 +34,19 @@ struct NodeClient {
     let wanted = random.happens(perMille: 750) ? cluster.leader : nil
     let running = cluster.running
     let chosen = running.isEmpty ? nil : random.pick(running)
-    guard let server = wanted ?? chosen, let life = server.life else { return }
+    guard let server = wanted ?? chosen, let process = server.process else { return }
     await server.untilAwake()
     switch random.below(100) {
-    case 0..<45: await self.write(count: 1, at: life, &random)
-    case 45..<55: await self.write(count: random.number(in: 2...5), at: life, &random)
-    case 55..<75: await self.compareAndSet(at: life, &random)
-    case 75..<84: await self.read(key: self.key(&random), at: life)
-    case 84..<88: await self.readBehindBarrier(key: self.key(&random), at: life)
+    case 0..<45: await self.write(count: 1, at: process, &random)
+    case 45..<55: await self.write(count: random.number(in: 2...5), at: process, &random)
+    case 55..<75: await self.compareAndSet(at: process, &random)
+    case 75..<84: await self.read(key: self.key(&random), at: process)
+    case 84..<88: await self.readBehindBarrier(key: self.key(&random), at: process)
     case let index:
       let running = cluster.running
-      guard !running.isEmpty, let other = random.pick(running).life else { return }
+      guard !running.isEmpty, let other = random.pick(running).process else { return }
       if index < 92 {
-        await self.read(key: self.key(&random), at: other, barrierFrom: life)
+        await self.read(key: self.key(&random), at: other, barrierFrom: process)
       } else {
         await self.readCurrent(key: self.key(&random), at: other)
       }
@@ -73,17 +73,17 @@ struct NodeClient {
 
   // MARK: Writes
 
-  private func write(count: Int, at life: NodeLife, _ random: inout Random) async {
+  private func write(count: Int, at process: NodeProcess, _ random: inout Random) async {
     var commands: [SimulatedCommand] = []
     for _ in 0..<count { commands.append(self.command(key: self.key(&random), &random)) }
-    await self.write(commands, at: life, random.pick(WriteMethod.allCases))
+    await self.write(commands, at: process, random.pick(WriteMethod.allCases))
   }
 
-  private func compareAndSet(at life: NodeLife, _ random: inout Random) async {
+  private func compareAndSet(at process: NodeProcess, _ random: inout Random) async {
     let key = self.key(&random)
     // What the node shows without asking a quorum is often right, and sometimes not.
-    guard let expected = try? await life.node.read({ $0.registers[key] }) else { return }
-    await self.write([self.command(expected: expected, key: key, &random)], at: life)
+    guard let expected = try? await process.node.read({ $0.registers[key] }) else { return }
+    await self.write([self.command(expected: expected, key: key, &random)], at: process)
   }
 
   /// How a single command is written.
@@ -95,12 +95,12 @@ struct NodeClient {
   }
 
   /// Writes a command for the user machine alone; returns its index.
-  func write(_ guest: [UInt8], at life: NodeLife) async throws(WriteError) -> LogIndex {
+  func write(_ guest: [UInt8], at process: NodeProcess) async throws(WriteError) -> LogIndex {
     self.play.lastValue += 1
     let command = SimulatedCommand(
       value: self.play.lastValue, key: self.number % SimulatedMachine.keyCount, expected: nil,
       guest: guest)
-    switch await self.write([command], at: life) {
+    switch await self.write([command], at: process) {
     case .written(let responses): return responses[0].index
     case .rejected(let error): throw error
     default: throw .outcomeUnknown
@@ -109,29 +109,29 @@ struct NodeClient {
 
   @discardableResult
   private func write(
-    _ commands: [SimulatedCommand], at life: NodeLife, _ way: WriteMethod = .written
+    _ commands: [SimulatedCommand], at process: NodeProcess, _ way: WriteMethod = .written
   ) async -> CallHistory.Outcome {
-    let call = self.history.begin(.write(commands), by: self.number, at: life.host.id)
+    let call = self.history.begin(.write(commands), by: self.number, at: process.host.id)
     let outcome: CallHistory.Outcome
     do throws(WriteError) {
       outcome =
         commands.count == 1
-        ? .written([try await Self.write(commands[0], on: life, way)])
-        : .written(try await life.node.write(contentsOf: commands))
+        ? .written([try await Self.write(commands[0], on: process, way)])
+        : .written(try await process.node.write(contentsOf: commands))
     } catch .outcomeUnknown {
       outcome = .unknown
     } catch {
       outcome = .rejected(error)
     }
-    await life.host.untilAwake()
+    await process.host.untilAwake()
     self.history.end(call, outcome)
     return outcome
   }
 
   private static func write(
-    _ command: SimulatedCommand, on life: NodeLife, _ way: WriteMethod
+    _ command: SimulatedCommand, on process: NodeProcess, _ way: WriteMethod
   ) async throws(WriteError) -> SimulatedMachine.Response {
-    let node = life.node
+    let node = process.node
     switch way {
     case .written: return try await node.write(command)
     case .bound: return try await node.write(command, as: node.metrics.vote.leader)
@@ -153,27 +153,27 @@ struct NodeClient {
   // MARK: Reads
 
   /// What is applied after an entry of this call's own is what every earlier call left.
-  private func readBehindBarrier(key: Int, at life: NodeLife) async {
-    await self.recordRead(key: key, at: life) {
-      try await life.node.writeBarrier()
-      return try await Self.look(at: key, in: life)
+  private func readBehindBarrier(key: Int, at process: NodeProcess) async {
+    await self.recordRead(key: key, at: process) {
+      try await process.node.writeBarrier()
+      return try await Self.look(at: key, in: process)
     }
   }
 
-  func read(key: Int, at life: NodeLife, _ policy: ReadPolicy? = nil) async {
-    await self.recordRead(key: key, at: life) {
-      try await life.node.linearizableRead(policy ?? self.policy())
-      return try await Self.look(at: key, in: life)
+  func read(key: Int, at process: NodeProcess, _ policy: ReadPolicy? = nil) async {
+    await self.recordRead(key: key, at: process) {
+      try await process.node.linearizableRead(policy ?? self.policy())
+      return try await Self.look(at: key, in: process)
     }
   }
 
   /// Enters a read into the history; one that throws has read nothing.
   private func recordRead(
-    key: Int, at life: NodeLife, _ read: () async throws -> CallHistory.Outcome
+    key: Int, at process: NodeProcess, _ read: () async throws -> CallHistory.Outcome
   ) async {
-    let call = self.history.begin(.read(key: key), by: self.number, at: life.host.id)
+    let call = self.history.begin(.read(key: key), by: self.number, at: process.host.id)
     let outcome = (try? await read()) ?? .notRead
-    await life.host.untilAwake()
+    await process.host.untilAwake()
     self.history.end(call, outcome)
   }
 
@@ -190,9 +190,9 @@ struct NodeClient {
   }
 
   /// Reads from any node, with the leader's word on how far it must be.
-  private func read(key: Int, at other: NodeLife, barrierFrom life: NodeLife) async {
+  private func read(key: Int, at other: NodeProcess, barrierFrom process: NodeProcess) async {
     await self.recordRead(key: key, at: other) {
-      let barrier = try await life.node.readBarrier(self.policy())
+      let barrier = try await process.node.readBarrier(self.policy())
       // A follower may never get there: it may be removed, or cut off. Nobody waits for ever.
       let isThere = try? await other.node.wait(
         for: .applied(atLeast: barrier.index), within: .milliseconds(400))
@@ -202,19 +202,19 @@ struct NodeClient {
   }
 
   /// Reads from any node, which asks the leader itself.
-  private func readCurrent(key: Int, at life: NodeLife) async {
-    await self.recordRead(key: key, at: life) {
-      let outcome: CallHistory.Outcome = try await life.node.read(.linearizable(self.policy())) {
+  private func readCurrent(key: Int, at process: NodeProcess) async {
+    await self.recordRead(key: key, at: process) {
+      let outcome: CallHistory.Outcome = try await process.node.read(.linearizable(self.policy())) {
         .read($0.registers[key], at: $0.lines.last?.index)
       }
-      if life.node.metrics.state != .leader { self.world.coverage.readsOfFollowers += 1 }
+      if process.node.metrics.state != .leader { self.world.coverage.readsOfFollowers += 1 }
       return outcome
     }
   }
 
   private static func look(
-    at key: Int, in life: NodeLife
+    at key: Int, in process: NodeProcess
   ) async throws(ReadError) -> CallHistory.Outcome {
-    try await life.node.read { .read($0.registers[key], at: $0.lines.last?.index) }
+    try await process.node.read { .read($0.registers[key], at: $0.lines.last?.index) }
   }
 }

@@ -9,7 +9,7 @@ final class NodeCluster: @unchecked Sendable {
   let servers: [NodeServer]
   private let interposer: (any NodeInterposer)?
   /// Every process that was started.
-  private(set) var lives: [NodeLife] = []
+  private(set) var processes: [NodeProcess] = []
   private var stores: [ObjectIdentifier: (SimulatedLogStore, SimulatedSnapshotStore)] = [:]
   /// The leader seen last, to count changes.
   private var lastLeader: NodeID?
@@ -36,11 +36,11 @@ final class NodeCluster: @unchecked Sendable {
 
   /// Starts a node over what its disk holds.
   func start(_ server: NodeServer) {
-    precondition(server.life == nil, "node \(server.id) runs already")
-    let reference = NodeLifeReference()
+    precondition(server.process == nil, "node \(server.id) runs already")
+    let reference = NodeProcessReference()
     let log = SimulatedLogStore(server)
     let snapshots = SimulatedSnapshotStore(server)
-    let transport = SimulatedTransport(network: self.network, life: reference)
+    let transport = SimulatedTransport(network: self.network, process: reference)
     let node: RaftNode<SimulatedMachine>
     var configuration = self.world.profile.configuration(of: server.id)
     // A user machine may want to wait.
@@ -62,40 +62,40 @@ final class NodeCluster: @unchecked Sendable {
     } catch {
       fatalError("the profile's configuration is bad: \(error)")
     }
-    server.lives += 1
-    let life = NodeLife(server: server, number: server.lives, node: node)
-    reference.life = life
+    server.processes += 1
+    let process = NodeProcess(server: server, number: server.processes, node: node)
+    reference.process = process
     if self.world.scenario.kind == .cluster {
-      life.server = SimulatedServer(node, transport: transport)
+      process.server = SimulatedServer(node, transport: transport)
     }
-    node.observeInputs { [weak life] input in
-      guard let life, !life.isDead, input.isOwnAffair else { return }
-      life.host.world.note(.input, life.host.id, ValueFormatter.of(input))
+    node.observeInputs { [weak process] input in
+      guard let process, !process.isDead, input.isOwnAffair else { return }
+      process.host.world.note(.input, process.host.id, ValueFormatter.of(input))
     }
-    server.life = life
-    self.lives.append(life)
-    self.stores[ObjectIdentifier(life)] = (log, snapshots)
+    server.process = process
+    self.processes.append(process)
+    self.stores[ObjectIdentifier(process)] = (log, snapshots)
     self.world.note(
-      .fault, server.id, "starts for the \(life.number). time", mark: .cameUp)
-    guard self.world.scenario.kind != .hosted else { return self.host(life) }
+      .fault, server.id, "starts for the \(process.number). time", mark: .cameUp)
+    guard self.world.scenario.kind != .hosted else { return self.host(process) }
     Task {
       do throws(NodeFailure) {
         try await node.run()
-        self.ended(life, nil)
+        self.ended(process, nil)
       } catch {
-        self.ended(life, error)
+        self.ended(process, error)
       }
     }
   }
 
-  private func host(_ life: NodeLife) {
-    let host = SimulatedHost(at: life.host, in: self.network)
-    exchange(&life.host.host, with: host)?.stop()
-    let hosted = life.node.join(host.nodes, as: 0)
+  private func host(_ process: NodeProcess) {
+    let host = SimulatedHost(at: process.host, in: self.network)
+    exchange(&process.host.host, with: host)?.stop()
+    let hosted = process.node.join(host.nodes, as: 0)
     // The log of a group always allows forwarded writes.
-    _ = Forwarding(life.node, caller: host, seed: self.world.next())
+    _ = Forwarding(process.node, caller: host, seed: self.world.next())
     Task {
-      await hosted.start { self.ended(life, $0 == .shutdown ? nil : $0) }
+      await hosted.start { self.ended(process, $0 == .shutdown ? nil : $0) }
       host.watch(true)
     }
   }
@@ -106,17 +106,17 @@ final class NodeCluster: @unchecked Sendable {
     endingConnections: Bool = true
   ) {
     server.host.take()?.stop()
-    guard let life = server.life, !life.isDead else { return }
+    guard let process = server.process, !process.isDead else { return }
     self.world.note(.fault, server.id, "loses power", mark: .wentDown)
     self.world.coverage.crashes += 1
-    life.isDead = true
-    server.life = nil
-    if let (log, snapshots) = self.stores[ObjectIdentifier(life)] {
+    process.isDead = true
+    server.process = nil
+    if let (log, snapshots) = self.stores[ObjectIdentifier(process)] {
       log.crash(survivors)
       snapshots.crash()
     }
     // The process is gone; what is left of it here must end, unseen.
-    Task { await life.node.shutdown() }
+    Task { await process.node.shutdown() }
     // A machine without power ends no connection.
     guard self.world.profile.script == nil, endingConnections, self.world.happens(700) else {
       return
@@ -128,12 +128,12 @@ final class NodeCluster: @unchecked Sendable {
   func endConnections(of server: NodeServer) {
     for other in self.running
     where other.id != server.id && !self.network[server.id, other.id].isCut {
-      let life = other.life
+      let process = other.process
       self.world.executor.after(self.network.delay(from: server.id, to: other.id)) {
         other.whenAwake {
-          guard let life, life === other.life else { return }
+          guard let process, process === other.process else { return }
           self.world.coverage.connectionsEnded += 1
-          guard let host = other.host else { return life.node.connectionEnded(with: server.id) }
+          guard let host = other.host else { return process.node.connectionEnded(with: server.id) }
           host.pulses?.connectionEnded(with: server.id)
         }
       }
@@ -142,18 +142,18 @@ final class NodeCluster: @unchecked Sendable {
 
   /// Asks a node to stop, and waits until it has.
   func stop(_ server: NodeServer) async {
-    guard let life = server.life else { return }
+    guard let process = server.process else { return }
     self.world.note(.fault, server.id, "is asked to stop")
-    await life.node.shutdown()
-    await life.untilEnded()
+    await process.node.shutdown()
+    await process.untilEnded()
   }
 
-  private func ended(_ life: NodeLife, _ failure: NodeFailure?) {
-    let server = life.host
-    self.stores[ObjectIdentifier(life)] = nil
-    if !life.isDead {
-      life.isDead = true
-      if server.life === life { server.life = nil }
+  private func ended(_ process: NodeProcess, _ failure: NodeFailure?) {
+    let server = process.host
+    self.stores[ObjectIdentifier(process)] = nil
+    if !process.isDead {
+      process.isDead = true
+      if server.process === process { server.process = nil }
       self.world.note(
         .fault, server.id, "has stopped\(failure.map { ": \($0)" } ?? "")", mark: .wentDown)
       self.onEnd?(server, failure)
@@ -162,7 +162,7 @@ final class NodeCluster: @unchecked Sendable {
         self.checkFailure(failure, of: server)
       }
     }
-    life.end()
+    process.end()
   }
 
   /// A node may only fail for what was done to it.
@@ -178,21 +178,23 @@ final class NodeCluster: @unchecked Sendable {
   // MARK: Watching
 
   /// The nodes that run.
-  var running: [NodeServer] { self.servers.filter { $0.life != nil } }
+  var running: [NodeServer] { self.servers.filter { $0.process != nil } }
 
   /// A node that says that it leads, the newest vote first.
   var leader: NodeServer? {
-    self.running.filter { $0.life?.node.metrics.state == .leader }
-      .max { ($0.life?.node.metrics.vote.term ?? 0) < ($1.life?.node.metrics.vote.term ?? 0) }
+    self.running.filter { $0.process?.node.metrics.state == .leader }
+      .max { ($0.process?.node.metrics.vote.term ?? 0) < ($1.process?.node.metrics.vote.term ?? 0) }
   }
 
   /// Looks at all nodes for what must never be.
   func checkInvariants() {
     for server in self.servers {
-      guard let life = server.life, life.seenVersion != life.node.metricsVersion else { continue }
-      life.seenVersion = life.node.metricsVersion
-      let metrics = life.node.metrics
-      if let seen = life.seen {
+      guard let process = server.process, process.seenVersion != process.node.metricsVersion else {
+        continue
+      }
+      process.seenVersion = process.node.metricsVersion
+      let metrics = process.node.metrics
+      if let seen = process.seen {
         guard metrics != seen else { continue }
         self.compare(metrics, seen)
       }
@@ -205,7 +207,7 @@ final class NodeCluster: @unchecked Sendable {
       }
       let state = TraceRecord.NodeState(metrics)
       self.world.note(.state, server.id, state.line, state: state)
-      life.seen = metrics
+      process.seen = metrics
       self.onChange?(server, metrics)
     }
   }

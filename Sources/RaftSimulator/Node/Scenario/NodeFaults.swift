@@ -15,8 +15,7 @@ final class NodeFaults: @unchecked Sendable {
   private var world: NodeWorld { self.play.world }
   private var cluster: NodeCluster { self.play.cluster }
 
-  init(_ play: NodePlay, replacing: @escaping (NodeFault, NodeServer) -> Bool = { _, _ in false })
-  {
+  init(_ play: NodePlay, replacing: @escaping (NodeFault, NodeServer) -> Bool = { _, _ in false }) {
     self.play = play
     self.replacement = replacing
   }
@@ -98,14 +97,14 @@ final class NodeFaults: @unchecked Sendable {
     case .membership: self.changeMembership()
     case .snapshot:
       self.tell("is asked for a snapshot", server)
-      let triggers = server.life?.node.triggers
+      let triggers = server.process?.node.triggers
       triggers?.buildSnapshot()
       // What the newest snapshot has goes, whoever may still need it.
       if self.world.happens(500) { triggers?.purgeLog(through: LogIndex(.max)) }
     case .election:
       self.world.coverage.electionsRequested += 1
       self.tell("is asked to campaign", server)
-      server.life?.node.triggers
+      server.process?.node.triggers
         .startElection(self.world.happens(250) ? .atOnce : .whenPromising)
     case .transfer: self.transfer(to: server)
     case .wallClock:
@@ -142,12 +141,12 @@ final class NodeFaults: @unchecked Sendable {
 
   private func reviveLater(_ server: NodeServer) {
     self.later {
-      if server.life == nil { self.cluster.start(server) } else { self.reviveLater(server) }
+      if server.process == nil { self.cluster.start(server) } else { self.reviveLater(server) }
     }
   }
 
   private func crash(_ server: NodeServer) {
-    guard server.life != nil else { return }
+    guard server.process != nil else { return }
     self.cluster.crash(server)
     self.reviveLater(server)
   }
@@ -176,20 +175,21 @@ final class NodeFaults: @unchecked Sendable {
   /// Whether all run, agree on who belongs to the cluster, and know each voter's incarnation; and
   /// enough voters are left.
   private func canLoseDisk(_ server: NodeServer) -> Bool {
-    guard let membership = self.cluster.leader?.life?.node.metrics.committedMembership.membership,
+    guard
+      let membership = self.cluster.leader?.process?.node.metrics.committedMembership.membership,
       !membership.isJoint, membership.isVoter(server.id),
       // Witnesses are no copies: what is lost here must be held by other replicas.
       2 * membership.voters.count(where: { $0 != server.id && !membership.isWitness($0) })
         > membership.voters.count
     else { return false }
     return self.cluster.servers.allSatisfy { other in
-      guard let metrics = other.life?.node.metrics,
+      guard let metrics = other.process?.node.metrics,
         metrics.committedMembership == metrics.effectiveMembership,
         metrics.committedMembership.membership == membership,
         let entry = metrics.committedMembership.logID,
         // What a follower has applied is on its disk.
         metrics.applied.nextIndex > entry.index
-      else { return membership.member(other.id) == nil && other.life == nil }
+      else { return membership.member(other.id) == nil && other.process == nil }
       return membership.voters.allSatisfy { id in
         membership.member(id)?.incarnation
           == self.cluster.network.server(of: id).disk.incarnation
@@ -199,7 +199,7 @@ final class NodeFaults: @unchecked Sendable {
 
   private func rebuild(_ id: NodeID) async {
     while self.world.violation == nil {
-      if let leader = self.cluster.leader?.life?.node {
+      if let leader = self.cluster.leader?.process?.node {
         // On a host, the registry wakes a quiescent leader after the loss.
         leader.hosting?.wake()
         do throws(MembershipChangeError) {
@@ -279,7 +279,7 @@ final class NodeFaults: @unchecked Sendable {
 
   /// An operator wants this node to lead, or just another one than now.
   private func transfer(to server: NodeServer) {
-    guard let leader = self.cluster.leader?.life?.node else { return }
+    guard let leader = self.cluster.leader?.process?.node else { return }
     let target = self.world.happens(300) ? nil : server.id
     let wish = "hand over to \(target.map { "n\($0)" } ?? "anybody")"
     self.world.note(.fault, leader.id, "shall \(wish)")
@@ -305,7 +305,7 @@ final class NodeFaults: @unchecked Sendable {
   // MARK: Membership
 
   private func changeMembership() {
-    guard self.wiped == nil, let leader = self.cluster.leader?.life?.node,
+    guard self.wiped == nil, let leader = self.cluster.leader?.process?.node,
       let membership = leader.metrics.effectiveMembership.membership,
       let id = self.world.pick(self.cluster.servers)?.id
     else { return }

@@ -48,10 +48,10 @@ final class NodePlay: @unchecked Sendable {
 
   /// Starts what has stopped and upgrades what has paused, while faults are being healed.
   func reviveAll() {
-    for server in self.cluster.servers where server.life?.node.metrics.pause != nil {
+    for server in self.cluster.servers where server.process?.node.metrics.pause != nil {
       self.cluster.crash(server)
     }
-    for server in self.cluster.servers where server.life == nil { self.cluster.start(server) }
+    for server in self.cluster.servers where server.process == nil { self.cluster.start(server) }
   }
 
   func enter(_ phase: String) {
@@ -77,7 +77,7 @@ final class NodePlay: @unchecked Sendable {
   /// The nodes in words.
   var state: String {
     let nodes = self.cluster.servers.map { server in
-      server.life.map { "\($0.node.metrics)" } ?? "node \(server.id) is down"
+      server.process.map { "\($0.node.metrics)" } ?? "node \(server.id) is down"
     }
     return "phase \(self.phase); \(nodes.joined(separator: "; "))"
   }
@@ -91,7 +91,7 @@ final class NodePlay: @unchecked Sendable {
     // One founder is enough; more must do no harm if all say the same.
     let tellers = self.world.happens(300) ? Array(founders) : Array(founders.prefix(1))
     for server in tellers {
-      guard let node = server.life?.node else { continue }
+      guard let node = server.process?.node else { continue }
       let rule = self.world.profile.leadershipRule
       Task {
         do throws(BootstrapError) {
@@ -106,7 +106,7 @@ final class NodePlay: @unchecked Sendable {
       }
     }
     return await self.wait(for: "the first leader") {
-      self.cluster.leader?.life?.node.metrics.hasQuorumContact ?? false
+      self.cluster.leader?.process?.node.metrics.hasQuorumContact ?? false
     }
   }
 
@@ -139,14 +139,14 @@ final class NodePlay: @unchecked Sendable {
       self.reviveAll()
       return self.isConverged
     }
-    guard isCalm, let leader = self.cluster.leader?.life?.node,
+    guard isCalm, let leader = self.cluster.leader?.process?.node,
       let membership = leader.metrics.effectiveMembership.membership
     else { return false }
     do throws(ReadError) {
       try await leader.linearizableRead()
       let end = try await leader.read { ($0.lines, $0.guest?.state) }
       for server in self.cluster.servers {
-        guard let node = server.life?.node,
+        guard let node = server.process?.node,
           self.world.profile.role(of: server.id) == .replica
         else { continue }
         let own = try await node.read { ($0.lines, $0.guest?.state) }
@@ -179,14 +179,14 @@ final class NodePlay: @unchecked Sendable {
   }
 
   var isConverged: Bool {
-    let leaders = self.cluster.running.compactMap { $0.life?.node.metrics }
+    let leaders = self.cluster.running.compactMap { $0.process?.node.metrics }
       .filter { $0.state == .leader }
     guard leaders.count == 1, leaders[0].hasQuorumContact,
       leaders[0].effectiveMembership == leaders[0].committedMembership,
       let membership = leaders[0].effectiveMembership.membership, !membership.isJoint
     else { return false }
     return membership.members.allSatisfy { member in
-      let metrics = self.cluster.network.server(of: member.id).life?.node.metrics
+      let metrics = self.cluster.network.server(of: member.id).process?.node.metrics
       return metrics?.applied == leaders[0].lastLogID && metrics?.leader == leaders[0].id
     }
   }
@@ -197,6 +197,6 @@ final class NodePlay: @unchecked Sendable {
         group.addTask { await self.cluster.stop(server) }
       }
     }
-    for life in self.cluster.lives { await life.untilEnded() }
+    for process in self.cluster.processes { await process.untilEnded() }
   }
 }

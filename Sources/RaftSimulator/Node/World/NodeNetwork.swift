@@ -80,17 +80,17 @@ final class NodeNetwork: @unchecked Sendable {
 /// How one run of a node reaches the others.
 struct SimulatedTransport: Transport {
   let network: NodeNetwork
-  let life: NodeLifeReference
+  let process: NodeProcessReference
 
   func connection(to member: Member) -> any PeerConnection {
-    let core = SimulatedConnection(network: self.network, life: self.life, to: member.id)
+    let core = SimulatedConnection(network: self.network, process: self.process, to: member.id)
     return self.network.world.profile.isStreaming
       ? SimulatedStream(connection: core) : core
   }
 }
 
 /// The run that a transport belongs to; it is made after its transport.
-final class NodeLifeReference: @unchecked Sendable {
-  var life: NodeLife?
-  var isDead: Bool { self.life?.isDead ?? false }
+final class NodeProcessReference: @unchecked Sendable {
+  var process: NodeProcess?
+  var isDead: Bool { self.process?.isDead ?? false }
 }

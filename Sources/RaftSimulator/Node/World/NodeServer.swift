@@ -9,10 +9,10 @@ final class NodeServer: @unchecked Sendable {
   let disk: NodeDisk
   private(set) var snapshots = MemorySnapshotStore()
   /// The process that runs; `nil` while none does.
-  var life: NodeLife?
+  var process: NodeProcess?
   /// The host in that process, if the node is a group's.
   var host: SimulatedHost?
-  var lives = 0
+  var processes = 0
   /// Until when the machine stands still.
   var pausedUntil: Int64 = 0
   /// How slow the state machine is, and whether it fails.
@@ -71,7 +71,7 @@ struct MachineFaults {
 }
 
 /// One run of a node's process, from start to crash or end.
-final class NodeLife: @unchecked Sendable {
+final class NodeProcess: @unchecked Sendable {
   let host: NodeServer
   let number: Int
   let startedAt: Int64

@@ -9,7 +9,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     ) -> Void
 
   private let network: NodeNetwork
-  private let life: NodeLifeReference
+  private let process: NodeProcessReference
   private let to: NodeID
   private var isClosed = false
   /// How to end the calls under way; sorted by number before use.
@@ -20,11 +20,11 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   private var lastArrival: Int64 = 0
 
   private var world: NodeWorld { self.network.world }
-  private var from: NodeID { self.life.life?.host.id ?? 0 }
+  private var from: NodeID { self.process.process?.host.id ?? 0 }
 
-  init(network: NodeNetwork, life: NodeLifeReference, to: NodeID) {
+  init(network: NodeNetwork, process: NodeProcessReference, to: NodeID) {
     self.network = network
-    self.life = life
+    self.process = process
     self.to = to
   }
 
@@ -36,7 +36,9 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
 
   /// Call it when the request is sent.
   func delivery(of request: AppendRequest) -> Delivery<AppendResponse> {
-    if let life = self.life.life { self.network.rollbacks?.check(request, sentBy: life) }
+    if let process = self.process.process {
+      self.network.rollbacks?.check(request, sentBy: process)
+    }
     return { node, response in
       node.receive(request, reply: self.network.rollbacks?.watching(request, response) ?? response)
     }
@@ -73,7 +75,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) async throws(TransportError) -> SnapshotResponse {
     var request = request
     request.content = SimulatedContent(
-      base: request.content, network: self.network, life: self.life, to: self.to)
+      base: request.content, network: self.network, process: self.process, to: self.to)
     let end = request.snapshot.lastLogID
     return try await self.exchange(
       Message(.snapshot, "snapshot", "through \(end)"), within: limit
@@ -159,7 +161,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
       forget: { self.pending[number] = nil }, reply: reply)
     self.pending[number] = { call.end(.failure(.connectionLost("injected: closed"))) }
     self.world.coverage.messagesSent += 1
-    guard !self.life.isDead, !self.isClosed else {
+    guard !self.process.isDead, !self.isClosed else {
       self.world.executor.after(0) { call.end(.failure(.unreachable("injected: gone"))) }
       return
     }
@@ -212,13 +214,13 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
   ) {
     let server = self.network.server(of: self.to)
     server.whenAwake {
-      guard let life = server.life, !life.isDead else {
+      guard let process = server.process, !process.isDead else {
         return self.lose(call, note)
       }
       note.arrived()
-      delivery(life.node) { result in
+      delivery(process.node) { result in
         // The response of a dead process is lost.
-        guard !life.isDead else {
+        guard !process.isDead else {
           self.lose(call)
           return
         }
@@ -254,7 +256,7 @@ final class SimulatedConnection: PeerConnection, @unchecked Sendable {
     let asker = self.network.server(of: self.from)
     self.world.executor.after(self.network.delay(from: self.to, to: self.from)) {
       asker.whenAwake {
-        guard !self.life.isDead else {
+        guard !self.process.isDead else {
           note.lost()
           call.end(.failure(.connectionLost("injected: gone")))
           return

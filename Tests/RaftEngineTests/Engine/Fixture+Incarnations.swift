@@ -4,14 +4,14 @@ import RaftEngine
 extension Fixture {
   /// A follower that states its incarnation.
   static func living(
-    _ id: NodeID = 1, of membership: Membership, life: Incarnation? = nil,
+    _ id: NodeID = 1, of membership: Membership, incarnation: Incarnation? = nil,
     committed: LogIndex? = 0
   ) -> Fixture {
     let first = LeaderID.led(0, by: 1).at(0)
     let logged = LoggedMembership(logID: first, membership: membership)
     var recovered = Engine.Recovered()
     recovered.cluster = .test
-    recovered.incarnation = life ?? .usual(of: id)
+    recovered.incarnation = incarnation ?? .usual(of: id)
     recovered.vote = LeaderID.led(0, by: 1).chosen
     recovered.log = .init([.led(0, by: 1)])
     recovered.membership = MembershipState(
@@ -37,18 +37,18 @@ extension Fixture {
     return fixture
   }
 
-  mutating func grant(_ voter: NodeID, as life: Incarnation?) -> [Instruction] {
+  mutating func grant(_ voter: NodeID, as incarnation: Incarnation?) -> [Instruction] {
     self.step(
       .voteResponded(
         VoteResponse(
-          vote: self.engine.vote, isGranted: true, lastLogID: nil, incarnation: life),
+          vote: self.engine.vote, isGranted: true, lastLogID: nil, incarnation: incarnation),
         from: voter, under: self.engine.vote))
   }
 
-  mutating func acknowledge(_ peer: NodeID, as life: Incarnation?) -> [Instruction] {
+  mutating func acknowledge(_ peer: NodeID, as incarnation: Incarnation?) -> [Instruction] {
     guard let sent = self.sent[peer] else { preconditionFailure("nothing sent to \(peer)") }
     return self.step(
-      .appendResponded(.matched(through: self.engine.log.last), sent, by: life))
+      .appendResponded(.matched(through: self.engine.log.last), sent, by: incarnation))
   }
 
   /// The next round of heartbeats.

@@ -4,7 +4,7 @@ import RaftStoreTesting
 import Testing
 
 @Suite("A run of a store, from its first file to many")
-struct LifeTests {
+struct LifecycleTests {
   static let segmentSize = 700
 
   /// A short run of a node: it is bootstrapped, votes, writes, is overruled, takes a snapshot,
@@ -38,7 +38,7 @@ struct LifeTests {
   @Test(
     "The run without a crash fills segments, and is found as it was left",
     arguments: [SegmentAllocation.asWritten, .prewritten])
-  func livesUndisturbed(_ allocation: SegmentAllocation) async throws {
+  func runsUndisturbed(_ allocation: SegmentAllocation) async throws {
     let disk = SimulatedFileSystem(journal: .nothing)
     let first = try await OpenStore.open(
       disk, segmentSize: Self.segmentSize, allocation: allocation)

@@ -58,10 +58,10 @@ extension World {
     }
     for question in node.openQuestions {
       switch question {
-      case .append(let peer, let life, let sent):
-        self.reportFailure(to: peer, life: life, sent, .sometimes)
-      case .snapshot(let peer, let life, _, _, let sent):
-        self.reportFailure(to: peer, life: life, sent, .always)
+      case .append(let peer, let run, let sent):
+        self.reportFailure(to: peer, run: run, sent, .sometimes)
+      case .snapshot(let peer, let run, _, _, let sent):
+        self.reportFailure(to: peer, run: run, sent, .always)
       case .read(let call, _):
         self.respond(call, .unknown)
       default: break

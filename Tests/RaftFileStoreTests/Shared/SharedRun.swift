@@ -5,7 +5,7 @@ import RaftFiles
 import RaftStoreTesting
 
 /// A shared store under test, with a model of each group; `make mutants` uses it too.
-final class SharedLife: Sendable {
+final class SharedRun: Sendable {
   struct Mismatch: Error {
     let text: String
   }
@@ -22,7 +22,7 @@ final class SharedLife: Sendable {
 
   /// Opens the store, and reads all of its groups.
   init(
-    on disk: any FileSystem, directory: String = SharedLife.directory, sizeMax: Int = 8192,
+    on disk: any FileSystem, directory: String = SharedRun.directory, sizeMax: Int = 8192,
     reserve: Int = 0
   ) async throws {
     self.store = try await SharedStore.open(
@@ -126,24 +126,24 @@ final class SharedLife: Sendable {
   /// - Returns: The number of crashes, and of the oldest segment at the end.
   static func crashEverywhere(seed: UInt64) async throws -> (crashes: Int, oldest: Int) {
     let disk = SimulatedFileSystem(journal: .nothing)
-    let life = try await SharedLife(on: disk)
+    let run = try await SharedRun(on: disk)
     let remains = Guarded<[(SimulatedFileSystem, Possible)]>([])
     disk.observeOperations { _, copy in
-      remains.withLock { $0.append((copy, life.possible.withLock { $0 })) }
+      remains.withLock { $0.append((copy, run.possible.withLock { $0 })) }
     }
     let steps = (1...4).map { RandomSteps.draw(14, seed: 4 * seed + $0) }
-    for group in UInt64(1)...4 { try await life.create(group) }
+    for group in UInt64(1)...4 { try await run.create(group) }
     for round in 0..<14 {
       for group in UInt64(1)...4 where group != 1 || round < 8 {
-        try await life.take(steps[Int(group) - 1][round], in: group)
+        try await run.take(steps[Int(group) - 1][round], in: group)
       }
     }
-    try await life.remove(4)
-    try await life.remove(3)
-    try await life.churn(12, in: 2)
-    try await life.create(4, incarnation: 2)
-    try await life.churn(30, in: 4)
-    await life.store.close()
+    try await run.remove(4)
+    try await run.remove(3)
+    try await run.churn(12, in: 2)
+    try await run.create(4, incarnation: 2)
+    try await run.churn(30, in: 4)
+    await run.store.close()
     let oldest = Int(try disk.names(in: "\(Self.directory)/log")[0].prefix(20)) ?? 0
     disk.crash(.keepAll)
     let all = remains.withLock { $0 }
@@ -152,7 +152,7 @@ final class SharedLife: Sendable {
         .dropUnsynced, .keepAll, .torn(seed: number), .sectors(seed: number), .prefix(seed: number),
       ]
       copy.crash(modes[Int(number % 5)])
-      let found = try await SharedLife(on: copy)
+      let found = try await SharedRun(on: copy)
       await found.store.close()
       for group in UInt64(1)...4 {
         let corruption = try? found.log(group).corruption

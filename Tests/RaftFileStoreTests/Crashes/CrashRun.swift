@@ -9,7 +9,7 @@ import Testing
 ///
 /// The steps run once: before each operation the disk is copied, together with what is reported
 /// as durable at that time. So each operation is a crash point exactly once.
-struct CrashLife: Sendable, CustomTestStringConvertible {
+struct CrashRun: Sendable, CustomTestStringConvertible {
   /// A point at which the machine might have crashed.
   struct Moment: Sendable {
     /// The number of the file operation that comes next.
