@@ -186,7 +186,7 @@ extension Decoder {
       body([Survey(cluster: nil, receiver: 2, groups: [0, 7], available: [1, 3])]),
       body([Survey.Response(isReady: true, present: [1], led: [7], applied: [9], atRisk: [7])]),
       body([OperatorCall.Outcome.checked(ProbeResult(failure: "no majority"))]),
-      body([ReplicaReport.Question(registry: ClusterID(high: 5, low: 6), seat: Incarnation(7))]),
+      body([ReplicaReport.Request(registry: ClusterID(high: 5, low: 6), seat: Incarnation(7))]),
       body([ReplicaReport(), ReplicaReport(members: [member], configurations: [[1, 2]])]),
       body([GroupRecovery.Request(group: "a", lost: [2])]),
       body([GroupRecovery.Response.failed(error)]),

@@ -101,13 +101,13 @@ final class InProcessConnection: AppendStreaming {
   /// Sends a request and waits for its response.
   private func ask<Response: Sendable>(
     within limit: Duration,
-    _ question: @escaping @Sendable (NodeDoor) async throws(RequestError) -> Response
+    _ request: @escaping @Sendable (NodeDoor) async throws(RequestError) -> Response
   ) async throws(TransportError) -> Response {
     let door = try self.door()
     return try await self.call(within: limit) { end in
       Task {
         do throws(RequestError) {
-          end(self.respond(.success(try await question(door))))
+          end(self.respond(.success(try await request(door))))
         } catch {
           end(self.respond(.failure(error)))
         }

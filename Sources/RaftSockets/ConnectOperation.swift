@@ -10,7 +10,7 @@ package final class ConnectOperation: LoopShutdownObserver {
   private let deadline: MonotonicTime
   private var completion: Completion?
   private var candidates: ArraySlice<SocketAddress> = []
-  private var lookup: Resolver.Ticket?
+  private var lookup: Resolver.RequestID?
   private var attempt: ConnectAttempt?
   private var timer: TimerID?
   private var lastError: SocketError

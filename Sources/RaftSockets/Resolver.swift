@@ -11,19 +11,19 @@ final class Resolver: Sendable {
   typealias Outcome = Result<[SocketAddress], SocketError>
 
   /// One request, by which it can be cancelled.
-  struct Ticket: Hashable, Sendable {
+  struct RequestID: Hashable, Sendable {
     fileprivate let host: String
     fileprivate let number: Int
   }
 
-  private struct Question: Sendable {
+  private struct PendingRequest: Sendable {
     let port: UInt16
     let response: @Sendable (Outcome) -> Void
   }
 
   private struct State {
-    /// By name and ticket, for the lookups that run or wait.
-    var questions: [String: [Int: Question]] = [:]
+    /// By name and request ID, for the lookups that run or wait.
+    var requests: [String: [Int: PendingRequest]] = [:]
     /// The names that wait for a thread.
     var waiting: [String] = []
     /// The names whose last lookup failed.
@@ -31,7 +31,7 @@ final class Resolver: Sendable {
     /// The running lookups that repeat a failed one.
     var retrying: Set<String> = []
     var threads = 0
-    var tickets = 0
+    var requestIDs = 0
   }
 
   /// The resolver of the process.
@@ -47,20 +47,21 @@ final class Resolver: Sendable {
   }
 
   /// Asks for the addresses of a name, and calls `response` once, on any thread.
-  func resolve(_ address: SocketAddress, response: @escaping @Sendable (Outcome) -> Void) -> Ticket
+  func resolve(_ address: SocketAddress, response: @escaping @Sendable (Outcome) -> Void)
+    -> RequestID
   {
     enum Step { case wait, startThread, full }
     let host = address.host
     let (number, step) = self.state.withLock { state -> (Int, Step) in
-      state.tickets += 1
-      let isNew = state.questions[host] == nil
-      guard !isNew || state.questions.count < Self.namesMax else { return (state.tickets, .full) }
-      state.questions[host, default: [:]][state.tickets] = Question(
+      state.requestIDs += 1
+      let isNew = state.requests[host] == nil
+      guard !isNew || state.requests.count < Self.namesMax else { return (state.requestIDs, .full) }
+      state.requests[host, default: [:]][state.requestIDs] = PendingRequest(
         port: address.port, response: response)
       if isNew { state.waiting.append(host) }
-      guard isNew, state.threads < self.threadsMax else { return (state.tickets, .wait) }
+      guard isNew, state.threads < self.threadsMax else { return (state.requestIDs, .wait) }
       state.threads += 1
-      return (state.tickets, .startThread)
+      return (state.requestIDs, .startThread)
     }
     switch step {
     case .wait:
@@ -74,48 +75,48 @@ final class Resolver: Sendable {
         self.threadFailed(error)
       }
     }
-    return Ticket(host: host, number: number)
+    return RequestID(host: host, number: number)
   }
 
   /// Fails a request with `SocketError.cancelled`, unless it has completed.
   ///
   /// A lookup that has not begun is dropped with its last request.
-  func cancel(_ ticket: Ticket) {
-    let question = self.state.withLock { state in
-      let question = state.questions[ticket.host]?.removeValue(forKey: ticket.number)
-      if state.questions[ticket.host]?.isEmpty == true,
-        let index = state.waiting.firstIndex(of: ticket.host)
+  func cancel(_ requestID: RequestID) {
+    let request = self.state.withLock { state in
+      let request = state.requests[requestID.host]?.removeValue(forKey: requestID.number)
+      if state.requests[requestID.host]?.isEmpty == true,
+        let index = state.waiting.firstIndex(of: requestID.host)
       {
-        state.questions[state.waiting.remove(at: index)] = nil
+        state.requests[state.waiting.remove(at: index)] = nil
       }
-      return question
+      return request
     }
-    question?.response(.failure(.cancelled))
+    request?.response(.failure(.cancelled))
   }
 
   /// The addresses of a name, in the system's order of preference; cancellation ends the wait.
   func resolve(_ address: SocketAddress) async throws(SocketError) -> [SocketAddress] {
     if address.isResolved { return [address] }
     let response = Promise<Outcome>()
-    let ticket = self.resolve(address) { response.keep($0) }
-    defer { self.cancel(ticket) }
+    let requestID = self.resolve(address) { response.keep($0) }
+    defer { self.cancel(requestID) }
     return try (await response.value() ?? .failure(.cancelled)).get()
   }
 
   private func serve() {
     while let host = self.next() {
       let response = self.lookUp(host)
-      let questions = self.state.withLock { state in
+      let requests = self.state.withLock { state in
         state.retrying.remove(host)
         state.failed.remove(host)
         if case .failure = response {
           if state.failed.count >= Self.namesMax { state.failed.removeFirst() }
           state.failed.insert(host)
         }
-        return state.questions.removeValue(forKey: host) ?? [:]
+        return state.requests.removeValue(forKey: host) ?? [:]
       }
-      for question in questions.values {
-        question.response(response.map { $0.map { $0.withPort(question.port) } })
+      for request in requests.values {
+        request.response(response.map { $0.map { $0.withPort(request.port) } })
       }
     }
   }
@@ -137,13 +138,13 @@ final class Resolver: Sendable {
 
   /// Rejects the waiting names if no thread is left to resolve them.
   private func threadFailed(_ error: SocketError) {
-    let rejected = self.state.withLock { state -> [Question] in
+    let rejected = self.state.withLock { state -> [PendingRequest] in
       state.threads -= 1
       guard state.threads == 0 else { return [] }
-      defer { (state.questions, state.waiting) = ([:], []) }
-      return state.questions.values.flatMap(\.values)
+      defer { (state.requests, state.waiting) = ([:], []) }
+      return state.requests.values.flatMap(\.values)
     }
-    for question in rejected { question.response(.failure(error)) }
+    for request in rejected { request.response(.failure(error)) }
   }
 
   private static func ask(_ host: String) -> Outcome {

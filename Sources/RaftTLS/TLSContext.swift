@@ -52,7 +52,7 @@ final class TLSContext: @unchecked Sendable {
     guard raft_tls_set_version(pointer) == 1 else {
       throw TLSError("OpenSSL does not know TLS 1.3: \(OpenSSLFailure.take())")
     }
-    // Connections are few and last long; a ticket would look like an unexpected response.
+    // Connections are few and last long; a request ID would look like an unexpected response.
     SSL_CTX_set_num_tickets(pointer, 0)
     let trusted = try PEM.certificates(in: path)
     defer { for certificate in trusted { X509_free(certificate) } }

@@ -31,7 +31,7 @@ struct ResolverTests {
   init() { self.resolver = Resolver(threadsMax: 8) { [names] in names.lookUp($0) } }
 
   private func ask(_ host: String, port: UInt16 = 1) throws
-    -> (ticket: Resolver.Ticket, response: Promise<Resolver.Outcome>)
+    -> (requestID: Resolver.RequestID, response: Promise<Resolver.Outcome>)
   {
     let response = Promise<Resolver.Outcome>()
     let address = try SocketAddress(host: host, port: port)
@@ -66,7 +66,7 @@ struct ResolverTests {
     let running = try (0..<8).map { try self.ask("dead\($0)") }
     let (sharing, dropped) = (try self.ask("dead0"), try self.ask("dropped"))
     for request in [sharing, dropped] {
-      self.resolver.cancel(request.ticket)
+      self.resolver.cancel(request.requestID)
       #expect(request.response.current == .failure(.cancelled))
     }
     let task = Task { try await self.resolver.resolve(SocketAddress(host: "dead1", port: 1)) }

@@ -30,16 +30,16 @@ extension EngineDriver {
       } else {
         request.begin(in: &self)
       }
-    case .snapshotReceived(let snapshot, let ticket):
+    case .snapshotReceived(let snapshot, let requestID):
       self.received = snapshot
-      self.step(.snapshotReceived(snapshot.meta, ticket))
+      self.step(.snapshotReceived(snapshot.meta, requestID))
       self.execute()
       self.received = nil
-    case .receptionFailed(let ticket, let error):
-      if case .request(let offer as SnapshotOffer)? = self.takeQuestion(ticket) {
+    case .receptionFailed(let requestID, let error):
+      if case .request(let offer as SnapshotOffer)? = self.takePendingRequest(requestID) {
         offer.reply.resume(returning: .failure(.interrupted(error)))
       }
-      self.step(.snapshotReceptionFailed(ticket))
+      self.step(.snapshotReceptionFailed(requestID))
     case .stop(let failure):
       self.stop(failure)
     case .rejected(let peer, let rejection):
@@ -88,7 +88,7 @@ extension EngineDriver {
     let sender = Sender(node: request.contact.sender, cluster: request.contact.cluster)
     self.step(
       .appendReceived(
-        request.header, self.incomingRuns, from: sender, self.ticket(for: .append(reply))))
+        request.header, self.incomingRuns, from: sender, self.register(for: .append(reply))))
   }
 
   /// Fills `incomingRuns`; its memory can be reused since the engine keeps none of it after a step.
@@ -122,17 +122,17 @@ extension EngineDriver {
     if let rejection = self.engine.rejectionNow(of: contact) {
       return .refused(rejection)
     }
-    return self.questions.count < Self.questionsMax ? nil : .busy
+    return self.pendingRequests.count < Self.pendingRequestsMax ? nil : .busy
   }
 
   /// How many requests may wait for responses; heartbeats pile up while the disk is stalled.
-  private static let questionsMax = 1 << 16
+  private static let pendingRequestsMax = 1 << 16
 
   // MARK: Responses
 
   /// Passes the engine's response on to the sender of the request.
-  mutating func respond(_ ticket: Ticket, _ response: Response) {
-    switch self.takeQuestion(ticket) {
+  mutating func respond(_ requestID: RequestID, _ response: Response) {
+    switch self.takePendingRequest(requestID) {
     case .append(let reply): self.respondLater(reply, response)
     case .request(let request): request.respond(response, in: &self)
     case nil: break

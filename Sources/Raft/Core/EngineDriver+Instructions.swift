@@ -55,12 +55,12 @@ extension EngineDriver {
       self.apply(through: logID)
     case .buildSnapshot:
       self.core.worker.add(.buildSnapshot)
-    case .receiveSnapshot(let meta, let ticket):
-      self.receiveSnapshot(meta, ticket)
+    case .receiveSnapshot(let meta, let requestID):
+      self.receiveSnapshot(meta, requestID)
     case .installSnapshot(let meta):
       self.install(meta)
-    case .respond(let ticket, let response):
-      self.respond(ticket, response)
+    case .respond(let requestID, let response):
+      self.respond(requestID, response)
     case .stop(let reason):
       self.failure = .protocolViolated(reason)
     }
@@ -256,16 +256,16 @@ extension EngineDriver {
   }
 
   /// Receives an offered snapshot into the store, in a task of its own.
-  private mutating func receiveSnapshot(_ meta: SnapshotMeta, _ ticket: Ticket) {
-    guard let offer = self.offer(ticket) else {
-      preconditionFailure("no snapshot was offered under \(ticket)")
+  private mutating func receiveSnapshot(_ meta: SnapshotMeta, _ requestID: RequestID) {
+    guard let offer = self.offer(requestID) else {
+      preconditionFailure("no snapshot was offered under \(requestID)")
     }
     let core = self.core
     self.spawn {
       await SnapshotReception(of: offer, by: core).run { result in
         switch result {
-        case .success(let snapshot): core.post(.snapshotReceived(snapshot, ticket))
-        case .failure(let error): core.post(.receptionFailed(ticket, error))
+        case .success(let snapshot): core.post(.snapshotReceived(snapshot, requestID))
+        case .failure(let error): core.post(.receptionFailed(requestID, error))
         }
       }
     }

@@ -54,7 +54,7 @@ extension EngineDriver {
     return .notLeader(self.leaderHint)
   }
 
-  private mutating func ask(_ question: WaitingReads.Question, over link: PeerLink) {
+  private mutating func ask(_ question: WaitingReads.ReadIndexBatch, over link: PeerLink) {
     let contact = self.contact(to: link.id)
     let core = self.core
     self.spawn {
@@ -67,13 +67,13 @@ extension EngineDriver {
       } catch {
         result = .failure(error)
       }
-      core.send(ReadIndexResult(question: question.number, result: result))
+      core.send(ReadIndexResult(batch: question.number, result: result))
     }
   }
 
   /// Handles the response to a read index request; it is ignored if the request was abandoned.
   mutating func hear(_ response: ReadIndexResult) {
-    guard let question = self.reads.takeQuestion(response.question) else { return }
+    guard let question = self.reads.takeBatch(response.batch) else { return }
     var unconfirmed: NodeID?
     switch response.result {
     case .success(.granted(let barrier)):

@@ -16,12 +16,12 @@ struct EngineDriver {
   /// The number of members, this node included, in the membership `membersCounted`.
   var memberCount = Int.max
   var membersCounted: LogID?
-  /// The requests that wait for the engine's response, by ticket.
-  var questions: [UInt64: Question] = [:]
-  /// The request being handled; it moves to `questions` only if its response has to wait.
-  var currentRequest: Question?
+  /// The requests that wait for the engine's response, by request ID.
+  var pendingRequests: [UInt64: PendingRequest] = [:]
+  /// The request being handled; it moves to `pendingRequests` only if its response has to wait.
+  var currentRequest: PendingRequest?
   /// Its request ID, or 0; comparing `asked` with `nil` would copy the request.
-  var askedTicket: UInt64 = 0
+  var currentRequestID: UInt64 = 0
   /// The engine's state as last reported to watchers of events.
   var eventBaseline = EventBaseline()
   /// The reads that wait for the leader, or for the machine.
@@ -78,7 +78,7 @@ struct EngineDriver {
   /// An empty array whose memory the writers of the next batch use.
   var spareWriters: [Writer] = []
   var instructions: [Instruction] = []
-  private var tickets: UInt64 = 0
+  private var lastRequestID: UInt64 = 0
   /// Tasks that the core's task starts after the turn.
   private var tasks: [@Sendable () async -> Void] = []
   /// How many writers got a response from the machine in this turn, or will soon.
@@ -303,31 +303,31 @@ struct EngineDriver {
   }
 
   /// Registers a request, and returns the ID under which the engine will respond to it.
-  mutating func ticket(for question: consuming Question) -> Ticket {
+  mutating func register(for request: consuming PendingRequest) -> RequestID {
     self.storeCurrentRequest()
-    self.tickets += 1
-    self.currentRequest = consume question
-    self.askedTicket = self.tickets
-    return Ticket(self.tickets)
+    self.lastRequestID += 1
+    self.currentRequest = consume request
+    self.currentRequestID = self.lastRequestID
+    return RequestID(self.lastRequestID)
   }
 
   @inline(__always)
   private mutating func storeCurrentRequest() {
-    guard self.askedTicket != 0 else { return }
+    guard self.currentRequestID != 0 else { return }
     self.moveCurrentRequest()
   }
 
   private mutating func moveCurrentRequest() {
-    self.questions[self.askedTicket] = self.currentRequest.take()
-    self.askedTicket = 0
+    self.pendingRequests[self.currentRequestID] = self.currentRequest.take()
+    self.currentRequestID = 0
   }
 
-  /// Removes and returns the request with this ticket.
-  mutating func takeQuestion(_ ticket: Ticket) -> Question? {
-    guard self.askedTicket == ticket.number else {
-      return self.questions.removeValue(forKey: ticket.number)
+  /// Removes and returns the request with this request ID.
+  mutating func takePendingRequest(_ requestID: RequestID) -> PendingRequest? {
+    guard self.currentRequestID == requestID.number else {
+      return self.pendingRequests.removeValue(forKey: requestID.number)
     }
-    self.askedTicket = 0
+    self.currentRequestID = 0
     return self.currentRequest.take()
   }
 
@@ -367,19 +367,19 @@ struct EngineDriver {
   }
 
   /// The snapshot that this request offered.
-  mutating func offer(_ ticket: Ticket) -> SnapshotRequest? {
+  mutating func offer(_ requestID: RequestID) -> SnapshotRequest? {
     self.storeCurrentRequest()
-    guard case .request(let offer as SnapshotOffer)? = self.questions[ticket.number] else {
+    guard case .request(let offer as SnapshotOffer)? = self.pendingRequests[requestID.number] else {
       return nil
     }
     return offer.request
   }
 
   /// Removes all requests that wait for a response, oldest first.
-  mutating func takeQuestions() -> [Question] {
+  mutating func takePendingRequests() -> [PendingRequest] {
     self.storeCurrentRequest()
-    defer { self.questions = [:] }
-    return self.questions.sorted { $0.key < $1.key }.map(\.value)
+    defer { self.pendingRequests = [:] }
+    return self.pendingRequests.sorted { $0.key < $1.key }.map(\.value)
       + self.reads.takeAll().map { .request($0) }
   }
 }

@@ -10,9 +10,9 @@ enum Event: Sendable {
   /// current one.
   case request(any Request, boundTo: LeaderID? = nil)
   /// An offered snapshot arrived and is durable.
-  case snapshotReceived(any StoredSnapshot, Ticket)
+  case snapshotReceived(any StoredSnapshot, RequestID)
   /// An offered snapshot could not be received.
-  case receptionFailed(Ticket, StorageError)
+  case receptionFailed(RequestID, StorageError)
   /// A snapshot could not be built.
   case snapshotFailed(any Error)
   /// A mark of this size is stored in place of a snapshot of the whole state.
@@ -37,7 +37,7 @@ enum Event: Sendable {
 typealias AppendReplyTo = @Sendable (Result<AppendResponse, RequestError>) -> Void
 
 /// A request that waits for the engine's response.
-enum Question: Sendable {
+enum PendingRequest: Sendable {
   /// An append; it has a case of its own because it comes as often as entries.
   case append(AppendReplyTo)
   case request(any Request)

@@ -308,7 +308,7 @@ final class RaftCore: Sendable {
   private func finish(_ failure: NodeFailure, _ driver: inout EngineDriver) {
     self.machine.reject(driver.takeWriters(), .outcomeUnknown)
     self.machine.reject(driver.takeBatch().writers, .stopped(failure))
-    for question in driver.takeQuestions() { question.stop(failure) }
+    for request in driver.takePendingRequests() { request.stop(failure) }
     self.finish(failure)
   }
 

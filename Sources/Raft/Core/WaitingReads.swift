@@ -1,7 +1,7 @@
 /// The linearizable reads that wait for a read index from the leader, or for it to be applied.
 struct WaitingReads {
   /// A read index request in flight to the leader, with the reads that it serves.
-  struct Question {
+  struct ReadIndexBatch {
     let number: UInt64
     let leadership: LeaderID
     let sentAt: Instant
@@ -22,7 +22,7 @@ struct WaitingReads {
   /// Reads for which no request has been sent yet.
   private var unasked: [LinearizableRead] = []
   /// The requests in flight, oldest first; all go to the same leadership.
-  private var questions: [Question] = []
+  private var batches: [ReadIndexBatch] = []
   private var granted: [Granted] = []
   /// The backoff after a failed request: the leadership, and until when it is not asked again.
   private var pause: (leadership: LeaderID, end: Instant)?
@@ -30,20 +30,20 @@ struct WaitingReads {
   private(set) var unconfirmed: NodeID?
   /// No read times out before this time.
   private var firstEnd = Instant.distantFuture
-  private var questionCount: UInt64 = 0
+  private var batchCount: UInt64 = 0
   /// The round trip of successful requests.
   var path = PeerFlowControl()
   /// When the next request may be sent, if it waits only for those in flight.
-  private var nextQuestion = Instant.distantFuture
+  private var nextRequest = Instant.distantFuture
 
-  var isEmpty: Bool { self.unasked.isEmpty && self.questions.isEmpty && self.granted.isEmpty }
+  var isEmpty: Bool { self.unasked.isEmpty && self.batches.isEmpty && self.granted.isEmpty }
 
   /// The time of the next timeout or retry; it is after the last call of
   /// ``takeExpired(at:lookingAgain:)``.
   var deadline: Instant {
     guard !self.isEmpty else { return .distantFuture }
     guard !self.unasked.isEmpty else { return self.firstEnd }
-    return min(self.firstEnd, self.pause?.end ?? .distantFuture, self.nextQuestion)
+    return min(self.firstEnd, self.pause?.end ?? .distantFuture, self.nextRequest)
   }
 
   mutating func add(_ read: LinearizableRead) {
@@ -57,39 +57,39 @@ struct WaitingReads {
   ///
   /// Requests are pipelined only if the latency is high. Those to another leadership are abandoned,
   /// and the new one serves their reads.
-  mutating func ask(_ leadership: LeaderID, at now: Instant) -> Question? {
-    if let oldest = self.questions.first, oldest.leadership != leadership {
+  mutating func ask(_ leadership: LeaderID, at now: Instant) -> ReadIndexBatch? {
+    if let oldest = self.batches.first, oldest.leadership != leadership {
       self.unasked = self.takeUnserved()
     }
     guard !self.unasked.isEmpty, self.pause?.leadership != leadership else { return nil }
-    if let oldest = self.questions.first, let newest = self.questions.last {
+    if let oldest = self.batches.first, let newest = self.batches.last {
       guard self.path.isHighLatency else { return nil }
       let due = PeerFlowControl.nextRequest(after: newest.sentAt, oldest: oldest.sentAt)
       guard due <= now else {
-        self.nextQuestion = due
+        self.nextRequest = due
         return nil
       }
     }
-    self.questionCount += 1
-    let question = Question(
-      number: self.questionCount, leadership: leadership, sentAt: now,
+    self.batchCount += 1
+    let question = ReadIndexBatch(
+      number: self.batchCount, leadership: leadership, sentAt: now,
       reads: exchange(&self.unasked, with: []))
-    self.questions.append(question)
+    self.batches.append(question)
     return question
   }
 
   /// Removes the reads without a read index, and abandons the requests in flight.
   mutating func takeUnserved() -> [LinearizableRead] {
     defer {
-      self.questions = []
+      self.batches = []
       self.unasked = []
     }
-    return self.questions.flatMap(\.reads) + self.unasked
+    return self.batches.flatMap(\.reads) + self.unasked
   }
 
   /// Removes the request with this number; `nil` if it was abandoned.
-  mutating func takeQuestion(_ number: UInt64) -> Question? {
-    self.questions.firstIndex { $0.number == number }.map { self.questions.remove(at: $0) }
+  mutating func takeBatch(_ number: UInt64) -> ReadIndexBatch? {
+    self.batches.firstIndex { $0.number == number }.map { self.batches.remove(at: $0) }
   }
 
   /// Queues the reads of a failed request for the next one.
@@ -97,7 +97,9 @@ struct WaitingReads {
   /// - Parameters:
   ///   - end: Until when the same leadership is not asked again.
   ///   - leader: The leader, if it could not confirm in time that it leads.
-  mutating func repeatLater(_ question: Question, after end: Instant, unconfirmed leader: NodeID?) {
+  mutating func repeatLater(
+    _ question: ReadIndexBatch, after end: Instant, unconfirmed leader: NodeID?
+  ) {
     self.unasked = question.reads + self.unasked
     self.pause = (question.leadership, end)
     self.unconfirmed = leader
@@ -129,11 +131,11 @@ struct WaitingReads {
   ///   are checked again at this time, in case the node has stepped down.
   mutating func takeExpired(at now: Instant, lookingAgain next: Instant?) -> [LinearizableRead] {
     if let pause = self.pause, pause.end <= now { self.pause = nil }
-    self.nextQuestion = .distantFuture
+    self.nextRequest = .distantFuture
     guard self.firstEnd <= now else { return [] }
     var expired = self.unasked.take { $0.deadline <= now }
-    for index in self.questions.indices {
-      expired += self.questions[index].reads.take { $0.deadline <= now }
+    for index in self.batches.indices {
+      expired += self.batches[index].reads.take { $0.deadline <= now }
     }
     if next == nil {
       for index in self.granted.indices {
@@ -141,7 +143,7 @@ struct WaitingReads {
       }
       self.granted.removeAll { $0.reads.isEmpty }
     }
-    let ends = [self.unasked] + self.questions.map(\.reads) + self.granted.map(\.reads)
+    let ends = [self.unasked] + self.batches.map(\.reads) + self.granted.map(\.reads)
     self.firstEnd = ends.joined().map(\.deadline).min() ?? .distantFuture
     if let next { self.firstEnd = max(self.firstEnd, next) }
     return expired

@@ -7,25 +7,25 @@ extension FlightFacts {
       self.words[0] = UInt64(count)
       self.words[1] = UInt64(byteCount)
       self.words[2] = timestamp.nanoseconds
-    case .bootstrapRequested(let membership, _, let ticket):
+    case .bootstrapRequested(let membership, _, let requestID):
       self.init(.bootstrapRequested)
-      self.words[0] = ticket.number
+      self.words[0] = requestID.number
       self.words[1] = UInt64(membership.members.count)
-    case .membershipChangeRequested(_, let retainingRemoved, let expected, _, let ticket):
+    case .membershipChangeRequested(_, let retainingRemoved, let expected, _, let requestID):
       self.init(.membershipChangeRequested)
-      self.words[0] = ticket.number
+      self.words[0] = requestID.number
       self.setFlag(retainingRemoved)
       self.set(expected, at: 1)
-    case .readRequested(_, let ticket):
+    case .readRequested(_, let requestID):
       self.init(.readRequested)
-      self.words[0] = ticket.number
-    case .reversionAllowed(let peer, let ticket):
+      self.words[0] = requestID.number
+    case .reversionAllowed(let peer, let requestID):
       self.init(.reversionAllowed)
       self.set(peer: peer)
-      self.words[0] = ticket.number
-    case .transferWanted(let target, let limit, let ticket):
+      self.words[0] = requestID.number
+    case .transferWanted(let target, let limit, let requestID):
       self.init(.transferWanted)
-      self.words[0] = ticket.number
+      self.words[0] = requestID.number
       self.words[1] = target?.rawValue ?? 0
       self.words[2] = limit.map(UInt64.init(bitPattern:)) ?? 0
       self.setFlag(target != nil, 1)
@@ -96,13 +96,13 @@ extension FlightFacts {
       self.init(.snapshotBuilt, meta.lastLogID)
       self.words[3] = meta.byteCount
     case .snapshotBuildFailed: self.init(.snapshotBuildFailed)
-    case .snapshotReceived(let meta, let ticket):
+    case .snapshotReceived(let meta, let requestID):
       self.init(.snapshotReceived, meta.lastLogID)
       self.words[3] = meta.byteCount
-      self.words[4] = ticket.number
-    case .snapshotReceptionFailed(let ticket):
+      self.words[4] = requestID.number
+    case .snapshotReceptionFailed(let requestID):
       self.init(.snapshotReceptionFailed)
-      self.words[0] = ticket.number
+      self.words[0] = requestID.number
     case .snapshotInstalled(let logID): self.init(.snapshotInstalled, logID)
     case .versionWanted(let version):
       self.init(.versionWanted)

@@ -33,7 +33,7 @@ extension EngineDriver {
   /// Frees the buffers that turns reuse.
   private mutating func shrink() {
     if self.batch.isEmpty { self.batch = Mailbox.Batch() }
-    if self.questions.isEmpty { self.questions = [:] }
+    if self.pendingRequests.isEmpty { self.pendingRequests = [:] }
     (self.incoming, self.incomingRuns, self.instructions, self.spareWriters) = ([], [], [], [])
     self.engine.instructions.shrink()
     self.core.mailbox.shrink()

@@ -51,17 +51,17 @@ extension PeerMessage {
     switch event {
     case .append(let request, let response):
       self = .append(request, response)
-    case .request(let question as VoteQuestion, _) where question.isPreVote:
-      self = .preVote(question.request, question.contact) { question.reply.resume(returning: $0) }
-    case .request(let question as VoteQuestion, _):
-      self = .vote(question.request, question.contact) { question.reply.resume(returning: $0) }
+    case .request(let query as VotePeerRequest, _) where query.isPreVote:
+      self = .preVote(query.request, query.contact) { query.reply.resume(returning: $0) }
+    case .request(let query as VotePeerRequest, _):
+      self = .vote(query.request, query.contact) { query.reply.resume(returning: $0) }
     case .request(let offer as SnapshotOffer, _):
       self = .snapshot(offer.request) { offer.reply.resume(returning: $0) }
-    case .request(let question as TransferQuestion, _):
-      self = .transfer(question.request, question.contact) { question.reply.resume(returning: $0) }
-    case .request(let question as BarrierQuestion, _):
-      self = .readBarrier(question.request, question.contact) {
-        question.reply.resume(returning: $0)
+    case .request(let query as TransferPeerRequest, _):
+      self = .transfer(query.request, query.contact) { query.reply.resume(returning: $0) }
+    case .request(let query as ReadIndexPeerRequest, _):
+      self = .readBarrier(query.request, query.contact) {
+        query.reply.resume(returning: $0)
       }
     case .input(.connectionEnded(let peer)):
       self = .connectionEnded(peer)

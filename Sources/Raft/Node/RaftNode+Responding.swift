@@ -32,7 +32,7 @@ extension RaftNode {
     to request: VoteRequest, contact: Contact
   ) async throws(RequestError) -> VoteResponse {
     try await self.ask {
-      VoteQuestion(request: request, contact: contact, isPreVote: false, reply: $0)
+      VotePeerRequest(request: request, contact: contact, isPreVote: false, reply: $0)
     }
   }
 
@@ -43,7 +43,7 @@ extension RaftNode {
     toPreVote request: VoteRequest, contact: Contact
   ) async throws(RequestError) -> VoteResponse {
     try await self.ask {
-      VoteQuestion(request: request, contact: contact, isPreVote: true, reply: $0)
+      VotePeerRequest(request: request, contact: contact, isPreVote: true, reply: $0)
     }
   }
 
@@ -53,7 +53,7 @@ extension RaftNode {
   public func respond(
     to request: TransferRequest, contact: Contact
   ) async throws(RequestError) -> TransferResponse {
-    try await self.ask { TransferQuestion(request: request, contact: contact, reply: $0) }
+    try await self.ask { TransferPeerRequest(request: request, contact: contact, reply: $0) }
   }
 
   /// Returns the read index for another node's linearizable read, if this node leads.
@@ -69,7 +69,7 @@ extension RaftNode {
       self.core.post(.input(.commitAwaited(at: contact.sender, byWriters: false)))
     }
     return try await self.ask {
-      BarrierQuestion(request: request, limit: limit, contact: contact, reply: $0)
+      ReadIndexPeerRequest(request: request, limit: limit, contact: contact, reply: $0)
     }
   }
 
@@ -83,11 +83,11 @@ extension RaftNode {
 
   /// Sends the core a peer's request and waits for the response.
   private func ask<Response>(
-    _ question: (Reply<Response, RequestError>) -> some PeerRequest
+    _ request: (Reply<Response, RequestError>) -> some PeerRequest
   ) async throws(RequestError) -> Response {
     let result = await withUnsafeContinuation {
       (continuation: UnsafeContinuation<Result<Response, RequestError>, Never>) in
-      if let rejection = self.core.mailbox.receive(.request(question(continuation))) {
+      if let rejection = self.core.mailbox.receive(.request(request(continuation))) {
         continuation.resume(returning: .failure(rejection))
       }
     }

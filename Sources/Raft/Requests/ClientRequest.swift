@@ -6,7 +6,7 @@ protocol ClientRequest: Request {
   var reply: Reply<Value, Failure> { get }
 
   /// The input for the engine.
-  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input
+  func input(_ requestID: RequestID, in driver: inout EngineDriver) -> Input
 
   /// Translates the engine's response.
   func result(_ response: Response, in driver: inout EngineDriver) -> Result<Value, Failure>
@@ -17,8 +17,8 @@ protocol ClientRequest: Request {
 
 extension ClientRequest {
   func begin(in driver: inout EngineDriver) {
-    let ticket = driver.ticket(for: .request(self))
-    let input = self.input(ticket, in: &driver)
+    let requestID = driver.register(for: .request(self))
+    let input = self.input(requestID, in: &driver)
     driver.step(input)
   }
 
@@ -38,9 +38,9 @@ struct BootstrapRequest: ClientRequest {
   let membership: Membership
   let reply: Reply<Void, BootstrapError>
 
-  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
+  func input(_ requestID: RequestID, in driver: inout EngineDriver) -> Input {
     // No other member has confirmed this node's clock yet.
-    .bootstrapRequested(self.membership, timestamp: .epoch, ticket)
+    .bootstrapRequested(self.membership, timestamp: .epoch, requestID)
   }
 
   func result(_ response: Response, in driver: inout EngineDriver) -> Result<Void, BootstrapError> {
@@ -63,8 +63,8 @@ struct ReversionRequest: ClientRequest {
   let peer: NodeID
   let reply: Reply<Void, LogReversionError>
 
-  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
-    .reversionAllowed(self.peer, ticket)
+  func input(_ requestID: RequestID, in driver: inout EngineDriver) -> Input {
+    .reversionAllowed(self.peer, requestID)
   }
 
   func result(

@@ -5,8 +5,8 @@ struct HandoverRequest: ClientRequest {
   let limit: Duration
   let reply: Reply<NodeID, TransferError>
 
-  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
-    .transferWanted(to: self.target, within: self.limit.nanoseconds, ticket)
+  func input(_ requestID: RequestID, in driver: inout EngineDriver) -> Input {
+    .transferWanted(to: self.target, within: self.limit.nanoseconds, requestID)
   }
 
   func result(_ response: Response, in driver: inout EngineDriver) -> Result<NodeID, TransferError>
@@ -40,8 +40,8 @@ struct Departure: Request {
   let limit: Duration
 
   func begin(in driver: inout EngineDriver) {
-    let ticket = driver.ticket(for: .request(self))
-    driver.step(.transferWanted(to: nil, within: self.limit.nanoseconds, ticket))
+    let requestID = driver.register(for: .request(self))
+    driver.step(.transferWanted(to: nil, within: self.limit.nanoseconds, requestID))
   }
 
   func respond(_ response: Response, in driver: inout EngineDriver) { driver.failure = .shutdown }

@@ -15,7 +15,7 @@ struct LinearizableRead: Request {
     }
     var wish = self.wish
     wish.timeout = max(0, driver.now.nanoseconds(to: self.deadline))
-    driver.step(.readRequested(wish, driver.ticket(for: .request(self))))
+    driver.step(.readRequested(wish, driver.register(for: .request(self))))
   }
 
   func respond(_ response: Response, in driver: inout EngineDriver) {
@@ -37,7 +37,7 @@ struct LinearizableRead: Request {
 /// The leader's response to this node's read index request, or the transport's error.
 struct ReadIndexResult: Request {
   /// The number of the request.
-  let question: UInt64
+  let batch: UInt64
   let result: Result<ReadBarrierResponse, TransportError>
 
   func begin(in driver: inout EngineDriver) { driver.hear(self) }
@@ -51,16 +51,16 @@ struct ReadIndexResult: Request {
 }
 
 /// A read index request from another node.
-struct BarrierQuestion: PeerRequest {
+struct ReadIndexPeerRequest: PeerRequest {
   let request: ReadBarrierRequest
   /// How long a quorum has to confirm that this node leads.
   let limit: Duration
   let contact: Contact
   let reply: Reply<ReadBarrierResponse, RequestError>
 
-  func input(from sender: Sender, _ ticket: Ticket) -> Input {
+  func input(from sender: Sender, _ requestID: RequestID) -> Input {
     let policy: ReadPolicy = self.request.acceptsLease ? .lease : .readIndex
-    return .readRequested(policy.wish(within: self.limit), ticket)
+    return .readRequested(policy.wish(within: self.limit), requestID)
   }
 
   func response(in response: Response, of driver: inout EngineDriver) -> ReadBarrierResponse? {

@@ -6,10 +6,10 @@ struct MembershipRequest: ClientRequest {
   let expected: LogID?
   let reply: Reply<MembershipReceipt, MembershipChangeError>
 
-  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
+  func input(_ requestID: RequestID, in driver: inout EngineDriver) -> Input {
     .membershipChangeRequested(
       self.change, retainingRemoved: self.isRetainingRemoved, expected: self.expected,
-      timestamp: driver.confirmedTime(), ticket)
+      timestamp: driver.confirmedTime(), requestID)
   }
 
   func result(

@@ -7,7 +7,7 @@ protocol PeerRequest: Request {
   var reply: Reply<Output, RequestError> { get }
 
   /// The input for the engine.
-  func input(from sender: Sender, _ ticket: Ticket) -> Input
+  func input(from sender: Sender, _ requestID: RequestID) -> Input
 
   /// Translates the engine's response; `nil` if the engine rejects the request.
   func response(in response: Response, of driver: inout EngineDriver) -> Output?
@@ -20,7 +20,7 @@ extension PeerRequest {
       return
     }
     let sender = Sender(node: self.contact.sender, cluster: self.contact.cluster)
-    driver.step(self.input(from: sender, driver.ticket(for: .request(self))))
+    driver.step(self.input(from: sender, driver.register(for: .request(self))))
   }
 
   func respond(_ response: Response, in driver: inout EngineDriver) {
@@ -48,16 +48,16 @@ extension RequestError {
 }
 
 /// A candidate's vote request or pre-vote.
-struct VoteQuestion: PeerRequest {
+struct VotePeerRequest: PeerRequest {
   let request: VoteRequest
   let contact: Contact
   let isPreVote: Bool
   let reply: Reply<VoteResponse, RequestError>
 
-  func input(from sender: Sender, _ ticket: Ticket) -> Input {
+  func input(from sender: Sender, _ requestID: RequestID) -> Input {
     self.isPreVote
-      ? .preVoteRequested(self.request, from: sender, ticket)
-      : .voteRequested(self.request, from: sender, ticket)
+      ? .preVoteRequested(self.request, from: sender, requestID)
+      : .voteRequested(self.request, from: sender, requestID)
   }
 
   func response(in response: Response, of driver: inout EngineDriver) -> VoteResponse? {
@@ -68,13 +68,13 @@ struct VoteQuestion: PeerRequest {
 }
 
 /// A leader's request that this node take over.
-struct TransferQuestion: PeerRequest {
+struct TransferPeerRequest: PeerRequest {
   let request: TransferRequest
   let contact: Contact
   let reply: Reply<TransferResponse, RequestError>
 
-  func input(from sender: Sender, _ ticket: Ticket) -> Input {
-    .transferRequested(self.request, ticket)
+  func input(from sender: Sender, _ requestID: RequestID) -> Input {
+    .transferRequested(self.request, requestID)
   }
 
   func response(in response: Response, of driver: inout EngineDriver) -> TransferResponse? {
@@ -90,8 +90,8 @@ struct SnapshotOffer: PeerRequest {
 
   var contact: Contact { self.request.contact }
 
-  func input(from sender: Sender, _ ticket: Ticket) -> Input {
-    .snapshotOffered(self.request.vote, self.request.snapshot, from: sender, ticket)
+  func input(from sender: Sender, _ requestID: RequestID) -> Input {
+    .snapshotOffered(self.request.vote, self.request.snapshot, from: sender, requestID)
   }
 
   func response(in response: Response, of driver: inout EngineDriver) -> SnapshotResponse? {

@@ -3,8 +3,8 @@ struct ReadRequest: ClientRequest {
   let wish: ReadWish
   let reply: Reply<ReadPermit, ReadError>
 
-  func input(_ ticket: Ticket, in driver: inout EngineDriver) -> Input {
-    .readRequested(self.wish, ticket)
+  func input(_ requestID: RequestID, in driver: inout EngineDriver) -> Input {
+    .readRequested(self.wish, requestID)
   }
 
   /// Responds at once: the caller waits for the state machine, not for the metrics.

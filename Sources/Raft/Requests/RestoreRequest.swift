@@ -14,15 +14,15 @@ struct RestoreRequest: Request {
 
   func begin(in driver: inout EngineDriver) {
     let (core, meta) = (driver.core, self.snapshot.meta)
-    let ticket = driver.ticket(for: .request(self))
+    let requestID = driver.register(for: .request(self))
     driver.step(
       .snapshotOffered(
         Vote(leader: meta.lastLogID.leader, isCommitted: true), meta,
-        from: Sender(node: core.id, cluster: nil), ticket))
-    guard driver.engine.isReceiving(ticket) else { return }
+        from: Sender(node: core.id, cluster: nil), requestID))
+    guard driver.engine.isReceiving(requestID) else { return }
     driver.spawn {
       do throws(StorageError) {
-        core.post(.snapshotReceived(try await self.store(in: core), ticket))
+        core.post(.snapshotReceived(try await self.store(in: core), requestID))
       } catch {
         core.post(.stop(.storage(self.describe(error))))
       }

@@ -188,9 +188,9 @@ extension Engine {
     self.becomeLeader(contact: campaign.askedAt)
   }
 
-  mutating func voteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
+  mutating func voteRequested(_ request: VoteRequest, from sender: Sender, _ requestID: RequestID) {
     guard Self.isWellFormed(request, from: sender) else {
-      self.respond(ticket, .rejected(.malformed))
+      self.respond(requestID, .rejected(.malformed))
       return
     }
     self.woken()
@@ -208,9 +208,9 @@ extension Engine {
       vote: self.vote, isGranted: isGranted, lastLogID: self.log.last,
       excludedBy: isGranted ? nil : self.exclusion(of: sender.node))
     if isGranted {
-      self.respondWhenFlushed(ticket, .vote(response))
+      self.respondWhenFlushed(requestID, .vote(response))
     } else {
-      self.respond(ticket, .vote(response))
+      self.respond(requestID, .vote(response))
     }
   }
 

@@ -12,20 +12,20 @@ extension Engine {
   }
 
   mutating func appendReceived(
-    _ header: AppendHeader, _ runs: [EntryRun], from sender: Sender, _ ticket: Ticket
+    _ header: AppendHeader, _ runs: [EntryRun], from sender: Sender, _ requestID: RequestID
   ) {
     guard Engine.isWellFormed(header, runs), header.vote.leader.node == sender.node,
       sender.node != self.id
     else {
-      self.respond(ticket, .rejected(.malformed))
+      self.respond(requestID, .rejected(.malformed))
       return
     }
     guard self.follow(header.vote, sender) else {
-      self.respond(ticket, .append(.higherVote(self.vote)))
+      self.respond(requestID, .append(.higherVote(self.vote)))
       return
     }
     for index in runs.indices where !self.acceptsEntryKind(runs[index].kind) {
-      self.stopForRole(ticket)
+      self.stopForRole(requestID)
       return
     }
     if self.silence.isSilent { self.endSilence(for: runs) }
@@ -39,21 +39,21 @@ extension Engine {
         let hint = self.log.lastLogID(notAfter: previous.index, ledAtMost: previous.leader)
         // A rejection also grants the promise, so it must wait until the vote is durable.
         self.respondToLeader(
-          ticket, .conflict(rejected: previous, hint: hint), relyingOn: nil)
+          requestID, .conflict(rejected: previous, hint: hint), relyingOn: nil)
         return
       case .contradiction:
-        self.diverged(at: previous, ticket)
+        self.diverged(at: previous, requestID)
         return
       }
     }
     for index in runs.indices {
       guard self.appendMissingEntries(runs[index]) else {
-        self.diverged(at: runs[index].firstLogID, ticket)
+        self.diverged(at: runs[index].firstLogID, requestID)
         return
       }
     }
     let proven = runs.last?.lastLogID ?? header.previous
-    self.respondToLeader(ticket, .matched(through: proven), relyingOn: proven)
+    self.respondToLeader(requestID, .matched(through: proven), relyingOn: proven)
     self.believe(header.committed, verifiedThrough: proven)
     self.checkRole(after: header)
     if header.promise == Silence.offer { self.acceptSilence(at: proven) }
@@ -156,8 +156,8 @@ extension Engine {
 
   /// Stops the node without overwriting anything: a leader contradicts a committed entry, so some
   /// node has lost entries that it had acknowledged.
-  mutating func diverged(at logID: LogID, _ ticket: Ticket) {
-    self.respond(ticket, .rejected(.malformed))
+  mutating func diverged(at logID: LogID, _ requestID: RequestID) {
+    self.respond(requestID, .rejected(.malformed))
     self.instructions.append(.stop(.diverged(at: logID)))
   }
 }

@@ -28,13 +28,13 @@ extension Engine {
       self.role = .following(Following())
       self.commitNoticeDue = nil
       for read in lead.reads {
-        self.respond(read.ticket, .readRejected(.notLeader))
+        self.respond(read.requestID, .readRejected(.notLeader))
       }
       for deferred in lead.deferredChanges {
-        self.respond(deferred.ticket, .membershipRejected(.notLeader))
+        self.respond(deferred.requestID, .membershipRejected(.notLeader))
       }
-      if let ticket = lead.changeTicket {
-        self.respond(ticket, .membershipRejected(.outcomeUnknown))
+      if let requestID = lead.changeRequestID {
+        self.respond(requestID, .membershipRejected(.outcomeUnknown))
       }
       if let transfer = lead.transfer { self.tellTransferEnd(transfer, for: vote) }
       self.instructions.append(.abandonWrites(after: self.committed))

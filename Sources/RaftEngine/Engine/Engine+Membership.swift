@@ -1,7 +1,7 @@
 extension Engine {
   /// Bootstraps a cluster: this node writes the membership as entry 0 in term 0, then campaigns.
   mutating func bootstrapRequested(
-    _ wanted: Membership, timestamp: Timestamp, _ ticket: Ticket
+    _ wanted: Membership, timestamp: Timestamp, _ requestID: RequestID
   ) {
     // A crash between the first two writes of a bootstrap leaves a vote of term 0 and no entry.
     // Nothing was sent before that, so the bootstrap can be repeated.
@@ -11,15 +11,15 @@ extension Engine {
       self.cluster == nil || wanted.terms.cluster == nil || wanted.terms.cluster == self.cluster
     else {
       self.respond(
-        ticket, .bootstrapRejected(.notAllowed(last: self.log.last, vote: self.vote)))
+        requestID, .bootstrapRejected(.notAllowed(last: self.log.last, vote: self.vote)))
       return
     }
     guard wanted.isVoter(self.id) else {
-      self.respond(ticket, .bootstrapRejected(.notVoter))
+      self.respond(requestID, .bootstrapRejected(.notVoter))
       return
     }
     guard self.configuration.role == .replica, wanted.canLead(self.id) else {
-      self.respond(ticket, .bootstrapRejected(.witness))
+      self.respond(requestID, .bootstrapRejected(.witness))
       return
     }
     var terms = wanted.terms
@@ -48,7 +48,7 @@ extension Engine {
     self.membership.append(
       LoggedMembership(logID: run.lastLogID, membership: wanted.with(terms)))
     self.instructions.append(.appendProposed(run, self.submit()))
-    self.respondWhenFlushed(ticket, .bootstrapped)
+    self.respondWhenFlushed(requestID, .bootstrapped)
     if isNew { self.campaign(transferredFrom: nil) } else { self.resetElectionTimer() }
   }
 
@@ -60,15 +60,15 @@ extension Engine {
 
   mutating func membershipChangeRequested(_ wish: Leadership.DeferredChange) {
     if let target = self.transferTarget {
-      self.respond(wish.ticket, .membershipRejected(.transferring(to: target)))
+      self.respond(wish.requestID, .membershipRejected(.transferring(to: target)))
       return
     }
     guard self.hasQuorumContact || !self.isLeader else {
-      self.respond(wish.ticket, .membershipRejected(.noQuorum))
+      self.respond(wish.requestID, .membershipRejected(.noQuorum))
       return
     }
     guard var lead = self.takeLeaderState() else {
-      self.respond(wish.ticket, .membershipRejected(.notLeader))
+      self.respond(wish.requestID, .membershipRejected(.notLeader))
       return
     }
     if self.committed.isAtLeast(lead.first) {
@@ -85,7 +85,7 @@ extension Engine {
     let effective = self.membership.effective.logID
     if let expected = wish.expected, expected != effective {
       self.respond(
-        wish.ticket,
+        wish.requestID,
         .membershipRejected(.preconditionFailed(expected: expected, actual: effective)))
       return
     }
@@ -96,7 +96,7 @@ extension Engine {
     guard let current = self.effective, self.membership.isEffectiveCommitted, !current.isJoint
     else {
       self.respond(
-        wish.ticket,
+        wish.requestID,
         .membershipRejected(
           .inProgress(committed: self.membership.committed.logID, effective: effective)))
       return
@@ -114,10 +114,10 @@ extension Engine {
       for id in next.voters where !current.isVoter(id) && self.isOutdated(id, in: next, lead) {
         throw MembershipError.outdatedMember(id)
       }
-      lead.changeTicket = wish.ticket
+      lead.changeRequestID = wish.requestID
       self.propose(next, timestamp: wish.timestamp, &lead)
     } catch {
-      self.respond(wish.ticket, .membershipRejected(.invalid(error)))
+      self.respond(wish.requestID, .membershipRejected(.invalid(error)))
     }
   }
 
@@ -148,9 +148,9 @@ extension Engine {
       } else {
         lead.isMaintaining = false
         self.markRemovedPeers(&lead)
-        if let ticket = lead.changeTicket {
-          lead.changeTicket = nil
-          self.respond(ticket, .membershipChanged(logID, membership))
+        if let requestID = lead.changeRequestID {
+          lead.changeRequestID = nil
+          self.respond(requestID, .membershipChanged(logID, membership))
         }
       }
     }

@@ -25,9 +25,11 @@ extension Engine {
   /// Responds as it would to the vote request, but does not adopt the vote.
   ///
   /// Only ``isNeededAsCandidate`` and ``isHeld`` may change, and a quiescent node wakes up.
-  mutating func preVoteRequested(_ request: VoteRequest, from sender: Sender, _ ticket: Ticket) {
+  mutating func preVoteRequested(
+    _ request: VoteRequest, from sender: Sender, _ requestID: RequestID
+  ) {
     guard Self.isWellFormed(request, from: sender) else {
-      self.respond(ticket, .rejected(.malformed))
+      self.respond(requestID, .rejected(.malformed))
       return
     }
     self.woken()
@@ -36,7 +38,7 @@ extension Engine {
     let isGranted = isFree && self.isEligible(request)
     if isFree, !isGranted { self.allowCampaignIfNeeded(of: request) }
     self.respond(
-      ticket,
+      requestID,
       .vote(
         VoteResponse(
           vote: self.vote, isGranted: isGranted, lastLogID: self.log.last,

@@ -4,22 +4,22 @@ extension Engine {
   ///
   /// If the reader accepts a lease and it holds, the read is confirmed at once. Otherwise a quorum
   /// must acknowledge messages that are sent after the request arrived.
-  mutating func readRequested(_ wish: ReadWish, _ ticket: Ticket) {
+  mutating func readRequested(_ wish: ReadWish, _ requestID: RequestID) {
     guard var lead = self.takeLeaderState() else {
-      self.respond(ticket, .readRejected(.notLeader))
+      self.respond(requestID, .readRejected(.notLeader))
       return
     }
     // First rejects reads that timed out while this process was suspended.
     self.expireReads(&lead)
     let logID = self.committed.isAtLeast(lead.first) ? self.committed ?? lead.first : lead.first
     if let end = self.leaseEnd(lead, for: wish) {
-      self.respond(ticket, .readable(from: logID, while: end))
+      self.respond(requestID, .readable(from: logID, while: end))
     } else if wish.timeout <= 0 {
-      self.respond(ticket, .readRejected(.noQuorum(heard: [self.id])))
+      self.respond(requestID, .readRejected(.noQuorum(heard: [self.id])))
     } else {
       lead.reads.append(
         .init(
-          ticket: ticket, after: self.lastMessageNumber, logID: logID, wish: wish,
+          requestID: requestID, after: self.lastMessageNumber, logID: logID, wish: wish,
           deadline: self.now.advanced(byNanoseconds: wish.timeout)))
       self.requestReadRound(&lead)
       self.confirmReads(&lead)
@@ -51,7 +51,7 @@ extension Engine {
     if let confirmed {
       let ready = lead.reads.prefix { $0.after < confirmed }
       for read in ready {
-        self.respond(read.ticket, .readable(from: read.logID, while: nil))
+        self.respond(read.requestID, .readable(from: read.logID, while: nil))
       }
       lead.reads.removeFirst(ready.count)
       if let round = lead.readRound, round < confirmed {
@@ -63,7 +63,7 @@ extension Engine {
     let leading = lead
     lead.reads.removeAll { read in
       guard let end = self.leaseEnd(leading, for: read.wish) else { return false }
-      self.respond(read.ticket, .readable(from: read.logID, while: end))
+      self.respond(read.requestID, .readable(from: read.logID, while: end))
       return true
     }
   }
@@ -73,7 +73,7 @@ extension Engine {
     guard !expired.isEmpty else { return }
     for read in expired {
       let heard = lead.progress.filter { $0.acknowledgedMessage > read.after }.map(\.id)
-      self.respond(read.ticket, .readRejected(.noQuorum(heard: [self.id] + heard)))
+      self.respond(read.requestID, .readRejected(.noQuorum(heard: [self.id] + heard)))
     }
     lead.reads.removeAll { $0.deadline <= self.now }
   }

@@ -317,20 +317,20 @@ extension Engine {
     self.send(to: index, &lead)
   }
 
-  mutating func reversionAllowed(_ peer: NodeID, _ ticket: Ticket) {
+  mutating func reversionAllowed(_ peer: NodeID, _ requestID: RequestID) {
     guard var lead = self.takeLeaderState() else {
-      self.respond(ticket, .reversionRejected(.notLeader))
+      self.respond(requestID, .reversionRejected(.notLeader))
       return
     }
     guard let index = lead.progress.firstIndex(where: { $0.id == peer }),
       lead.progress[index].hasLostData
     else {
-      self.respond(ticket, .reversionRejected(.nothingLost(peer)))
+      self.respond(requestID, .reversionRejected(.nothingLost(peer)))
       self.restoreLeaderState(consume lead)
       return
     }
     self.resetProgress(index, &lead)
-    self.respond(ticket, .reversionAllowed)
+    self.respond(requestID, .reversionAllowed)
     self.restoreLeaderState(consume lead)
   }
 

@@ -13,21 +13,21 @@ extension Engine {
   /// bootstrap.
   ///
   /// The node rejects other clusters from now on, so it must be stopped if the snapshot fails.
-  mutating func beginRestore(_ meta: SnapshotMeta, _ ticket: Ticket) -> Bool {
+  mutating func beginRestore(_ meta: SnapshotMeta, _ requestID: RequestID) -> Bool {
     guard self.isOwnBackup(meta), self.configuration.role == .replica,
       let membership = meta.membership.membership, membership.canLead(self.id),
       let cluster = membership.terms.cluster, self.cluster ?? cluster == cluster,
       case .following(var following) = self.role, following.receiving == nil
     else { return false }
-    following.receiving = ticket
+    following.receiving = requestID
     self.role = .following(following)
     self.cluster = cluster
     return true
   }
 
   /// Whether the node is receiving the snapshot that this request offered.
-  package func isReceiving(_ ticket: Ticket) -> Bool {
+  package func isReceiving(_ requestID: RequestID) -> Bool {
     guard case .following(let following) = self.role else { return false }
-    return following.receiving == ticket
+    return following.receiving == requestID
   }
 }

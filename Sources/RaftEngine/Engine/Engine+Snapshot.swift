@@ -127,39 +127,39 @@ extension Engine {
   // MARK: Receiving
 
   mutating func snapshotOffered(
-    _ meta: SnapshotMeta, under leader: Vote, from sender: Sender, _ ticket: Ticket
+    _ meta: SnapshotMeta, under leader: Vote, from sender: Sender, _ requestID: RequestID
   ) {
-    if sender.node == self.id, self.beginRestore(meta, ticket) { return }
+    if sender.node == self.id, self.beginRestore(meta, requestID) { return }
     guard Self.isWellFormed(meta, under: leader), leader.leader.node == sender.node,
       sender.node != self.id
     else {
-      self.respond(ticket, .rejected(.malformed))
+      self.respond(requestID, .rejected(.malformed))
       return
     }
     guard self.follow(leader, sender), case .following(var following) = self.role else {
-      self.respond(ticket, .snapshot(self.vote))
+      self.respond(requestID, .snapshot(self.vote))
       return
     }
     guard (meta.form == .withheld) == (self.configuration.role == .witness) else {
-      self.stopForRole(ticket)
+      self.stopForRole(requestID)
       return
     }
     guard self.agrees(meta) else {
-      self.diverged(at: meta.lastLogID, ticket)
+      self.diverged(at: meta.lastLogID, requestID)
       return
     }
     guard meta.lastLogID.index >= self.committed.nextIndex else {
       // This node has already committed all that the snapshot covers, so it reports success.
-      self.respondWhenFlushed(ticket, .snapshot(self.vote))
+      self.respondWhenFlushed(requestID, .snapshot(self.vote))
       return
     }
     guard following.receiving == nil, following.installing == nil else {
-      self.respond(ticket, .rejected(.busy))
+      self.respond(requestID, .rejected(.busy))
       return
     }
-    following.receiving = ticket
+    following.receiving = requestID
     self.role = .following(following)
-    self.instructions.append(.receiveSnapshot(meta, ticket))
+    self.instructions.append(.receiveSnapshot(meta, requestID))
   }
 
   /// Whether the snapshot's last entry is consistent with the entries committed on this node.
@@ -170,8 +170,10 @@ extension Engine {
     return committed.leader <= meta.lastLogID.leader
   }
 
-  mutating func snapshotReceptionFailed(_ ticket: Ticket) {
-    guard case .following(var following) = self.role, following.receiving == ticket else { return }
+  mutating func snapshotReceptionFailed(_ requestID: RequestID) {
+    guard case .following(var following) = self.role, following.receiving == requestID else {
+      return
+    }
     following.receiving = nil
     self.role = .following(following)
   }
@@ -180,22 +182,22 @@ extension Engine {
   ///
   /// It covers only committed entries, so it is valid even if the vote has changed. It is skipped
   /// if this node has committed as far in the meantime.
-  mutating func snapshotReceived(_ meta: SnapshotMeta, _ ticket: Ticket) {
+  mutating func snapshotReceived(_ meta: SnapshotMeta, _ requestID: RequestID) {
     guard self.agrees(meta) else {
-      self.snapshotReceptionFailed(ticket)
-      self.diverged(at: meta.lastLogID, ticket)
+      self.snapshotReceptionFailed(requestID)
+      self.diverged(at: meta.lastLogID, requestID)
       return
     }
-    guard case .following(var following) = self.role, following.receiving == ticket,
+    guard case .following(var following) = self.role, following.receiving == requestID,
       meta.lastLogID.index >= self.committed.nextIndex
     else {
       // The leader counts the response as a durable copy, so pending writes must complete first.
-      self.snapshotReceptionFailed(ticket)
-      self.respondWhenFlushed(ticket, .snapshot(self.vote))
+      self.snapshotReceptionFailed(requestID)
+      self.respondWhenFlushed(requestID, .snapshot(self.vote))
       return
     }
     following.receiving = nil
-    following.installing = ticket
+    following.installing = requestID
     self.role = .following(following)
     if self.isOwnBackup(meta), let cluster = self.cluster { self.adopt(cluster) }
     let keepsLog = self.log.contains(meta.lastLogID)
@@ -222,12 +224,12 @@ extension Engine {
     self.applied = logID
     self.bytesApplied = 0
     self.growth.clear()
-    guard case .following(var following) = self.role, let ticket = following.installing else {
+    guard case .following(var following) = self.role, let requestID = following.installing else {
       return
     }
     following.installing = nil
     self.role = .following(following)
-    self.respondWhenFlushed(ticket, .snapshot(self.vote))
+    self.respondWhenFlushed(requestID, .snapshot(self.vote))
   }
 
   // MARK: Sending

@@ -10,15 +10,15 @@ extension Engine {
   }
 
   /// Begins a transfer to the wanted node, or to the voter with the most complete log if `nil`.
-  mutating func transferWanted(to wanted: NodeID?, within limit: Int64?, _ ticket: Ticket) {
+  mutating func transferWanted(to wanted: NodeID?, within limit: Int64?, _ requestID: RequestID) {
     guard var lead = self.takeLeaderState() else {
-      self.respond(ticket, .transferRejected(.notLeader))
+      self.respond(requestID, .transferRejected(.notLeader))
       return
     }
     let target: NodeID
     switch self.transferTarget(for: wanted, lead) {
     case .failure(let rejection):
-      self.respond(ticket, .transferRejected(rejection.reason))
+      self.respond(requestID, .transferRejected(rejection.reason))
       self.restoreLeaderState(lead)
       return
     case .success(let id):
@@ -26,14 +26,14 @@ extension Engine {
     }
     if lead.transfer?.target == target {
       // A repeated request does not prolong the transfer (transcript `second-transfer`).
-      lead.transfer?.tickets.append(ticket)
+      lead.transfer?.requestIDs.append(requestID)
     } else {
       let limit = limit ?? self.configuration.transferTimeout
       let deadline = self.now.advanced(byNanoseconds: limit)
       self.endTransfer(.replaced(by: target), &lead)
       lead.transfer = Transfer(
         target: target, deadline: min(deadline, lead.stepDownDeadline ?? deadline),
-        tickets: [ticket])
+        requestIDs: [requestID])
     }
     self.sendTransferIfCaughtUp(&lead)
     self.restoreLeaderState(lead)
@@ -113,7 +113,7 @@ extension Engine {
       return
     }
     switch response {
-    case nil where self.isUnhealthy && transfer.tickets.isEmpty:
+    case nil where self.isUnhealthy && transfer.requestIDs.isEmpty:
       // The target may be unhealthy too, so the other voters are tried before it is tried again.
       guard var lead = self.takeLeaderState() else { return }
       self.abortTransfer(&lead)
@@ -148,8 +148,8 @@ extension Engine {
   private mutating func endTransfer(_ rejection: TransferRejection, _ lead: inout Leadership) {
     guard let transfer = lead.transfer else { return }
     lead.transfer = nil
-    for ticket in transfer.tickets {
-      self.respond(ticket, .transferRejected(rejection))
+    for requestID in transfer.requestIDs {
+      self.respond(requestID, .transferRejected(rejection))
     }
   }
 
@@ -157,9 +157,9 @@ extension Engine {
   /// known.
   mutating func tellTransferEnd(_ transfer: Transfer, for vote: Vote?) {
     let isTaken = vote?.leader.node == transfer.target
-    for ticket in transfer.tickets {
+    for requestID in transfer.requestIDs {
       self.respond(
-        ticket,
+        requestID,
         isTaken
           ? .leadershipTransferred(to: transfer.target) : .transferRejected(.outcomeUnknown))
     }
@@ -204,31 +204,31 @@ extension Engine {
   }
 
   /// Handles a leader's transfer request; the target campaigns at once, without a pre-vote.
-  mutating func transferRequested(_ request: TransferRequest, _ ticket: Ticket) {
+  mutating func transferRequested(_ request: TransferRequest, _ requestID: RequestID) {
     guard request.from == self.vote, self.vote.isCommitted else {
       self.respond(
-        ticket, .transfer(.voteChanged(expected: request.from, actual: self.vote)))
+        requestID, .transfer(.voteChanged(expected: request.from, actual: self.vote)))
       return
     }
     guard request.to == self.id else {
-      self.respond(ticket, .transfer(.accepted))
+      self.respond(requestID, .transfer(.accepted))
       return
     }
     guard !self.isUnhealthy else {
-      self.respond(ticket, .rejected(.busy))
+      self.respond(requestID, .rejected(.busy))
       return
     }
     let durable = self.durableLogID
     guard durable.isAtLeast(request.lastLogID) else {
       self.respond(
-        ticket, .transfer(.logNotFlushed(expected: request.lastLogID, actual: durable)))
+        requestID, .transfer(.logNotFlushed(expected: request.lastLogID, actual: durable)))
       return
     }
     guard case .following = self.role, self.canCampaign else {
-      self.respond(ticket, .rejected(.malformed))
+      self.respond(requestID, .rejected(.malformed))
       return
     }
-    self.respond(ticket, .transfer(.accepted))
+    self.respond(requestID, .transfer(.accepted))
     self.campaign(transferredFrom: request.from)
   }
 }

@@ -63,8 +63,8 @@ extension Engine {
 
   /// Stops the node because the leader assumes that it has the other role; it would otherwise
   /// acknowledge data that it does not store.
-  mutating func stopForRole(_ ticket: Ticket) {
-    self.respond(ticket, .rejected(.malformed))
+  mutating func stopForRole(_ requestID: RequestID) {
+    self.respond(requestID, .rejected(.malformed))
     self.instructions.append(.stop(.otherRole(than: self.configuration.role)))
   }
 

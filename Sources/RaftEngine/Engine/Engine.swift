@@ -178,18 +178,18 @@ package struct Engine: Hashable, Sendable {
     switch consume input {
     case .proposed(let count, let byteCount, let timestamp):
       self.proposed(count: count, byteCount: byteCount, timestamp: timestamp)
-    case .bootstrapRequested(let membership, let timestamp, let ticket):
-      self.bootstrapRequested(membership, timestamp: timestamp, ticket)
+    case .bootstrapRequested(let membership, let timestamp, let requestID):
+      self.bootstrapRequested(membership, timestamp: timestamp, requestID)
     case .membershipChangeRequested(
-      let change, let retainingRemoved, let expected, let timestamp, let ticket):
+      let change, let retainingRemoved, let expected, let timestamp, let requestID):
       self.membershipChangeRequested(
         .init(
           change: change, retainingRemoved: retainingRemoved, expected: expected,
-          timestamp: timestamp, ticket: ticket))
-    case .readRequested(let wish, let ticket):
-      self.readRequested(wish, ticket)
-    case .transferWanted(let target, let limit, let ticket):
-      self.transferWanted(to: target, within: limit, ticket)
+          timestamp: timestamp, requestID: requestID))
+    case .readRequested(let wish, let requestID):
+      self.readRequested(wish, requestID)
+    case .transferWanted(let target, let limit, let requestID):
+      self.transferWanted(to: target, within: limit, requestID)
     case .barrierProposed(let timestamp):
       self.barrierProposed(timestamp: timestamp)
     case .electionRequested:
@@ -204,18 +204,18 @@ package struct Engine: Hashable, Sendable {
       self.purgeRequested(through: index)
     case .switched(let switches):
       self.switched(to: switches)
-    case .reversionAllowed(let peer, let ticket):
-      self.reversionAllowed(peer, ticket)
-    case .appendReceived(let header, let runs, let sender, let ticket):
-      self.appendReceived(header, runs, from: sender, ticket)
-    case .voteRequested(let request, let sender, let ticket):
-      self.voteRequested(request, from: sender, ticket)
-    case .preVoteRequested(let request, let sender, let ticket):
-      self.preVoteRequested(request, from: sender, ticket)
-    case .transferRequested(let request, let ticket):
-      self.transferRequested(request, ticket)
-    case .snapshotOffered(let vote, let meta, let sender, let ticket):
-      self.snapshotOffered(meta, under: vote, from: sender, ticket)
+    case .reversionAllowed(let peer, let requestID):
+      self.reversionAllowed(peer, requestID)
+    case .appendReceived(let header, let runs, let sender, let requestID):
+      self.appendReceived(header, runs, from: sender, requestID)
+    case .voteRequested(let request, let sender, let requestID):
+      self.voteRequested(request, from: sender, requestID)
+    case .preVoteRequested(let request, let sender, let requestID):
+      self.preVoteRequested(request, from: sender, requestID)
+    case .transferRequested(let request, let requestID):
+      self.transferRequested(request, requestID)
+    case .snapshotOffered(let vote, let meta, let sender, let requestID):
+      self.snapshotOffered(meta, under: vote, from: sender, requestID)
     case .appendResponded(let outcome, let sent, let incarnation):
       self.appendResponded(outcome, sent, by: incarnation)
     case .voteResponded(let response, let peer, let vote):
@@ -242,10 +242,10 @@ package struct Engine: Hashable, Sendable {
       self.snapshotBuilt(meta)
     case .snapshotBuildFailed:
       self.snapshotBuildFailed()
-    case .snapshotReceived(let meta, let ticket):
-      self.snapshotReceived(meta, ticket)
-    case .snapshotReceptionFailed(let ticket):
-      self.snapshotReceptionFailed(ticket)
+    case .snapshotReceived(let meta, let requestID):
+      self.snapshotReceived(meta, requestID)
+    case .snapshotReceptionFailed(let requestID):
+      self.snapshotReceptionFailed(requestID)
     case .snapshotInstalled(let logID):
       self.snapshotInstalled(through: logID)
     case .shortageChanged(let isShort):

@@ -1,5 +1,5 @@
 /// The ID of a request, by which the runtime routes the response to the caller.
-package struct Ticket: Hashable, Sendable {
+package struct RequestID: Hashable, Sendable {
   package let number: UInt64
 
   package init(_ number: UInt64) {
@@ -69,16 +69,17 @@ package enum Input: Hashable, Sendable {
   /// Writers put this many commands into the open batch.
   case proposed(count: Int, byteCount: Int, timestamp: Timestamp)
   /// The application wants to bootstrap a cluster with this membership.
-  case bootstrapRequested(Membership, timestamp: Timestamp, Ticket)
+  case bootstrapRequested(Membership, timestamp: Timestamp, RequestID)
   /// The application wants another membership; if `expected` is given, only while the effective
   /// membership is that entry.
   case membershipChangeRequested(
-    MembershipChange, retainingRemoved: Bool, expected: LogID? = nil, timestamp: Timestamp, Ticket)
+    MembershipChange, retainingRemoved: Bool, expected: LogID? = nil, timestamp: Timestamp,
+    RequestID)
   /// The application wants a read index: the position to apply before a linearizable read.
-  case readRequested(ReadWish, Ticket)
+  case readRequested(ReadWish, RequestID)
   /// The application wants this leader to hand over to this node, or to the best voter if it is
   /// `nil`, within so many nanoseconds; `nil` stands for the configured time.
-  case transferWanted(to: NodeID?, within: Int64?, Ticket)
+  case transferWanted(to: NodeID?, within: Int64?, RequestID)
   /// A client wants a blank entry in the log, and waits until it is applied.
   case barrierProposed(timestamp: Timestamp)
   /// The application wants this node to campaign now.
@@ -95,7 +96,7 @@ package enum Input: Hashable, Sendable {
   /// The application turns exactly these switches on.
   case switched(EngineSwitches)
   /// The application allows one reset of the progress of a peer that lost acknowledged entries.
-  case reversionAllowed(NodeID, Ticket)
+  case reversionAllowed(NodeID, RequestID)
   /// The application, or a command, needs this version of the state machine.
   case versionWanted(Int)
   /// Writers, possibly at other servers, wait for the membership that allows envelopes.
@@ -107,15 +108,15 @@ package enum Input: Hashable, Sendable {
   // From peers.
 
   /// A leader sent an append or heartbeat.
-  case appendReceived(AppendHeader, [EntryRun], from: Sender, Ticket)
+  case appendReceived(AppendHeader, [EntryRun], from: Sender, RequestID)
   /// A candidate asked for a vote.
-  case voteRequested(VoteRequest, from: Sender, Ticket)
+  case voteRequested(VoteRequest, from: Sender, RequestID)
   /// A peer asked in a pre-vote whether this node would vote for it.
-  case preVoteRequested(VoteRequest, from: Sender, Ticket)
+  case preVoteRequested(VoteRequest, from: Sender, RequestID)
   /// A leader asked this node, or another one, to take over.
-  case transferRequested(TransferRequest, Ticket)
+  case transferRequested(TransferRequest, RequestID)
   /// A leader offered a snapshot.
-  case snapshotOffered(Vote, SnapshotMeta, from: Sender, Ticket)
+  case snapshotOffered(Vote, SnapshotMeta, from: Sender, RequestID)
   /// A peer responded to an append or heartbeat; `by` is the incarnation that it reports.
   case appendResponded(AppendOutcome, SentRequest, by: Incarnation? = nil)
   /// A peer responded to the request for this vote.
@@ -150,9 +151,9 @@ package enum Input: Hashable, Sendable {
   /// Building a snapshot failed; the node continues without it.
   case snapshotBuildFailed
   /// The offered snapshot has arrived and is durable.
-  case snapshotReceived(SnapshotMeta, Ticket)
+  case snapshotReceived(SnapshotMeta, RequestID)
   /// The transfer of the offered snapshot failed.
-  case snapshotReceptionFailed(Ticket)
+  case snapshotReceptionFailed(RequestID)
   /// The machine has replaced its state by a snapshot.
   case snapshotInstalled(through: LogID)
   /// The disk became nearly full, or has space again.

@@ -51,14 +51,14 @@ package enum Instruction: Hashable, Sendable {
   /// Build a snapshot of the state as it is.
   case buildSnapshot
   /// Receive the offered snapshot into the store.
-  case receiveSnapshot(SnapshotMeta, Ticket)
+  case receiveSnapshot(SnapshotMeta, RequestID)
   /// Replace the machine's state by this snapshot.
   case installSnapshot(SnapshotMeta)
 
   // To callers.
 
   /// Respond to a request.
-  case respond(Ticket, Response)
+  case respond(RequestID, Response)
 
   /// Stop the node, for a reason that no rule of the protocol can resolve.
   case stop(StopReason)

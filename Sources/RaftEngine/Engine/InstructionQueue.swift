@@ -76,8 +76,8 @@ package struct InstructionQueue: Hashable, Sendable {
       switch next.instruction {
       case .requestVote:
         continue
-      case .respond(let ticket, .append):
-        self.append(.respond(ticket, .append(.higherVote(vote))))
+      case .respond(let requestID, .append):
+        self.append(.respond(requestID, .append(.higherVote(vote))))
       default:
         self.append(next.instruction)
       }

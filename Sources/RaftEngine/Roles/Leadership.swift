@@ -2,7 +2,7 @@
 package struct Leadership: Hashable, Sendable {
   /// A linearizable read that no quorum has confirmed yet.
   struct PendingRead: Hashable {
-    let ticket: Ticket
+    let requestID: RequestID
     /// The last message sent before the read arrived; only responses to later ones prove that this
     /// node still led when it arrived.
     let after: UInt64
@@ -20,7 +20,7 @@ package struct Leadership: Hashable, Sendable {
     /// The entry of the membership that must be effective; `nil` for any.
     let expected: LogID?
     let timestamp: Timestamp
-    let ticket: Ticket
+    let requestID: RequestID
   }
 
   /// The leader's first entry, a no-op; earlier entries are committed only together with it.
@@ -43,7 +43,7 @@ package struct Leadership: Hashable, Sendable {
   var nextReadRound = Instant.distantFuture
   var deferredChanges: [DeferredChange] = []
   /// The caller that waits for the current membership change.
-  var changeTicket: Ticket?
+  var changeRequestID: RequestID?
   /// The transfer in progress.
   package internal(set) var transfer: Transfer?
   /// Whether this leadership has sent a transfer request, which ends its lease for good.
@@ -66,7 +66,7 @@ package struct Leadership: Hashable, Sendable {
 
   /// Whether a membership change is in progress or waits.
   package var isChanging: Bool {
-    self.isMaintaining || self.changeTicket != nil || !self.deferredChanges.isEmpty
+    self.isMaintaining || self.changeRequestID != nil || !self.deferredChanges.isEmpty
   }
 
   init(first: LogID, contact: Instant, heartbeatDue: Instant) {

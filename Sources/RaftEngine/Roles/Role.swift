@@ -15,9 +15,9 @@ package enum Role: Hashable, Sendable {
 /// The state that only a follower or learner has.
 package struct Following: Hashable, Sendable {
   /// The request that offered the snapshot which is being received.
-  var receiving: Ticket?
+  var receiving: RequestID?
   /// The request that offered the snapshot which is being installed.
-  var installing: Ticket?
+  var installing: RequestID?
 
   package init() {}
 }

@@ -7,7 +7,7 @@ package struct Transfer: Hashable, Sendable {
   /// When the leader gives the transfer up.
   package internal(set) var deadline: Instant
   /// The callers that wait for the result; none if the leader began the transfer by itself.
-  var tickets: [Ticket] = []
+  var requestIDs: [RequestID] = []
   /// When the target was last asked; `nil` if it is to be asked as soon as it has the whole log.
   var askedAt: Instant?
 }

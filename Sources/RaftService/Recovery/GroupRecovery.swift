@@ -44,7 +44,7 @@ public struct GroupRecovery: Hashable, Sendable, Codable, CustomStringConvertibl
 
 /// What a host says about its replica of a group.
 struct ReplicaReport: Hashable, Sendable, Codable {
-  struct Question: Hashable, Codable {
+  struct Request: Hashable, Codable {
     let registry: ClusterID?
     let seat: Incarnation
   }

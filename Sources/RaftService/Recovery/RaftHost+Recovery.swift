@@ -241,7 +241,7 @@ extension RaftHost {
     await seats.forEach(atOnce: 16) { seat in
       let cluster = self.registry.node.metrics.cluster
       let body = [UInt8](
-        encoding: ReplicaReport.Question(registry: cluster, seat: seat.incarnation))
+        encoding: ReplicaReport.Request(registry: cluster, seat: seat.incarnation))
       let response =
         seat.server == self.member.id
         ? try? await self.report(on: number, ServiceRequest(name: ReplicaReport.call, body: body))
@@ -255,12 +255,12 @@ extension RaftHost {
 
   /// Responds with the report on the assigned replica; one that does not exist yet is empty.
   func report(on number: UInt64, _ request: ServiceRequest) async throws -> [UInt8] {
-    let question: ReplicaReport.Question = try request.body.decoded()
-    guard question.registry == self.registry.node.metrics.cluster, self.opened.current != nil
+    let query: ReplicaReport.Request = try request.body.decoded()
+    guard query.registry == self.registry.node.metrics.cluster, self.opened.current != nil
     else { throw ClusterError(.unavailable, "the server is starting, or of another cluster") }
-    var report = ReplicaReport(incarnation: question.seat)
+    var report = ReplicaReport(incarnation: query.seat)
     guard let replica = self.replicas.withLock({ $0.all[number] }),
-      replica.log.identity?.incarnation ?? question.seat == question.seat
+      replica.log.identity?.incarnation ?? query.seat == query.seat
     else { return [UInt8](encoding: report) }
     guard !replica.isCorrupt else { return [UInt8](encoding: ReplicaReport()) }
     guard let server = replica.server, replica.failure == nil else {

@@ -14,14 +14,14 @@ struct CampaignValidity {
   private struct Candidate {
     var rounds: [Round] = []
     /// The vote for which the node asked last whether it could win.
-    var question: Vote?
+    var preVote: Vote?
     /// The highest round in which the node rejected somebody in its current run.
     var rejected: Term = 0
     /// The leader whose message arrived last, and when; `nil` once its connection has ended.
     var leader: (vote: Vote, heardAt: Instant)?
     /// The pre-vote rounds since the last message of a leader, or since an operator asked for an
     /// election: their count, and the times of the first and the last.
-    var questions: (count: Int64, first: Instant, last: Instant)?
+    var preVotes: (count: Int64, first: Instant, last: Instant)?
   }
 
   private var candidates: [Candidate]
@@ -39,12 +39,12 @@ struct CampaignValidity {
   /// A node took a message of its leader that asks for a promise.
   mutating func heard(_ leader: Vote, by node: NodeID, at now: Instant) {
     self.candidates[Int(node.rawValue) - 1].leader = (leader, now)
-    self.candidates[Int(node.rawValue) - 1].questions = nil
+    self.candidates[Int(node.rawValue) - 1].preVotes = nil
   }
 
   /// An operator wants a node to stand.
   mutating func wanted(_ node: NodeID) {
-    self.candidates[Int(node.rawValue) - 1].questions = nil
+    self.candidates[Int(node.rawValue) - 1].preVotes = nil
   }
 
   /// A node's connection with a peer ended.
@@ -60,16 +60,16 @@ struct CampaignValidity {
   /// request; later ones must be an election timeout apart.
   mutating func asked(_ vote: Vote, at now: Instant) throws(Finding) {
     let index = Int(vote.leader.node.rawValue) - 1
-    self.candidates[index].question = vote
-    var questions = self.candidates[index].questions ?? (0, now, now)
-    if questions.count == 0 || questions.last != now { questions.count += 1 }
-    questions.last = now
-    self.candidates[index].questions = questions
-    let span = questions.first.nanoseconds(to: now)
-    guard questions.count > 3 + span / self.electionTimeout else { return }
+    self.candidates[index].preVote = vote
+    var requests = self.candidates[index].preVotes ?? (0, now, now)
+    if requests.count == 0 || requests.last != now { requests.count += 1 }
+    requests.last = now
+    self.candidates[index].preVotes = requests
+    let span = requests.first.nanoseconds(to: now)
+    guard requests.count > 3 + span / self.electionTimeout else { return }
     throw Finding(
       .candidacies,
-      "node \(vote.leader.node) asked \(questions.count) times within \(span / milliseconds) ms")
+      "node \(vote.leader.node) asked \(requests.count) times within \(span / milliseconds) ms")
   }
 
   /// A voter that stands behind a vote says that it would vote for another.
@@ -125,9 +125,9 @@ struct CampaignValidity {
         "node \(node) campaigns for \(vote), and rejected term \(self.candidates[index].rejected)")
     }
     // It may have rejected others since it asked, and stand above them.
-    let question = self.candidates[index].question
-    self.candidates[index].question = nil
-    let granted = self.candidates[index].rounds.first { $0.vote == question }?.granted ?? []
+    let request = self.candidates[index].preVote
+    self.candidates[index].preVote = nil
+    let granted = self.candidates[index].rounds.first { $0.vote == request }?.granted ?? []
     self.candidates[index].rounds.removeAll { $0.vote.term <= vote.term }
     guard let asked, !asked.isQuorum(where: { $0 == node || granted.contains($0) }) else { return }
     throw Finding(

@@ -87,7 +87,7 @@ struct Checkers {
     try self.memoryBounds.check(
       node.cachedStatus.load,
       .init(
-        entryCount: entryCount, questionCount: node.questionCount,
+        entryCount: entryCount, requestCount: node.requestCount,
         writeCount: Int(io.submitted - io.flushed), readCount: node.readDeadlines.count),
       node: node.id)
   }

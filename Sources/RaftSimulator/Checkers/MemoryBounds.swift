@@ -12,7 +12,7 @@ struct MemoryBounds {
     /// Entries in its log, those in a snapshot alone not counted.
     let entryCount: Int
     /// Requests that it has not responded to.
-    let questionCount: Int
+    let requestCount: Int
     /// Writes that its disk has not reported as durable.
     let writeCount: Int
     /// Reads whose time had not run out when the last one was asked for.
@@ -39,7 +39,7 @@ struct MemoryBounds {
     // What waits for a write is the response to a request, or one vote request for each peer; a
     // candidate asks under its newest write alone, but earlier ones wait until the disk reports.
     try self.require(
-      load.heldCount, atMost: around.questionCount + self.nodeCount * around.writeCount,
+      load.heldCount, atMost: around.requestCount + self.nodeCount * around.writeCount,
       "commands that wait for its disk", node)
   }
 

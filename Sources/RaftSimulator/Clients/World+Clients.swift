@@ -170,7 +170,7 @@ extension World {
     try self.step(
       node,
       .readRequested(
-        wish ?? self.drawReadWish(), self.ticket(.read(call: call, floor: floor), on: node)))
+        wish ?? self.drawReadWish(), self.register(.read(call: call, floor: floor), on: node)))
   }
 
   private func drawReadWish() -> ReadWish {

@@ -55,7 +55,7 @@ enum Plot {
   struct StaleLeader {
     enum Phase {
       case stop
-      case question
+      case preVote
     }
 
     let leader: LeaderID

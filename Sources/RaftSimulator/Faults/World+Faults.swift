@@ -156,12 +156,12 @@ extension World {
     let target = self.random.happens(perMille: 300) ? nil : node.id
     self.trace(.fault, leader, "shall hand over to \(target.map { "n\($0)" } ?? "anybody")")
     try self.step(
-      leader, .transferWanted(to: target, within: nil, self.ticket(.handover, on: leader)))
+      leader, .transferWanted(to: target, within: nil, self.register(.handover, on: leader)))
     if let target, self.random.isHeads() { self.plotHandingOn(from: leader, to: target) }
     guard self.random.happens(perMille: 300) else { return }
     try self.step(
       leader,
-      .transferWanted(to: self.drawNode().id, within: nil, self.ticket(.handover, on: leader)))
+      .transferWanted(to: self.drawNode().id, within: nil, self.register(.handover, on: leader)))
   }
 
   // MARK: Nodes
@@ -236,7 +236,7 @@ extension World {
       .membershipChangeRequested(
         change, retainingRemoved: retaining, expected: expected,
         timestamp: Timestamp(nanoseconds: UInt64(self.now)),
-        self.ticket(.membership(expected: expected), on: node)))
+        self.register(.membership(expected: expected), on: node)))
   }
 
   /// The membership that an operator has seen, and means to change: the leader's own, or that of

@@ -235,9 +235,9 @@ extension World {
       leader.pausedUntil = self.now + 2000 * milliseconds
       self.coverage.pauses += 1
       self.trace(.fault, leader, "is paused", mark: .paused(until: leader.pausedUntil))
-      plot.act = .question
+      plot.act = .preVote
       return self.schedule(.deaf(plot), in: 100 * milliseconds)
-    case .question:
+    case .preVote:
       guard leader.leads, leader.engine.vote.leader == plot.leader,
         leader.pausedUntil > self.now + 100 * milliseconds
       else { break }
@@ -289,7 +289,7 @@ extension World {
     }
     self.trace(.fault, node, "shall hand on to n\(plot.next)")
     try self.step(
-      node, .transferWanted(to: plot.next, within: nil, self.ticket(.handover, on: node)))
+      node, .transferWanted(to: plot.next, within: nil, self.register(.handover, on: node)))
     plot.act = .arrival
     self.schedule(.handingOn(plot), in: 100 * milliseconds)
   }

@@ -111,24 +111,24 @@ extension World {
     if snapshot.meta.lastLogID.index >= newest.nextIndex { node.disk.snapshot = snapshot }
   }
 
-  func receiveSnapshot(_ ticket: Ticket, on node: SimulatedNode) {
-    guard case .snapshot(_, _, _, let snapshot, _) = node.question(ticket) else { return }
+  func receiveSnapshot(_ requestID: RequestID, on node: SimulatedNode) {
+    guard case .snapshot(_, _, _, let snapshot, _) = node.pendingRequest(requestID) else { return }
     let delay = self.random.duration(upTo: 10 * self.network.conditions.delay)
     self.eventQueue.add(
-      .snapshotReceived(node.id, run: node.run, snapshot, ticket), at: self.now + delay)
+      .snapshotReceived(node.id, run: node.run, snapshot, requestID), at: self.now + delay)
   }
 
   func received(
-    _ snapshot: SimulatedSnapshot, _ ticket: Ticket, on node: SimulatedNode
+    _ snapshot: SimulatedSnapshot, _ requestID: RequestID, on node: SimulatedNode
   ) throws(Finding) {
     if self.snapshotFails() {
-      if case .snapshot(let peer, let run, _, _, let sent) = node.responded(ticket) {
+      if case .snapshot(let peer, let run, _, _, let sent) = node.responded(requestID) {
         self.reportFailure(to: peer, run: run, sent, .always)
       }
-      return try self.step(node, .snapshotReceptionFailed(ticket))
+      return try self.step(node, .snapshotReceptionFailed(requestID))
     }
     node.received.append(snapshot)
     self.keep(snapshot, on: node)
-    try self.step(node, .snapshotReceived(snapshot.meta, ticket))
+    try self.step(node, .snapshotReceived(snapshot.meta, requestID))
   }
 }

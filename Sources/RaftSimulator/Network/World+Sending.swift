@@ -118,37 +118,37 @@ extension World {
     let sender = Sender(node: packet.from, cluster: self.node(packet.from).engine.cluster)
     switch packet.content {
     case .append(let header, let entries, let sent):
-      let ticket = self.ticket(
+      let requestID = self.register(
         .append(from: packet.from, run: packet.fromRun, sent), on: node)
       node.incoming = entries
-      try self.step(node, .appendReceived(header, self.runs(of: entries), from: sender, ticket))
+      try self.step(node, .appendReceived(header, self.runs(of: entries), from: sender, requestID))
       node.incoming = []
     case .appendResponse(let outcome, let sent):
       try self.step(node, .appendResponded(outcome, sent, by: packet.incarnation))
     case .vote(let request):
-      let ticket = self.ticket(
+      let requestID = self.register(
         .vote(from: packet.from, run: packet.fromRun, request), on: node)
-      try self.step(node, .voteRequested(request, from: sender, ticket))
+      try self.step(node, .voteRequested(request, from: sender, requestID))
     case .voteResponse(let response, let asked):
       try self.step(node, .voteResponded(response, from: packet.from, under: asked))
     case .preVote(let request):
-      let ticket = self.ticket(
+      let requestID = self.register(
         .preVote(from: packet.from, run: packet.fromRun, request), on: node)
-      try self.step(node, .preVoteRequested(request, from: sender, ticket))
+      try self.step(node, .preVoteRequested(request, from: sender, requestID))
     case .preVoteResponse(let response, let asked):
       try self.step(node, .preVoteResponded(response, from: packet.from, under: asked))
     case .snapshot(let vote, let snapshot, let sent):
-      let ticket = self.ticket(
+      let requestID = self.register(
         .snapshot(from: packet.from, run: packet.fromRun, asked: vote, snapshot, sent),
         on: node)
-      try self.step(node, .snapshotOffered(vote, snapshot.meta, from: sender, ticket))
+      try self.step(node, .snapshotOffered(vote, snapshot.meta, from: sender, requestID))
     case .snapshotResponse(let vote, let logID, let sent):
       try self.step(
         node, .snapshotResponded(vote, through: logID, sent, by: packet.incarnation))
     case .transfer(let request):
-      let ticket = self.ticket(
+      let requestID = self.register(
         .transfer(from: packet.from, run: packet.fromRun, request), on: node)
-      try self.step(node, .transferRequested(request, ticket))
+      try self.step(node, .transferRequested(request, requestID))
     case .transferResponse(let reply, let vote):
       try self.step(node, .transferResponded(reply, from: packet.from, under: vote))
     }

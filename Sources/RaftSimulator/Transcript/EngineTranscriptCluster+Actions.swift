@@ -6,15 +6,17 @@ import RaftEngine
 extension EngineTranscriptCluster {
   private var timestamp: Timestamp { Timestamp(nanoseconds: UInt64(self.world.now)) }
 
-  private func ticket(for call: Int, _ question: SimulatedNode.Question, on id: NodeID) -> Ticket {
-    let ticket = self.world.ticket(question, on: self.node(id))
-    self.asked[ticket] = call
-    return ticket
+  private func register(for call: Int, _ request: SimulatedNode.PendingRequest, on id: NodeID)
+    -> RequestID
+  {
+    let register = self.world.register(request, on: self.node(id))
+    self.asked[register] = call
+    return register
   }
 
   /// An engine responded to a request.
-  func responded(_ ticket: Ticket, _ response: Response) {
-    guard let call = self.asked.removeValue(forKey: ticket) else { return }
+  func responded(_ requestID: RequestID, _ response: Response) {
+    guard let call = self.asked.removeValue(forKey: requestID) else { return }
     switch response {
     case .append(let outcome): self.onResponse(call, CallText.append(outcome))
     case .vote(let reply): self.onResponse(call, CallText.vote(reply))
@@ -75,10 +77,10 @@ extension EngineTranscriptCluster {
     let number = self.world.begin(.read, of: register, value: 0, at: id)
     self.calls[call] = number
     let floor = self.world.checkers.clientOracle.acknowledged
-    let ticket = self.ticket(for: call, .read(call: number, floor: floor), on: other)
+    let requestID = self.register(for: call, .read(call: number, floor: floor), on: other)
     self.step(
       other,
-      .readRequested(.init(ageMax: nil, isAsking: true, timeout: 1000 * milliseconds), ticket))
+      .readRequested(.init(ageMax: nil, isAsking: true, timeout: 1000 * milliseconds), requestID))
     self.report()
   }
 
@@ -90,12 +92,12 @@ extension EngineTranscriptCluster {
       id,
       .membershipChangeRequested(
         change, retainingRemoved: removed == .becomeLearners, expected: expected,
-        timestamp: self.timestamp, self.ticket(for: call, .membership(expected: nil), on: id)))
+        timestamp: self.timestamp, self.register(for: call, .membership(expected: nil), on: id)))
   }
 
   func transfer(from: NodeID, to: NodeID?, call: Int) {
     self.step(
-      from, .transferWanted(to: to, within: nil, self.ticket(for: call, .handover, on: from)))
+      from, .transferWanted(to: to, within: nil, self.register(for: call, .handover, on: from)))
   }
 
   func found(_ voters: [NodeID], at id: NodeID, call: Int) {
@@ -107,7 +109,7 @@ extension EngineTranscriptCluster {
       self.step(
         id,
         .bootstrapRequested(
-          membership, timestamp: .epoch, self.ticket(for: call, .bootstrap, on: id)))
+          membership, timestamp: .epoch, self.register(for: call, .bootstrap, on: id)))
     } catch {
       self.onResponse(call, "refused: \(error)")
     }
@@ -116,14 +118,14 @@ extension EngineTranscriptCluster {
   // MARK: Messages
 
   func ask(
-    _ id: NodeID, for vote: Vote, last: LogID?, _ question: TranscriptCommand.Question, call: Int
+    _ id: NodeID, for vote: Vote, last: LogID?, _ query: TranscriptCommand.VoteKind, call: Int
   ) {
     let request = VoteRequest(vote: vote, lastLogID: last)
     let sender = Sender(node: vote.leader.node, cluster: ScriptedPlay.cluster)
-    let ticket = self.ticket(for: call, .byHand, on: id)
-    switch question {
-    case .vote: self.step(id, .voteRequested(request, from: sender, ticket))
-    case .preVote: self.step(id, .preVoteRequested(request, from: sender, ticket))
+    let requestID = self.register(for: call, .byHand, on: id)
+    switch query {
+    case .vote: self.step(id, .voteRequested(request, from: sender, requestID))
+    case .preVote: self.step(id, .preVoteRequested(request, from: sender, requestID))
     }
   }
 
@@ -145,7 +147,7 @@ extension EngineTranscriptCluster {
       .appendReceived(
         header, self.world.runs(of: entries[...]),
         from: Sender(node: append.vote.leader.node, cluster: ScriptedPlay.cluster),
-        self.ticket(for: call, .byHand, on: append.to)))
+        self.register(for: call, .byHand, on: append.to)))
     node.incoming = []
   }
 
@@ -178,20 +180,20 @@ extension EngineTranscriptCluster {
   func buildSnapshot(_ id: NodeID) { self.step(id, .snapshotRequested) }
 
   func crash(_ id: NodeID) {
-    self.abandonQuestions(to: id)
+    self.abandonRequests(to: id)
     self.world.losePower(self.node(id), .noWrite)
   }
 
   func stop(_ id: NodeID) {
-    self.abandonQuestions(to: id)
+    self.abandonRequests(to: id)
     self.world.losePower(self.node(id), .allWrites)
   }
 
   /// Whoever asked a node that goes down never learns what became of it.
-  private func abandonQuestions(to id: NodeID) {
-    for (ticket, call) in self.asked.sorted(by: { $0.value < $1.value })
-    where self.calls[call] == nil && self.node(id).question(ticket) != nil {
-      self.asked[ticket] = nil
+  private func abandonRequests(to id: NodeID) {
+    for (requestID, call) in self.asked.sorted(by: { $0.value < $1.value })
+    where self.calls[call] == nil && self.node(id).pendingRequest(requestID) != nil {
+      self.asked[requestID] = nil
       self.onResponse(call, CallText.unknown)
     }
   }

@@ -7,8 +7,8 @@ final class EngineTranscriptCluster: TranscriptCluster {
   private(set) var violation: String?
   var onResponse: (Int, String) -> Void = { _, _ in }
   var onStop: (NodeID, String) -> Void = { _, _ in }
-  /// Which call sent the request with this ticket.
-  var asked: [Ticket: Int] = [:]
+  /// Which call sent the request with this request ID.
+  var asked: [RequestID: Int] = [:]
   /// Which call of the transcript is which of the world's.
   var calls: [Int: Int] = [:]
   /// Why reads were rejected, by the world's call.
@@ -18,8 +18,8 @@ final class EngineTranscriptCluster: TranscriptCluster {
     let scenario = Scenario(seed: 1, profile: .calm, nodeCount: opening.play.nodeCount)
     self.world = World(scenario, plan: Plan(opening.play))
     self.world.network.conditions = .init(stragglersPerMille: 0, delay: 1)
-    self.world.onResponse = { [unowned self] ticket, response in
-      self.responded(ticket, response)
+    self.world.onResponse = { [unowned self] requestID, response in
+      self.responded(requestID, response)
     }
     self.world.onStop = { [unowned self] id, reason in
       switch reason {

@@ -168,20 +168,20 @@ extension NodeTranscriptCluster {
   // MARK: Messages
 
   func ask(
-    _ id: NodeID, for vote: Vote, last: LogID?, _ question: TranscriptCommand.Question, call: Int
+    _ id: NodeID, for vote: Vote, last: LogID?, _ query: TranscriptCommand.VoteKind, call: Int
   ) {
     let contact = self.contact(from: vote.leader.node, to: id)
     let request = VoteRequest(vote: vote, lastLogID: last)
-    self.request(call, at: id) { await Self.ask($0, request, contact, question) }
+    self.request(call, at: id) { await Self.ask($0, request, contact, query) }
   }
 
   private static func ask(
     _ node: RaftNode<SimulatedMachine>, _ request: VoteRequest, _ contact: Contact,
-    _ question: TranscriptCommand.Question
+    _ query: TranscriptCommand.VoteKind
   ) async -> String {
     do throws(RequestError) {
       let response =
-        switch question {
+        switch query {
         case .vote: try await node.respond(to: request, contact: contact)
         case .preVote: try await node.respond(toPreVote: request, contact: contact)
         }

@@ -28,7 +28,7 @@ protocol TranscriptCluster: AnyObject {
   func transfer(from: NodeID, to: NodeID?, call: Int)
   func found(_ voters: [NodeID], at id: NodeID, call: Int)
   func ask(
-    _ id: NodeID, for vote: Vote, last: LogID?, _ question: TranscriptCommand.Question, call: Int)
+    _ id: NodeID, for vote: Vote, last: LogID?, _ request: TranscriptCommand.VoteKind, call: Int)
   func tell(_ append: TranscriptCommand.InjectedAppend, call: Int)
 
   // What happens to nodes and to the network.

@@ -37,7 +37,7 @@ extension TranscriptCommand {
     case .fill: .fill(try reader.node(), try reader.number("how many"))
     case .read: try self.readRead(&reader)
     case .look: .look(try reader.node(), register: try reader.register())
-    case .ask: try self.readQuestion(&reader)
+    case .ask: try self.readVoteKind(&reader)
     case .tell: try self.readAppend(&reader)
     case .advance: .advance(try reader.duration())
     case .until: try self.readGoal(&reader)
@@ -117,7 +117,7 @@ extension TranscriptCommand {
 
   // MARK: Messages and time
 
-  private static func readQuestion(_ reader: inout CommandReader) throws(CommandError) -> Self {
+  private static func readVoteKind(_ reader: inout CommandReader) throws(CommandError) -> Self {
     let node = try reader.node()
     let isPreVote = reader.skip("before")
     if !isPreVote { try reader.expect("for") }

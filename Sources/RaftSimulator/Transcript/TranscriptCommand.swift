@@ -78,7 +78,7 @@ enum TranscriptCommand: Hashable {
   case snapshot(NodeID)
 
   // Messages made by hand.
-  case ask(NodeID, Vote, last: LogID?, Question)
+  case ask(NodeID, Vote, last: LogID?, VoteKind)
   case tell(InjectedAppend)
 
   // Time, and what there is to see.
@@ -88,7 +88,7 @@ enum TranscriptCommand: Hashable {
   case logs([NodeID])
 
   /// Whether a vote is asked for, or only whether it would be given.
-  enum Question: Hashable {
+  enum VoteKind: Hashable {
     case vote
     case preVote
   }

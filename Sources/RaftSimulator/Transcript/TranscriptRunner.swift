@@ -208,9 +208,9 @@ final class TranscriptRunner {
     case .found(let id, let voters):
       try self.checkUp(id)
       self.cluster.found(voters, at: id, call: self.call(label))
-    case .ask(let id, let vote, let last, let question):
+    case .ask(let id, let vote, let last, let request):
       try self.checkUp(id)
-      self.cluster.ask(id, for: vote, last: last, question, call: self.call(label))
+      self.cluster.ask(id, for: vote, last: last, request, call: self.call(label))
     case .tell(let append):
       try self.checkUp(append.to)
       self.cluster.tell(append, call: self.call(label))

@@ -3,7 +3,7 @@ import RaftEngine
 /// One simulated server: the engine, what it runs on, and what the run knows of it.
 final class SimulatedNode {
   /// Who sent a request, and what its response means.
-  enum Question {
+  enum PendingRequest {
     case append(from: NodeID, run: Int, SentRequest)
     case vote(from: NodeID, run: Int, VoteRequest)
     case preVote(from: NodeID, run: Int, VoteRequest)
@@ -69,8 +69,8 @@ final class SimulatedNode {
   var timer: Instant?
   var isFlushing = false
   var isMachineBusy = false
-  /// Pending requests, in the order of their tickets.
-  private var questions: [(ticket: Ticket, question: Question)] = []
+  /// Pending requests, in the order of their request IDs.
+  private var pendingRequests: [(requestID: RequestID, request: PendingRequest)] = []
   /// Snapshots that came from peers.
   var received: [SimulatedSnapshot] = []
   /// The entries of the message that is being handled.
@@ -137,23 +137,25 @@ final class SimulatedNode {
 
   // MARK: Requests
 
-  func ask(_ question: Question, _ ticket: Ticket) {
-    self.questions.append((ticket, question))
+  func ask(_ request: PendingRequest, _ requestID: RequestID) {
+    self.pendingRequests.append((requestID, request))
   }
 
   /// Takes the request out; `nil` if it has a response already.
-  func responded(_ ticket: Ticket) -> Question? {
-    guard let index = self.questions.firstIndex(where: { $0.ticket == ticket }) else { return nil }
-    return self.questions.remove(at: index).question
+  func responded(_ requestID: RequestID) -> PendingRequest? {
+    guard let index = self.pendingRequests.firstIndex(where: { $0.requestID == requestID }) else {
+      return nil
+    }
+    return self.pendingRequests.remove(at: index).request
   }
 
-  func question(_ ticket: Ticket) -> Question? {
-    self.questions.first { $0.ticket == ticket }?.question
+  func pendingRequest(_ requestID: RequestID) -> PendingRequest? {
+    self.pendingRequests.first { $0.requestID == requestID }?.request
   }
 
-  var questionCount: Int { self.questions.count }
+  var requestCount: Int { self.pendingRequests.count }
 
-  var openQuestions: [Question] { self.questions.map(\.question) }
+  var openRequests: [PendingRequest] { self.pendingRequests.map(\.request) }
 
   // MARK: Power
 
@@ -163,7 +165,7 @@ final class SimulatedNode {
     self.machine = RegisterMachine(registerCount: self.machine.state.registers.count)
     if let snapshot = self.disk.snapshot { self.machine.state = snapshot.state }
     self.machine.handedOver = self.machine.state.applied
-    self.questions = []
+    self.pendingRequests = []
     self.received = []
     self.openBatch = []
     self.waitingWrites = []

@@ -87,13 +87,13 @@ extension World {
       try self.apply(through: logID, on: node)
     case .buildSnapshot:
       self.enqueue(.build, to: node)
-    case .receiveSnapshot(_, let ticket):
-      self.receiveSnapshot(ticket, on: node)
+    case .receiveSnapshot(_, let requestID):
+      self.receiveSnapshot(requestID, on: node)
     case .installSnapshot(let meta):
       node.machine.handedOver = meta.lastLogID
       self.enqueue(.install(meta), to: node)
-    case .respond(let ticket, let response):
-      try self.respond(ticket, response, of: node)
+    case .respond(let requestID, let response):
+      try self.respond(requestID, response, of: node)
     case .stop(let reason):
       if let onStop = self.onStop {
         self.losePower(node, .allWrites)
@@ -272,15 +272,15 @@ extension World {
   // MARK: Responses
 
   private func respond(
-    _ ticket: Ticket, _ response: Response, of node: SimulatedNode
+    _ requestID: RequestID, _ response: Response, of node: SimulatedNode
   ) throws(Finding) {
-    guard let question = node.responded(ticket) else {
+    guard let query = node.responded(requestID) else {
       throw Finding(
         .soundCommands,
-        "two responses to \(ticket): \(ValueFormatter.of(response)) of \(node.summary)")
+        "two responses to \(requestID): \(ValueFormatter.of(response)) of \(node.summary)")
     }
-    self.onResponse?(ticket, response)
-    switch (question, response) {
+    self.onResponse?(requestID, response)
+    switch (query, response) {
     case (.append(let peer, let run, let sent), .append(let outcome)):
       if case .matched(let through) = outcome { try self.confirms(through, of: node) }
       self.respond(.appendResponse(outcome, sent), from: node, to: peer, run)
@@ -326,7 +326,7 @@ extension World {
     default:
       throw Finding(
         .soundCommands,
-        "responds to \(ValueFormatter.of(question)) with \(ValueFormatter.of(response))")
+        "responds to \(ValueFormatter.of(query)) with \(ValueFormatter.of(response))")
     }
   }
 

@@ -24,14 +24,14 @@ extension World {
     }
     try self.step(
       node,
-      .bootstrapRequested(membership, timestamp: .epoch, self.ticket(.bootstrap, on: node)))
+      .bootstrapRequested(membership, timestamp: .epoch, self.register(.bootstrap, on: node)))
   }
 
-  func ticket(_ question: SimulatedNode.Question, on node: SimulatedNode) -> Ticket {
-    self.tickets += 1
-    let ticket = Ticket(self.tickets)
-    node.ask(question, ticket)
-    return ticket
+  func register(_ request: SimulatedNode.PendingRequest, on node: SimulatedNode) -> RequestID {
+    self.requestIDs += 1
+    let register = RequestID(self.requestIDs)
+    node.ask(request, register)
+    return register
   }
 
   /// The node loses power; it starts again after a while.
@@ -56,8 +56,8 @@ extension World {
     if node.cachedStatus.isLeader, !node.waitingWrites.isEmpty {
       self.coverage.deposedWithPendingWrites += 1
     }
-    for question in node.openQuestions {
-      switch question {
+    for request in node.openRequests {
+      switch request {
       case .append(let peer, let run, let sent):
         self.reportFailure(to: peer, run: run, sent, .sometimes)
       case .snapshot(let peer, let run, _, _, let sent):

@@ -18,7 +18,7 @@ final class World {
     case flush(NodeID, run: Int)
     case flushed(NodeID, run: Int, IOID)
     case machine(NodeID, run: Int)
-    case snapshotReceived(NodeID, run: Int, SimulatedSnapshot, Ticket)
+    case snapshotReceived(NodeID, run: Int, SimulatedSnapshot, RequestID)
     case started(NodeID)
     case client
     case fault
@@ -61,7 +61,7 @@ final class World {
   var piece: (kind: Scenario.Piece, number: Int)?
   /// Is shown every fault that comes; a test plants its bug here.
   var onFault: ((Fault, Int) throws(Finding) -> Void)?
-  var tickets: UInt64 = 0
+  var requestIDs: UInt64 = 0
   /// Payloads of entries that no client gave begin here.
   var ownPayloads: UInt64 = 1 << 48
   /// Who sent the message that is being handled, and its number.
@@ -76,7 +76,7 @@ final class World {
   /// What a transcript does to messages.
   var rules = MessageRules<Packet>()
   /// Called with every response, when a transcript runs.
-  var onResponse: ((Ticket, Response) -> Void)?
+  var onResponse: ((RequestID, Response) -> Void)?
   /// Called for every node that stops by itself, where a transcript is run.
   var onStop: ((NodeID, StopReason?) -> Void)?
 
@@ -198,9 +198,9 @@ final class World {
     case .machine(let id, let run):
       guard let node = self.runnableNode(id, run, event) else { return }
       try self.work(node)
-    case .snapshotReceived(let id, let run, let snapshot, let ticket):
+    case .snapshotReceived(let id, let run, let snapshot, let requestID):
       guard let node = self.runnableNode(id, run, event) else { return }
-      try self.received(snapshot, ticket, on: node)
+      try self.received(snapshot, requestID, on: node)
     case .started(let id):
       try self.start(self.node(id))
     case .client:

@@ -4,11 +4,11 @@ import RaftPlatform
 // Operations on open files.
 extension SimulatedDisk {
   func handle(
-    _ ticket: Int, of run: Int, _ operation: FileOperation, _ path: DiskPath
+    _ descriptor: Int, of run: Int, _ operation: FileOperation, _ path: DiskPath
   ) throws(FileError) -> Handle {
     guard run == self.run else { throw FileError(operation, path.description, .crashed) }
     try self.checkRunning(operation, path)
-    guard let handle = self.handles[ticket] else {
+    guard let handle = self.handles[descriptor] else {
       throw FileError(operation, path.description, .closed)
     }
     return handle
@@ -98,8 +98,8 @@ extension SimulatedDisk {
     self.journal.record(.synced(handle.path.description), file: handle.node)
   }
 
-  mutating func close(_ ticket: Int, of run: Int) {
-    if run == self.run { self.handles[ticket] = nil }
+  mutating func close(_ handle: Int, of run: Int) {
+    if run == self.run { self.handles[handle] = nil }
   }
 
   /// Inverts a bit on the medium.

@@ -20,9 +20,9 @@ extension SimulatedDisk {
       node = try self.findFile(.open, path)
       self.journal.record(.opened(path.description), file: node)
     }
-    let ticket = self.newTicket()
-    self.handles[ticket] = Handle(node: node, path: path, isWritable: mode != .readOnly)
-    return ticket
+    let handle = self.newHandle()
+    self.handles[handle] = Handle(node: node, path: path, isWritable: mode != .readOnly)
+    return handle
   }
 
   private mutating func createFile(
@@ -174,14 +174,14 @@ extension SimulatedDisk {
     else {
       throw FileError(.lock, path.description, .locked(byPID: Int32(self.run)))
     }
-    let ticket = self.newTicket()
-    self.claims[ticket] = Claim(node: node, isShared: isShared)
+    let handle = self.newHandle()
+    self.claims[handle] = Claim(node: node, isShared: isShared)
     self.journal.record(.locked(path.description), file: node)
-    return ticket
+    return handle
   }
 
-  mutating func release(_ ticket: Int, _ path: DiskPath) {
-    guard let claim = self.claims.removeValue(forKey: ticket) else { return }
+  mutating func release(_ handle: Int, _ path: DiskPath) {
+    guard let claim = self.claims.removeValue(forKey: handle) else { return }
     self.journal.record(.unlocked(path.description), file: claim.node)
   }
 }

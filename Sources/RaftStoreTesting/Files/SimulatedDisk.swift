@@ -12,7 +12,7 @@ struct SimulatedDisk {
   /// The open handles and the locks, each with a number that is never reused.
   var handles: [Int: Handle] = [:]
   var claims: [Int: Claim] = [:]
-  private var ticketCount = 0
+  private var handleCount = 0
   /// How often the disk was started; handles of an earlier run are invalid.
   var run = 1
 
@@ -47,9 +47,9 @@ struct SimulatedDisk {
     return self.nodeCount
   }
 
-  mutating func newTicket() -> Int {
-    defer { self.ticketCount += 1 }
-    return self.ticketCount
+  mutating func newHandle() -> Int {
+    defer { self.handleCount += 1 }
+    return self.handleCount
   }
 }
 

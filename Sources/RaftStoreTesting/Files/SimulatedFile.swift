@@ -5,14 +5,14 @@ import RaftFiles
 final class SimulatedFile: File {
   let path: String
   private let spelled: DiskPath
-  private let ticket: Int
+  private let handle: Int
   private let run: Int
   private let disk: Guarded<SimulatedDisk>
 
-  init(path: String, ticket: Int, run: Int, disk: Guarded<SimulatedDisk>) {
+  init(path: String, handle: Int, run: Int, disk: Guarded<SimulatedDisk>) {
     self.path = path
     self.spelled = DiskPath(path)
-    self.ticket = ticket
+    self.handle = handle
     self.run = run
     self.disk = disk
   }
@@ -54,7 +54,7 @@ final class SimulatedFile: File {
   }
 
   func close() {
-    self.disk.withLock { $0.close(self.ticket, of: self.run) }
+    self.disk.withLock { $0.close(self.handle, of: self.run) }
   }
 
   private func use<Result>(
@@ -62,7 +62,7 @@ final class SimulatedFile: File {
     _ body: (inout SimulatedDisk, SimulatedDisk.Handle) throws(FileError) -> Result
   ) throws(FileError) -> Result {
     try self.disk.withLock { (disk) throws(FileError) in
-      let handle = try disk.handle(self.ticket, of: self.run, operation, self.spelled)
+      let handle = try disk.handle(self.handle, of: self.run, operation, self.spelled)
       return try body(&disk, handle)
     }
   }
@@ -71,12 +71,12 @@ final class SimulatedFile: File {
 /// A lock on a simulated disk; a crash releases it.
 final class SimulatedFileLock: FileLock {
   let path: String
-  private let ticket: Int
+  private let handle: Int
   private let disk: Guarded<SimulatedDisk>
 
-  init(path: String, ticket: Int, disk: Guarded<SimulatedDisk>) {
+  init(path: String, handle: Int, disk: Guarded<SimulatedDisk>) {
     self.path = path
-    self.ticket = ticket
+    self.handle = handle
     self.disk = disk
   }
 
@@ -85,6 +85,6 @@ final class SimulatedFileLock: FileLock {
   }
 
   func release() {
-    self.disk.withLock { $0.release(self.ticket, DiskPath(self.path)) }
+    self.disk.withLock { $0.release(self.handle, DiskPath(self.path)) }
   }
 }

@@ -32,10 +32,10 @@ public final class SimulatedFileSystem: FileSystem {
 
   /// Opens or creates a file, depending on the mode.
   public func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
-    let (ticket, run) = try self.disk.withLock { (disk) throws(FileError) in
+    let (handle, run) = try self.disk.withLock { (disk) throws(FileError) in
       (try disk.open(DiskPath(path), mode), disk.run)
     }
-    return SimulatedFile(path: path, ticket: ticket, run: run, disk: self.disk)
+    return SimulatedFile(path: path, handle: handle, run: run, disk: self.disk)
   }
 
   /// The names in a directory, sorted.
@@ -86,18 +86,18 @@ public final class SimulatedFileSystem: FileSystem {
 
   /// Locks a file, which is created if it is missing; errors name ``processID``.
   public func lock(_ path: String) throws(FileError) -> any FileLock {
-    let ticket = try self.disk.withLock { (disk) throws(FileError) in
+    let handle = try self.disk.withLock { (disk) throws(FileError) in
       try disk.lock(DiskPath(path))
     }
-    return SimulatedFileLock(path: path, ticket: ticket, disk: self.disk)
+    return SimulatedFileLock(path: path, handle: handle, disk: self.disk)
   }
 
   /// Takes a shared lock on an existing file.
   public func lockShared(_ path: String) throws(FileError) -> any FileLock {
-    let ticket = try self.disk.withLock { (disk) throws(FileError) in
+    let handle = try self.disk.withLock { (disk) throws(FileError) in
       try disk.lockShared(DiskPath(path))
     }
-    return SimulatedFileLock(path: path, ticket: ticket, disk: self.disk)
+    return SimulatedFileLock(path: path, handle: handle, disk: self.disk)
   }
 
   /// The free part of the capacity; `Int.max` without a limit.

@@ -175,14 +175,14 @@ final class FrameService: UpgradedConnection {
 
   private func ask(
     _ exchange: UInt64, of group: UInt64, holding byteCount: Int = 0,
-    _ question: @escaping @Sendable () async throws(RequestError) -> WireMessage
+    _ request: @escaping @Sendable () async throws(RequestError) -> WireMessage
   ) {
     self.hold(byteCount, of: group)
     let service = LoopConfined(self, to: self.connection.loop)
     Task(executorPreference: self.connection.loop) {
       let message: WireMessage
       do throws(RequestError) {
-        message = try await question()
+        message = try await request()
       } catch {
         message = .refusal(error.rejection)
       }

@@ -23,11 +23,11 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   private var stage = ConnectionState.closed
   private var reader: FrameReader
   /// Messages to be sent when the lane is open, by exchange; thousands may be given up one by one.
-  private var waiting: [UInt64: Question] = [:]
+  private var waiting: [UInt64: PendingRequest] = [:]
   /// The message header for the request for frames.
   private var greeting: Contact?
   /// Messages that wait for their responses, by exchange.
-  private var inFlight: [UInt64: Question] = [:]
+  private var inFlight: [UInt64: PendingRequest] = [:]
   private var exchanges: UInt64 = 0
   /// How many connections were tried since the last response to a message.
   private var attempts = 0
@@ -41,7 +41,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   /// The greatest number of messages that wait for responses, or for the connection.
   ///
   /// All groups of a host may campaign at once.
-  private var questionsMax: Int { self.peer.isShared ? 1 << 17 : 4096 }
+  private var requestsMax: Int { self.peer.isShared ? 1 << 17 : 4096 }
   /// How long a peer may take to accept the bytes of a message, and to respond to any.
   static let silenceMax = Duration.seconds(10)
   /// After how long without messages the connection is closed; shorter than the peer's own limit.
@@ -66,21 +66,21 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
 
   /// Sends a message; returns its exchange, by which it can be given up.
   @discardableResult
-  func ask(_ question: Question) -> UInt64 {
+  func ask(_ request: PendingRequest) -> UInt64 {
     self.exchanges += 1
     let exchange = self.exchanges
-    self.greeting = question.contact
+    self.greeting = request.contact
     if self.isEnded {
-      question.response(.failure(.failed(.unreachable(Self.letGo))))
+      request.response(.failure(.failed(.unreachable(Self.letGo))))
     } else if case .open(let connection) = self.stage {
-      self.send(question, exchange, over: connection)
+      self.send(request, exchange, over: connection)
     } else if self.peer.speaksJSON {
-      question.response(.failure(.speaksJSON))
+      request.response(.failure(.speaksJSON))
       if case .closed = self.stage, self.peer.shouldRetryUpgrade() { self.dial() }
-    } else if self.waiting.count >= self.questionsMax {
-      question.response(.failure(.failed(.unreachable("too many messages wait for a connection"))))
+    } else if self.waiting.count >= self.requestsMax {
+      request.response(.failure(.failed(.unreachable("too many messages wait for a connection"))))
     } else {
-      self.waiting[exchange] = question
+      self.waiting[exchange] = request
       if case .closed = self.stage { self.dial() }
     }
     return exchange
@@ -88,40 +88,40 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
 
   private static let letGo = "this node closed the connection"
 
-  private func send(_ question: Question, _ exchange: UInt64, over connection: Connection) {
+  private func send(_ query: PendingRequest, _ exchange: UInt64, over connection: Connection) {
     let outcome: WriteOutcome
-    switch question.content {
+    switch query.content {
     case .append(let request) where !request.entries.isEmpty:
       let blocks = self.peer.encode(request.entries)
       guard blocks.count + 1024 <= self.peer.frameBytesMax else {
-        return question.response(
+        return query.response(
           .failure(.failed(.tooLarge("\(blocks.count) bytes of entries in one message"))))
       }
       let head = Frame.head(
-        of: request.header, contact: question.contact, exchange: exchange, before: blocks)
+        of: request.header, contact: query.contact, exchange: exchange, before: blocks)
       outcome =
         self.peer.isShared
         ? self.gatherer.write(head, blocks, to: connection) : connection.write(head, blocks)
     case .append(let request):
-      outcome = self.write(.heartbeat(request.header), question, exchange, connection)
+      outcome = self.write(.heartbeat(request.header), query, exchange, connection)
     case .message(let message):
-      outcome = self.write(message, question, exchange, connection)
+      outcome = self.write(message, query, exchange, connection)
     case .nothing:
-      return question.response(.success(.snapshotProgress(0)))
+      return query.response(.success(.snapshotProgress(0)))
     }
     guard outcome != .refused else {
-      return question.response(.failure(.failed(.unreachable("it has too many unsent bytes"))))
+      return query.response(.failure(.failed(.unreachable("it has too many unsent bytes"))))
     }
     if self.inFlight.isEmpty { self.silence?.move(to: self.silenceMax) }
-    self.inFlight[exchange] = question
-    if self.inFlight.count > self.questionsMax { self.end(because: "it does not respond") }
+    self.inFlight[exchange] = query
+    if self.inFlight.count > self.requestsMax { self.end(because: "it does not respond") }
   }
 
   private func write(
-    _ message: WireMessage, _ question: Question, _ exchange: UInt64, _ connection: Connection
+    _ message: WireMessage, _ request: PendingRequest, _ exchange: UInt64, _ connection: Connection
   ) -> WriteOutcome {
     var writer = ByteWriter(reserving: 256)
-    Frame(contact: question.contact, exchange: exchange, message: message).encode(into: &writer)
+    Frame(contact: request.contact, exchange: exchange, message: message).encode(into: &writer)
     guard self.peer.isShared else { return connection.write(writer.takeBytes()) }
     return self.gatherer.write(writer.bytes, [], to: connection)
   }
@@ -169,8 +169,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
       self.peer.noteFrames(bytesMax: frameBytesMax)
       self.stage = .open(connection)
       self.silence?.move(to: Self.idleMax)
-      for (exchange, question) in self.takeWaiting() {
-        self.send(question, exchange, over: connection)
+      for (exchange, request) in self.takeWaiting() {
+        self.send(request, exchange, over: connection)
       }
     case .unknown:
       self.peer.noteJSON()
@@ -213,11 +213,11 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   }
 
   private func respondToWaiting(_ failure: LaneFailure) {
-    for (_, question) in self.takeWaiting() { question.response(.failure(failure)) }
+    for (_, request) in self.takeWaiting() { request.response(.failure(failure)) }
   }
 
   /// Removes the waiting messages, and returns them in the order of the calls.
-  private func takeWaiting() -> [(key: UInt64, value: Question)] {
+  private func takeWaiting() -> [(key: UInt64, value: PendingRequest)] {
     defer { self.waiting = [:] }
     return self.waiting.sorted { $0.key < $1.key }
   }
@@ -303,8 +303,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   private func respondToAsked(_ error: TransportError) {
     let asked = self.inFlight
     self.inFlight = [:]
-    for (_, question) in asked.sorted(by: { $0.key < $1.key }) {
-      question.response(.failure(.failed(error)))
+    for (_, request) in asked.sorted(by: { $0.key < $1.key }) {
+      request.response(.failure(.failed(error)))
     }
   }
 

@@ -45,7 +45,7 @@ final class PeerLanes {
     }
     self.hold(size, of: request.contact.group)
     lane.ask(
-      Question(contact: request.contact, content: .append(request)) { result in
+      PendingRequest(contact: request.contact, content: .append(request)) { result in
         self.hold(-size, of: request.contact.group)
         switch result {
         case .success(.appendReply(let response)): reply(.success(response.response))
@@ -71,7 +71,7 @@ extension LoopConfined<PeerLanes> {
   /// Sends a message over one of the lanes and waits for the response; `nil` if the peer does not
   /// support frames.
   func ask(
-    _ content: Question.Content, _ contact: Contact,
+    _ content: PendingRequest.Content, _ contact: Contact,
     _ lane: @escaping @Sendable (PeerLanes) -> Lane,
     within limit: Duration
   ) async throws(TransportError) -> WireMessage? {
@@ -81,7 +81,7 @@ extension LoopConfined<PeerLanes> {
         let lane = lane(self.onLoop)
         let response = TimedResponse(continuation, within: limit, on: self.loop)
         response.exchange = lane.ask(
-          Question(contact: contact, content: content) { response.resume($0) })
+          PendingRequest(contact: contact, content: content) { response.resume($0) })
         response.giveUp = { [weak lane] in lane?.cancel($0) }
       }
       if case .stopped = posting {

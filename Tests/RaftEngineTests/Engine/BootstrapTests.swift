@@ -10,7 +10,7 @@ struct BootstrapTests {
   private static let first = LeaderID.led(0, by: 1)
 
   private func found(_ node: inout Fixture, _ membership: Membership) -> [Instruction] {
-    node.step(.bootstrapRequested(membership, timestamp: .epoch, node.ticket()))
+    node.step(.bootstrapRequested(membership, timestamp: .epoch, node.nextRequestID()))
   }
 
   @Test("The membership becomes entry 0, written in round 0, and the founder stands in round 1")
@@ -29,7 +29,7 @@ struct BootstrapTests {
       ])
     let request = VoteRequest(vote: candidate, lastLogID: zero)
     #expect(node.flush(through: 2) == [])
-    #expect(node.flush(through: 3) == [.respond(Ticket(1), .bootstrapped)])
+    #expect(node.flush(through: 3) == [.respond(RequestID(1), .bootstrapped)])
     #expect(
       node.flush(through: 4) == [.requestVote(to: 2, request), .requestVote(to: 3, request)])
   }
@@ -41,7 +41,7 @@ struct BootstrapTests {
       last: Self.first.at(0), vote: LeaderID.led(3, by: 2).chosen)
     #expect(
       self.found(&follower, Self.membership) == [
-        .respond(Ticket(1), .bootstrapRejected(rejection))
+        .respond(RequestID(1), .bootstrapRejected(rejection))
       ])
     var voter = Fixture.fresh()
     _ = voter.askVote(.led(1, by: 2), last: nil)

@@ -222,7 +222,8 @@ extension Fixture {
     let request = VoteRequest(
       vote: LeaderID.led(9, by: candidate).standing, lastLogID: self.engine.log.last)
     let sender = Sender(node: NodeID(candidate), cluster: .test)
-    let responses = self.step(.preVoteRequested(request, from: sender, self.ticket())).responses
+    let responses = self.step(.preVoteRequested(request, from: sender, self.nextRequestID()))
+      .responses
     return responses.firstVote?.isGranted ?? false
   }
 }

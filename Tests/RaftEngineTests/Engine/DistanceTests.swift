@@ -53,7 +53,7 @@ struct DistanceTests {
   func reads() throws {
     var leader = try Self.leader(roundTrip: 32)
     _ = leader.step(.elapsed)
-    let (early, late) = (leader.ticket(), leader.ticket())
+    let (early, late) = (leader.nextRequestID(), leader.nextRequestID())
     #expect(Self.heartbeats(leader.step(.readRequested(.readIndex, early))).count == 1)
     let first = try #require(leader.sent[2])
     leader.time += 1

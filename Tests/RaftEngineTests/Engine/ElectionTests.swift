@@ -103,10 +103,10 @@ struct ElectionTests {
     let io = voter.io(1, vote, last)
     #expect(voter.askVote(vote.leader, last: last) == [.saveVote(vote, io)])
     let granted = Response.vote(VoteResponse(vote: vote, isGranted: true, lastLogID: last))
-    #expect(voter.flush() == [.respond(Ticket(1), granted)])
+    #expect(voter.flush() == [.respond(RequestID(1), granted)])
     let rejected = Response.vote(VoteResponse(vote: vote, isGranted: false, lastLogID: last))
-    #expect(voter.askVote(.led(5, by: 3), last: last) == [.respond(Ticket(2), rejected)])
-    #expect(voter.askVote(vote.leader, last: last) == [.respond(Ticket(3), granted)])
+    #expect(voter.askVote(.led(5, by: 3), last: last) == [.respond(RequestID(2), rejected)])
+    #expect(voter.askVote(vote.leader, last: last) == [.respond(RequestID(3), granted)])
   }
 
   @Test("A restarted voter still rejects the second candidate of the round (S6)")
@@ -156,7 +156,7 @@ struct ElectionTests {
     let runs = [LeaderID.led(4, by: 3).run(0...1)]
     #expect(
       follower.append(runs, after: nil, under: .led(4, by: 3)) == [
-        .respond(Ticket(1), .append(.higherVote(LeaderID.led(5, by: 2).chosen)))
+        .respond(RequestID(1), .append(.higherVote(LeaderID.led(5, by: 2).chosen)))
       ])
     #expect(follower.engine.log == before.log && follower.engine.vote == before.vote)
   }

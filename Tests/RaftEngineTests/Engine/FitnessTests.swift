@@ -71,7 +71,7 @@ struct FitnessTests {
   @Test("An operator's transfer that is under way gets no more time than the leader has")
   func transferUnderWay() {
     var leader = self.stalledLeader()
-    _ = leader.step(.transferWanted(to: 3, within: 60_000 * milliseconds, leader.ticket()))
+    _ = leader.step(.transferWanted(to: 3, within: 60_000 * milliseconds, leader.nextRequestID()))
     leader.advance(by: 1)
     #expect(leader.engine.transferTarget == 3)
     var responses: [Response] = []
@@ -94,9 +94,9 @@ struct FitnessTests {
       #expect(leader.step(input) == [])
     }
     // Messages that need no disk get their responses meanwhile.
-    let question = VoteRequest(vote: LeaderID.led(2, by: 3).standing, lastLogID: Self.own.at(2))
+    let request = VoteRequest(vote: LeaderID.led(2, by: 3).standing, lastLogID: Self.own.at(2))
     let responses = leader.step(
-      .preVoteRequested(question, from: Sender(node: 3, cluster: .test), Ticket(80)))
+      .preVoteRequested(request, from: Sender(node: 3, cluster: .test), RequestID(80)))
     #expect(responses.responses.count == 1)
     _ = leader.flush()
     #expect(leader.engine.stalledSince == nil && leader.engine.deadline > leader.now)
@@ -183,7 +183,8 @@ struct FitnessTests {
     _ = follower.step(.shortageChanged(isShort: true))
     let request = TransferRequest(
       from: leader.chosen, to: 1, lastLogID: LeaderID.led(0, by: 1).at(0))
-    #expect(follower.step(.transferRequested(request, Ticket(90))).responses == [.rejected(.busy)])
+    #expect(
+      follower.step(.transferRequested(request, RequestID(90))).responses == [.rejected(.busy)])
     #expect(follower.advance(by: 449) == [])
     follower.advance(by: 151)
     #expect(follower.engine.serverState == .candidate)

@@ -9,7 +9,7 @@ struct Fixture {
   var sent: [NodeID: SentRequest] = [:]
   /// The newest append to each peer.
   var sentAppends: [NodeID: SentRequest] = [:]
-  private(set) var tickets: UInt64 = 0
+  private(set) var requestIDs: UInt64 = 0
   /// Whether the engine is notified at once of how much its appends carry.
   var sizesAppends = true
 
@@ -185,9 +185,9 @@ struct Fixture {
     self.step(.proposed(count: count, byteCount: count, timestamp: .epoch))
   }
 
-  mutating func ticket() -> Ticket {
-    self.tickets += 1
-    return Ticket(self.tickets)
+  mutating func nextRequestID() -> RequestID {
+    self.requestIDs += 1
+    return RequestID(self.requestIDs)
   }
 
   /// The number of a write, counted from the next one.
@@ -204,12 +204,13 @@ struct Fixture {
       vote: Vote(leader: leader, isCommitted: true), previous: previous, committed: committed,
       promise: promise, session: 1)
     return self.step(
-      .appendReceived(header, runs, from: Sender(node: leader.node, cluster: .test), self.ticket()))
+      .appendReceived(
+        header, runs, from: Sender(node: leader.node, cluster: .test), self.nextRequestID()))
   }
 
   mutating func offer(_ meta: SnapshotMeta, under leader: LeaderID) -> [Instruction] {
     let sender = Sender(node: leader.node, cluster: .test)
-    return self.step(.snapshotOffered(leader.chosen, meta, from: sender, self.ticket()))
+    return self.step(.snapshotOffered(leader.chosen, meta, from: sender, self.nextRequestID()))
   }
 
   mutating func askVote(
@@ -219,13 +220,14 @@ struct Fixture {
       vote: Vote(leader: candidate, isCommitted: false), lastLogID: last,
       transferredFrom: transferredFrom)
     return self.step(
-      .voteRequested(request, from: Sender(node: candidate.node, cluster: .test), self.ticket()))
+      .voteRequested(
+        request, from: Sender(node: candidate.node, cluster: .test), self.nextRequestID()))
   }
 
   mutating func change(_ change: MembershipChange, retaining: Bool = false) -> [Instruction] {
     self.step(
       .membershipChangeRequested(
-        change, retainingRemoved: retaining, timestamp: .epoch, self.ticket()))
+        change, retainingRemoved: retaining, timestamp: .epoch, self.nextRequestID()))
   }
 }
 

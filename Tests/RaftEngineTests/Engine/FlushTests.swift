@@ -82,15 +82,15 @@ struct FlushTests {
   @Test("An installed snapshot is confirmed when it is taken over and all writes are durable")
   func snapshot() {
     var follower = Fixture.follower()
-    let ticket = follower.ticket()
+    let requestID = follower.nextRequestID()
     let leader = LeaderID.led(3, by: 2)
     let meta = SnapshotMeta(
       lastLogID: Self.one.at(9),
       membership: LoggedMembership(logID: Self.zero.at(0), membership: .voters(1, 2, 3)))
     let sender = Sender(node: 2, cluster: .test)
     #expect(
-      follower.step(.snapshotOffered(leader.chosen, meta, from: sender, ticket)).responses == [])
-    #expect(follower.step(.snapshotReceived(meta, ticket)).responses == [])
+      follower.step(.snapshotOffered(leader.chosen, meta, from: sender, requestID)).responses == [])
+    #expect(follower.step(.snapshotReceived(meta, requestID)).responses == [])
     #expect(follower.step(.snapshotInstalled(through: meta.lastLogID)).responses == [])
     #expect(follower.flush().responses == [.snapshot(leader.chosen)])
   }
@@ -110,7 +110,7 @@ struct FlushTests {
     #expect(commands == [.saveVote(leader.chosen, follower.io(0, leader.chosen, Self.zero.at(0)))])
     #expect(
       follower.flush() == [
-        .respond(Ticket(1), .append(.conflict(rejected: leader.at(9), hint: Self.zero.at(0))))
+        .respond(RequestID(1), .append(.conflict(rejected: leader.at(9), hint: Self.zero.at(0))))
       ])
   }
 

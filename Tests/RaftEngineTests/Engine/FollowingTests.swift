@@ -21,7 +21,7 @@ struct FollowingTests {
         .appendReceived(first: 4, through: 5, io)
       ])
     #expect(
-      follower.flush() == [.respond(Ticket(1), .append(.matched(through: Self.one.at(5))))])
+      follower.flush() == [.respond(RequestID(1), .append(.matched(through: Self.one.at(5))))])
   }
 
   @Test("A gap is rejected with the end of the log as hint, and changes nothing (S26, S38)")
@@ -31,7 +31,7 @@ struct FollowingTests {
     #expect(
       follower.append([Self.one.run(8...9)], after: Self.one.at(7), under: Self.one) == [
         .respond(
-          Ticket(1), .append(.conflict(rejected: Self.one.at(7), hint: Self.one.at(3))))
+          RequestID(1), .append(.conflict(rejected: Self.one.at(7), hint: Self.one.at(3))))
       ])
     #expect(follower.engine.log == before)
   }
@@ -46,7 +46,7 @@ struct FollowingTests {
     #expect(
       follower.flush().last
         == .respond(
-          Ticket(1), .append(.conflict(rejected: previous, hint: Self.zero.at(1)))))
+          RequestID(1), .append(.conflict(rejected: previous, hint: Self.zero.at(1)))))
   }
 
   @Test("A late message that agrees cuts nothing off behind its end (S27)")
@@ -54,7 +54,7 @@ struct FollowingTests {
     var follower = self.follower()
     #expect(
       follower.append([Self.one.run(1...2)], after: Self.zero.at(0), under: Self.one) == [
-        .respond(Ticket(1), .append(.matched(through: Self.one.at(2))))
+        .respond(RequestID(1), .append(.matched(through: Self.one.at(2))))
       ])
     #expect(follower.engine.log.last == Self.one.at(3))
   }
@@ -79,7 +79,7 @@ struct FollowingTests {
     var follower = self.follower(committed: 2)
     #expect(
       follower.append([Self.two.run(2...2)], after: Self.one.at(1), under: Self.two).suffix(2) == [
-        .respond(Ticket(1), .rejected(.malformed)), .stop(.diverged(at: Self.two.at(2))),
+        .respond(RequestID(1), .rejected(.malformed)), .stop(.diverged(at: Self.two.at(2))),
       ])
     #expect(follower.engine.log.last == Self.one.at(3))
     var other = self.follower(committed: 2)
@@ -97,13 +97,13 @@ struct FollowingTests {
     #expect(follower.engine.committed == Self.two.at(5))
     // The first of three writes: entries of round 1. Then the vote, then entries of round 2.
     let commands = follower.flush(through: 1, logID: Self.one.at(5))
-    #expect(commands == [.respond(Ticket(1), .append(.higherVote(Self.two.chosen)))])
+    #expect(commands == [.respond(RequestID(1), .append(.higherVote(Self.two.chosen)))])
     #expect(follower.engine.io.durable == 3)
     #expect(follower.flush(through: 2, logID: Self.one.at(5)) == [])
     #expect(follower.engine.io.durable == 3)
     #expect(
       follower.flush(through: 3, logID: Self.two.at(5)) == [
-        .respond(Ticket(2), .append(.matched(through: Self.two.at(5)))),
+        .respond(RequestID(2), .append(.matched(through: Self.two.at(5)))),
         .apply(through: Self.two.at(5)),
       ])
   }
@@ -115,7 +115,7 @@ struct FollowingTests {
       [], after: Self.one.at(2), under: Self.one, committed: Self.one.at(9))
     #expect(
       heartbeat == [
-        .respond(Ticket(1), .append(.matched(through: Self.one.at(2)))),
+        .respond(RequestID(1), .append(.matched(through: Self.one.at(2)))),
         .noteCommitted(Self.one.at(2)), .apply(through: Self.one.at(2)),
       ])
     var other = self.follower()

@@ -9,7 +9,7 @@ struct HandoverTests {
   private func wish(
     _ node: inout Fixture, to target: NodeID?, within limit: Int64? = nil
   ) -> [Instruction] {
-    node.step(.transferWanted(to: target, within: limit, node.ticket()))
+    node.step(.transferWanted(to: target, within: limit, node.nextRequestID()))
   }
 
   private static func request(to target: NodeID, last: LogIndex) -> Instruction {
@@ -98,7 +98,7 @@ struct HandoverTests {
     #expect(leader.propose() == [.rejectProposed(.transferring(to: 2))])
     #expect(
       leader.change(.removeVoters([2])).responses == [.membershipRejected(.transferring(to: 2))])
-    _ = leader.step(.readRequested(.readIndex, Ticket(77)))
+    _ = leader.step(.readRequested(.readIndex, RequestID(77)))
     #expect(leader.acknowledge(3).responses == [.readable(from: Self.own.at(1), while: nil)])
   }
 
@@ -206,7 +206,7 @@ struct HandoverTests {
     leader.time += 200
     #expect(
       self.wish(&leader, to: 3) == [
-        .respond(Ticket(1), .transferRejected(.replaced(by: 3))), Self.request(to: 3, last: 1),
+        .respond(RequestID(1), .transferRejected(.replaced(by: 3))), Self.request(to: 3, last: 1),
       ])
     #expect(!leader.advance(by: 299).responses.contains(.transferRejected(.givenUp(3))))
     #expect(leader.advance(by: 1).responses == [.transferRejected(.givenUp(3))])

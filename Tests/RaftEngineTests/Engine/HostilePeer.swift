@@ -7,7 +7,7 @@ struct HostilePeer {
   private(set) var stops = 0
   private var node = Fixture.fresh()
   /// Snapshots that are being received, and what the machine has to do.
-  private var receiving: [(SnapshotMeta, Ticket)] = []
+  private var receiving: [(SnapshotMeta, RequestID)] = []
   private var machine: [Input] = []
 
   init(seed: UInt64) {
@@ -45,7 +45,7 @@ struct HostilePeer {
       case .apply(let logID): self.machine.append(.applied(through: logID))
       case .installSnapshot(let meta):
         self.machine.append(.snapshotInstalled(through: meta.lastLogID))
-      case .receiveSnapshot(let meta, let ticket): self.receiving.append((meta, ticket))
+      case .receiveSnapshot(let meta, let requestID): self.receiving.append((meta, requestID))
       case .stop: return true
       default: break
       }
@@ -54,7 +54,7 @@ struct HostilePeer {
   }
 
   private mutating func input() -> Input {
-    let ticket = self.node.ticket()
+    let requestID = self.node.nextRequestID()
     let sender = self.node(leader: self.leader())
     switch self.number(18) {
     case 0: return .elapsed
@@ -65,13 +65,13 @@ struct HostilePeer {
           logID: self.node.engine.log.last))
     case 2 where !self.machine.isEmpty: return self.machine.removeFirst()
     case 3 where !self.receiving.isEmpty:
-      let (meta, ticket) = self.receiving.removeFirst()
-      return .snapshotReceived(meta, ticket)
+      let (meta, requestID) = self.receiving.removeFirst()
+      return .snapshotReceived(meta, requestID)
     case 4:
       let vote = self.vote()
       return .voteRequested(
         VoteRequest(vote: vote, lastLogID: self.position(), transferredFrom: self.vote()),
-        from: self.node(leader: vote.leader), ticket)
+        from: self.node(leader: vote.leader), requestID)
     case 5:
       return .voteResponded(
         VoteResponse(vote: self.vote(), isGranted: self.number(2) == 0, lastLogID: nil),
@@ -79,12 +79,12 @@ struct HostilePeer {
     case 6:
       return .transferRequested(
         TransferRequest(from: self.vote(), to: NodeID(self.number(4)), lastLogID: self.position()),
-        ticket)
+        requestID)
     case 7, 8:
       let vote = self.vote()
       let meta = SnapshotMeta(
         lastLogID: self.position() ?? LeaderID.led(1, by: 1).at(3), membership: self.logged())
-      return .snapshotOffered(vote, meta, from: self.node(leader: vote.leader), ticket)
+      return .snapshotOffered(vote, meta, from: self.node(leader: vote.leader), requestID)
     case 9, 10: return .appendResponded(self.outcome(), self.sent())
     case 11: return .snapshotResponded(self.vote(), through: self.snapshot(), self.sent())
     case 12 where self.number(2) == 0:
@@ -95,15 +95,15 @@ struct HostilePeer {
     case 12: return .proposed(count: 2, byteCount: 2, timestamp: .epoch)
     case 13:
       let target = self.number(3)
-      return .transferWanted(to: target == 0 ? nil : NodeID(target), within: nil, ticket)
+      return .transferWanted(to: target == 0 ? nil : NodeID(target), within: nil, requestID)
     case 14:
       return .transferResponded(
         self.transferResponse(), from: NodeID(self.number(4)), under: self.node.engine.vote)
-    default: return self.append(ticket)
+    default: return self.append(requestID)
     }
   }
 
-  private mutating func append(_ ticket: Ticket) -> Input {
+  private mutating func append(_ requestID: RequestID) -> Input {
     let vote = self.vote()
     var previous = self.position()
     if self.number(2) == 0 { previous = self.node.engine.log.last }
@@ -122,7 +122,7 @@ struct HostilePeer {
           membership: membership))
       next &+= UInt64(count)
     }
-    return .appendReceived(header, runs, from: self.node(leader: vote.leader), ticket)
+    return .appendReceived(header, runs, from: self.node(leader: vote.leader), requestID)
   }
 
   private mutating func transferResponse() -> TransferResponse? {

@@ -91,17 +91,17 @@ struct HostileTests {
       vote: Self.leader.chosen, previous: nil, committed: nil, promise: 0, session: 1)
     let stranger = Sender(node: 3, cluster: .test)
     #expect(
-      follower.step(.appendReceived(header, [], from: stranger, Ticket(1))).responses
+      follower.step(.appendReceived(header, [], from: stranger, RequestID(1))).responses
         == Self.malformed)
     var standing = header
     standing.vote = Self.leader.standing
     let leader = Sender(node: 2, cluster: .test)
     #expect(
-      follower.step(.appendReceived(standing, [], from: leader, Ticket(2))).responses
+      follower.step(.appendReceived(standing, [], from: leader, RequestID(2))).responses
         == Self.malformed)
     let request = VoteRequest(vote: Self.leader.standing, lastLogID: nil)
     #expect(
-      follower.step(.voteRequested(request, from: stranger, Ticket(3))).responses
+      follower.step(.voteRequested(request, from: stranger, RequestID(3))).responses
         == Self.malformed)
   }
 

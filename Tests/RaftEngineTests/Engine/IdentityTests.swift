@@ -34,7 +34,7 @@ struct IdentityTests {
     var leader = Fixture.livingLeader(of: Self.three)
     _ = leader.propose()
     _ = leader.flush()
-    _ = leader.step(.readRequested(.readIndex, leader.ticket()))
+    _ = leader.step(.readRequested(.readIndex, leader.nextRequestID()))
     leader.time += 250
     #expect(leader.acknowledge(2, as: Self.other) == [])
     #expect(leader.engine.committed == Self.own.at(1))
@@ -174,7 +174,8 @@ struct IdentityTests {
     var recovered = Engine.Recovered()
     recovered.incarnation = .usual(of: 1)
     var founder = Fixture(1, recovered)
-    _ = founder.step(.bootstrapRequested(.voters(1, 2, 3), timestamp: .epoch, founder.ticket()))
+    _ = founder.step(
+      .bootstrapRequested(.voters(1, 2, 3), timestamp: .epoch, founder.nextRequestID()))
     let agreed = Membership.Terms(cluster: .test, largestPromise: 150 * milliseconds)
     #expect(founder.engine.effective == .voters(1, 2, 3).naming(1).with(agreed))
   }

@@ -34,7 +34,7 @@ struct InvariantTests {
   @Test("A leader that appends while it hands over is reported")
   func loudTransfer() throws {
     var leader = Fixture.leader()
-    _ = leader.step(.transferWanted(to: 2, within: nil, Ticket(1)))
+    _ = leader.step(.transferWanted(to: 2, within: nil, RequestID(1)))
     let evidence = InvariantBaseline(leader.engine)
     try leader.engine.check(since: evidence)
     leader.engine.log.append(LeaderID(term: 1, node: 1), from: 2, through: 2)

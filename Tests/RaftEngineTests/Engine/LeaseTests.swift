@@ -13,7 +13,7 @@ struct LeaseTests {
   }
 
   private func ask(_ leader: inout Fixture, _ wish: ReadWish = .lease) -> [Instruction] {
-    leader.step(.readRequested(wish, leader.ticket()))
+    leader.step(.readRequested(wish, leader.nextRequestID()))
   }
 
   /// A leader to which nobody has responded since its election, 200 ms ago.
@@ -32,7 +32,8 @@ struct LeaseTests {
     let end = leader.now.advanced(byNanoseconds: 150 * milliseconds / 1_100_000 * 900_000)
     leader.time += 10
     _ = leader.acknowledge(2)
-    #expect(self.ask(&leader) == [.respond(Ticket(1), .readable(from: Self.own.at(1), while: end))])
+    #expect(
+      self.ask(&leader) == [.respond(RequestID(1), .readable(from: Self.own.at(1), while: end))])
     leader.time += 112
     #expect(leader.now < end)
     #expect(self.ask(&leader).responses.count == 1)
@@ -49,7 +50,7 @@ struct LeaseTests {
     let end = leader.now.advanced(byNanoseconds: 150 * milliseconds / 1_001_000 * 999_000)
     #expect(
       leader.step(.appendResponded(.matched(through: Self.own.at(1)), heartbeat)) == [
-        .respond(Ticket(1), .readable(from: Self.own.at(1), while: end))
+        .respond(RequestID(1), .readable(from: Self.own.at(1), while: end))
       ])
   }
 
@@ -114,8 +115,8 @@ struct LeaseTests {
     _ = leader.beat()
     let rejection = AppendOutcome.conflict(rejected: Self.own.at(1), hint: nil)
     _ = leader.step(.appendResponded(rejection, leader.sent[2]!))
-    let ticket = leader.ticket()
-    #expect(leader.step(.reversionAllowed(2, ticket)).responses == [.reversionAllowed])
+    let requestID = leader.nextRequestID()
+    #expect(leader.step(.reversionAllowed(2, requestID)).responses == [.reversionAllowed])
     #expect(!leader.engine.holdsLease(at: leader.now))
     _ = leader.acknowledge(2)
     #expect(leader.engine.holdsLease(at: leader.now))
@@ -158,7 +159,7 @@ struct LeaseTests {
     var leader = Fixture.leader(of: Self.voters(1))
     #expect(
       self.ask(&leader) == [
-        .respond(Ticket(1), .readable(from: Self.own.at(1), while: .distantFuture))
+        .respond(RequestID(1), .readable(from: Self.own.at(1), while: .distantFuture))
       ])
   }
 
@@ -224,7 +225,7 @@ struct LeaseTests {
     let heartbeat = leader.sent[3]!
     _ = leader.acknowledge(2)
     #expect(leader.engine.holdsLease(at: leader.now))
-    let commands = leader.step(.transferWanted(to: 2, within: nil, leader.ticket()))
+    let commands = leader.step(.transferWanted(to: 2, within: nil, leader.nextRequestID()))
     #expect(
       commands == [
         .sendTransfer(
@@ -245,7 +246,7 @@ struct LeaseTests {
   func agreesLater() {
     var leader = Fixture.elected(of: Self.voters(1, 2, 3, promise: 20 * milliseconds))
     _ = leader.flush()
-    _ = leader.step(.transferWanted(to: 3, within: nil, leader.ticket()))
+    _ = leader.step(.transferWanted(to: 3, within: nil, leader.nextRequestID()))
     _ = leader.acknowledge(2)
     #expect(leader.engine.committed == Self.own.at(1) && leader.engine.log.last == Self.own.at(1))
     #expect(leader.advance(by: 300).responses == [.transferRejected(.givenUp(3))])

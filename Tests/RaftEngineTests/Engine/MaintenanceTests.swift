@@ -24,16 +24,16 @@ struct MaintenanceTests {
   @Test("A change meant for another membership is rejected, and one for this membership is not")
   func preconditions() {
     var leader = Fixture.leader()
-    let ticket = leader.ticket()
+    let requestID = leader.nextRequestID()
     func wish(_ expected: LogID?) -> Input {
       .membershipChangeRequested(
         .addLearners(Self.marked(4)), retainingRemoved: false, expected: expected,
-        timestamp: .epoch, ticket)
+        timestamp: .epoch, requestID)
     }
     #expect(
       leader.step(wish(Self.own.at(1))) == [
         .respond(
-          ticket,
+          requestID,
           .membershipRejected(
             .preconditionFailed(expected: Self.own.at(1), actual: Self.zero.at(0))))
       ])
@@ -44,13 +44,13 @@ struct MaintenanceTests {
   func compareAndSet() {
     var leader = Self.leader(marking: 4)
     let expected = leader.engine.membership.effective.logID
-    func wish(_ change: MembershipChange, _ ticket: Ticket) -> Input {
+    func wish(_ change: MembershipChange, _ requestID: RequestID) -> Input {
       .membershipChangeRequested(
-        change, retainingRemoved: false, expected: expected, timestamp: .epoch, ticket)
+        change, retainingRemoved: false, expected: expected, timestamp: .epoch, requestID)
     }
-    _ = leader.step(wish(.removeMembers([4]), leader.ticket()))
+    _ = leader.step(wish(.removeMembers([4]), leader.nextRequestID()))
     #expect(
-      leader.step(wish(.removeVoters([3]), leader.ticket())).responses == [
+      leader.step(wish(.removeVoters([3]), leader.nextRequestID())).responses == [
         .membershipRejected(
           .preconditionFailed(expected: Self.own.at(2), actual: Self.own.at(3)))
       ])
@@ -76,7 +76,7 @@ struct MaintenanceTests {
     _ = leader.acknowledge(4)
     for _ in 0..<6 {
       leader.time += 10
-      _ = leader.step(.readRequested(.readIndex, leader.ticket()))
+      _ = leader.step(.readRequested(.readIndex, leader.nextRequestID()))
       // The next read needs a round of its own.
       _ = leader.acknowledge(2)
       _ = leader.step(.elapsed)
@@ -184,7 +184,7 @@ struct MaintenanceTests {
   @Test("While leadership is handed over, the leader changes nothing of its own accord")
   func notWhileHandingOver() {
     var leader = Fixture.leader(of: .voters(1, 2, 3).with(Self.short))
-    _ = leader.step(.transferWanted(to: 3, within: nil, leader.ticket()))
+    _ = leader.step(.transferWanted(to: 3, within: nil, leader.nextRequestID()))
     _ = leader.beat()
     #expect(leader.engine.membership.effective.logID == Self.zero.at(0))
   }

@@ -38,10 +38,10 @@ struct NeededLearnerTests {
     var learner = self.learner(EngineConfiguration())
     let request = VoteRequest(
       vote: LeaderID.led(3, by: 2).standing, lastLogID: LeaderID.led(1, by: 1).at(1))
-    let ticket = learner.ticket()
+    let requestID = learner.nextRequestID()
     let before = learner.engine
     _ = learner.step(
-      .preVoteRequested(request, from: Sender(node: 2, cluster: .test), ticket))
+      .preVoteRequested(request, from: Sender(node: 2, cluster: .test), requestID))
     #expect(learner.engine.vote == before.vote && learner.engine.log == before.log)
     learner.time += 1000
     let own = VoteRequest(vote: LeaderID.led(3, by: 4).standing, lastLogID: Self.later.at(1))

@@ -32,9 +32,9 @@ struct PaperTests {
           continue
         }
         let runs = leader.runs(after: header.previous, through: through)
-        let ticket = follower.ticket()
+        let requestID = follower.nextRequestID()
         var responses = follower.step(
-          .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), ticket))
+          .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), requestID))
         responses += follower.flush()
         guard case .append(let outcome)? = responses.responses.first else {
           Issue.record("no response: \(responses)")

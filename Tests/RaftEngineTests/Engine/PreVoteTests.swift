@@ -79,10 +79,10 @@ struct PreVoteTests {
       (4, Self.last, true), (2, Self.last, false), (4, nil, false),
     ] as [(UInt64, LogID?, Bool)] {
       let request = VoteRequest(vote: LeaderID.led(term, by: 3).standing, lastLogID: last)
-      let ticket = voter.ticket()
+      let requestID = voter.nextRequestID()
       #expect(
-        voter.step(.preVoteRequested(request, from: sender, ticket)) == [
-          .respond(ticket, .vote(Self.respond(before.vote, isGranted)))
+        voter.step(.preVoteRequested(request, from: sender, requestID)) == [
+          .respond(requestID, .vote(Self.respond(before.vote, isGranted)))
         ])
     }
     #expect(voter.engine.vote == before.vote && voter.engine.log == before.log)
@@ -97,8 +97,10 @@ struct PreVoteTests {
     let sender = Sender(node: 3, cluster: .test)
     for (wait, isGranted) in [(149, false), (1, true)] as [(Int64, Bool)] {
       voter.time += wait
-      let responses = voter.step(.preVoteRequested(Self.asked(9, by: 3), from: sender, Ticket(9)))
-        .responses
+      let responses = voter.step(
+        .preVoteRequested(Self.asked(9, by: 3), from: sender, RequestID(9))
+      )
+      .responses
       #expect(responses == [.vote(Self.respond(LeaderID.led(1, by: 2).chosen, isGranted))])
     }
   }
@@ -111,7 +113,7 @@ struct PreVoteTests {
       vote: LeaderID.led(9, by: 3).standing, lastLogID: leader.engine.log.last)
     for (wait, isGranted) in [(0, false), (300, true)] as [(Int64, Bool)] {
       leader.time += wait
-      let responses = leader.step(.preVoteRequested(request, from: sender, Ticket(9))).responses
+      let responses = leader.step(.preVoteRequested(request, from: sender, RequestID(9))).responses
       let response = try #require(responses.firstVote)
       #expect(response.isGranted == isGranted)
       #expect(leader.engine.isLeader)
@@ -149,7 +151,7 @@ struct PreVoteTests {
   }
 
   @Test("A message from a leader ends the pre-vote; a probe does not")
-  func leaderEndsQuestion() {
+  func leaderEndsRequest() {
     let vote = LeaderID.led(1, by: 1).standing
     for (promise, isCandidate) in [(0, true), (1, false)] as [(Int64, Bool)] {
       var voter = Self.follower(vote: LeaderID.led(0, by: 2).chosen)
@@ -165,7 +167,7 @@ struct PreVoteTests {
   func raisesNothing() {
     var voter = Self.follower()
     let request = VoteRequest(vote: LeaderID.led(90, by: 3).standing, lastLogID: nil)
-    _ = voter.step(.preVoteRequested(request, from: Sender(node: 3, cluster: .test), Ticket(1)))
+    _ = voter.step(.preVoteRequested(request, from: Sender(node: 3, cluster: .test), RequestID(1)))
     #expect(voter.step(.elapsed).first == .requestPreVote(to: 2, Self.asked(1)))
   }
 

@@ -109,7 +109,7 @@ struct ProblemTests {
     #expect(self.fault(leader) == .entryTooLarge(2))
     // Heartbeats get through all the time, and do not hurry it.
     leader.time += 10
-    _ = leader.step(.readRequested(.readIndex, leader.ticket()))
+    _ = leader.step(.readRequested(.readIndex, leader.nextRequestID()))
     #expect(leader.acknowledge(2, through: Self.own.at(1)).appends == [])
     #expect(self.fault(leader) == .entryTooLarge(2))
     #expect(leader.advance(by: 50).appends.first == "2: after T1-N1.1 through 2")
@@ -167,19 +167,19 @@ struct ProblemTests {
   @Test("Somebody may let one peer start over, once; only the leader, only if it lost something")
   func startsOverOnce() {
     var leader = Fixture.leader()
-    let early = leader.ticket()
+    let early = leader.nextRequestID()
     #expect(
       leader.step(.reversionAllowed(2, early)) == [
         .respond(early, .reversionRejected(.nothingLost(2)))
       ])
     _ = self.forget(&leader)
-    let ticket = leader.ticket()
-    let commands = leader.step(.reversionAllowed(2, ticket))
+    let requestID = leader.nextRequestID()
+    let commands = leader.step(.reversionAllowed(2, requestID))
     #expect(commands.appends == ["2: after T0-N1.0 through 1"])
     #expect(commands.responses == [.reversionAllowed])
     #expect(self.fault(leader) == nil)
     var follower = Fixture.follower()
-    let asked = follower.ticket()
+    let asked = follower.nextRequestID()
     #expect(
       follower.step(.reversionAllowed(2, asked)) == [
         .respond(asked, .reversionRejected(.notLeader))

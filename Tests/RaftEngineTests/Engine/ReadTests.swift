@@ -6,7 +6,7 @@ struct ReadTests {
   private static let own = LeaderID.led(1, by: 1)
 
   private func ask(_ leader: inout Fixture) -> [Instruction] {
-    leader.step(.readRequested(.readIndex, leader.ticket()))
+    leader.step(.readRequested(.readIndex, leader.nextRequestID()))
   }
 
   @Test("A read waits for a quorum's response to a message sent after the read (S50, S53)")
@@ -16,7 +16,8 @@ struct ReadTests {
     #expect(self.ask(&leader).count == 2)
     #expect(leader.step(.appendResponded(.matched(through: Self.own.at(1)), earlier)) == [])
     #expect(
-      leader.acknowledge(3) == [.respond(Ticket(1), .readable(from: Self.own.at(1), while: nil))])
+      leader.acknowledge(3) == [.respond(RequestID(1), .readable(from: Self.own.at(1), while: nil))]
+    )
   }
 
   @Test("A fresh leader's read waits for its own first entry (S51)")
@@ -46,8 +47,9 @@ struct ReadTests {
     #expect(self.ask(&leader).count == 2)
     #expect(self.ask(&leader) == [] && self.ask(&leader) == [])
     let second = leader.acknowledge(2)
-    #expect(second.first == .respond(Ticket(1), ready) && second.count == 3)
-    #expect(leader.acknowledge(2) == [.respond(Ticket(2), ready), .respond(Ticket(3), ready)])
+    #expect(second.first == .respond(RequestID(1), ready) && second.count == 3)
+    #expect(
+      leader.acknowledge(2) == [.respond(RequestID(2), ready), .respond(RequestID(3), ready)])
   }
 
   @Test("A round that is lost is sent again with the next heartbeats")
@@ -85,7 +87,8 @@ struct ReadTests {
   func singleVoter() {
     var leader = Fixture.leader(of: .voters(1, learners: [2, 3]))
     #expect(
-      self.ask(&leader).first == .respond(Ticket(1), .readable(from: Self.own.at(1), while: nil)))
+      self.ask(&leader).first == .respond(RequestID(1), .readable(from: Self.own.at(1), while: nil))
+    )
   }
 
   @Test("A leader without a vote does not count itself")
@@ -122,6 +125,6 @@ struct ReadTests {
   @Test("A follower rejects")
   func follower() {
     var follower = Fixture.follower()
-    #expect(self.ask(&follower) == [.respond(Ticket(1), .readRejected(.notLeader))])
+    #expect(self.ask(&follower) == [.respond(RequestID(1), .readRejected(.notLeader))])
   }
 }

@@ -125,7 +125,9 @@ struct ReconfigurationTests {
   func follower() {
     var follower = Fixture.follower()
     #expect(
-      follower.change(.removeVoters([3])) == [.respond(Ticket(1), .membershipRejected(.notLeader))])
+      follower.change(.removeVoters([3])) == [
+        .respond(RequestID(1), .membershipRejected(.notLeader))
+      ])
   }
 
   @Test("A leader that is removed leads until the removal is committed, then gives up (S77, S78)")
@@ -187,7 +189,7 @@ struct ReconfigurationTests {
     var leader = self.removed()
     _ = leader.acknowledge(3)
     leader.time += 200
-    _ = leader.step(.transferWanted(to: 3, within: 9_000_000_000, leader.ticket()))
+    _ = leader.step(.transferWanted(to: 3, within: 9_000_000_000, leader.nextRequestID()))
     #expect(leader.advance(by: 100).responses == [.transferRejected(.outcomeUnknown)])
     #expect(!leader.engine.isLeader)
   }

@@ -195,7 +195,7 @@ struct ReplicationTests {
     #expect(leader.step(.peerFailed(.unreachable, leader.sent[2]!)) == [])
     #expect(leader.propose().appends == [])
     leader.time += 10
-    _ = leader.step(.readRequested(.readIndex, leader.ticket()))
+    _ = leader.step(.readRequested(.readIndex, leader.nextRequestID()))
     #expect(
       leader.acknowledge(2, through: Self.own.at(1)).appends == ["2: after T1-N1.1 through 3"])
   }

@@ -36,9 +36,9 @@ struct SearchTests {
         self.rounds += 1
         let runs = self.leader.runs(after: header.previous, through: through)
         self.entries += runs.count
-        let ticket = self.follower.ticket()
+        let requestID = self.follower.nextRequestID()
         var responses = self.follower.step(
-          .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), ticket))
+          .appendReceived(header, runs, from: Sender(node: 1, cluster: .test), requestID))
         responses += self.follower.flush()
         guard case .append(let outcome)? = responses.responses.first else { return false }
         let sent = SentRequest(

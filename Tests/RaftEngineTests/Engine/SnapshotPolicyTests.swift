@@ -142,10 +142,10 @@ struct SnapshotPolicyTests {
     #expect(node.step(.snapshotBuildFailed) == [])
 
     let meta = SnapshotMeta(lastLogID: one.at(9), membership: membership, byteCount: 300)
-    let ticket = node.ticket()
+    let requestID = node.nextRequestID()
     _ = node.step(
-      .snapshotOffered(one.chosen, meta, from: Sender(node: 2, cluster: .test), ticket))
-    #expect(node.step(.snapshotReceived(meta, ticket)).contains(.installSnapshot(meta)))
+      .snapshotOffered(one.chosen, meta, from: Sender(node: 2, cluster: .test), requestID))
+    #expect(node.step(.snapshotReceived(meta, requestID)).contains(.installSnapshot(meta)))
     // The machine was not yet as far.
     #expect(node.step(.applied(through: one.at(3), byteCount: 500)) == [])
     _ = node.step(.snapshotInstalled(through: one.at(9)))

@@ -76,17 +76,17 @@ struct SnapshotTests {
     let io = follower.io(1, Self.leader.chosen, Self.one.at(2))
     #expect(
       self.offer(meta, to: &follower) == [
-        .saveVote(Self.leader.chosen, io), .receiveSnapshot(meta, Ticket(1)),
+        .saveVote(Self.leader.chosen, io), .receiveSnapshot(meta, RequestID(1)),
       ])
     _ = follower.flush()
     #expect(
-      follower.step(.snapshotReceived(meta, Ticket(1))) == [
+      follower.step(.snapshotReceived(meta, RequestID(1))) == [
         .truncate(after: nil), .purge(through: Self.one.at(9)), .noteCommitted(Self.one.at(9)),
         .installSnapshot(meta),
       ])
     #expect(
       follower.step(.snapshotInstalled(through: Self.one.at(9))) == [
-        .respond(Ticket(1), .snapshot(Self.leader.chosen))
+        .respond(RequestID(1), .snapshot(Self.leader.chosen))
       ])
     #expect(follower.engine.log == LogIDList(purged: Self.one.at(9)))
     #expect(follower.engine.effective == meta.membership.membership)
@@ -100,7 +100,7 @@ struct SnapshotTests {
     let meta = Self.meta(Self.one.at(5))
     _ = self.offer(meta, to: &follower)
     #expect(
-      follower.step(.snapshotReceived(meta, Ticket(1))) == [
+      follower.step(.snapshotReceived(meta, RequestID(1))) == [
         .purge(through: Self.one.at(5)), .noteCommitted(Self.one.at(5)), .installSnapshot(meta),
       ])
     #expect(follower.engine.log.last == Self.one.at(9))
@@ -110,7 +110,7 @@ struct SnapshotTests {
   func committedAlready() {
     var follower = Fixture.follower(log: [Self.zero, Self.one, Self.one], committed: 2)
     _ = self.offer(Self.meta(Self.one.at(2)), to: &follower)
-    #expect(follower.flush() == [.respond(Ticket(1), .snapshot(Self.leader.chosen))])
+    #expect(follower.flush() == [.respond(RequestID(1), .snapshot(Self.leader.chosen))])
   }
 
   @Test("A snapshot that was overtaken while it came is confirmed once all of it is durable")
@@ -123,7 +123,7 @@ struct SnapshotTests {
       [Self.leader.run(1...4)], after: Self.zero.at(0), under: Self.leader,
       committed: Self.leader.at(4))
     #expect(follower.engine.committed == Self.leader.at(4))
-    #expect(follower.step(.snapshotReceived(meta, Ticket(1))) == [])
+    #expect(follower.step(.snapshotReceived(meta, RequestID(1))) == [])
     #expect(follower.flush().responses.contains(.snapshot(Self.leader.chosen)))
   }
 
@@ -132,7 +132,7 @@ struct SnapshotTests {
     var follower = Fixture.follower(vote: LeaderID.led(9, by: 3).chosen)
     #expect(
       self.offer(Self.meta(Self.one.at(9)), to: &follower) == [
-        .respond(Ticket(1), .snapshot(LeaderID.led(9, by: 3).chosen))
+        .respond(RequestID(1), .snapshot(LeaderID.led(9, by: 3).chosen))
       ])
   }
 
@@ -141,11 +141,11 @@ struct SnapshotTests {
     var follower = Fixture.follower()
     let meta = Self.meta(Self.one.at(9))
     _ = self.offer(meta, to: &follower)
-    #expect(self.offer(meta, to: &follower) == [.respond(Ticket(2), .rejected(.busy))])
-    #expect(follower.step(.snapshotReceptionFailed(Ticket(2))) == [])
-    #expect(self.offer(meta, to: &follower) == [.respond(Ticket(3), .rejected(.busy))])
-    _ = follower.step(.snapshotReceptionFailed(Ticket(1)))
-    #expect(self.offer(meta, to: &follower) == [.receiveSnapshot(meta, Ticket(4))])
+    #expect(self.offer(meta, to: &follower) == [.respond(RequestID(2), .rejected(.busy))])
+    #expect(follower.step(.snapshotReceptionFailed(RequestID(2))) == [])
+    #expect(self.offer(meta, to: &follower) == [.respond(RequestID(3), .rejected(.busy))])
+    _ = follower.step(.snapshotReceptionFailed(RequestID(1)))
+    #expect(self.offer(meta, to: &follower) == [.receiveSnapshot(meta, RequestID(4))])
   }
 
   @Test("While a snapshot is half taken over the node does not stand for election")
@@ -153,7 +153,7 @@ struct SnapshotTests {
     var follower = Fixture.follower()
     let meta = Self.meta(Self.one.at(9))
     _ = self.offer(meta, to: &follower)
-    _ = follower.step(.snapshotReceived(meta, Ticket(1)))
+    _ = follower.step(.snapshotReceived(meta, RequestID(1)))
     #expect(follower.advance(by: 5000) == [] && follower.step(.electionRequested) == [])
     #expect(follower.engine.deadline == .distantFuture)
     _ = follower.step(.snapshotInstalled(through: Self.one.at(9)))
@@ -165,7 +165,7 @@ struct SnapshotTests {
     var follower = Fixture.follower()
     let meta = Self.meta(Self.one.at(9))
     _ = self.offer(meta, to: &follower)
-    _ = follower.step(.snapshotReceived(meta, Ticket(1)))
+    _ = follower.step(.snapshotReceived(meta, RequestID(1)))
     _ = follower.append(
       [Self.leader.run(10...11)], after: Self.one.at(9), under: Self.leader,
       committed: Self.leader.at(11))

@@ -141,8 +141,8 @@ struct SteeringTests {
     leader.time += 50
     #expect(leader.step(.elapsed).heartbeats == [2])
     _ = leader.acknowledge(2)
-    let ticket = leader.ticket()
-    #expect(leader.step(.readRequested(.readIndex, ticket)).heartbeats == [2, 3])
+    let requestID = leader.nextRequestID()
+    #expect(leader.step(.readRequested(.readIndex, requestID)).heartbeats == [2, 3])
     leader.time += 50
     _ = leader.acknowledge(3)
     // The read is confirmed, and nobody waits.

@@ -19,7 +19,8 @@ struct TransferTests {
     _ node: inout Fixture, from vote: Vote, to: NodeID = 1, last: LogID? = leader.at(1)
   ) -> [Instruction] {
     node.step(
-      .transferRequested(TransferRequest(from: vote, to: to, lastLogID: last), node.ticket()))
+      .transferRequested(TransferRequest(from: vote, to: to, lastLogID: last), node.nextRequestID())
+    )
   }
 
   @Test("The node that is meant stands at once, past its promise (S85)")
@@ -29,7 +30,7 @@ struct TransferTests {
     let io = follower.io(1, vote, Self.leader.at(1))
     #expect(
       self.transfer(&follower, from: Self.leader.chosen) == [
-        .respond(Ticket(2), .transfer(.accepted)), .saveVote(vote, io),
+        .respond(RequestID(2), .transfer(.accepted)), .saveVote(vote, io),
       ])
     let request = VoteRequest(
       vote: vote, lastLogID: Self.leader.at(1), transferredFrom: Self.leader.chosen)
@@ -67,7 +68,7 @@ struct TransferTests {
     #expect(
       self.transfer(&follower, from: other) == [
         .respond(
-          Ticket(2), .transfer(.voteChanged(expected: other, actual: Self.leader.chosen)))
+          RequestID(2), .transfer(.voteChanged(expected: other, actual: Self.leader.chosen)))
       ])
   }
 
@@ -76,7 +77,7 @@ struct TransferTests {
     var follower = self.follower()
     #expect(
       self.transfer(&follower, from: Self.leader.chosen, to: 3) == [
-        .respond(Ticket(2), .transfer(.accepted))
+        .respond(RequestID(2), .transfer(.accepted))
       ])
   }
 

@@ -37,7 +37,7 @@ struct WitnessMeetingTests {
     let membership = Self.members.naming(1, 2, 3)
     var leader = Fixture.livingLeader(of: membership)
     _ = self.forget(&leader, as: .usual(of: 3))
-    _ = leader.step(.reversionAllowed(3, leader.ticket()))
+    _ = leader.step(.reversionAllowed(3, leader.nextRequestID()))
     _ = leader.propose()
     _ = leader.flush()
     _ = leader.acknowledge(3, as: Incarnation(99))
@@ -142,13 +142,14 @@ struct WitnessMeetingTests {
     var leader = Fixture.leader(of: .withWitness(2, voters: [1, 2]))
     _ = leader.change(.addLearners([Self.witness(3)]))
     leader.replicate(to: 2)
-    let ticket = leader.ticket()
+    let requestID = leader.nextRequestID()
     let expected = leader.engine.membership.effective.logID
     #expect(
       leader.step(
         .membershipChangeRequested(
-          .addVoters([3]), retainingRemoved: false, expected: expected, timestamp: .epoch, ticket)
-      ) == [.respond(ticket, .membershipRejected(.invalid(.witnessMajority([2, 3]))))])
+          .addVoters([3]), retainingRemoved: false, expected: expected, timestamp: .epoch, requestID
+        )
+      ) == [.respond(requestID, .membershipRejected(.invalid(.witnessMajority([2, 3]))))])
   }
 
   // MARK: Transfers
@@ -175,10 +176,10 @@ struct WitnessMeetingTests {
       var witness = Fixture.follower(3, of: Self.members, configuration: configuration)
       let request = TransferRequest(
         from: witness.engine.vote, to: 3, lastLogID: witness.engine.log.last)
-      let ticket = witness.ticket()
+      let requestID = witness.nextRequestID()
       #expect(
-        witness.step(.transferRequested(request, ticket)) == [
-          .respond(ticket, .rejected(.malformed))
+        witness.step(.transferRequested(request, requestID)) == [
+          .respond(requestID, .rejected(.malformed))
         ])
       #expect(witness.advance(by: 100_000) == [])
     }

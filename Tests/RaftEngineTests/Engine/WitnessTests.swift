@@ -49,14 +49,14 @@ struct WitnessTests {
   @Test("A witness founds no cluster")
   func foundsNothing() {
     var witness = Fixture.fresh(3, configuration: Self.asWitness)
-    let ticket = witness.ticket()
+    let requestID = witness.nextRequestID()
     #expect(
-      witness.step(.bootstrapRequested(Self.members, timestamp: .epoch, ticket))
-        == [.respond(ticket, .bootstrapRejected(.witness))])
+      witness.step(.bootstrapRequested(Self.members, timestamp: .epoch, requestID))
+        == [.respond(requestID, .bootstrapRejected(.witness))])
     var replica = Fixture.fresh(3)
     #expect(
-      replica.step(.bootstrapRequested(Self.members, timestamp: .epoch, ticket))
-        == [.respond(ticket, .bootstrapRejected(.witness))])
+      replica.step(.bootstrapRequested(Self.members, timestamp: .epoch, requestID))
+        == [.respond(requestID, .bootstrapRejected(.witness))])
   }
 
   // MARK: Transfers
@@ -64,10 +64,10 @@ struct WitnessTests {
   @Test("Nobody hands over to a witness")
   func noTarget() {
     var leader = Fixture.leader(of: Self.members)
-    let ticket = leader.ticket()
+    let requestID = leader.nextRequestID()
     #expect(
-      leader.step(.transferWanted(to: 3, within: nil, ticket))
-        == [.respond(ticket, .transferRejected(.witness(3)))])
+      leader.step(.transferWanted(to: 3, within: nil, requestID))
+        == [.respond(requestID, .transferRejected(.witness(3)))])
   }
 
   @Test("The best successor is a replica, although the witness has the longer log")
@@ -75,17 +75,17 @@ struct WitnessTests {
     var leader = Fixture.leader(of: Self.members)
     _ = leader.propose()
     leader.replicate(to: 3)
-    _ = leader.step(.transferWanted(to: nil, within: nil, leader.ticket()))
+    _ = leader.step(.transferWanted(to: nil, within: nil, leader.nextRequestID()))
     #expect(leader.engine.transferTarget == 2)
   }
 
   @Test("A leader whose only other voter is a witness hands over to nobody")
   func alone() {
     var leader = Fixture.leader(of: .withWitness(2, voters: [1, 2]))
-    let ticket = leader.ticket()
+    let requestID = leader.nextRequestID()
     #expect(
-      leader.step(.transferWanted(to: nil, within: nil, ticket))
-        == [.respond(ticket, .transferRejected(.noOtherVoter))])
+      leader.step(.transferWanted(to: nil, within: nil, requestID))
+        == [.respond(requestID, .transferRejected(.noOtherVoter))])
   }
 
   // MARK: Replication
@@ -145,7 +145,7 @@ struct WitnessTests {
       [LeaderID.led(1, by: 1).run(1...2, kind: .withheld)], after: last, under: .led(1, by: 1))
     #expect(
       commands.suffix(2) == [
-        .respond(Ticket(1), .rejected(.malformed)), .stop(.otherRole(than: .replica)),
+        .respond(RequestID(1), .rejected(.malformed)), .stop(.otherRole(than: .replica)),
       ])
     #expect(replica.engine.log.last == last)
   }
@@ -162,7 +162,7 @@ struct WitnessTests {
       under: .led(1, by: 1))
     #expect(
       commands == [
-        .respond(Ticket(2), .rejected(.malformed)), .stop(.otherRole(than: .witness)),
+        .respond(RequestID(2), .rejected(.malformed)), .stop(.otherRole(than: .witness)),
       ])
   }
 
@@ -173,7 +173,7 @@ struct WitnessTests {
       leader: .led(1, by: 1), first: 1, count: 1, byteCount: 1, kind: .withheld, timestamp: .epoch)
     #expect(
       witness.append([run], after: LeaderID.led(0, by: 1).at(0), under: .led(1, by: 1))
-        == [.respond(Ticket(1), .rejected(.malformed))])
+        == [.respond(RequestID(1), .rejected(.malformed))])
   }
 
   @Test("A snapshot without state goes to a witness, one with state to a replica")
@@ -184,12 +184,12 @@ struct WitnessTests {
     ] as [(NodeID, Member.Role, SnapshotMeta.Form)] {
       var node = Fixture.follower(id, of: Self.members, configuration: .with { $0.role = role })
       let meta = SnapshotMeta(lastLogID: leader.at(9), membership: .none, form: form)
-      let ticket = node.ticket()
+      let requestID = node.nextRequestID()
       let commands = node.step(
-        .snapshotOffered(leader.chosen, meta, from: Sender(node: 1, cluster: .test), ticket))
+        .snapshotOffered(leader.chosen, meta, from: Sender(node: 1, cluster: .test), requestID))
       #expect(
         commands.suffix(2) == [
-          .respond(ticket, .rejected(.malformed)), .stop(.otherRole(than: role)),
+          .respond(requestID, .rejected(.malformed)), .stop(.otherRole(than: role)),
         ])
     }
   }

@@ -102,7 +102,7 @@ struct QuorumTests {
   }
 
   @Test("Each voter is asked once for each configuration that names it")
-  func questions() throws {
+  func requests() throws {
     let membership = try membership([1, 2, 3], [3, 4])
     var asked: [NodeID] = []
     let value = membership.quorumValue { node in

@@ -9,12 +9,12 @@ struct ConductCheckerTests {
   func consent() throws {
     let three = try membership([[1, 2, 3]])
     func stands(
-      _ grants: [(Vote, NodeID)], question: Vote? = nil, for own: Vote, asked: Membership?
+      _ grants: [(Vote, NodeID)], request: Vote? = nil, for own: Vote, asked: Membership?
     ) -> Property? {
       finding {
         var checker = CampaignValidity(nodeCount: 5, electionTimeout: 150, timeout: 150)
         let now = Instant(nanoseconds: 0)
-        try checker.asked(question ?? own, at: now)
+        try checker.asked(request ?? own, at: now)
         for (vote, voter) in grants {
           try checker.granted(vote, by: voter, behind: .initial, at: now)
         }
@@ -26,7 +26,7 @@ struct ConductCheckerTests {
     #expect(stands([], for: vote(2, 1), asked: nil) == nil)
     #expect(stands([], for: vote(2, 1), asked: try membership([[1]])) == nil)
     // It rejected others meanwhile, so it stands above them.
-    #expect(stands([(vote(2, 1), 3)], question: vote(2, 1), for: vote(3, 1), asked: three) == nil)
+    #expect(stands([(vote(2, 1), 3)], request: vote(2, 1), for: vote(3, 1), asked: three) == nil)
     // Consent to an earlier request, from a learner, or to somebody else.
     #expect(stands([(vote(2, 1), 3)], for: vote(3, 1), asked: three) == .candidacies)
     #expect(stands([(vote(2, 1), 4)], for: vote(2, 1), asked: three) == .candidacies)
@@ -105,7 +105,7 @@ struct ConductCheckerTests {
     func finds(_ request: VoteRequest, hasContact: Bool?, after: Vote) -> Property? {
       finding {
         try QuorumContact().stepped(
-          1, .voteRequested(request, from: Sender(node: 2, cluster: nil), Ticket(1)),
+          1, .voteRequested(request, from: Sender(node: 2, cluster: nil), RequestID(1)),
           from: .init(vote: leader, last: nil, hasContact: hasContact),
           to: .init(vote: after, last: nil, hasContact: nil))
       }

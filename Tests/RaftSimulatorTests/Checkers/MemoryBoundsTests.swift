@@ -15,7 +15,7 @@ struct MemoryBoundsTests {
   }
 
   private static let around = MemoryBounds.Usage(
-    entryCount: 5, questionCount: 6, writeCount: 2, readCount: 12)
+    entryCount: 5, requestCount: 6, writeCount: 2, readCount: 12)
 
   private static let full = {
     var load = EngineLoad()

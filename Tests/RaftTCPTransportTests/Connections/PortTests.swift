@@ -146,8 +146,8 @@ struct PortTests {
   func neverReads() async throws {
     try await Self.besideCluster { server, loop in
       let peer = try await RawPeer(speakingFramesTo: server.port, on: loop)
-      let question = RawFrame.bytes(.snapshotProgress(0))
-      let many = Array(repeatElement(question, count: 2000).joined())
+      let request = RawFrame.bytes(.snapshotProgress(0))
+      let many = Array(repeatElement(request, count: 2000).joined())
       // The network holds some of the responses, and the port a mebibyte.
       while (try? await peer.connection.write(many)) != nil {}
       await server.lines.next(with: "node 1 at 127.0.0.1:")

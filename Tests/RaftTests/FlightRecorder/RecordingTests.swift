@@ -15,7 +15,7 @@ struct RecordingTests {
     let membership = try Membership(
       voters: [Member(id: 1, address: "a")],
       terms: Membership.Terms(cluster: nil, leadershipRule: .manyPerTerm, largestPromise: 1))
-    recorded.step(.bootstrapRequested(membership, timestamp: .epoch, Ticket(4)), at: 2)
+    recorded.step(.bootstrapRequested(membership, timestamp: .epoch, RequestID(4)), at: 2)
     let recording = try FlightRecording(recorded.bytes)
     #expect(recording.header.node == 1)
     #expect(recording.header.incarnation == Incarnation(0xAB))
@@ -47,7 +47,7 @@ struct RecordingTests {
             EntryRun(
               leader: vote.leader, first: 42, count: 3, byteCount: 99, kind: .command,
               timestamp: .epoch)
-          ], from: Sender(node: 2, cluster: nil), Ticket(1)),
+          ], from: Sender(node: 2, cluster: nil), RequestID(1)),
         """
         appendReceived(from n2, T3-N2*, after 41 of term 3, 3 entries of 99 bytes, committed 41)
         """
@@ -55,7 +55,7 @@ struct RecordingTests {
       (
         .voteRequested(
           VoteRequest(vote: vote.uncommitted, lastLogID: logID, transferredFrom: vote),
-          from: Sender(node: 2, cluster: nil), Ticket(1)),
+          from: Sender(node: 2, cluster: nil), RequestID(1)),
         "voteRequested(from n2, T3-N2, log through T3-N2.41, asked to take over in term 3)"
       ),
       (
@@ -81,15 +81,15 @@ struct RecordingTests {
         "snapshotAnswered(from n2, holds T3-N2*, through 41, session 7 message 9)"
       ),
       (
-        .transferRequested(TransferRequest(from: vote, to: 1, lastLogID: logID), Ticket(1)),
+        .transferRequested(TransferRequest(from: vote, to: 1, lastLogID: logID), RequestID(1)),
         "transferRequested(from n2, T3-N2* asks n1 to take over, log through 41 of term 3)"
       ),
       (
-        .transferWanted(to: 3, within: 500, Ticket(8)),
+        .transferWanted(to: 3, within: 500, RequestID(8)),
         "transferWanted(to n3 within 500 ns, request 8)"
       ),
       (
-        .transferWanted(to: nil, within: nil, Ticket(8)),
+        .transferWanted(to: nil, within: nil, RequestID(8)),
         "transferWanted(to the best voter, request 8)"
       ),
       (
@@ -126,7 +126,7 @@ struct RecordingTests {
         .appendSent(through: 41, byteCount: 96, sent),
         "appendSent(n2, through 41, 96 bytes, session 7 message 9)"
       ),
-      (.reversionAllowed(2, Ticket(4)), "reversionAllowed(n2, request 4)"),
+      (.reversionAllowed(2, RequestID(4)), "reversionAllowed(n2, request 4)"),
       (.applied(through: logID), "applied(T3-N2.41)"),
       (.connectionEnded(with: 2), "connectionEnded(with n2)"),
       (.shortageChanged(isShort: true), "shortageChanged(nearly full)"),
@@ -260,7 +260,7 @@ struct RecordingTests {
     }
     let members = (1...3).map { Member(id: NodeID(UInt64($0)), address: "") }
     recorded.step(
-      .bootstrapRequested(try Membership(voters: members), timestamp: .epoch, Ticket(1)))
+      .bootstrapRequested(try Membership(voters: members), timestamp: .epoch, RequestID(1)))
     #expect(try commands().words == ["save vote", "store entries", "note"])
     recorded.step(
       .flushed(

@@ -42,11 +42,11 @@ struct FollowerReadTests {
   @available(macOS 26, *)
   @Test("Reads that wait at one node share a request, but not one that was sent before")
   func sharing() async throws {
-    let questions = Guarded(0)
+    let requests = Guarded(0)
     let gate = Gate()
     let slowly: @Sendable (any Transport) -> any Transport = { base in
       WatchedReads(base: base) { (ask) async throws(TransportError) in
-        questions.withLock { $0 += 1 }
+        requests.withLock { $0 += 1 }
         // The response is ready, but delayed.
         let response = try await ask()
         await gate.pass()
@@ -74,7 +74,7 @@ struct FollowerReadTests {
       #expect(try await first.value.get() == [[1]])
       cluster.disk(of: follower.id).release()
       for read in later { #expect(try await read.value == [[1], [2]]) }
-      #expect(questions.withLock { $0 } == 2)
+      #expect(requests.withLock { $0 } == 2)
     }
   }
 

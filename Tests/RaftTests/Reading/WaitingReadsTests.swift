@@ -69,7 +69,7 @@ struct WaitingReadsTests {
       reads.path.responded(to: Instant(nanoseconds: -20_000_000), at: Instant(nanoseconds: 0))
       #expect(ask(at: 1) == nil && reads.deadline == Instant(nanoseconds: 2_000_000))
       #expect(ask(at: 2) == 2 && reads.deadline == read.deadline)
-      #expect(reads.takeQuestion(2)?.reads.count == 2 && reads.takeAll().count == 1)
+      #expect(reads.takeBatch(2)?.reads.count == 2 && reads.takeAll().count == 1)
     }
   }
 
@@ -77,7 +77,7 @@ struct WaitingReadsTests {
   func pauses() async throws {
     await Self.withRead(until: 100) { read in
       var reads = WaitingReads()
-      func ask(_ leadership: LeaderID, at now: Int64) -> WaitingReads.Question? {
+      func ask(_ leadership: LeaderID, at now: Int64) -> WaitingReads.ReadIndexBatch? {
         _ = reads.takeExpired(at: Instant(nanoseconds: now), lookingAgain: nil)
         return reads.ask(leadership, at: Instant(nanoseconds: now))
       }
@@ -87,7 +87,7 @@ struct WaitingReadsTests {
         return
       }
       #expect(ask(Self.leadership, at: 2) == nil)
-      #expect(reads.takeQuestion(first.number)?.reads.count == 1)
+      #expect(reads.takeBatch(first.number)?.reads.count == 1)
       reads.repeatLater(first, after: Instant(nanoseconds: 5), unconfirmed: nil)
       #expect(reads.deadline == Instant(nanoseconds: 5))
       #expect(ask(Self.leadership, at: 4) == nil)
@@ -96,7 +96,7 @@ struct WaitingReadsTests {
       // late.
       let next = ask(LeaderID(term: 3, node: 1), at: 6)
       #expect(next?.reads.count == 1)
-      #expect(reads.takeQuestion(first.number + 1) == nil)
+      #expect(reads.takeBatch(first.number + 1) == nil)
       #expect(reads.takeAll().count == 1)
       #expect(reads.isEmpty)
     }

@@ -61,7 +61,7 @@ struct ServerGroup: Sendable {
 
   /// The address of the server that leads; waits until there is one.
   func leader() async throws(Failure) -> SocketAddress {
-    let (path, body) = self.system.leaderQuestion
+    let (path, body) = self.system.leaderRequest
     return try await self.find("a leader") {
       for location in self.locations {
         guard let response = await self.ask(location.api, path, body) else { continue }
@@ -73,7 +73,7 @@ struct ServerGroup: Sendable {
 
   /// The version of etcd, and how many writes its leader has applied.
   func etcdStatus() async throws(Failure) -> (version: String, revision: Int) {
-    let (path, body) = self.system.leaderQuestion
+    let (path, body) = self.system.leaderRequest
     return try await self.find("the leader's status") {
       for location in self.locations {
         guard let response = await self.ask(location.api, path, body),
@@ -93,7 +93,7 @@ struct ServerGroup: Sendable {
     let leader = try await self.leader()
     guard self.system == .followers, self.locations.count > 1 else { return [leader] }
     let followers = self.locations.filter { $0.api != leader }
-    let (path, body) = ServerSystem.raftKV.leaderQuestion
+    let (path, body) = ServerSystem.raftKV.leaderRequest
     for location in followers {
       try await self.find("a forwarded write") {
         await self.ask(location.api, path, body)?.starts(with: self.system.success) == true

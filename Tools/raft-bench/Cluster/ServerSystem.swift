@@ -88,7 +88,7 @@ enum ServerSystem: String, CaseIterable, Sendable {
   }
 
   /// What a server is asked to learn whether it leads: a path and a body.
-  var leaderQuestion: (path: String, body: String) {
+  var leaderRequest: (path: String, body: String) {
     switch self {
     case .raftKV, .encrypted, .sessions: ("/write", #"{"Set":{"key":"first","value":""}}"#)
     case .followers: ("/linearizable_read", #""first""#)

@@ -39,13 +39,13 @@ extension EngineCluster {
       self.post(index, .applied(through: logID))
     case .buildSnapshot:
       try self.buildSnapshot(index)
-    case .receiveSnapshot(let meta, let ticket):
-      self.post(index, .snapshotReceived(meta, ticket))
+    case .receiveSnapshot(let meta, let requestID):
+      self.post(index, .snapshotReceived(meta, requestID))
     case .installSnapshot(let meta):
       self.snapshots[index] = meta
       self.post(index, .snapshotInstalled(through: meta.lastLogID))
-    case .respond(let ticket, let response):
-      try self.respond(ticket, response, of: index)
+    case .respond(let requestID, let response):
+      try self.respond(requestID, response, of: index)
     case .noteCommitted, .truncate, .abandonWrites:
       // Nothing is stored here, and nobody waits.
       break
@@ -72,11 +72,11 @@ extension EngineCluster {
 
   /// Asks a peer something that is lost if the peer cannot be reached.
   private mutating func ask(
-    _ peer: NodeID, of index: Int, _ question: Question, _ input: (Sender, Ticket) -> Input
+    _ peer: NodeID, of index: Int, _ request: PendingRequest, _ input: (Sender, RequestID) -> Input
   ) {
     guard !self.isCut(index, self.index(of: peer)) else { return }
-    let ticket = self.ticket(question)
-    self.post(self.index(of: peer), input(self.sender(index), ticket))
+    let requestID = self.nextRequestID(request)
+    self.post(self.index(of: peer), input(self.sender(index), requestID))
   }
 
   // MARK: Appends
@@ -115,8 +115,9 @@ extension EngineCluster {
       self.post(index, .peerFailed(.unreachable, sent))
       return
     }
-    let ticket = self.ticket(.append(leader: index, sent))
-    self.post(self.index(of: peer), .appendReceived(header, runs, from: self.sender(index), ticket))
+    let requestID = self.nextRequestID(.append(leader: index, sent))
+    self.post(
+      self.index(of: peer), .appendReceived(header, runs, from: self.sender(index), requestID))
   }
 
   private mutating func purge(_ position: Int, through index: LogIndex) {
@@ -157,13 +158,13 @@ extension EngineCluster {
   // MARK: Responses
 
   private mutating func respond(
-    _ ticket: Ticket, _ response: Response, of index: Int
+    _ requestID: RequestID, _ response: Response, of index: Int
   ) throws(BenchFailure) {
-    guard let question = self.questions.removeValue(forKey: ticket.number) else {
-      throw BenchFailure("node \(index + 1) responds to \(ticket) twice: \(response)")
+    guard let request = self.requests.removeValue(forKey: requestID.number) else {
+      throw BenchFailure("node \(index + 1) responds to \(requestID) twice: \(response)")
     }
     let (id, incarnation) = (self.nodes[index][0].id, self.nodes[index][0].incarnation)
-    switch (question, response) {
+    switch (request, response) {
     case (.scenario, _):
       self.responses.append(response)
     case (.append(let leader, let sent), .append(let outcome)):
@@ -180,7 +181,7 @@ extension EngineCluster {
     case (.snapshot(let leader, let meta, let sent), .snapshot(let vote)):
       self.post(leader, .snapshotResponded(vote, through: meta.lastLogID, sent, by: incarnation))
     default:
-      throw BenchFailure("node \(index + 1) responds to \(question) with \(response)")
+      throw BenchFailure("node \(index + 1) responds to \(request) with \(response)")
     }
   }
 }

@@ -19,7 +19,7 @@ struct EngineCluster {
   }
 
   /// Who asked a node what.
-  enum Question {
+  enum PendingRequest {
     case append(leader: Int, SentRequest)
     case vote(candidate: Int, under: Vote)
     case preVote(candidate: Int, under: Vote)
@@ -40,8 +40,8 @@ struct EngineCluster {
   var purged: [LogIndex?]
   /// Each node's newest snapshot.
   var snapshots: [SnapshotMeta?]
-  var tickets: UInt64 = 0
-  var questions: [UInt64: Question] = [:]
+  var requestIDs: UInt64 = 0
+  var requests: [UInt64: PendingRequest] = [:]
   /// Nodes that nothing reaches and nothing leaves.
   var unreachable: Set<Int> = []
   /// The responses to the scenario's own requests.
@@ -87,8 +87,8 @@ struct EngineCluster {
     } catch {
       throw BenchFailure("no membership of \(voters) voters: \(error)")
     }
-    let ticket = self.ask()
-    try self.tell(0, .bootstrapRequested(membership, timestamp: .epoch, ticket))
+    let requestID = self.ask()
+    try self.tell(0, .bootstrapRequested(membership, timestamp: .epoch, requestID))
     try self.tell(0, .electionRequested)
     // Members are named and the longest promise is agreed on along with heartbeats.
     for _ in 0..<5 { try self.beat() }
@@ -128,12 +128,12 @@ struct EngineCluster {
   // MARK: Telling
 
   /// A request that the scenario makes.
-  mutating func ask() -> Ticket { self.ticket(.scenario) }
+  mutating func ask() -> RequestID { self.nextRequestID(.scenario) }
 
-  mutating func ticket(_ question: Question) -> Ticket {
-    self.tickets += 1
-    self.questions[self.tickets] = question
-    return Ticket(self.tickets)
+  mutating func nextRequestID(_ request: PendingRequest) -> RequestID {
+    self.requestIDs += 1
+    self.requests[self.requestIDs] = request
+    return RequestID(self.requestIDs)
   }
 
   /// Delivers an input to a node, and carries out all that results from it.

@@ -66,9 +66,9 @@ struct EngineRun {
     try cluster.tick()
     let timeout: Int64 = 300_000_000
     for age in [nil, 50_000_000] as [Int64?] {
-      let ticket = cluster.ask()
+      let requestID = cluster.ask()
       try cluster.tell(
-        leader, .readRequested(ReadWish(ageMax: age, isAsking: true, timeout: timeout), ticket))
+        leader, .readRequested(ReadWish(ageMax: age, isAsking: true, timeout: timeout), requestID))
     }
   }
 
@@ -92,20 +92,20 @@ struct EngineRun {
   ) throws(BenchFailure) {
     let ids = cluster.nodes.map { $0[0].id }
     let last = round % 2 == 0 ? ids[self.members] : ids[self.members - 1]
-    let ticket = cluster.ask()
+    let requestID = cluster.ask()
     try cluster.tell(
       leader,
       .membershipChangeRequested(
         .replaceVoters(ids.prefix(self.members - 1) + [last]), retainingRemoved: true,
-        timestamp: .epoch, ticket))
+        timestamp: .epoch, requestID))
     try cluster.beat()
   }
 
   private func transfer(_ leader: Int, _ cluster: inout EngineCluster) throws(BenchFailure) {
     let next = (leader + 1) % self.members
-    let ticket = cluster.ask()
+    let requestID = cluster.ask()
     try cluster.tell(
-      leader, .transferWanted(to: cluster.engine(next).id, within: nil, ticket))
+      leader, .transferWanted(to: cluster.engine(next).id, within: nil, requestID))
     guard cluster.leader == next else {
       throw BenchFailure("node \(next + 1) did not take over: \(cluster.engine(next))")
     }

@@ -24,13 +24,13 @@ struct NumberedReadings: Equatable, Sendable {
   }
 
   /// How many rows the response to the query must have.
-  func rows(for question: SeriesQuestion) -> Int {
-    let all = (self.count - question.device + Self.devices - 1) / Self.devices
-    let moments = [question.times.lowerBound, question.times.upperBound].map { time in
+  func rows(for request: MeasuredQuery) -> Int {
+    let all = (self.count - request.device + Self.devices - 1) / Self.devices
+    let moments = [request.times.lowerBound, request.times.upperBound].map { time in
       min(all, Int((time - Self.start) / 1000))
     }
     let readings = moments[1] - moments[0]
-    return switch question.kind {
+    return switch request.kind {
     case .readings: readings
     case .hourlyMeans: (readings + 3599) / 3600
     case .count: 1

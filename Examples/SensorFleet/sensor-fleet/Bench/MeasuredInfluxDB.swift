@@ -83,16 +83,16 @@ final class MeasuredInfluxDB: MeasuredStore {
     return nil
   }
 
-  func request(for question: SeriesQuestion) -> HTTPRequest {
+  func request(for request: MeasuredQuery) -> HTTPRequest {
     let (values, groups) =
-      switch question.kind {
+      switch request.kind {
       case .readings: ("temperature, battery", "")
       case .hourlyMeans: ("mean(temperature)", " group by time(1h)")
       case .count: ("count(temperature)", "")
       }
     let words =
-      "select \(values) from \"device-\(question.device)\" where time >= \(question.times.lowerBound)ms "
-      + "and time < \(question.times.upperBound)ms\(groups)"
+      "select \(values) from \"device-\(request.device)\" where time >= \(request.times.lowerBound)ms "
+      + "and time < \(request.times.upperBound)ms\(groups)"
     return HTTPRequest(.get, "/query?db=\(Self.database)&epoch=ms&q=\(words.percentEncoded)")
   }
 

@@ -7,7 +7,7 @@ import RaftPlatform
 import RaftServing
 
 /// A query about one device, which each system translates into its own language.
-struct SeriesQuestion: Equatable, Sendable {
+struct MeasuredQuery: Equatable, Sendable {
   /// What the response contains.
   enum Kind: Equatable, Sendable {
     /// All readings, with all values.
@@ -74,7 +74,7 @@ protocol MeasuredStore: Sendable {
   /// - Throws: ``Failure`` if the lines are wrong.
   func unacknowledged(_ response: HTTPResponse) throws(Failure) -> [Int]?
   /// The HTTP request for the query.
-  func request(for question: SeriesQuestion) -> HTTPRequest
+  func request(for request: MeasuredQuery) -> HTTPRequest
   /// The rows of a response, each with its time and a value.
   func rows(of response: JSONNode) throws(JSONError) -> JSONElements
 }
@@ -119,11 +119,11 @@ struct MeasuredFleet: MeasuredStore {
     return missing
   }
 
-  func request(for question: SeriesQuestion) -> HTTPRequest {
+  func request(for request: MeasuredQuery) -> HTTPRequest {
     var target =
-      "/query?device=device-\(question.device)&from=\(question.times.lowerBound)"
-      + "&to=\(question.times.upperBound)&time-unit=ms"
-    switch question.kind {
+      "/query?device=device-\(request.device)&from=\(request.times.lowerBound)"
+      + "&to=\(request.times.upperBound)&time-unit=ms"
+    switch request.kind {
     case .readings: break
     case .hourlyMeans: target += "&value=temperature&aggregate=mean&every=3600000"
     case .count: target += "&value=temperature&aggregate=count"

@@ -35,8 +35,8 @@ struct StoreMeasurement: Sendable {
     try await self.load.prepare(self.store)
     try await self.fill(&figures)
     try await self.startAgain(&figures)
-    figures.hour = try await self.median(of: 21, self.hourQuestion)
-    figures.everything = try await self.median(of: 7) { self.question(.hourlyMeans, $0) }
+    figures.hour = try await self.median(of: 21, self.hourRequest)
+    figures.everything = try await self.median(of: 7) { self.request(.hourlyMeans, $0) }
     figures.counted = try await self.countAll()
     let memory = self.store.processes.map(ProcessUse.peakMemory)
     figures.memory = zip(figures.memory, memory).map { max($0, $1) }
@@ -70,8 +70,8 @@ struct StoreMeasurement: Sendable {
     try await self.store.stop()
     let start = ContinuousClock.now
     try await self.store.restart()
-    let question = self.hourQuestion(0)
-    while (try? self.rows(of: await self.response(to: question, 0), question))?.isEmpty != false {
+    let request = self.hourRequest(0)
+    while (try? self.rows(of: await self.response(to: request, 0), request))?.isEmpty != false {
       if Task.isCancelled { throw Failure(.interrupted, "interrupted") }
       guard start.duration(to: .now) < Self.startTimeout else {
         throw Failure(.failed, "\(self.store.name) serves no query after its restart")
@@ -84,36 +84,36 @@ struct StoreMeasurement: Sendable {
   // MARK: Queries
 
   /// A query about the whole time, for one device after the other.
-  private func question(_ kind: SeriesQuestion.Kind, _ turn: Int) -> SeriesQuestion {
-    SeriesQuestion(
+  private func request(_ kind: MeasuredQuery.Kind, _ turn: Int) -> MeasuredQuery {
+    MeasuredQuery(
       kind: kind, device: turn * 37 % NumberedReadings.devices,
       times: NumberedReadings.start..<self.load.readings.end)
   }
 
   /// A query about a full hour, if there is one; a different hour and device each time.
-  private func hourQuestion(_ turn: Int) -> SeriesQuestion {
-    var question = self.question(.readings, turn)
+  private func hourRequest(_ turn: Int) -> MeasuredQuery {
+    var request = self.request(.readings, turn)
     let hours = max(1, (self.load.readings.end - NumberedReadings.start) / Self.hour)
     let start = NumberedReadings.start + Int64(turn) * 101 % hours * Self.hour
-    question.times = start..<start + Self.hour
-    return question
+    request.times = start..<start + Self.hour
+    return request
   }
 
   /// The median time of several queries.
   private func median(
-    of count: Int, _ question: (Int) -> SeriesQuestion
+    of count: Int, _ request: (Int) -> MeasuredQuery
   ) async throws(Failure) -> Duration {
     var times: [Duration] = []
     for turn in 0..<count {
-      let question = question(turn)
+      let request = request(turn)
       let start = ContinuousClock.now
-      let response = await self.response(to: question, turn)
+      let response = await self.response(to: request, turn)
       times.append(start.duration(to: .now))
-      let rows = try self.rows(of: response, question)
-      let wanted = self.load.readings.rows(for: question)
+      let rows = try self.rows(of: response, request)
+      let wanted = self.load.readings.rows(for: request)
       guard rows.count == wanted else {
         throw Failure(
-          .failed, "\(self.store.name) responds with \(rows.count) of \(wanted) rows: \(question)")
+          .failed, "\(self.store.name) responds with \(rows.count) of \(wanted) rows: \(request)")
       }
     }
     return times.sorted()[count / 2]
@@ -123,28 +123,28 @@ struct StoreMeasurement: Sendable {
   private func countAll() async throws(Failure) -> Int {
     var sum = 0
     for device in 0..<NumberedReadings.devices {
-      let question = SeriesQuestion(
+      let request = MeasuredQuery(
         kind: .count, device: device, times: NumberedReadings.start..<self.load.readings.end)
-      sum += Int(try self.rows(of: await self.response(to: question, device), question).first ?? 0)
+      sum += Int(try self.rows(of: await self.response(to: request, device), request).first ?? 0)
     }
     return sum
   }
 
   /// A server's response; `nil` if there is none.
-  private func response(to question: SeriesQuestion, _ turn: Int) async -> [UInt8]? {
+  private func response(to request: MeasuredQuery, _ turn: Int) async -> [UInt8]? {
     let addresses = self.store.addresses
     let response = try? await self.load.http.send(
-      self.store.request(for: question), to: addresses[turn % addresses.count],
+      self.store.request(for: request), to: addresses[turn % addresses.count],
       within: Self.queryTimeout)
     return response?.status == .ok ? response?.body : nil
   }
 
   /// The numbers in the rows of a response.
   private func rows(
-    of response: [UInt8]?, _ question: SeriesQuestion
+    of response: [UInt8]?, _ request: MeasuredQuery
   ) throws(Failure) -> [Double] {
     guard let response else {
-      throw Failure(.failed, "\(self.store.name) did not respond: \(question)")
+      throw Failure(.failed, "\(self.store.name) did not respond: \(request)")
     }
     do throws(JSONError) {
       var numbers: [Double] = []
@@ -153,7 +153,7 @@ struct StoreMeasurement: Sendable {
       }
       return numbers
     } catch {
-      throw Failure(.failed, "\(self.store.name) responded to \(question) with \(error)")
+      throw Failure(.failed, "\(self.store.name) responded to \(request) with \(error)")
     }
   }
 }

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftCodec
 
 /// A message to a peer, with the closure that takes the response.
-struct Question {
+struct PendingRequest {
   /// The message.
   enum Content {
     case append(AppendRequest)
