@@ -261,7 +261,7 @@ extension Decoder {
 
   private static var recording: [UInt8] {
     guard var engine = try? RecordedEngine(capacity: 4) else { fatalError("no memory") }
-    for moment in 1...6 { engine.step(.elapsed, at: Int64(moment)) }
+    for time in 1...6 { engine.step(.elapsed, at: Int64(time)) }
     return engine.bytes
   }
 

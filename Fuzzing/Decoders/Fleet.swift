@@ -30,7 +30,7 @@ extension Decoder {
         "fleet-lines", [readings], write: { Array(FleetClient.lines($0).utf8) },
         read: {
           Self.accepted(
-            LineProtocol.parse(String(decoding: $0, as: UTF8.self), now: now, options.moments))
+            LineProtocol.parse(String(decoding: $0, as: UTF8.self), now: now, options.times))
         }),
       Decoder(
         "fleet-json", [readings], write: Self.json,
@@ -148,7 +148,7 @@ extension Decoder {
   /// Small numbers are times, too.
   private static let options = {
     var options = ReadingOptions()
-    options.moments.unit = .ms
+    options.times.unit = .ms
     return options
   }()
 
@@ -237,7 +237,7 @@ extension Decoder {
         Array(Date(timeIntervalSince1970: (Double($0) + 0.5) / 1000).formatted(style).utf8)
       },
       read: { bytes in
-        let time = try MomentReader().milliseconds(
+        let time = try TimestampReader().milliseconds(
           String(decoding: bytes, as: UTF8.self), of: "time")
         // Years have four digits.
         guard (0..<253_402_300_800_000).contains(time) else { throw Rejected() }

@@ -17,9 +17,9 @@ struct DateLine {
 
   /// The date in HTTP's format (RFC 9110 §5.6.7).
   static func text(_ second: time_t) -> String {
-    var moment = second
+    var time = second
     var parts = tm()
-    gmtime_r(&moment, &parts)
+    gmtime_r(&time, &parts)
     let days = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
     let months = [
       "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",

@@ -142,7 +142,7 @@ extension ServerConnection {
     self.phase = .idle
     guard outcome == .takenAndFull else { return }
     self.phase = .flushing
-    self.load.waitsSince = self.core.nextMoment()
+    self.load.waitsSince = self.core.nextTime()
     self.holdUnread()
   }
 

@@ -71,7 +71,7 @@ final class ServerConnection: ConnectionHandler {
 
   func start() {
     self.connection.handler = self
-    self.load.waitsSince = self.core.nextMoment()
+    self.load.waitsSince = self.core.nextTime()
     self.connection.timeouts = ConnectionTimeouts(write: self.core.configuration.writeTimeout)
     if !self.core.configuration.isForPeers { self.connection.writeLimit = Self.unsentBytesMax }
     // Only this object keeps the deadline. A weak reference would slow down each retain and
@@ -140,7 +140,7 @@ final class ServerConnection: ConnectionHandler {
   func waitForBytes() {
     if self.parser.isBetweenRequests {
       self.phase = .idle
-      self.load.waitsSince = self.core.nextMoment()
+      self.load.waitsSince = self.core.nextTime()
       if self.core.isDraining || self.hasClientEnded { return self.closeIdle() }
       self.deadline?.move(to: self.core.configuration.idleTimeout)
       self.isRequestTimed = false

@@ -17,7 +17,7 @@ final class ServerCore {
   private(set) var isFull = false
   /// How many connections are expected for which others have given way.
   var expected = 0
-  private var moments = 0
+  private var times = 0
   private var waiters: [CheckedContinuation<Void, Never>] = []
   private var drainTimer: TimerID?
 
@@ -34,9 +34,9 @@ final class ServerCore {
   func date() -> [UInt8] { self.dateLine.now() }
 
   /// A number that is greater than all earlier ones.
-  func nextMoment() -> Int {
-    self.moments += 1
-    return self.moments
+  func nextTime() -> Int {
+    self.times += 1
+    return self.times
   }
 
   /// Stores the listener; the first connections may have arrived before.

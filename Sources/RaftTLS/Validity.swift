@@ -21,9 +21,9 @@ struct Validity {
     return now < self.start ? "is not valid before \(Self.text(self.start))" : nil
   }
 
-  private static func seconds(_ moment: UnsafePointer<ASN1_TIME>?) -> Int {
+  private static func seconds(_ time: UnsafePointer<ASN1_TIME>?) -> Int {
     var parts = tm()
-    return ASN1_TIME_to_tm(moment, &parts) == 1 ? timegm(&parts) : 0
+    return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0
   }
 
   private static func text(_ seconds: Int) -> String {

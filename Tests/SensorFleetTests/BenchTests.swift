@@ -19,12 +19,12 @@ struct NumberedReadingsTests {
   func parsers() {
     let numbers = Array(0..<2000) + Array(999_999_800..<1_000_000_000)
     let text = NumberedReadings.lines(numbers)
-    var moments = MomentReader()
-    moments.unit = .ms
+    var times = TimestampReader()
+    times.unit = .ms
     let now = WallClock.now
-    let quick = FastLineParser.parse(text, now: now, moments)
+    let quick = FastLineParser.parse(text, now: now, times)
     let careful = ReadingBatch(
-      LineProtocol.parse(String(decoding: text, as: UTF8.self), now: now, moments))
+      LineProtocol.parse(String(decoding: text, as: UTF8.self), now: now, times))
     for batch in [quick, careful] {
       #expect(batch.rejected.isEmpty && batch.leftOut.isEmpty)
       #expect(batch.rows.count == numbers.count)

@@ -74,7 +74,7 @@ struct ExportTableTests {
       for reading in readings {
         for value in reading.values {
           text += ExportTable.row(
-            time: MomentText.of(reading.time, fraction: .always), device: reading.device,
+            time: TimestampText.of(reading.time, fraction: .always), device: reading.device,
             name: value.name, value.value)
         }
       }
@@ -91,7 +91,7 @@ struct ExportTableTests {
 
   @Test("Have one number in a row, and quotes only where a cell needs them")
   func form() {
-    let time = MomentText.of(1_795_246_200_000, fraction: .always)
+    let time = TimestampText.of(1_795_246_200_000, fraction: .always)
     let row = ExportTable.row(time: time, device: "a,\"b\"", name: "t", 21)
     #expect(
       ExportTable.headRow + row == """

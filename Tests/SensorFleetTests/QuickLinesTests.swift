@@ -46,11 +46,11 @@ struct QuickLinesTests {
     arguments: 1...300 as ClosedRange<UInt64>)
   func sameMeaning(seed: UInt64) {
     var random = SeededGenerator(seed: seed)
-    var moments = MomentReader()
-    moments.unit = [nil, nil, .s, .ms, .us, .ns].randomElement(using: &random)!
+    var times = TimestampReader()
+    times.unit = [nil, nil, .s, .ms, .us, .ns].randomElement(using: &random)!
     let text = Self.text(&random)
-    let careful = ReadingBatch(LineProtocol.parse(text, now: Self.now, moments))
-    let quick = FastLineParser.parse(Array(text.utf8), now: Self.now, moments)
+    let careful = ReadingBatch(LineProtocol.parse(text, now: Self.now, times))
+    let quick = FastLineParser.parse(Array(text.utf8), now: Self.now, times)
     #expect(quick.rejected == careful.rejected)
     #expect(quick.leftOut == careful.leftOut)
     #expect(quick.rows.map(\.row) == careful.rows.map(\.row))

@@ -162,7 +162,7 @@ private struct Disguise {
   private static let spellings = 9
 
   private static func cells(of time: Int64, _ spelling: Int) -> [String] {
-    let text = MomentText.of(time)
+    let text = TimestampText.of(time)
     let (date, clock) = (text.prefix(10), text.dropFirst(11).prefix(8))
     let parts = date.split(separator: "-")
     switch spelling {
@@ -172,7 +172,7 @@ private struct Disguise {
     case 3: return ["\(time / 1000)"]
     case 4: return ["\(time)"]
     case 5: return ["\(time)000000"]
-    case 6: return ["\(MomentText.of(time + 3_600_000).dropLast())+01:00"]
+    case 6: return ["\(TimestampText.of(time + 3_600_000).dropLast())+01:00"]
     case 7: return [parts.joined() + "T" + clock.split(separator: ":").joined() + "Z"]
     default: return [text]
     }

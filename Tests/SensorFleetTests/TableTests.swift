@@ -46,10 +46,10 @@ struct TableTests {
   }
 
   /// 2026-11-21T07:30:00Z.
-  private static let moment: Int64 = 1_795_246_200_000
+  private static let time: Int64 = 1_795_246_200_000
   private static let clean = [
-    Reading("oven", at: moment, ["heat": 180.5, "door": 1]),
-    Reading("oven", at: moment + 60_000, ["heat": 181]),
+    Reading("oven", at: time, ["heat": 180.5, "door": 1]),
+    Reading("oven", at: time + 60_000, ["heat": 181]),
   ]
 
   @Test(
@@ -95,9 +95,9 @@ struct TableTests {
       outcome
         == Outcome(
           readings: [
-            Reading("oven", at: Self.moment, ["heat": 180.5]),
-            Reading("oven", at: Self.moment, ["door": 1]),
-            Reading("oven", at: Self.moment + 60_000, ["heat": 181]),
+            Reading("oven", at: Self.time, ["heat": 180.5]),
+            Reading("oven", at: Self.time, ["door": 1]),
+            Reading("oven", at: Self.time + 60_000, ["heat": 181]),
           ],
           leftOut: [
             "3 columns: result, table, _measurement", "2 rows above the head",
@@ -119,8 +119,8 @@ struct TableTests {
     let outcome = try Self.read(text)
     #expect(
       outcome.readings == [
-        Reading("a", at: Self.moment, ["t": 1]),
-        Reading("a", at: Self.moment + 60_000, ["h": 3, "t": 2]),
+        Reading("a", at: Self.time, ["t": 1]),
+        Reading("a", at: Self.time + 60_000, ["h": 3, "t": 2]),
       ])
     #expect(
       outcome.rejected == [
@@ -165,8 +165,8 @@ struct TableTests {
     let outcome = try Self.read(text)
     #expect(
       outcome.readings == [
-        Reading("a", at: Self.moment, ["power": 5]),
-        Reading("a", at: Self.moment + 60_000, ["power": 6]),
+        Reading("a", at: Self.time, ["power": 5]),
+        Reading("a", at: Self.time + 60_000, ["power": 6]),
       ])
     #expect(
       outcome.leftOut == [
@@ -195,7 +195,7 @@ struct TableTests {
       a,2026-11-21 07:33,9007199254740993,
       """
     let outcome = try Self.read(text)
-    #expect(outcome.readings == [Reading("a", at: Self.moment, ["state": 1])])
+    #expect(outcome.readings == [Reading("a", at: Self.time, ["state": 1])])
     #expect(
       outcome.rejected == [
         "row 3, state: 'about 7' is no number; the option skip leaves a column out",
@@ -208,7 +208,7 @@ struct TableTests {
     let text = "device,time,field,value\na,2026-11-21 07:30,0.5,7\n"
     #expect(
       try Self.read(text).readings == [
-        Reading("a", at: Self.moment, ["field": 0.5, "value": 7])
+        Reading("a", at: Self.time, ["field": 0.5, "value": 7])
       ])
   }
 
@@ -218,8 +218,8 @@ struct TableTests {
     let options = ["time-unit": "excel", "time-zone": "-01:00"]
     #expect(
       try Self.read(text, options).readings == [
-        Reading("a", at: Self.moment + 3_600_000, ["t": 1]),
-        Reading("a", at: Self.moment + 3_600_000, ["t": 2]),
+        Reading("a", at: Self.time + 3_600_000, ["t": 1]),
+        Reading("a", at: Self.time + 3_600_000, ["t": 2]),
       ])
     #expect(try Self.read(text).rejected.allSatisfy { $0.contains("time-unit says it") })
   }
@@ -228,8 +228,8 @@ struct TableTests {
   func json() throws {
     let series = #"{"t":[{"ts":1795246200000,"value":"1"},{"ts":1795246260000,"value":"2"}]}"#
     let expected = [
-      Reading("a", at: Self.moment, ["t": 1]),
-      Reading("a", at: Self.moment + 60_000, ["t": 2]),
+      Reading("a", at: Self.time, ["t": 1]),
+      Reading("a", at: Self.time + 60_000, ["t": 2]),
     ]
     #expect(try Self.read(series, ["device": "a"]).readings == expected)
     let lines = [
@@ -283,12 +283,12 @@ struct TableTests {
       "device": "Boiler 1", "time-column": "when,at", "skip": "t", "time-zone": "+01:00",
     ]
     #expect(
-      try Self.read(text, options).readings == [Reading("Boiler 1", at: Self.moment, ["n": 7])])
+      try Self.read(text, options).readings == [Reading("Boiler 1", at: Self.time, ["n": 7])])
     #expect(
       try Self.read(
         "x,\"a, b\",n\nq,2026-11-21 07:30,7\n", ["device-column": "x", "time-column": "a, b"]
       )
-      .readings == [Reading("q", at: Self.moment, ["n": 7])])
+      .readings == [Reading("q", at: Self.time, ["n": 7])])
     let given = Self.rejection("device,time,t\na,2026-11-21,1\n", ["device": "b"])
     #expect(given.contains("the table has a column for the device"))
   }
@@ -296,7 +296,7 @@ struct TableTests {
   @Test("Text of other encodings is read by its marks or by name, and never by guess")
   func encodings() throws {
     let text = "device,time,t\nK\u{FC}che \u{1F525},2026-11-21 07:30,1\n"
-    let expected = [Reading("K\u{FC}che \u{1F525}", at: Self.moment, ["t": 1])]
+    let expected = [Reading("K\u{FC}che \u{1F525}", at: Self.time, ["t": 1])]
     let units = Array(text.utf16)
     let little = units.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
     let big = units.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xFF)] }
@@ -348,7 +348,7 @@ struct TableTests {
   func brokenEnd() throws {
     let text = "device,time,t\na,2026-11-21 07:30,1\na,2026-11-21 07:31,\"2\n"
     let file = try openReadings(ByteSource(Array(text.utf8), named: "table"), ReadingOptions())
-    #expect(try file.next(100)?.readings == [Reading("a", at: Self.moment, ["t": 1])])
+    #expect(try file.next(100)?.readings == [Reading("a", at: Self.time, ["t": 1])])
     for _ in 0..<2 {
       let failure = #expect(throws: Failure.self) { try file.next(100) }
       #expect(failure?.message == "table, row 3: a quote is not closed")

@@ -7,7 +7,7 @@ package struct FlightHeader: Hashable, Sendable {
   /// The incarnation of the node's data.
   package let incarnation: Incarnation
   /// When the node started, on its own clock.
-  package let startMoment: Instant
+  package let startInstant: Instant
   /// The wall-clock time of the start.
   package let startTime: Timestamp
   /// The node's cluster; `nil` if none was known.
@@ -15,17 +15,17 @@ package struct FlightHeader: Hashable, Sendable {
 
   /// What to add to an instant to get nanoseconds since 1970.
   package var clockOffset: Int64 {
-    Int64(bitPattern: self.startTime.nanoseconds) &- self.startMoment.nanoseconds
+    Int64(bitPattern: self.startTime.nanoseconds) &- self.startInstant.nanoseconds
   }
 
   init(
-    capacity: Int, node: NodeID, incarnation: Incarnation, startMoment: Instant,
+    capacity: Int, node: NodeID, incarnation: Incarnation, startInstant: Instant,
     startTime: Timestamp
   ) {
     self.capacity = capacity
     self.node = node
     self.incarnation = incarnation
-    self.startMoment = startMoment
+    self.startInstant = startInstant
     self.startTime = startTime
   }
 
@@ -43,7 +43,7 @@ package struct FlightHeader: Hashable, Sendable {
       FlightLayout.magic,
       UInt64(FlightLayout.version) | UInt64(FlightLayout.recordBytes) << 32,
       UInt64(self.capacity), self.node.rawValue, self.incarnation.rawValue,
-      UInt64(bitPattern: self.startMoment.nanoseconds), self.startTime.nanoseconds,
+      UInt64(bitPattern: self.startInstant.nanoseconds), self.startTime.nanoseconds,
     ]
     words.append(Self.check(words, FlightLayout.headerSalt))
     return words + [0, 0, 0, 0]
@@ -90,7 +90,7 @@ package struct FlightHeader: Hashable, Sendable {
     self.init(
       capacity: Int(words[Location.capacity]), node: NodeID(words[Location.node]),
       incarnation: Incarnation(words[Location.incarnation]),
-      startMoment: Instant(nanoseconds: Int64(bitPattern: words[Location.startMoment])),
+      startInstant: Instant(nanoseconds: Int64(bitPattern: words[Location.startInstant])),
       startTime: Timestamp(nanoseconds: words[Location.startTime]))
     let cluster = words[Location.cluster..<Location.clusterCheck]
     if words[Location.clusterCheck] == Self.check(cluster, FlightLayout.clusterSalt) {

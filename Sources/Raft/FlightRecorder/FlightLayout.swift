@@ -29,7 +29,7 @@ package enum FlightLayout {
     static let capacity = 2
     static let node = 3
     static let incarnation = 4
-    static let startMoment = 5
+    static let startInstant = 5
     static let startTime = 6
     static let check = 7
     /// Three words that are written when the cluster is known, with a check of their own.
@@ -40,7 +40,7 @@ package enum FlightLayout {
   /// Word offsets in a record: an input, then the state after it.
   enum Record {
     static let sequence = 0
-    static let moment = 1
+    static let time = 1
     /// The kind, and above it the flags.
     static let kind = 2
     /// In the same word, the group is above this bit.

@@ -25,7 +25,7 @@ package struct FlightRecord: Hashable, Sendable {
   /// The record's number among all that were written.
   package let sequence: UInt64
   /// When the step began, on the node's own clock.
-  package let moment: Instant
+  package let time: Instant
   /// The input.
   package let told: FlightFacts
   /// The state after the step; `nil` if the process ended during the step.
@@ -39,7 +39,7 @@ package struct FlightRecord: Hashable, Sendable {
     for word in words[..<Location.toldCheck] { check.add(word) }
     guard words[Location.sequence] > 0, words[Location.toldCheck] == check.sum else { return nil }
     self.sequence = words[Location.sequence]
-    self.moment = Instant(nanoseconds: Int64(bitPattern: words[Location.moment]))
+    self.time = Instant(nanoseconds: Int64(bitPattern: words[Location.time]))
     self.told = FlightFacts(
       head: words[Location.kind], peer: words[Location.peer],
       words: words[Location.facts..<Location.toldCheck])

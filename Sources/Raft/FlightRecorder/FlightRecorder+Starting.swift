@@ -3,7 +3,7 @@ extension FlightRecorder {
   ///
   /// - Throws: ``StorageError`` if the file cannot be used.
   static func start(
-    for core: RaftCore, _ engine: Engine, _ incarnation: Incarnation, at moment: Instant,
+    for core: RaftCore, _ engine: Engine, _ incarnation: Incarnation, at instant: Instant,
     _ time: Timestamp
   ) throws(StorageError) -> FlightRecorder? {
     let capacity = core.configuration.flightRecords
@@ -17,7 +17,7 @@ extension FlightRecorder {
     return FlightRecorder(
       opened.mapping,
       header: FlightHeader(
-        capacity: capacity, node: core.id, incarnation: incarnation, startMoment: moment,
+        capacity: capacity, node: core.id, incarnation: incarnation, startInstant: instant,
         startTime: time),
       after: opened.last, before: opened.clockOffset, engine: engine)
   }
@@ -51,7 +51,7 @@ extension FlightMapping {
     if let header = try? FlightHeader(page[...]) {
       let own = FlightHeader(
         capacity: max(count, 1), node: header.node, incarnation: header.incarnation,
-        startMoment: header.startMoment, startTime: header.startTime)
+        startInstant: header.startInstant, startTime: header.startTime)
       for copy in FlightLayout.Header.copies {
         for (index, word) in own.words.prefix(FlightLayout.Header.cluster).enumerated() {
           page[copy + index] = word

@@ -33,7 +33,7 @@ struct FlightRecorder {
     facts.words[1] = UInt64(bitPattern: before ?? 0)
     facts.words[2] = header.incarnation.rawValue
     facts.setFlag(before != nil)
-    self.begin(facts, at: header.startMoment)
+    self.begin(facts, at: header.startInstant)
     var engine = engine
     self.end(&engine)
   }
@@ -47,9 +47,9 @@ struct FlightRecorder {
   }
 
   /// Records a whole step of a group.
-  mutating func record(_ input: Input, _ engine: inout Engine, of group: UInt64, at moment: Instant)
+  mutating func record(_ input: Input, _ engine: inout Engine, of group: UInt64, at time: Instant)
   {
-    self.begin(FlightFacts(of: input), of: group, at: moment)
+    self.begin(FlightFacts(of: input), of: group, at: time)
     self.end(&engine)
   }
 
@@ -60,15 +60,15 @@ struct FlightRecorder {
   }
 
   /// Records an input before the engine handles it.
-  mutating func begin(_ input: borrowing Input, at moment: Instant) {
-    self.begin(FlightFacts(of: input), at: moment)
+  mutating func begin(_ input: borrowing Input, at time: Instant) {
+    self.begin(FlightFacts(of: input), at: time)
   }
 
-  private mutating func begin(_ facts: FlightFacts, of group: UInt64 = 0, at moment: Instant) {
+  private mutating func begin(_ facts: FlightFacts, of group: UInt64 = 0, at time: Instant) {
     self.sequence += 1
     var half = Half(self.record, salt: FlightLayout.toldSalt)
     half.add(self.sequence)
-    half.add(UInt64(bitPattern: moment.nanoseconds))
+    half.add(UInt64(bitPattern: time.nanoseconds))
     half.add(facts.head | group << FlightLayout.Record.groupShift)
     half.add(facts.peer)
     for number in 0..<FlightFacts.wordCount { half.add(facts.words[number]) }

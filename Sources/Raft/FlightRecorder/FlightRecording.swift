@@ -61,7 +61,7 @@ package struct FlightRecording: Hashable, Sendable {
       let before = index > 0 ? records[index - 1].sequence : record.sequence - 1
       entries.append(
         Entry(
-          record: record, time: record.moment.nanoseconds &+ offset,
+          record: record, time: record.time.nanoseconds &+ offset,
           missingBefore: index > 0 && record.sequence > before ? record.sequence - before - 1 : 0))
       if record.told.kind == .started, record.told.flag() {
         offset = Int64(bitPattern: record.told.words[1])

@@ -88,8 +88,8 @@ package final class HostedNode: Sendable {
 
   // MARK: The core's side
 
-  func record(_ input: Input, _ engine: inout Engine, at moment: Instant) {
-    self.host.recorder.withLock { $0?.record(input, &engine, of: self.group, at: moment) }
+  func record(_ input: Input, _ engine: inout Engine, at time: Instant) {
+    self.host.recorder.withLock { $0?.record(input, &engine, of: self.group, at: time) }
   }
 
   func note(_ vote: Vote, isLeader: Bool, pause: ApplyPause?) {
@@ -112,20 +112,20 @@ package final class HostedNode: Sendable {
     if isEarlier { self.setTimer(for: deadline) }
   }
 
-  private func setTimer(for moment: Instant) {
-    self.host.run(after: max(0, self.host.clock.now().nanoseconds(to: moment))) { [weak self] in
-      self?.timerEnded(at: moment)
+  private func setTimer(for time: Instant) {
+    self.host.run(after: max(0, self.host.clock.now().nanoseconds(to: time))) { [weak self] in
+      self?.timerEnded(at: time)
     }
   }
 
   /// Runs a turn if the deadline has passed; if it was postponed, only sets the timer again.
-  private func timerEnded(at moment: Instant) {
+  private func timerEnded(at time: Instant) {
     let deadline = self.state.withLock { state -> Instant in
-      guard state.alarm == moment else { return .distantFuture }
-      state.alarm = state.deadline <= moment ? .distantFuture : state.deadline
+      guard state.alarm == time else { return .distantFuture }
+      state.alarm = state.deadline <= time ? .distantFuture : state.deadline
       return state.deadline
     }
-    if deadline <= moment {
+    if deadline <= time {
       self.core?.post(.input(.elapsed))
     } else if deadline < .distantFuture {
       self.setTimer(for: deadline)

@@ -53,7 +53,7 @@ package final class NodeHost: Sendable {
     self.servers = Guarded([id])
     self.flight = flightRecords > 0 ? try FlightMapping(capacity: flightRecords) : nil
     let header = FlightHeader(
-      capacity: flightRecords, node: id, incarnation: Incarnation(0), startMoment: clock.now(),
+      capacity: flightRecords, node: id, incarnation: Incarnation(0), startInstant: clock.now(),
       startTime: clock.timestamp())
     self.recorder = Guarded(self.flight.map { FlightRecorder($0, header: header) })
   }

@@ -47,7 +47,7 @@ struct ReadPermit: Hashable, Sendable {
   /// When the permit ends; `nil` if it does not.
   let end: Instant?
 
-  func holds(at moment: Instant) -> Bool {
-    self.end.map { moment < $0 } ?? true
+  func holds(at time: Instant) -> Bool {
+    self.end.map { time < $0 } ?? true
   }
 }

@@ -67,8 +67,8 @@ extension Engine {
   }
 
   /// Whether the lease allows this node to serve a read at this time.
-  package func holdsLease(at moment: Instant) -> Bool {
+  package func holdsLease(at time: Instant) -> Bool {
     guard let lead = self.lead, let end = self.leaseEnd(lead) else { return false }
-    return moment < end
+    return time < end
   }
 }

@@ -158,11 +158,11 @@ package struct Engine: Hashable, Sendable {
   }
 
   /// Handles one input; debug builds then check the invariants and trap if one is violated.
-  package mutating func step(_ input: Input, at moment: Instant) {
+  package mutating func step(_ input: Input, at time: Instant) {
     #if DEBUG
     let before = InvariantBaseline(self)
     #endif
-    self.stepUnchecked(input, at: moment)
+    self.stepUnchecked(input, at: time)
     #if DEBUG
     do throws(InvariantViolation) {
       try self.check(since: before)
@@ -173,8 +173,8 @@ package struct Engine: Hashable, Sendable {
   }
 
   /// Handles one input without checking the invariants; ``instructions`` has what is to be done.
-  package mutating func stepUnchecked(_ input: consuming Input, at moment: Instant) {
-    self.now = max(self.now, moment)
+  package mutating func stepUnchecked(_ input: consuming Input, at time: Instant) {
+    self.now = max(self.now, time)
     switch consume input {
     case .proposed(let count, let byteCount, let timestamp):
       self.proposed(count: count, byteCount: byteCount, timestamp: timestamp)

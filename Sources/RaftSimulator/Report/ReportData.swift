@@ -33,9 +33,9 @@ struct ReportData {
     .integer(node.flatMap { self.indices[$0] } ?? -1)
   }
 
-  private func moment(_ moment: Timeline.Moment?) -> [JSON] {
-    guard let moment else { return [-1, -1, -1] }
-    return [.integer(moment.order), .integer(moment.step), .integer(moment.time)]
+  private func time(_ time: Timeline.Moment?) -> [JSON] {
+    guard let time else { return [-1, -1, -1] }
+    return [.integer(time.order), .integer(time.step), .integer(time.time)]
   }
 
   private func firstState(of node: NodeID) -> JSON {
@@ -57,7 +57,7 @@ struct ReportData {
 
   private func value(_ step: Timeline.Step) -> JSON {
     .array(
-      self.moment(step.moment) + [
+      self.time(step.moment) + [
         self.index(step.node), .string(step.kind), .string(step.text),
         .integer(step.message ?? -1), .array(step.commands.map { .string($0) }),
         .array(step.changes.map { .string($0) }),
@@ -68,17 +68,17 @@ struct ReportData {
 
   private func value(_ message: Timeline.Message) -> JSON {
     .array(
-      self.moment(message.sent) + [
+      self.time(message.sent) + [
         .integer(message.number), .string(message.name), .string(message.text),
         self.index(message.from), self.index(message.to),
-        .array(message.arrivals.map { .array(self.moment($0)) }),
-        message.lost.map { .array(self.moment($0)) } ?? .null,
+        .array(message.arrivals.map { .array(self.time($0)) }),
+        message.lost.map { .array(self.time($0)) } ?? .null,
       ])
   }
 
   private func value(_ fault: Timeline.Fault) -> JSON {
     .array(
-      self.moment(fault.moment) + [self.index(fault.node), .string(self.timeline.text(of: fault))])
+      self.time(fault.moment) + [self.index(fault.node), .string(self.timeline.text(of: fault))])
   }
 
   private func value(_ span: Timeline.Span) -> JSON {
@@ -99,17 +99,17 @@ struct ReportData {
 
   private func value(_ call: Timeline.Call) -> JSON {
     .array(
-      self.moment(call.asked) + [
+      self.time(call.asked) + [
         .integer(call.number), self.index(call.node), .string(call.question),
         .string(call.answer), .string(call.ending?.rawValue ?? "pending"),
-        call.ended.map { .array(self.moment($0)) } ?? .null,
+        call.ended.map { .array(self.time($0)) } ?? .null,
       ])
   }
 
   private var violation: JSON {
     guard let violation = self.timeline.violation else { return nil }
     return .array(
-      self.moment(violation.moment) + [.string(violation.title), .string(violation.explanation)])
+      self.time(violation.moment) + [.string(violation.title), .string(violation.explanation)])
   }
 }
 

@@ -39,7 +39,7 @@ public struct TextTimeline {
     var columns = TimelineColumns(of: self.timeline, width: self.columnWidth)
     lines.append(columns.heading)
     for row in self.rows {
-      columns.advance(to: row.moment.order)
+      columns.advance(to: row.time.order)
       lines += columns.lines(of: row)
     }
     lines += self.tail
@@ -71,24 +71,24 @@ public struct TextTimeline {
       guard self.detail == .everything || !changes.isEmpty || step.after == nil else { continue }
       rows.append(
         .init(
-          moment: step.moment, node: step.node, isStep: true,
+          time: step.moment, node: step.node, isStep: true,
           notes: ["< \(self.name(of: step))"] + changes + self.sendings(of: step)
             + (step.after == nil ? ["breaks off"] : [])))
     }
     for fault in self.timeline.faults {
       let text = self.timeline.text(of: fault).prefix { $0 != "\n" }
       rows.append(
-        .init(moment: fault.moment, node: fault.node, isStep: false, notes: ["! \(text)"]))
+        .init(time: fault.moment, node: fault.node, isStep: false, notes: ["! \(text)"]))
     }
     for call in self.timeline.calls {
       rows.append(
-        .init(moment: call.asked, node: call.node, isStep: false, notes: ["? \(call.question)"]))
+        .init(time: call.asked, node: call.node, isStep: false, notes: ["? \(call.question)"]))
       if let ended = call.ended {
         rows.append(
-          .init(moment: ended, node: call.node, isStep: false, notes: ["= \(call.answer)"]))
+          .init(time: ended, node: call.node, isStep: false, notes: ["= \(call.answer)"]))
       }
     }
-    return rows.sorted { $0.moment.order < $1.moment.order }
+    return rows.sorted { $0.time.order < $1.time.order }
   }
 
   private func name(of step: Timeline.Step) -> String {

@@ -3,7 +3,7 @@ import Raft
 /// The columns of a text timeline, and what they show of the nodes in the current row.
 struct TimelineColumns {
   struct Row {
-    let moment: Timeline.Moment
+    let time: Timeline.Moment
     /// The node in whose column the notes stand; `nil` for all columns.
     let node: NodeID?
     /// Whether the row tells of a step, whose number is shown.
@@ -52,8 +52,8 @@ struct TimelineColumns {
   }
 
   func lines(of row: Row) -> [String] {
-    let step = row.isStep ? "\(row.moment.step)" : ""
-    let time = ClientOperation.seconds(UInt64(max(0, row.moment.time)))
+    let step = row.isStep ? "\(row.time.step)" : ""
+    let time = ClientOperation.seconds(UInt64(max(0, row.time.time)))
     let blank = "".padded(to: 7 + 2 + 10 + 2 + self.netWidth + 2)
     let first =
       "\(step.padded(before: 7))  \(time.padded(before: 10))  "

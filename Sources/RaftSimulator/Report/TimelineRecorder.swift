@@ -30,22 +30,22 @@ public struct TimelineRecorder {
 
   /// Takes the next record of the trace.
   public mutating func record(_ record: TraceRecord) {
-    let moment = self.moment(of: record)
+    let time = self.time(of: record)
     for node in [record.node, record.peer] {
       if let node { self.register(node) }
     }
     switch record.kind {
-    case .input: self.addStep(record, moment)
+    case .input: self.addStep(record, time)
     case .command: self.addCommand(record)
     case .state: self.addState(record)
-    case .sent: self.addMessage(record, moment)
-    case .lost: self.loseMessage(record, moment)
+    case .sent: self.addMessage(record, time)
+    case .lost: self.loseMessage(record, time)
     case .fault:
       self.timeline.faults.append(
         Timeline.Fault(
-          moment: moment, node: record.node, text: TraceFormatter.plain(record.text),
+          moment: time, node: record.node, text: TraceFormatter.plain(record.text),
           mark: record.mark))
-    case .client: self.addCall(record, moment)
+    case .client: self.addCall(record, time)
     }
     if self.timeline.steps.count >= 2 * self.stepsMax { self.trim() }
   }
@@ -64,7 +64,7 @@ public struct TimelineRecorder {
     return self.timeline
   }
 
-  private mutating func moment(of record: TraceRecord) -> Timeline.Moment {
+  private mutating func time(of record: TraceRecord) -> Timeline.Moment {
     self.order += 1
     return Timeline.Moment(order: self.order, step: record.step, time: record.time)
   }
@@ -77,18 +77,18 @@ public struct TimelineRecorder {
 
   // MARK: Steps
 
-  private mutating func addStep(_ record: TraceRecord, _ moment: Timeline.Moment) {
+  private mutating func addStep(_ record: TraceRecord, _ time: Timeline.Moment) {
     guard let node = record.node else { return }
     var message: Int?
     if case .arrived(let number) = record.mark {
       message = number
       if let index = self.messageIndices[number] {
-        self.timeline.messages[index].arrivals.append(moment)
+        self.timeline.messages[index].arrivals.append(time)
       }
     }
     self.timeline.steps.append(
       Timeline.Step(
-        moment: moment, node: node, kind: Self.name(of: record.text),
+        moment: time, node: node, kind: Self.name(of: record.text),
         text: TraceFormatter.plain(record.text), message: message, before: self.states[node]))
   }
 
@@ -121,7 +121,7 @@ public struct TimelineRecorder {
 
   // MARK: Messages and calls
 
-  private mutating func addMessage(_ record: TraceRecord, _ moment: Timeline.Moment) {
+  private mutating func addMessage(_ record: TraceRecord, _ time: Timeline.Moment) {
     guard case .message(let number, let name) = record.mark, let from = record.node,
       let to = record.peer
     else { return }
@@ -131,29 +131,29 @@ public struct TimelineRecorder {
     self.timeline.messages.append(
       Timeline.Message(
         number: number, name: name, text: TraceFormatter.plain(String(content)), from: from, to: to,
-        sent: moment))
+        sent: time))
   }
 
-  private mutating func loseMessage(_ record: TraceRecord, _ moment: Timeline.Moment) {
+  private mutating func loseMessage(_ record: TraceRecord, _ time: Timeline.Moment) {
     guard case .message(let number, _) = record.mark, let index = self.messageIndices[number] else {
       return
     }
-    self.timeline.messages[index].lost = moment
+    self.timeline.messages[index].lost = time
   }
 
-  private mutating func addCall(_ record: TraceRecord, _ moment: Timeline.Moment) {
+  private mutating func addCall(_ record: TraceRecord, _ time: Timeline.Moment) {
     switch record.mark {
     case .asked(let number):
       guard let node = record.node else { return }
       self.callIndices[number] = self.timeline.calls.count
       self.timeline.calls.append(
         Timeline.Call(
-          number: number, node: node, question: TraceFormatter.plain(record.text), asked: moment))
+          number: number, node: node, question: TraceFormatter.plain(record.text), asked: time))
     case .ended(let number, let ending):
       guard let index = self.callIndices[number] else { return }
       self.timeline.calls[index].answer = TraceFormatter.plain(record.text)
       self.timeline.calls[index].ending = ending
-      self.timeline.calls[index].ended = moment
+      self.timeline.calls[index].ended = time
     default:
       return
     }

@@ -4,7 +4,7 @@ import RaftConcurrency
 /// The steps of a run of stores, and what a power cut would have left at each point.
 final class PowerCutRecord: Sendable {
   /// A point at which the power could have been cut.
-  struct Moment: Sendable {
+  struct CutPoint: Sendable {
     /// A description for messages.
     let name: String
     /// The index of the model that is reported as durable.
@@ -27,7 +27,7 @@ final class PowerCutRecord: Sendable {
     var acknowledged = 0
     var drafts: [Draft] = []
     var snapshot: LogID?
-    var moments: [Moment] = []
+    var times: [CutPoint] = []
     var failure: ExpectationFailure?
     var seed: UInt64 = 0
   }
@@ -77,9 +77,9 @@ final class PowerCutRecord: Sendable {
     }
     do {
       let remains = try self.cutting(seed)
-      let moment = Moment(
+      let time = CutPoint(
         name: name, acknowledged: acknowledged, snapshot: snapshot, remains: remains)
-      self.state.withLock { $0.moments.append(moment) }
+      self.state.withLock { $0.times.append(time) }
     } catch {
       let deviation = ExpectationFailure(
         expected: "the remains of a power cut \(name)", error: error)
@@ -88,14 +88,14 @@ final class PowerCutRecord: Sendable {
   }
 
   /// All crash points in order.
-  func moments() throws -> [Moment] {
+  func cutPoints() throws -> [CutPoint] {
     if let failure = self.state.withLock({ $0.failure }) { throw failure }
-    return self.state.withLock { $0.moments }
+    return self.state.withLock { $0.times }
   }
 
   /// The possible content of the log after a power cut at this point.
-  func possibleModels(at moment: Moment) -> ArraySlice<LogModel> {
-    self.state.withLock { $0.models[moment.acknowledged...] }
+  func possibleModels(at time: CutPoint) -> ArraySlice<LogModel> {
+    self.state.withLock { $0.models[time.acknowledged...] }
   }
 
   /// The last snapshot begun with this position, if there was one.

@@ -24,25 +24,25 @@ extension StoreFixture {
     try await self.settle()
     guard let past = self.past else { return }
     self.past = nil
-    for moment in try past.moments() {
+    for time in try past.cutPoints() {
       do {
-        try await self.expect(moment, of: past, use)
+        try await self.expect(time, of: past, use)
       } catch {
         let deviation = ExpectationFailure(error)
         throw ExpectationFailure(
-          expected: "\(deviation.expected), if the power is cut \(moment.name)",
+          expected: "\(deviation.expected), if the power is cut \(time.name)",
           found: deviation.found)
       }
-      try await moment.remains.remove()
+      try await time.remains.remove()
     }
   }
 
   private func expect(
-    _ moment: PowerCutRecord.Moment, of past: PowerCutRecord, _ use: Use
+    _ time: PowerCutRecord.CutPoint, of past: PowerCutRecord, _ use: Use
   ) async throws {
-    let possible = past.possibleModels(at: moment)
+    let possible = past.possibleModels(at: time)
     if use == .node {
-      let pair = try await moment.remains.open()
+      let pair = try await time.remains.open()
       do {
         _ = try await Recovery(logStore: pair.log, snapshotStore: pair.snapshots)
       } catch {
@@ -51,19 +51,19 @@ extension StoreFixture {
       }
       await pair.log.close()
     }
-    let first = try await moment.remains.open()
+    let first = try await time.remains.open()
     var found: LogAfterPowerCut
     do {
       found = try await LogAfterPowerCut(first.log)
       if use == .stores { try found.expectOne(of: possible) }
-      try await self.expectSnapshot(in: first, at: moment, of: past)
+      try await self.expectSnapshot(in: first, at: time, of: past)
       try await self.append(to: first.log, &found)
     } catch {
       await first.log.close()
       throw error
     }
     await first.log.close()
-    let second = try await moment.remains.open()
+    let second = try await time.remains.open()
     let again: LogAfterPowerCut
     do {
       again = try await LogAfterPowerCut(second.log)
@@ -96,14 +96,14 @@ extension StoreFixture {
 
   /// Expects the newest snapshot to be complete, and not older than the last committed one.
   private func expectSnapshot(
-    in pair: StorePair, at moment: PowerCutRecord.Moment, of past: PowerCutRecord
+    in pair: StorePair, at time: PowerCutRecord.CutPoint, of past: PowerCutRecord
   ) async throws {
     guard let latest = try await pair.snapshots.latest() else {
-      guard let snapshot = moment.snapshot else { return }
+      guard let snapshot = time.snapshot else { return }
       throw ExpectationFailure(expected: "the snapshot at \(snapshot)", found: "no snapshot")
     }
     let logID = latest.meta.lastLogID
-    if let snapshot = moment.snapshot, logID < snapshot {
+    if let snapshot = time.snapshot, logID < snapshot {
       throw ExpectationFailure(
         expected: "the snapshot at \(snapshot)", found: "the one at \(logID)")
     }

@@ -73,7 +73,7 @@ final class PeerFacts {
 
   /// Whether to ask a peer without frames again; `true` once in each interval.
   func shouldRetryUpgrade() -> Bool {
-    guard self.offersFrames, let moment = self.nextUpgradeAttempt, moment <= ContinuousClock.now
+    guard self.offersFrames, let time = self.nextUpgradeAttempt, time <= ContinuousClock.now
     else { return false }
     self.nextUpgradeAttempt = ContinuousClock.now.advanced(by: Self.pause)
     return true

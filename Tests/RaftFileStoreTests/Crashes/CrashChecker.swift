@@ -17,13 +17,13 @@ struct CrashChecker {
 
   /// Crashes the disk of this point, and expects that all that was reported is there, nothing
   /// that was not begun is, and that the store takes more and keeps it.
-  mutating func expect(_ moment: CrashRun.Moment, after mode: CrashMode) async throws {
-    let location = "\(self.run.name), before operation \(moment.operation), \(mode)"
-    let disk = moment.disk.copy()
+  mutating func expect(_ time: CrashRun.CrashPoint, after mode: CrashMode) async throws {
+    let location = "\(self.run.name), before operation \(time.operation), \(mode)"
+    let disk = time.disk.copy()
     disk.crash(mode)
     self.count += 1
     let step = Step.append(term: 1 << 20, sizes: [77])
-    guard let found = try await self.expectAllowed(moment, on: disk, location, then: step) else {
+    guard let found = try await self.expectAllowed(time, on: disk, location, then: step) else {
       return
     }
     disk.crash(.dropUnsynced)
@@ -33,8 +33,8 @@ struct CrashChecker {
   }
 
   /// Lets the disk crash, then again before each operation of the start that follows.
-  mutating func expectStarts(_ moment: CrashRun.Moment, after mode: CrashMode) async throws {
-    let disk = moment.disk.copy()
+  mutating func expectStarts(_ time: CrashRun.CrashPoint, after mode: CrashMode) async throws {
+    let disk = time.disk.copy()
     disk.crash(mode)
     let copies = Copies()
     disk.observeOperations { copies.take($0, $1) }
@@ -42,17 +42,17 @@ struct CrashChecker {
     await open.store.close()
     for (operation, copy) in copies.all {
       let index =
-        "\(self.run.name), before operation \(moment.operation), \(mode), then before operation "
+        "\(self.run.name), before operation \(time.operation), \(mode), then before operation "
         + "\(operation) of the start"
       copy.crash(.prefix(seed: UInt64(operation)))
       self.count += 1
-      _ = try await self.expectAllowed(moment, on: copy, index)
+      _ = try await self.expectAllowed(time, on: copy, index)
     }
   }
 
   /// What the store on the disk holds, if that is allowed; then it takes a step.
   private func expectAllowed(
-    _ moment: CrashRun.Moment, on disk: SimulatedFileSystem, _ location: String,
+    _ time: CrashRun.CrashPoint, on disk: SimulatedFileSystem, _ location: String,
     then step: Step? = nil
   ) async throws -> StoreModel? {
     let open: OpenStore
@@ -64,12 +64,12 @@ struct CrashChecker {
     }
     do {
       let found = try await open.contents()
-      let possible = self.models[moment.acknowledged...moment.issued]
-      let isAllowed = Self.isAllowed(found, by: possible, moment.snapshot)
+      let possible = self.models[time.acknowledged...time.issued]
+      let isAllowed = Self.isAllowed(found, by: possible, time.snapshot)
       if isAllowed, let step { try await open.take(step, next: found.next, after: found) }
       await open.store.close()
       guard isAllowed else {
-        Issue.record("\(location): \(found), acknowledged \(self.models[moment.acknowledged])")
+        Issue.record("\(location): \(found), acknowledged \(self.models[time.acknowledged])")
         return nil
       }
       return found

@@ -11,7 +11,7 @@ import Testing
 /// as durable at that time. So each operation is a crash point exactly once.
 struct CrashRun: Sendable, CustomTestStringConvertible {
   /// A point at which the machine might have crashed.
-  struct Moment: Sendable {
+  struct CrashPoint: Sendable {
     /// The number of the file operation that comes next.
     let operation: Int
     let disk: SimulatedFileSystem
@@ -29,15 +29,15 @@ struct CrashRun: Sendable, CustomTestStringConvertible {
       var acknowledged = 0
       var issued = 0
       var snapshot: LogID?
-      var moments: [Moment] = []
+      var times: [CrashPoint] = []
     }
 
     let state = Mutex(State())
 
     func note(_ operation: Int, _ disk: SimulatedFileSystem) {
       self.state.withLock { state in
-        state.moments.append(
-          Moment(
+        state.times.append(
+          CrashPoint(
             operation: operation, disk: disk, acknowledged: state.acknowledged,
             issued: state.issued, snapshot: state.snapshot))
       }
@@ -75,13 +75,13 @@ struct CrashRun: Sendable, CustomTestStringConvertible {
   }
 
   /// Runs from the first opening to the close; returns all crash points, and the final state.
-  func live() async throws -> [Moment] {
+  func live() async throws -> [CrashPoint] {
     let disk = SimulatedFileSystem(journal: .nothing)
     let progress = Progress()
     disk.observeOperations { progress.note($0, $1) }
     try await self.live(on: disk, progress)
     progress.note(disk.operationCount + 1, disk.copy())
-    return progress.state.withLock { $0.moments }
+    return progress.state.withLock { $0.times }
   }
 
   /// How many operations the run has, from the first directory on.
@@ -92,13 +92,13 @@ struct CrashRun: Sendable, CustomTestStringConvertible {
   }
 
   /// Runs on a disk that fails at this operation; returns the state in which the run ended.
-  func live(failingAt operation: Int, with fault: FileFault) async throws -> Moment {
+  func live(failingAt operation: Int, with fault: FileFault) async throws -> CrashPoint {
     let disk = SimulatedFileSystem(journal: .nothing)
     let progress = Progress()
     disk.fail(operation: operation, with: fault.code)
     try? await self.live(on: disk, progress)
     progress.note(operation, disk.copy())
-    return progress.state.withLock { $0.moments[0] }
+    return progress.state.withLock { $0.times[0] }
   }
 
   private func live(on disk: SimulatedFileSystem, _ progress: Progress) async throws {

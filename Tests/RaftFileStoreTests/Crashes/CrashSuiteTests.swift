@@ -37,13 +37,13 @@ struct CrashSuiteTests {
     arguments: Self.runs)
   func crashes(_ run: CrashRun) async throws {
     var judge = CrashChecker(run)
-    let moments = try await run.live()
-    #expect(moments.map(\.operation) == Array(1...moments.count))
-    #expect(moments.last?.acknowledged == run.lastReported)
-    for moment in moments {
-      let isWanted = CrashScale.current == .whole || moment.operation % 3 == 0
-      for mode in isWanted ? Self.modes(moment.operation) : [] {
-        try await judge.expect(moment, after: mode)
+    let times = try await run.live()
+    #expect(times.map(\.operation) == Array(1...times.count))
+    #expect(times.last?.acknowledged == run.lastReported)
+    for time in times {
+      let isWanted = CrashScale.current == .whole || time.operation % 3 == 0
+      for mode in isWanted ? Self.modes(time.operation) : [] {
+        try await judge.expect(time, after: mode)
       }
     }
     CrashScale.report(judge.count, of: "crashes, \(run.testDescription)")
@@ -54,12 +54,12 @@ struct CrashSuiteTests {
     arguments: Self.runs)
   func crashesOfStarts(_ run: CrashRun) async throws {
     var judge = CrashChecker(run)
-    let moments = try await run.live()
+    let times = try await run.live()
     let step = CrashScale.count(part: 29, whole: 6)
-    for index in stride(from: 0, to: moments.count, by: step) {
+    for index in stride(from: 0, to: times.count, by: step) {
       let seed = UInt64(index)
       for mode in [CrashMode.sectors(seed: seed), .prefix(seed: seed)] {
-        try await judge.expectStarts(moments[index], after: mode)
+        try await judge.expectStarts(times[index], after: mode)
       }
     }
     CrashScale.report(judge.count, of: "crashes of starts, \(run.testDescription)")

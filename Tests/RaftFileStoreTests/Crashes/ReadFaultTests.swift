@@ -25,12 +25,12 @@ struct ReadFaultTests {
     "A read that fails or ends early is reported, never taken for an end, and harms nothing",
     arguments: Self.runs, [ReadFault.failed, .short])
   func readsFail(_ run: CrashRun, _ fault: ReadFault) async throws {
-    let moments = try await run.live()
+    let times = try await run.live()
     let ends = CrashScale.count(part: 1, whole: 8)
     var count = 0
     var told = 0
-    for index in stride(from: moments.count - 1, to: 0, by: -max(1, moments.count / ends)) {
-      let left = moments[index].disk
+    for index in stride(from: times.count - 1, to: 0, by: -max(1, times.count / ends)) {
+      let left = times[index].disk
       left.crash(.keepAll)
       let whole = left.copy()
       let model = try await Self.contents(run, whole)

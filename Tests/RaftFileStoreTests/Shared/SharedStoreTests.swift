@@ -56,10 +56,10 @@ struct SharedStoreTests {
       return result
     }
     gated.syncs.open()
-    var moments: Set<Int> = []
-    for result in results { moments.insert(await result.wait()) }
+    var times: Set<Int> = []
+    for result in results { times.insert(await result.wait()) }
     // The first write may have begun before the others arrived.
-    #expect(moments.count <= 2)
+    #expect(times.count <= 2)
     await run.store.close()
   }
 

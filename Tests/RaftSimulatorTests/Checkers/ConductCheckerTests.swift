@@ -57,7 +57,7 @@ struct ConductCheckerTests {
   func faithfulVoters() {
     let leader = vote(2, 1).committed
     func finds(
-      _ candidate: UInt64, at moment: Int64, behind own: Vote? = nil, lost: NodeID? = nil,
+      _ candidate: UInt64, at time: Int64, behind own: Vote? = nil, lost: NodeID? = nil,
       restarted: Bool = false
     ) -> Property? {
       finding {
@@ -66,7 +66,7 @@ struct ConductCheckerTests {
         if let lost { checker.lost(lost, by: 2) }
         if restarted { checker.started(2) }
         try checker.granted(
-          vote(3, candidate), by: 2, behind: own ?? leader, at: Instant(nanoseconds: moment))
+          vote(3, candidate), by: 2, behind: own ?? leader, at: Instant(nanoseconds: time))
       }
     }
     #expect(finds(3, at: 249) == .candidacies)
@@ -80,14 +80,13 @@ struct ConductCheckerTests {
 
   @Test("Candidacies: after three pre-vote rounds the next come an election timeout apart")
   func patientCandidates() {
-    func finds(_ moments: [Int64], _ before: (inout CampaignValidity) -> Void = { _ in })
-      -> Property?
+    func finds(_ times: [Int64], _ before: (inout CampaignValidity) -> Void = { _ in }) -> Property?
     {
       finding {
         var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, timeout: 150)
-        for (index, moment) in moments.enumerated() {
-          if index == moments.count - 1 { before(&checker) }
-          try checker.asked(vote(2, 1), at: Instant(nanoseconds: moment))
+        for (index, time) in times.enumerated() {
+          if index == times.count - 1 { before(&checker) }
+          try checker.asked(vote(2, 1), at: Instant(nanoseconds: time))
         }
       }
     }

@@ -35,11 +35,11 @@ struct PromiseCheckerTests {
     }
     // What it promised binds it after a restart as far as its memberships tell.
     let start = Instant(nanoseconds: 140)
-    for (moment, property) in [(159, .promisesKept), (160, nil)] as [(Int64, Property?)] {
+    for (time, property) in [(159, .promisesKept), (160, nil)] as [(Int64, Property?)] {
       expectFinding(property) {
         try checker.started(
           1, vote: vote(4, 2), clock: start, clockBefore: Instant(nanoseconds: 120), longest: 20)
-        try checker.supportedCandidate(1, behind: vote(5, 3), at: Instant(nanoseconds: moment))
+        try checker.supportedCandidate(1, behind: vote(5, 3), at: Instant(nanoseconds: time))
       }
     }
   }

@@ -129,7 +129,7 @@ struct NodeRecordingTests {
     let foreign = TemporaryFile()
     var bytes = try RecordedEngine(capacity: 2000).bytes
     let header = FlightHeader(
-      capacity: 2000, node: 9, incarnation: Incarnation(1), startMoment: RecordedEngine.start,
+      capacity: 2000, node: 9, incarnation: Incarnation(1), startInstant: RecordedEngine.start,
       startTime: .epoch)
     for (index, word) in header.words.enumerated() {
       for byte in 0..<8 { bytes[8 * index + byte] = UInt8(truncatingIfNeeded: word >> (8 * byte)) }

@@ -19,16 +19,16 @@ struct RecordedEngine {
     self.recorder = FlightRecorder(
       self.mapping,
       header: FlightHeader(
-        capacity: capacity, node: 1, incarnation: Incarnation(0xAB), startMoment: Self.start,
+        capacity: capacity, node: 1, incarnation: Incarnation(0xAB), startInstant: Self.start,
         startTime: Self.startTime),
       after: sequence, before: before, engine: self.engine)
   }
 
   /// Gives the engine an input, a millisecond after its start and so on.
   mutating func step(_ input: Input, at milliseconds: Int64 = 1) {
-    let moment = Self.start.advanced(byNanoseconds: milliseconds * 1_000_000)
-    self.recorder.begin(input, at: moment)
-    self.engine.stepUnchecked(input, at: moment)
+    let time = Self.start.advanced(byNanoseconds: milliseconds * 1_000_000)
+    self.recorder.begin(input, at: time)
+    self.engine.stepUnchecked(input, at: time)
     self.recorder.end(&self.engine)
     var commands: [Instruction] = []
     self.engine.instructions.drain(into: &commands)

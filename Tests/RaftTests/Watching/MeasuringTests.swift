@@ -136,19 +136,19 @@ struct MeasuringTests {
   func stages() {
     let instruments = Instruments()
     instruments.start(at: .epoch)
-    func moment(_ nanoseconds: Int64) -> Instant { Instant(nanoseconds: nanoseconds) }
+    func time(_ nanoseconds: Int64) -> Instant { Instant(nanoseconds: nanoseconds) }
     let run = EntryRun(
       leader: LeaderID(term: 1, node: 1), first: 5, count: 2, byteCount: 2, kind: .command,
       timestamp: .epoch)
-    instruments.appended(run, opened: moment(0), taken: moment(1), at: moment(3))
-    instruments.committed(through: 5, at: moment(4))
-    instruments.committed(through: 6, at: moment(7))
-    instruments.applied(through: 6, from: moment(12), to: moment(20))
-    instruments.flushed(through: 6, at: moment(15))
+    instruments.appended(run, opened: time(0), taken: time(1), at: time(3))
+    instruments.committed(through: 5, at: time(4))
+    instruments.committed(through: 6, at: time(7))
+    instruments.applied(through: 6, from: time(12), to: time(20))
+    instruments.flushed(through: 6, at: time(15))
     // All of it is known; what comes again is not counted again.
-    instruments.flushed(through: 9, at: moment(99))
-    instruments.committed(through: 9, at: moment(99))
-    instruments.applied(through: 9, from: moment(98), to: moment(99))
+    instruments.flushed(through: 9, at: time(99))
+    instruments.committed(through: 9, at: time(99))
+    instruments.applied(through: 9, from: time(98), to: time(99))
     let found = instruments.statistics
     let sums = RuntimeStatistics.Stage.allCases.map { found?[$0].sum }
     #expect(sums == [1, 2, 12, 4, 5, 8, 20])
@@ -159,18 +159,18 @@ struct MeasuringTests {
   func bounds() {
     let instruments = Instruments()
     instruments.start(at: .epoch)
-    let moment = Instant(nanoseconds: 1)
+    let time = Instant(nanoseconds: 1)
     for index in 0..<UInt64(Instruments.tracesMax + 3) {
       let run = EntryRun(
         leader: LeaderID(term: 1, node: 1), first: LogIndex(index), count: 1, byteCount: 0,
         kind: .command, timestamp: .epoch)
-      instruments.appended(run, opened: moment, taken: moment, at: moment)
+      instruments.appended(run, opened: time, taken: time, at: time)
     }
     #expect(instruments.statistics?.untimed == 3)
-    instruments.committed(through: 0, at: moment)
+    instruments.committed(through: 0, at: time)
     instruments.abandon()
-    instruments.committed(through: 2000, at: moment)
-    instruments.applied(through: 2000, from: moment, to: moment)
+    instruments.committed(through: 2000, at: time)
+    instruments.applied(through: 2000, from: time, to: time)
     #expect(instruments.statistics?[.commit].count == 1)
     #expect(instruments.statistics?[.total].count == 1)
   }

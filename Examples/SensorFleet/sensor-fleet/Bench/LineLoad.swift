@@ -26,10 +26,10 @@ struct NumberedReadings: Equatable, Sendable {
   /// How many rows the response to the query must have.
   func rows(for request: MeasuredQuery) -> Int {
     let all = (self.count - request.device + Self.devices - 1) / Self.devices
-    let moments = [request.times.lowerBound, request.times.upperBound].map { time in
+    let times = [request.times.lowerBound, request.times.upperBound].map { time in
       min(all, Int((time - Self.start) / 1000))
     }
-    let readings = moments[1] - moments[0]
+    let readings = times[1] - times[0]
     return switch request.kind {
     case .readings: readings
     case .hourlyMeans: (readings + 3599) / 3600

@@ -37,7 +37,7 @@ final class FleetClient: Sendable {
         throw .rejected("the response cannot be parsed: \(error): \(response.text)")
       }
       // All other causes are checked before readings are sent.
-      let tooOld = MomentReader.Fault.expired.problem
+      let tooOld = TimestampReader.Fault.expired.problem
       if let problem = outcome.rejected.first(where: { !$0.hasSuffix(tooOld) }) {
         throw .rejected(problem)
       }

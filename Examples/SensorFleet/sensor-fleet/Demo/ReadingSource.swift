@@ -78,10 +78,10 @@ final class ReadingSource: Sendable {
     let device = "device-\(number % self.deviceCount)"
     let round = number / self.deviceCount
     return (0..<self.batch).map { index in
-      let moment = round * self.batch + index
-      let noise = StableHash.of(self.seed ^ UInt64(number % self.deviceCount), UInt64(moment))
+      let time = round * self.batch + index
+      let noise = StableHash.of(self.seed ^ UInt64(number % self.deviceCount), UInt64(time))
       return Reading(
-        device: device, time: Self.start + Int64(moment) * 1000,
+        device: device, time: Self.start + Int64(time) * 1000,
         values: [
           .init(name: "temperature", value: 15 + Double(noise % 2000) / 100),
           .init(name: "battery", value: 2 + Double(noise / 2000 % 100) / 100),

@@ -4,7 +4,7 @@
 /// plain numbers and a plain time needs no second look; every other line goes to it.
 struct FastLineParser {
   private let now: Int64
-  private let moments: MomentReader
+  private let times: TimestampReader
   private(set) var batch: ReadingBatch
   /// First words of lines that were understood, and their devices in the table.
   private var words = NameIndex()
@@ -16,10 +16,10 @@ struct FastLineParser {
 
   /// Parses all lines of a text in UTF-8.
   static func parse(
-    _ text: [UInt8], now: Int64, _ moments: MomentReader, shardCount: Int = 1,
+    _ text: [UInt8], now: Int64, _ times: TimestampReader, shardCount: Int = 1,
     isInflux: Bool = false
   ) -> ReadingBatch {
-    var lines = FastLineParser(ReadingBatch(shardCount: shardCount), now: now, moments: moments)
+    var lines = FastLineParser(ReadingBatch(shardCount: shardCount), now: now, times: times)
     text.withUnsafeBytes { text in
       var start = 0
       var number = 0
@@ -31,13 +31,13 @@ struct FastLineParser {
         if !line.isEmpty, !lines.takeQuickly(line, number) {
           var rows = ParsedRows()
           end = LineProtocol.take(
-            text, from: start, number, now: now, moments, isInflux, into: &rows)
+            text, from: start, number, now: now, times, isInflux, into: &rows)
           lines.take(rows, of: Array(line))
           number += text[start..<end].count { $0 == UInt8(ascii: "\n") }
         }
         if lines.batch.isFull {
           lines.batch.encode()
-          lines = FastLineParser(lines.batch, now: now, moments: moments)
+          lines = FastLineParser(lines.batch, now: now, times: times)
         }
         start = end + 1
       }
@@ -45,10 +45,10 @@ struct FastLineParser {
     return lines.batch
   }
 
-  private init(_ batch: ReadingBatch, now: Int64, moments: MomentReader) {
+  private init(_ batch: ReadingBatch, now: Int64, times: TimestampReader) {
     self.batch = batch
     self.now = now
-    self.moments = moments
+    self.times = times
   }
 
   /// Takes a line that was parsed, and remembers its words.
@@ -111,7 +111,7 @@ struct FastLineParser {
       guard (0x30...0x39).contains(byte) else { return nil }
       number = number * 10 + Int64(byte - 0x30)
     }
-    return self.moments.milliseconds(number, digits: line.count - start)
+    return self.times.milliseconds(number, digits: line.count - start)
   }
 
   private static let powers: [Double] = [

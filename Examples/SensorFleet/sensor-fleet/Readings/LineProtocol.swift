@@ -13,13 +13,13 @@ struct LineProtocol {
 
   /// Parses all lines; each is a row.
   static func parse(
-    _ text: String, now: Int64, _ moments: MomentReader = MomentReader(), isInflux: Bool = false
+    _ text: String, now: Int64, _ times: TimestampReader = TimestampReader(), isInflux: Bool = false
   ) -> ParsedRows {
     var rows = ParsedRows()
     Array(text.utf8).withUnsafeBytes { text in
       var (start, number) = (0, 1)
       while start < text.count {
-        let end = Self.take(text, from: start, number, now: now, moments, isInflux, into: &rows)
+        let end = Self.take(text, from: start, number, now: now, times, isInflux, into: &rows)
         number += 1 + text[start..<end].count { $0 == UInt8(ascii: "\n") }
         start = end + 1
       }
@@ -34,7 +34,7 @@ struct LineProtocol {
   ///   then rounded, and a quote that is not closed costs only its line.
   static func take(
     _ text: UnsafeRawBufferPointer, from start: Int, _ number: Int, now: Int64,
-    _ moments: MomentReader, _ isInflux: Bool, into rows: inout ParsedRows
+    _ times: TimestampReader, _ isInflux: Bool, into rows: inout ParsedRows
   ) -> Int {
     var line = LineProtocol(bytes: text, isInflux: isInflux, index: start)
     while line.take(" \t\r") {}
@@ -48,7 +48,7 @@ struct LineProtocol {
           throw FieldError("line", "it has more than three parts: '\(rest)'")
         }
         return try Reading(
-          device: device, time: time.isEmpty ? now : moments.milliseconds(time, of: "time"),
+          device: device, time: time.isEmpty ? now : times.milliseconds(time, of: "time"),
           values: values, now: now, valuesMax: isInflux ? Reading.fieldsMax : Reading.valuesMax)
       }
     }

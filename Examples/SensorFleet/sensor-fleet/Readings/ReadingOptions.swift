@@ -20,7 +20,7 @@ struct ReadingOptions: Equatable, Sendable {
   /// The mark between whole and fraction of numbers; `nil` to infer it from the numbers.
   var decimalMark: NumberReader.DecimalMark?
   /// How times are understood.
-  var moments = MomentReader()
+  var times = TimestampReader()
 
   init() {}
 
@@ -43,7 +43,7 @@ struct ReadingOptions: Equatable, Sendable {
     }
     self.encoding = value("encoding")
     self.decimalMark = try Self.choice("decimal", value)
-    self.moments = try MomentReader(value)
+    self.times = try TimestampReader(value)
   }
 
   /// Parses an option that is one of several words.
@@ -59,7 +59,7 @@ struct ReadingOptions: Equatable, Sendable {
   }
 }
 
-extension MomentReader {
+extension TimestampReader {
   /// Parses the options `time-unit`, `date-order` and `time-zone`.
   ///
   /// - Throws: ``FieldError`` for the first invalid one.

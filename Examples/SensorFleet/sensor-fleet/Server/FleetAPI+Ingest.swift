@@ -104,13 +104,13 @@ extension FleetAPI {
   ) throws -> ReadingBatch {
     let isInflux = InfluxRoute(request) != nil
     var options = try ReadingOptions { isInflux ? nil : request.option($0) }
-    options.moments = try isInflux ? InfluxRoute.moments(of: request) : MomentReader(request)
+    options.times = try isInflux ? InfluxRoute.times(of: request) : TimestampReader(request)
     if !isInflux, let word = request.queryValue("precision") {
       // The name and the words of InfluxDB.
       let unit = ["n": "ns", "u": "us"][word] ?? word
-      options.moments.unit = try ReadingOptions.choice("precision") { _ in unit }
+      options.times.unit = try ReadingOptions.choice("precision") { _ in unit }
     }
-    options.moments.expiry = expiry
+    options.times.expiry = expiry
     let start = request.body.first { !" \r\n\t".utf8.contains($0) }
     var rows = ReadingBatch(shardCount: shardCount)
     if !isInflux,
@@ -126,7 +126,7 @@ extension FleetAPI {
         throw FieldError("text", "it is not UTF-8")
       }
       rows = FastLineParser.parse(
-        request.body, now: now, options.moments, shardCount: shardCount, isInflux: isInflux)
+        request.body, now: now, options.times, shardCount: shardCount, isInflux: isInflux)
     }
     rows.encode()
     guard isInflux || !rows.parts.isEmpty || rows.rejectedCount > 0 else {

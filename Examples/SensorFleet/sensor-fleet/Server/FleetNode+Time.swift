@@ -84,7 +84,7 @@ extension FleetNode {
     if time == nil {
       let voters = self.node.voterIDs.compactMap { self.node.member($0) }
       let clocks = await voters.concurrentMap { await self.status(of: $0)?.date ?? "" }
-        .compactMap { try? MomentReader().milliseconds($0, of: "Date") }
+        .compactMap { try? TimestampReader().milliseconds($0, of: "Date") }
       time = FleetTime.agreed(clocks, voters: voters.count)
       if time == nil, clocks.count > voters.count / 2, !FleetTime.areFarApart(clocks) {
         self.hasComparedClocks.keep(true)

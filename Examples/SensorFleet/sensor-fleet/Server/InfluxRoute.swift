@@ -19,19 +19,19 @@ enum InfluxRoute {
   }
 
   /// Reads times in the request's precision, which is nanoseconds by default.
-  static func moments(of request: HTTPRequest) throws(FieldError) -> MomentReader {
+  static func times(of request: HTTPRequest) throws(FieldError) -> TimestampReader {
     let word = request.queryValue("precision") ?? ""
-    let units: [String: MomentReader.Unit] = [
+    let units: [String: TimestampReader.Unit] = [
       "": .ns, "n": .ns, "ns": .ns, "u": .us, "us": .us, "\u{B5}": .us, "ms": .ms, "s": .s, "m": .s,
       "h": .s,
     ]
-    var moments = MomentReader()
-    moments.unit = units[word]
-    moments.secondsInUnit = ["m": 60, "h": 3600][word] ?? 1
-    guard moments.unit != nil else {
+    var times = TimestampReader()
+    times.unit = units[word]
+    times.secondsInUnit = ["m": 60, "h": 3600][word] ?? 1
+    guard times.unit != nil else {
       throw FieldError("precision", "it must be one of ns, us, ms, s, m, h, not '\(word)'")
     }
-    return moments
+    return times
   }
 
   /// The request once with each token that it may mean, as a bearer token; a password is a token.

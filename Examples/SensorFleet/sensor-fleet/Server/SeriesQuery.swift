@@ -37,10 +37,10 @@ struct SeriesQuery: Equatable, Sendable {
       throw FieldError("device", "it is missing")
     }
     self.device = device
-    var moments = try MomentReader(request)
-    moments.allowsEarly = true
-    self.from = try Self.time("from", request, moments)
-    self.end = try Self.time("to", request, moments)
+    var times = try TimestampReader(request)
+    times.allowsEarly = true
+    self.from = try Self.time("from", request, times)
+    self.end = try Self.time("to", request, times)
     guard self.from < self.end else {
       throw FieldError("to", "\(self.end) is not after from, \(self.from)")
     }
@@ -74,19 +74,19 @@ struct SeriesQuery: Equatable, Sendable {
   }
 
   private static func time(
-    _ name: String, _ request: HTTPRequest, _ moments: MomentReader
+    _ name: String, _ request: HTTPRequest, _ times: TimestampReader
   ) throws(FieldError) -> Int64 {
     guard let text = request.queryValue(name) else {
       throw FieldError(name, "it is missing: a query has bounds, from and to")
     }
     // A plus that was not encoded arrives as a space: 2026-11-21T08:30:00+01:00.
     if let space = text.lastIndex(of: " "), text[..<space].contains(":"),
-      let time = try? moments.milliseconds(
+      let time = try? times.milliseconds(
         "\(text[..<space])+\(text[space...].dropFirst())", of: name)
     {
       return time
     }
-    return try moments.milliseconds(text, of: name)
+    return try times.milliseconds(text, of: name)
   }
 
   /// The time of the row of the response to which a value of this time belongs.
@@ -105,7 +105,7 @@ extension HTTPRequest {
   }
 }
 
-extension MomentReader {
+extension TimestampReader {
   /// Parses the parameters of a request that say how its times are meant.
   ///
   /// - Throws: ``FieldError`` for an invalid one. A server knows offsets, and no names of zones: its

@@ -21,7 +21,7 @@ struct DevicesVerb: Equatable, Sendable {
       var rows = [["DEVICE", "FIRST", "LAST", "VALUES"]]
       let gap = try await client.forEachDevice(of: self.list) { device in
         rows.append([
-          device.device, MomentText.of(device.first), MomentText.of(device.last),
+          device.device, TimestampText.of(device.first), TimestampText.of(device.last),
           device.values.joined(separator: ", "),
         ])
         return true

@@ -28,15 +28,15 @@ struct ExportVerb: Equatable, Sendable {
     }
     do throws(FieldError) {
       for device in self.devices { try Reading.check(name: device, of: "DEVICE") }
-      var moments = try MomentReader { arguments.value($0) }
-      moments.allowsEarly = true
+      var times = try TimestampReader { arguments.value($0) }
+      times.allowsEarly = true
       self.from =
         try arguments.value("from").map { text throws(FieldError) in
-          try moments.milliseconds(text, of: "--from")
+          try times.milliseconds(text, of: "--from")
         } ?? 0
       self.end =
         try arguments.value("to").map { text throws(FieldError) in
-          try moments.milliseconds(text, of: "--to")
+          try times.milliseconds(text, of: "--to")
         } ?? Self.farthest
     } catch {
       throw arguments.error("\(error)")
@@ -94,12 +94,12 @@ struct ExportVerb: Equatable, Sendable {
     while let start = next, !sink.isClosed {
       let piece = try await client.piece(of: device, from: start, upTo: self.end)
       var text = ""
-      var (time, moment) = (Int64(-1), "")
+      var (time, instant) = (Int64(-1), "")
       for sample in piece.samples {
         if sample.time != time {
-          (time, moment) = (sample.time, MomentText.of(sample.time, fraction: .always))
+          (time, instant) = (sample.time, TimestampText.of(sample.time, fraction: .always))
         }
-        text += ExportTable.row(time: moment, device: device, name: sample.name, sample.value)
+        text += ExportTable.row(time: instant, device: device, name: sample.name, sample.value)
       }
       try sink.write(text)
       tally.numbers += piece.samples.count

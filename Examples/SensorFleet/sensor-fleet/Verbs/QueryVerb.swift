@@ -13,11 +13,11 @@ struct QueryVerb: Equatable, Sendable {
     do throws(FieldError) {
       let device = arguments.operands[0].withPlainSpaces
       try Reading.check(name: device, of: "DEVICE")
-      var moments = try MomentReader { arguments.value($0) }
-      moments.allowsEarly = true
+      var times = try TimestampReader { arguments.value($0) }
+      times.allowsEarly = true
       var parts = ["device=\(device.percentEncoded)", "time-unit=ms"]
-      parts.append("from=\(try moments.milliseconds(from, of: "--from"))")
-      parts.append("to=\(try moments.milliseconds(to, of: "--to"))")
+      parts.append("from=\(try times.milliseconds(from, of: "--from"))")
+      parts.append("to=\(try times.milliseconds(to, of: "--to"))")
       for name in ["value", "aggregate", "every"] {
         if let text = arguments.value(name) { parts.append("\(name)=\(text.percentEncoded)") }
       }

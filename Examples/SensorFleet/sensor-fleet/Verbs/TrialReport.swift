@@ -31,11 +31,11 @@ struct TrialReport {
     var lines = self.head
     if let first = self.first {
       let values = first.values.map { "\($0.name) = \($0.value)" }.joined(separator: ", ")
-      lines.append("first reading: \(first.device) at \(MomentText.of(first.time)): \(values)")
+      lines.append("first reading: \(first.device) at \(TimestampText.of(first.time)): \(values)")
       let more = self.devices.count < Self.devicesMax ? "" : " or more"
       lines.append(
         "\(counted(self.count, "reading")) of \(counted(self.devices.count, "device"))\(more), from "
-          + "\(MomentText.of(self.earliest)) to \(MomentText.of(self.latest))")
+          + "\(TimestampText.of(self.earliest)) to \(TimestampText.of(self.latest))")
     }
     return lines.joined(separator: "\n") + "\nnothing is stored: this is a dry run\n"
   }

@@ -169,8 +169,8 @@ public final class SimulatedExecutor: @unchecked Sendable {
 
   /// Makes an action ready at a virtual time; returns what cancels it.
   @discardableResult
-  func at(_ moment: Int64, _ action: @escaping () -> Void) -> TimerKey {
-    self.sleepers.add(.action(action), at: max(moment, self.now))
+  func at(_ time: Int64, _ action: @escaping () -> Void) -> TimerKey {
+    self.sleepers.add(.action(action), at: max(time, self.now))
   }
 
   /// Makes an action ready after some nanoseconds; returns what cancels it.
@@ -186,14 +186,14 @@ public final class SimulatedExecutor: @unchecked Sendable {
   }
 
   /// Waits until a virtual time, whether the task is cancelled or not.
-  func wait(until moment: Int64) async {
+  func wait(until time: Int64) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-      _ = self.at(moment) { continuation.resume() }
+      _ = self.at(time) { continuation.resume() }
     }
   }
 
   /// Waits until a virtual time, or until the task is cancelled.
-  func sleep(until moment: Int64) async {
+  func sleep(until time: Int64) async {
     let sleep = Sleep()
     await withTaskCancellationHandler {
       await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
@@ -202,7 +202,7 @@ public final class SimulatedExecutor: @unchecked Sendable {
           return
         }
         sleep.continuation = continuation
-        sleep.key = self.at(moment) { sleep.end() }
+        sleep.key = self.at(time) { sleep.end() }
       }
     } onCancel: {
       if let key = sleep.key { self.cancel(key) }

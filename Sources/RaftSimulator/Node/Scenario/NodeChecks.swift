@@ -96,17 +96,17 @@ struct NodeChecks {
   ///
   /// With the agreed order of all commands at hand this is linearizability, checked in one pass.
   private func disorder() -> String? {
-    var moments = self.calls.indices.map { (time: self.calls[$0].begun, call: $0) }
+    var times = self.calls.indices.map { (time: self.calls[$0].begun, call: $0) }
     for (index, call) in self.calls.enumerated() {
-      if let ended = call.ended { moments.append((time: ended, call: index)) }
+      if let ended = call.ended { times.append((time: ended, call: index)) }
     }
-    moments.sort { $0.time < $1.time }
+    times.sort { $0.time < $1.time }
     /// How far the calls reach that have ended.
     var floor = -1
-    for moment in moments {
-      let call = self.calls[moment.call]
+    for time in times {
+      let call = self.calls[time.call]
       guard let (first, last) = self.extent(of: call) else { continue }
-      if moment.time == call.begun {
+      if time.time == call.begun {
         guard first >= floor else {
           return "a call had ended that reaches \(floor), then \(call) at \(first)"
         }

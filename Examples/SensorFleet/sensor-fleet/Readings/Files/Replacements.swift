@@ -36,8 +36,8 @@ struct Replacements {
   init(skipping skipped: Set<String>) { self.skipped = skipped }
 
   mutating func take(_ reading: Reading, from row: Row) {
-    let moment = StableHash.of(StableHash.of(reading.device), UInt64(reading.time))
-    let keys = reading.values.map { StableHash.of(moment, StableHash.of($0.name)) }
+    let time = StableHash.of(StableHash.of(reading.device), UInt64(reading.time))
+    let keys = reading.values.map { StableHash.of(time, StableHash.of($0.name)) }
     if self.newer.count >= Self.valuesMax {
       self.hasForgotten = !self.older.isEmpty
       (self.older, self.newer) = (self.newer, [])

@@ -164,7 +164,7 @@ struct JSONReading {
     if let times = try? TimeColumns(columns, options) {
       // Beside a complete time, a date is a member like any other.
       guard options.timeColumn == nil, times.indices.count == 2,
-        (try? times.moments.milliseconds(cells[times.indices[1]], of: "time")) ?? 0 > 0
+        (try? times.times.milliseconds(cells[times.indices[1]], of: "time")) ?? 0 > 0
       else { return times }
       options.timeColumn = columns[times.indices[1]].text
     }

@@ -39,8 +39,8 @@ struct ColumnName: Equatable {
 
   /// Whether the column has times.
   var hasTimes: Bool {
-    let name = self.moment.name
-    return Self.moments.contains(name) || Self.dates.contains(name)
+    let name = self.time.name
+    return Self.times.contains(name) || Self.dates.contains(name)
   }
 
   // Names that programs and people give to these columns.
@@ -50,7 +50,7 @@ struct ColumnName: Equatable {
     "sensor name", "sensorid", "entity id", "station", "station id", "series", "node id", "host",
     "dev eui", "deveui", "ger\u{E4}t", "appareil", "dispositivo",
   ]
-  static let moments: Set<String> = [
+  static let times: Set<String> = [
     "time", "timestamp", "ts", "datetime", "date time", "date and time", "last changed",
     "last updated", "created at", "recorded at", "measured at",
     "horodate", "horodatage", "zeitstempel", "zeitpunkt", "fecha hora", "date heure",

@@ -7,7 +7,7 @@ extension TableForm {
     ]
     let cells = self.head.cells
     let zone =
-      switch self.head.time.moments.zone ?? .utc {
+      switch self.head.time.times.zone ?? .utc {
       case .offset(0): "UTC"
       case .offset(let seconds): "UTC\(seconds < 0 ? "" : "+")\(Double(seconds) / 3600) hours"
       case .named(let name): name

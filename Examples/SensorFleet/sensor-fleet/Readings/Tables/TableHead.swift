@@ -90,7 +90,7 @@ struct TableHead: Equatable, Sendable {
     let names = row.map(\.withPlainSpaces)
     // A title such as `Date,2026-11-21` looks like a head, too, and so does that of an empty table.
     return names.indices.allSatisfy { names[$0].isEmpty || $0 < own.count && !own[$0].isEmpty }
-      && !own.contains { (try? MomentReader().milliseconds($0, of: "")) != nil }
+      && !own.contains { (try? TimestampReader().milliseconds($0, of: "")) != nil }
       && Set(own).intersection(names).subtracting([""]).count < 2
   }
 

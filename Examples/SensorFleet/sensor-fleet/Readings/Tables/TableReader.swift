@@ -118,9 +118,11 @@ final class TableReader: ReadingsFile {
     return true
   }
 
-  /// Whether a row is a head; its columns count from then on, since tables are put together in files.
+  /// Whether a row is a head; its columns count from then on, since tables are put together in
+  /// files.
   ///
-  /// - Throws: ``FieldError`` if a head is unclear or missing; then no row is read until the next one.
+  /// - Throws: ``FieldError`` if a head is unclear or missing; then no row is read until the next
+  ///   one.
   private func isHead(_ row: TableRow) throws(FieldError) -> Bool {
     do throws(FieldError) {
       guard let head = try TableHead(row.cells, self.options) else {
@@ -217,7 +219,8 @@ final class TableReader: ReadingsFile {
       return content
     } catch {
       // A date is no corrupt number, either.
-      let isDate = Double(cell) == nil && (try? MomentReader().milliseconds(cell, of: name)) != nil
+      let isDate =
+        Double(cell) == nil && (try? TimestampReader().milliseconds(cell, of: name)) != nil
       guard isDate || self.words.contains(index) else { throw error }
       return .text
     }

@@ -3,36 +3,36 @@ struct TimeColumns: Equatable, Sendable {
   /// Their indexes: of one column, of date and time of day, or of year, month, day and so on.
   let indices: [Int]
   /// How their cells are understood; the head may say more than the options.
-  private(set) var moments: MomentReader
+  private(set) var times: TimestampReader
 
   /// Finds the columns; `nil` if the row has none, and so is no head.
   ///
   /// - Throws: ``FieldError`` if several columns may be meant, or the head names an unclear zone.
   init?(_ columns: [ColumnName], _ options: ReadingOptions) throws(FieldError) {
-    self.moments = options.moments
+    self.times = options.times
     if let option = options.timeColumn {
       guard let indices = columns.indices(of: option) else { return nil }
       self.indices = indices
     } else {
       func all(_ names: Set<String>) -> [Int] {
-        columns.indices.filter { names.contains(columns[$0].moment.name) }
+        columns.indices.filter { names.contains(columns[$0].time.name) }
       }
       let dates = all(ColumnName.dates)
       let clocks = all(ColumnName.clocks)
-      let moments = all(ColumnName.moments)
+      let times = all(ColumnName.times)
       let parts = all(ColumnName.timeParts[0]).first.map { year in
         zip(columns.indices[year...], ColumnName.timeParts).prefix {
           $1.contains(columns[$0].common)
         }
       }
-      if let parts, parts.count >= 3, (dates + clocks + moments).isEmpty {
+      if let parts, parts.count >= 3, (dates + clocks + times).isEmpty {
         self.indices = parts.map(\.0)
       } else if let exact = columns.firstIndex(where: { $0.text == "time" }), dates.isEmpty {
         self.indices = [exact]
       } else if dates.count == 1, clocks.count == 1 {
         self.indices = dates + clocks
       } else {
-        let candidates = moments.isEmpty ? dates.isEmpty ? clocks : dates : moments
+        let candidates = times.isEmpty ? dates.isEmpty ? clocks : dates : times
         guard candidates.count <= 1 else {
           let names = candidates.map { columns[$0].text }.joined(separator: ", ")
           throw FieldError("time", "several columns may have it: \(names); time-column names it")
@@ -46,26 +46,26 @@ struct TimeColumns: Equatable, Sendable {
 
   /// Takes the unit or the zone from the name of a column, unless an option says it.
   private mutating func regard(_ column: ColumnName) throws(FieldError) {
-    if self.moments.unit == nil { self.moments.unit = column.moment.unit }
-    guard self.moments.zone == nil, let note = column.moment.zone else { return }
+    if self.times.unit == nil { self.times.unit = column.time.unit }
+    guard self.times.zone == nil, let note = column.time.zone else { return }
     guard let zone = try? LocalZone(note, of: "time"), case .offset = zone else {
       throw FieldError(
         column.text, "the zone '\(note)' has several meanings: time-zone names it, as in +01:00")
     }
-    self.moments.zone = zone
+    self.times.zone = zone
   }
 
   /// The time of a row, in milliseconds since 1970.
   func milliseconds(_ cells: [String], of field: String) throws(FieldError) -> Int64 {
     guard self.indices.count > 1 else {
-      return try self.moments.milliseconds(cells[self.indices[0]], of: field)
+      return try self.times.milliseconds(cells[self.indices[0]], of: field)
     }
     let parts = self.indices.compactMap { UInt16(cells[$0].withPlainSigns) }
     if parts.count >= 3, parts.count == self.indices.count {
       let two = (parts + [0, 0, 0]).map { $0 < 10 ? "0\($0)" : "\($0)" }
-      var moments = self.moments
-      moments.order = moments.order ?? .ymd
-      return try moments.milliseconds(
+      var times = self.times
+      times.order = times.order ?? .ymd
+      return try times.milliseconds(
         two[..<3].joined(separator: "-") + " " + two[3..<6].joined(separator: ":"), of: field)
     }
     var date = cells[self.indices[0]].withPlainSigns
@@ -73,18 +73,18 @@ struct TimeColumns: Equatable, Sendable {
     if let days = Double(date), date.utf8.count < 8 {
       // The date is a number of days, and the time can be a part of one.
       if let part = Double(clock) {
-        return try self.moments.milliseconds(part < 1 ? "\(days + part)" : clock, of: field)
+        return try self.times.milliseconds(part < 1 ? "\(days + part)" : clock, of: field)
       }
-      var moments = self.moments
-      moments.zone = nil
-      date = String(MomentText.of(try moments.milliseconds(date, of: field)).prefix(10))
+      var times = self.times
+      times.zone = nil
+      date = String(TimestampText.of(try times.milliseconds(date, of: field)).prefix(10))
     }
     let text = "\(date) \(clock)"
     do throws(FieldError) {
-      return try self.moments.milliseconds(text, of: field)
+      return try self.times.milliseconds(text, of: field)
     } catch {
       // The last column may have the date, too.
-      guard let time = try? self.moments.milliseconds(clock, of: field) else { throw error }
+      guard let time = try? self.times.milliseconds(clock, of: field) else { throw error }
       return time
     }
   }
@@ -99,7 +99,7 @@ struct TimeColumns: Equatable, Sendable {
 
 extension ColumnName {
   /// The name of a column with times, apart from a unit or a zone in it, as in `timestamp_ms`.
-  var moment: (name: String, unit: MomentReader.Unit?, zone: String?) {
+  var time: (name: String, unit: TimestampReader.Unit?, zone: String?) {
     var words = self.common.split(separator: " ").map(String.init)
     let notes = (words.count > 1 ? [words[words.count - 1]] : []) + (self.note.map { [$0] } ?? [])
     for note in notes {
@@ -115,7 +115,7 @@ extension ColumnName {
     return (self.common, nil, nil)
   }
 
-  private static let units: [String: MomentReader.Unit] = [
+  private static let units: [String: TimestampReader.Unit] = [
     "s": .s, "sec": .s, "seconds": .s, "unix": .s, "ms": .ms, "milliseconds": .ms, "us": .us,
     "microseconds": .us, "ns": .ns, "nanoseconds": .ns,
   ]

@@ -8,7 +8,7 @@ struct ParsedTimeOfDay {
   /// Midnight.
   init() {}
 
-  init(_ cursor: inout TextCursor) throws(MomentReader.Fault) {
+  init(_ cursor: inout TextCursor) throws(TimestampReader.Fault) {
     guard let first = cursor.digits() else { throw .unknown }
     var parts = [first.value]
     switch first.count {
@@ -54,7 +54,7 @@ struct ParsedTimeOfDay {
   /// Turns an hour before `AM` or `PM` into one of 24.
   private static func hour(
     _ hour: Int, _ cursor: inout TextCursor
-  ) throws(MomentReader.Fault) -> Int {
+  ) throws(TimestampReader.Fault) -> Int {
     var ahead = cursor
     ahead.skip(" ")
     let first = ahead.letters()

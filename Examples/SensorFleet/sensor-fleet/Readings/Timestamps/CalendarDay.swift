@@ -29,7 +29,7 @@ struct CalendarDay: Equatable, Sendable {
 }
 
 /// Formats timestamps for people.
-enum MomentText {
+enum TimestampText {
   /// How many digits follow the seconds.
   enum Fraction {
     case ifAny, always

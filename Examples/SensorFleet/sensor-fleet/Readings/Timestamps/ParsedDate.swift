@@ -17,8 +17,8 @@ struct ParsedDate {
   private typealias Number = (value: Int, count: Int)
 
   init(
-    _ cursor: inout TextCursor, _ order: MomentReader.DateOrder?
-  ) throws(MomentReader.Fault) {
+    _ cursor: inout TextCursor, _ order: TimestampReader.DateOrder?
+  ) throws(TimestampReader.Fault) {
     cursor.skip(" ")
     var word = cursor.letters()
     if !word.isEmpty, Self.weekdays.contains(String(word.prefix(3))),
@@ -75,9 +75,9 @@ struct ParsedDate {
 
   /// Puts three numbers in the order of year, month and day.
   private static func ordered(
-    _ first: Number, _ second: Number, _ third: Number, _ order: MomentReader.DateOrder?,
+    _ first: Number, _ second: Number, _ third: Number, _ order: TimestampReader.DateOrder?,
     isDotted: Bool
-  ) throws(MomentReader.Fault) -> (Int, Int, Int) {
+  ) throws(TimestampReader.Fault) -> (Int, Int, Int) {
     if first.count == 4 { return (first.value, second.value, third.value) }
     if third.count == 4 {
       switch order {
@@ -101,7 +101,7 @@ struct ParsedDate {
       problem: "can mean several days: the option date-order says which (dmy, mdy, or ymd)")
   }
 
-  private static func year(_ number: Number) throws(MomentReader.Fault) -> Int {
+  private static func year(_ number: Number) throws(TimestampReader.Fault) -> Int {
     switch number.count {
     case 4: return number.value
     case 2: return number.value + (number.value < 70 ? 2000 : 1900)
@@ -109,7 +109,7 @@ struct ParsedDate {
     }
   }
 
-  private static func month(_ word: String) throws(MomentReader.Fault) -> Int {
+  private static func month(_ word: String) throws(TimestampReader.Fault) -> Int {
     guard
       let index = Self.fullMonths.firstIndex(of: word) ?? Self.months.firstIndex(of: word)
         ?? (word == "sept" ? 8 : nil)

@@ -14,7 +14,7 @@ enum LocalZone: Equatable, Sendable {
   /// - Throws: ``FieldError`` if it is neither.
   init(_ text: String, of field: String) throws(FieldError) {
     var cursor = TextCursor(text)
-    if let seconds = try? MomentReader.offset(&cursor), cursor.isAtEnd {
+    if let seconds = try? TimestampReader.offset(&cursor), cursor.isAtEnd {
       self = .offset(seconds)
       return
     }
@@ -33,7 +33,7 @@ enum LocalZone: Equatable, Sendable {
   /// The times in UTC at which clocks show this local time; all in seconds since 1970.
   ///
   /// None if clocks skipped it, and two if they showed it again, as when summer begins and ends.
-  func moments(of local: Int) -> [Int] {
+  func times(of local: Int) -> [Int] {
     switch self {
     case .offset(let seconds): return [local - seconds]
     case .named(let name):
@@ -45,10 +45,10 @@ enum LocalZone: Equatable, Sendable {
   }
 
   /// The distance to UTC at this time, in the process's zone.
-  private static func distance(at moment: Int) -> Int {
-    var moment = time_t(moment)
+  private static func distance(at time: Int) -> Int {
+    var time = time_t(time)
     var parts = tm()
-    localtime_r(&moment, &parts)
+    localtime_r(&time, &parts)
     return parts.tm_gmtoff
   }
 

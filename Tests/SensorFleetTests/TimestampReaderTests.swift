@@ -4,9 +4,9 @@ import Testing
 @testable import sensor_fleet
 
 @Suite("Times, as people and programs write them")
-struct MomentTests {
+struct TimestampReaderTests {
   /// 2026-11-21T07:30:00Z.
-  private static let moment: Int64 = 1_795_246_200_000
+  private static let time: Int64 = 1_795_246_200_000
 
   @Test(
     "One timestamp in many spellings",
@@ -29,7 +29,7 @@ struct MomentTests {
       "  2026-11-21 07:30 ",
     ])
   func spellings(text: String) throws {
-    #expect(try MomentReader().milliseconds(text, of: "time") == Self.moment)
+    #expect(try TimestampReader().milliseconds(text, of: "time") == Self.time)
   }
 
   @Test(
@@ -44,7 +44,7 @@ struct MomentTests {
       ("03.04.2025", 1_743_638_400_000), ("03/03/2025", 1_740_960_000_000),
     ] as [(String, Int64)])
   func dates(text: String, milliseconds: Int64) throws {
-    #expect(try MomentReader().milliseconds(text, of: "time") == milliseconds)
+    #expect(try TimestampReader().milliseconds(text, of: "time") == milliseconds)
   }
 
   @Test(
@@ -69,7 +69,7 @@ struct MomentTests {
     ])
   func rejections(text: String, cause: String) throws {
     let error = #expect(throws: FieldError.self) {
-      try MomentReader().milliseconds(text, of: "when")
+      try TimestampReader().milliseconds(text, of: "when")
     }
     #expect(error?.field == "when")
     #expect(error?.problem.contains(cause) == true, "\(error?.problem ?? "")")
@@ -78,22 +78,22 @@ struct MomentTests {
   @Test("Options say what a time leaves open")
   func options() throws {
     func read(_ text: String, _ options: [String: String]) throws -> Int64 {
-      try MomentReader { options[$0] }.milliseconds(text, of: "time")
+      try TimestampReader { options[$0] }.milliseconds(text, of: "time")
     }
     #expect(try read("03/04/2025", ["date-order": "dmy"]) == 1_743_638_400_000)
     #expect(try read("04/03/2025", ["date-order": "mdy"]) == 1_743_638_400_000)
     #expect(try read("25-04-03", ["date-order": "ymd"]) == 1_743_638_400_000)
-    #expect(try read("261121073000", ["date-order": "ymd"]) == Self.moment)
-    #expect(try read("211120260730", ["date-order": "dmy"]) == Self.moment)
+    #expect(try read("261121073000", ["date-order": "ymd"]) == Self.time)
+    #expect(try read("211120260730", ["date-order": "dmy"]) == Self.time)
     #expect(try read("202611210730", ["time-unit": "ms"]) == 202_611_210_730)
     #expect(try read("1000", ["time-unit": "ms"]) == 1000)
     #expect(try read("1000", ["time-unit": "s"]) == 1_000_000)
-    #expect(try read("46347.3125", ["time-unit": "excel"]) == Self.moment)
+    #expect(try read("46347.3125", ["time-unit": "excel"]) == Self.time)
     #expect(
       try read("46347.3125", ["time-unit": "excel", "time-zone": "+01:00"])
-        == Self.moment - 3_600_000)
-    #expect(try read("2026-11-21 08:30", ["time-zone": "+01:00"]) == Self.moment)
-    #expect(try read("2026-11-21 07:30Z", ["time-zone": "+01:00"]) == Self.moment)
+        == Self.time - 3_600_000)
+    #expect(try read("2026-11-21 08:30", ["time-zone": "+01:00"]) == Self.time)
+    #expect(try read("2026-11-21 07:30Z", ["time-zone": "+01:00"]) == Self.time)
     for (name, text) in [
       ("date-order", "dym"), ("time-unit", "h"), ("time-zone", "Nowhere/City"),
       ("time-zone", "../passwd"), ("time-zone", "+25:00"),
@@ -101,7 +101,7 @@ struct MomentTests {
       let error = #expect(throws: FieldError.self) { try read("2026-11-21", [name: text]) }
       #expect(error?.field == name)
     }
-    var bounds = MomentReader()
+    var bounds = TimestampReader()
     bounds.allowsEarly = true
     #expect(try bounds.milliseconds("2000", of: "to") == 2000)
   }
@@ -109,8 +109,8 @@ struct MomentTests {
   @Test("Each day is written as it is read")
   func text() throws {
     for number in stride(from: Int64(0), to: 60_000, by: 17) {
-      let moment = number * 86_400_000 + number * 1237 % 86_400_000
-      #expect(try MomentReader().milliseconds(MomentText.of(moment), of: "time") == moment)
+      let time = number * 86_400_000 + number * 1237 % 86_400_000
+      #expect(try TimestampReader().milliseconds(TimestampText.of(time), of: "time") == time)
     }
   }
 }

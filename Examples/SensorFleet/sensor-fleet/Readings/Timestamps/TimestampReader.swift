@@ -1,5 +1,5 @@
 /// Parses timestamps as people and programs write them; ambiguous ones are rejected.
-struct MomentReader: Equatable, Sendable {
+struct TimestampReader: Equatable, Sendable {
   /// What a plain number counts.
   enum Unit: String, CaseIterable, Sendable {
     case s, ms, us, ns
@@ -45,10 +45,10 @@ struct MomentReader: Equatable, Sendable {
   func milliseconds(_ text: String, of field: String) throws(FieldError) -> Int64 {
     let plain = text.withPlainSigns
     do throws(Fault) {
-      let moment =
+      let time =
         if let number = try self.number(plain) { number } else { try self.written(plain) }
-      guard moment >= self.expiry else { throw .expired }
-      return moment
+      guard time >= self.expiry else { throw .expired }
+      return time
     } catch {
       throw FieldError(field, "'\(text)' \(error.problem)")
     }
@@ -68,7 +68,7 @@ struct MomentReader: Equatable, Sendable {
     guard !text.isEmpty else { return nil }
     guard let whole = Int64(text) else { throw Fault(problem: "is too large for a time") }
     if self.unit == nil, let date = try self.digitsOfDate(text) { return date }
-    return try self.moment(of: whole, fraction: 0)
+    return try self.time(of: whole, fraction: 0)
   }
 
   /// The time of a plain number with so many digits; `nil` if only its text can decide.
@@ -76,7 +76,7 @@ struct MomentReader: Equatable, Sendable {
     let isEpoch =
       digits == 10 ? number < 1_970_000_000 : digits == 13 || digits == 16 || digits > 17
     guard self.unit != nil || isEpoch else { return nil }
-    return (try? self.moment(of: number, fraction: 0)).flatMap { $0 < self.expiry ? nil : $0 }
+    return (try? self.time(of: number, fraction: 0)).flatMap { $0 < self.expiry ? nil : $0 }
   }
 
   /// Reads a number with a fraction; `nil` if the text is none.
@@ -97,11 +97,11 @@ struct MomentReader: Equatable, Sendable {
       guard fraction == 0 || parts[0].count == 14 else { throw .unknown }
       return date + Int64((fraction * 1000).rounded())
     }
-    return try self.moment(of: whole, fraction: fraction)
+    return try self.time(of: whole, fraction: fraction)
   }
 
   /// The time that is this number of units after 1970, or after the first day of spreadsheets.
-  private func moment(of whole: Int64, fraction: Double) throws(Fault) -> Int64 {
+  private func time(of whole: Int64, fraction: Double) throws(Fault) -> Int64 {
     var unit = self.unit
     if unit == nil { unit = try self.likelyUnit(of: whole) }
     switch unit ?? .ms {
@@ -117,7 +117,7 @@ struct MomentReader: Equatable, Sendable {
       guard whole < 3_000_000 else { throw Fault(problem: "is too large for days") }
       // Day 25,569 is the first one of 1970.
       let local = (whole - 25_569) * 86_400_000 + Int64((fraction * 86_400_000).rounded())
-      return Int64(try self.moment(of: Int(local / 1000))) * 1000 + local % 1000
+      return Int64(try self.time(of: Int(local / 1000))) * 1000 + local % 1000
     }
   }
 
@@ -139,7 +139,7 @@ struct MomentReader: Equatable, Sendable {
   private func digitsOfDate(_ text: String) throws(Fault) -> Int64? {
     let count = text.utf8.count
     guard [8, 10, 12, 14, 15, 17].contains(count) else { return nil }
-    func moment(_ order: DateOrder, yearDigits: Int) -> Int64? {
+    func time(_ order: DateOrder, yearDigits: Int) -> Int64? {
       var rest = text[...]
       func take(_ digits: Int) -> Substring {
         defer { rest = rest.dropFirst(digits) }
@@ -151,28 +151,28 @@ struct MomentReader: Equatable, Sendable {
       let clock = take(6) + (rest.isEmpty ? "" : "." + rest)
       var reader = self
       reader.order = order
-      let moment = try? reader.written("\(date.joined(separator: "-"))T\(clock)")
-      return moment.flatMap { $0 < 4_102_444_800_000 ? $0 : nil }
+      let time = try? reader.written("\(date.joined(separator: "-"))T\(clock)")
+      return time.flatMap { $0 < 4_102_444_800_000 ? $0 : nil }
     }
     // Ten digits are the seconds of our time, so only a year from 1970 on makes them a date.
     let isShort = count == 12 || count == 15
     if count != 10, let order = self.order {
-      if count != 15, let moment = moment(order, yearDigits: 4) { return moment }
-      if isShort, let moment = moment(order, yearDigits: 2) { return moment }
+      if count != 15, let time = time(order, yearDigits: 4) { return time }
+      if isShort, let time = time(order, yearDigits: 2) { return time }
     }
     let ambiguous = Fault(
       problem: "can be a date or a count since 1970: the option date-order or time-unit says which")
-    if count != 15, let moment = moment(.ymd, yearDigits: 4) {
+    if count != 15, let time = time(.ymd, yearDigits: 4) {
       guard count != 10 || Int64(text) ?? 0 > (WallClock.now + Reading.futureMax) / 1000 else {
         throw ambiguous
       }
-      return moment
+      return time
     }
     guard count != 10, !self.allowsEarly else { return nil }
     if count == 8, text.hasPrefix("19") || text.hasPrefix("20") { return try self.written(text) }
     let isDate = DateOrder.allCases.contains { order in
-      count != 15 && moment(order, yearDigits: 4) != nil
-        || isShort && moment(order, yearDigits: 2) != nil
+      count != 15 && time(order, yearDigits: 4) != nil
+        || isShort && time(order, yearDigits: 2) != nil
     }
     // A corrupt date is no count, either.
     if isDate || count != 15 && (1970..<2100).contains(Int(text.prefix(4)) ?? 0) { throw ambiguous }
@@ -198,22 +198,22 @@ struct MomentReader: Equatable, Sendable {
     guard let day = CalendarDay(year, date.month, date.day) else { throw .noDay }
     guard year >= 1970 else { throw Fault(problem: "lies before 1970") }
     let local = day.number * 86_400 + clock.seconds
-    let moment: Int
-    if let offset { moment = local - offset } else { moment = try self.moment(of: local) }
-    return Int64(moment) * 1000 + Int64(clock.milliseconds)
+    let time: Int
+    if let offset { time = local - offset } else { time = try self.time(of: local) }
+    return Int64(time) * 1000 + Int64(clock.milliseconds)
   }
 
   /// Converts a local time to UTC, both in seconds since 1970.
-  private func moment(of local: Int) throws(Fault) -> Int {
-    let moments = (self.zone ?? .utc).moments(of: local)
-    guard moments.count == 1 else {
+  private func time(of local: Int) throws(Fault) -> Int {
+    let times = (self.zone ?? .utc).times(of: local)
+    guard times.count == 1 else {
       throw Fault(
-        problem: moments.isEmpty
+        problem: times.isEmpty
           ? "is an hour that clocks skipped on that day"
           : "is an hour that clocks showed twice on that day: only an offset such as +01:00 tells "
             + "which is meant")
     }
-    return moments[0]
+    return times[0]
   }
 
   /// Reads a distance to UTC in seconds: `Z`, `UTC`, `+01:00`, `-0500`, `+1`, `GMT+1`.
