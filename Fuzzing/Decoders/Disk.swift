@@ -275,7 +275,7 @@ extension Decoder {
     }
     for copy in FlightLayout.Header.copies { check(copy..<copy + 7, FlightLayout.headerSalt) }
     for record in stride(from: 512, to: bytes.count / 8 - 31, by: 32) {
-      check(record..<record + 10, FlightLayout.toldSalt)
+      check(record..<record + 10, FlightLayout.inputSalt)
       check(
         record + 11..<record + 31,
         FlightLayout.stateSalt &+ bytes.number(UInt64.self, at: 8 * record))

@@ -122,10 +122,10 @@ package struct Administration<Machine: StateMachine>: Sendable {
     guard !rest.isEmpty else { return true }
     // An earlier response may be the last one of a server that has just failed.
     let responded = WaitCondition("a majority responds") { metrics in
-      let heard = metrics.replication.filter {
+      let received = metrics.replication.filter {
         metrics.isCurrent($0) && $0.acknowledgedAt ?? .epoch >= asked
       }
-      return rest.count { $0 == own || heard.map(\.id).contains($0) } > rest.count / 2
+      return rest.count { $0 == own || received.map(\.id).contains($0) } > rest.count / 2
     }
     self.node.triggers.heartbeat()
     let limit = max(.milliseconds(300), self.node.configuration.heartbeatInterval * 3)

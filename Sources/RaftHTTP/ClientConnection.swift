@@ -8,7 +8,7 @@ final class ClientConnection: ConnectionHandler {
   private var parser: ResponseParser
   private var head: ResponseHead?
   private var body: [UInt8] = []
-  private var hasHeard = false
+  private var hasReceived = false
   private var isReused = false
   private var idleDeadline: ResettableDeadline?
 
@@ -41,7 +41,7 @@ final class ClientConnection: ConnectionHandler {
       limits: self.pool.configuration.limits, to: exchange.request.method)
     self.head = nil
     self.body = []
-    self.hasHeard = false
+    self.hasReceived = false
     var bytes: [UInt8]
     var rest = exchange.request.body
     do throws(MessageWriter.UnwritableField) {
@@ -92,7 +92,7 @@ final class ClientConnection: ConnectionHandler {
       self.discard()
       return self.pool.forget(self)
     }
-    self.hasHeard = true
+    self.hasReceived = true
     bytes.withUnsafeBytes { self.parse($0) }
   }
 
@@ -184,7 +184,7 @@ final class ClientConnection: ConnectionHandler {
       return self.pool.forget(self)
     }
     let mayRepeat =
-      self.isReused && !self.hasHeard && !exchange.wasSentAgain
+      self.isReused && !self.hasReceived && !exchange.wasSentAgain
       && exchange.request.repetition == .harmless
     if mayRepeat {
       self.pool.sendAgain(exchange)

@@ -7,33 +7,33 @@ final class ConnectionLog: Sendable {
   private struct State {
     var count = 0
     var second = ContinuousClock.now
-    var toldInSecond = 0
+    var reportedInSecond = 0
   }
 
   private static let linesPerSecond = 5
 
   private let state = Guarded(State())
-  private let tell: (@Sendable (String) -> Void)?
+  private let report: (@Sendable (String) -> Void)?
 
-  init(_ tell: (@Sendable (String) -> Void)?) {
-    self.tell = tell
+  init(_ report: (@Sendable (String) -> Void)?) {
+    self.report = report
   }
 
   var count: Int { self.state.withLock { $0.count } }
 
   /// Counts a connection, and logs the reason if it is new.
   func note(_ who: String, _ reason: String, isNews: Bool = true) {
-    let isTold = self.state.withLock { state in
+    let isReported = self.state.withLock { state in
       state.count += 1
       guard isNews else { return false }
       let now = ContinuousClock.now
       if state.second.duration(to: now) > .seconds(1) {
         state.second = now
-        state.toldInSecond = 0
+        state.reportedInSecond = 0
       }
-      state.toldInSecond += 1
-      return state.toldInSecond <= Self.linesPerSecond
+      state.reportedInSecond += 1
+      return state.reportedInSecond <= Self.linesPerSecond
     }
-    if isTold { self.tell?("\(who): \(reason)") }
+    if isReported { self.report?("\(who): \(reason)") }
   }
 }

@@ -18,7 +18,7 @@ final class TLSChannel: SecureChannel {
   private let rules: CertificateRules
   private(set) var peer: PeerIdentity?
   private(set) var isReady = false
-  private var hasHeard = false
+  private var hasReceived = false
   private var hasOpened = false
   private var hasFailed = false
   /// Why the peer's certificate was rejected.
@@ -61,10 +61,10 @@ final class TLSChannel: SecureChannel {
   func take(_ received: UnsafeRawBufferPointer) {
     guard !received.isEmpty else { return }
     // The server's first byte tells whether it speaks TLS at all: 21 and 22 begin its messages.
-    if !self.hasHeard, !self.isServer, let first = received.first, first != 21, first != 22 {
+    if !self.hasReceived, !self.isServer, let first = received.first, first != 21, first != 22 {
       self.rejectionReason = "it responds in plain text: it does not use TLS"
     }
-    self.hasHeard = true
+    self.hasReceived = true
     BIO_write(self.arriving, received.baseAddress, Int32(received.count))
   }
 

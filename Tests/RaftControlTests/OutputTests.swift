@@ -20,9 +20,9 @@ struct OutputTests {
     let shell = try await ChildProcess.start(
       "/bin/sh", ["-c", "PATH=\(programs):$PATH; \(line)"], standardError: errors)
     let ending = await shell.end(within: .seconds(60).patient)
-    let told = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
-    guard case .exited(let status) = ending else { return (nil, told) }
-    return (status, told)
+    let reported = String(decoding: FileContent.bytes(of: errors) ?? [], as: UTF8.self)
+    guard case .exited(let status) = ending else { return (nil, reported) }
+    return (status, reported)
   }
 
   @Test("On a full disk they fail, and say why", .linuxOnly("/dev/full"), arguments: Self.lines)

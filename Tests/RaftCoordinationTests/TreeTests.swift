@@ -84,9 +84,9 @@ struct TreeTests {
     for number in 0..<10_050 { try trial.apply(.commit(.init([.put("k", [UInt8(number & 255)])]))) }
     for _ in 0..<2 {
       // Not compared within the macro, which would print a thousand commits.
-      let isTold =
+      let isReported =
         trial.coordination.changes(under: "", since: 49) == .tooFarBehind(revision: 10_050)
-      #expect(isTold)
+      #expect(isReported)
       try trial.restart()
     }
     var revision: UInt64 = 50

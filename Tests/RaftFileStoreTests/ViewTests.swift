@@ -163,7 +163,7 @@ struct ViewTests {
   }
 
   @Test("Corruption is reported with its file, offset, preceding entry, and what is lost")
-  func tellsDamage() async throws {
+  func reportsCorruption() async throws {
     let steps: [Step] = (1...6).map { _ in .append(term: 1, sizes: [200]) }
     let (disk, _) = try await Self.disk(after: steps, segmentSize: 1400)
     let names = try disk.names(in: Self.log)

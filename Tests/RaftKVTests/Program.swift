@@ -110,7 +110,7 @@ enum Program {
 extension KVClient {
   /// Bootstraps a cluster of one server.
   func found(at address: SocketAddress) async throws {
-    try #require(try await self.tell("/init", Array("[]".utf8), at: address) == #"{"Ok":null}"#)
+    try #require(try await self.report("/init", Array("[]".utf8), at: address) == #"{"Ok":null}"#)
   }
 }
 

@@ -66,9 +66,9 @@ struct RelocateTests {
 
     for server in servers.all {
       let data = "\(directory)/node-\(server.id)"
-      let told = try await Program.run(relocate(server.id, data))
-      #expect(told.ending == .exited(0))
-      #expect(told.output.contains("server 3: \(servers.all[2].raft) is now 127.0.0.2:"))
+      let reported = try await Program.run(relocate(server.id, data))
+      #expect(reported.ending == .exited(0))
+      #expect(reported.output.contains("server 3: \(servers.all[2].raft) is now 127.0.0.2:"))
     }
     for server in servers.all {
       let child = try await Program.start(

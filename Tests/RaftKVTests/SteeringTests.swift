@@ -26,8 +26,8 @@ struct SteeringTests {
     try await ServerUnderTest.withLeader { server in
       _ = try await server.text("/write", #"{"Set":{"key":"a","value":"1"}}"#)
       #expect(try await server.text("/metrics").contains(#""snapshot":null"#))
-      let told = try await Self.perform("trigger snapshot", at: server)
-      #expect(told == "sent snapshot to \(server.api)\n")
+      let reported = try await Self.perform("trigger snapshot", at: server)
+      #expect(reported == "sent snapshot to \(server.api)\n")
       try await server.await(noMore: #""snapshot":null"#, in: "/metrics")
       #expect(try await server.text("/metrics").contains(#""purged":null"#))
       _ = try await Self.perform("trigger purge --through 1", at: server)
@@ -41,8 +41,8 @@ struct SteeringTests {
   @Test("A follower that is asked to campaign begins a new term, once its leader is silent")
   func elect() async throws {
     try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
-      let told = try await Self.perform("trigger heartbeat", at: servers[0])
-      #expect(told == "sent heartbeat to \(servers[0].api)\n")
+      let reported = try await Self.perform("trigger heartbeat", at: servers[0])
+      #expect(reported == "sent heartbeat to \(servers[0].api)\n")
       for server in servers {
         _ = try await Self.perform("switch elect off", at: server)
         let switches = try await Self.perform("switch heartbeat off", at: server)

@@ -52,16 +52,16 @@ final class NaiveLogStore: LogStore {
   func truncate(after last: LogID?) {
     self.disk.withLock { $0.truncate(after: last) }
     if self.fault == .failsAfterTruncation { self.reporting.withLock { $0.isFailing = true } }
-    self.failUnheard(.failuresOfTruncationsAreForgotten)
+    self.failSilently(.failuresOfTruncationsAreForgotten)
   }
 
   func purge(through logID: LogID) {
     self.disk.withLock { $0.purge(through: logID) }
-    self.failUnheard(.failuresOfPurgesAreForgotten)
+    self.failSilently(.failuresOfPurgesAreForgotten)
   }
 
   /// Faults: tries a write that nobody waits for at once, and keeps its failure to itself.
-  private func failUnheard(_ fault: LogFault) {
+  private func failSilently(_ fault: LogFault) {
     guard self.fault == fault else { return }
     self.power.withLock { $0.isBroken = false }
   }

@@ -205,7 +205,7 @@ struct OpeningTests {
     let whole = try await Content(of: self.directory)
     #expect(whole.applied?.index == 2 && whole.payloads.count == 3 && whole.snapshot.count == 900)
     let disk = SystemFileSystem()
-    var (sortedCount, tried, told) = (0, 0, 0)
+    var (sortedCount, tried, reported) = (0, 0, 0)
     for name in try disk.names(in: self.directory)
     where name == "CURRENT" || name.hasPrefix("MANIFEST-") || name.hasSuffix(".log")
       || name.hasSuffix(".sst")
@@ -225,12 +225,12 @@ struct OpeningTests {
         } catch {
           #expect(
             error.kind == .corrupted || error.kind == .foreign, "\(offset) of \(name): \(error)")
-          told += 1
+          reported += 1
         }
         try SystemFileSystem().removeAll(copy)
       }
     }
-    #expect(sortedCount >= 4 && tried >= 150 && told > tried / 4)
+    #expect(sortedCount >= 4 && tried >= 150 && reported > tried / 4)
   }
 
   @Test("A device that rejects a write stops the store for good, with a typed error", .exitsProcess)

@@ -21,9 +21,9 @@ struct ServedAddressTests {
       (["--api-addr=0.0.0.0:80", "--advertise-api-addr=node1:90"], "node1:90"),
       (["--api-addr=[::]:0", "--advertise-api-addr=node1:0"], "node1:7"),
     ])
-  func announced(words: [String], told: String) throws {
+  func announced(words: [String], reported: String) throws {
     let arguments = try #require(try Arguments(words, for: "serve", Self.guide))
-    #expect(String(describing: try arguments.servedAddress("api").announced(from: 7)) == told)
+    #expect(String(describing: try arguments.servedAddress("api").announced(from: 7)) == reported)
   }
 
   @Test(

@@ -21,7 +21,7 @@ extension World {
     case 220..<340 where isLed: try self.sync(shard, at: leader)
     case 340..<560 where isLed: self.send(shard, from: leader)
     case 560..<730: try self.receive()
-    case 730..<870: try self.hear()
+    case 730..<870: try self.receiveResponse()
     case 870..<900 where isRunning && !self.processes[id]!.isDeaf:
       self.processes[id]!.renewals.append((self.log.count - 1, self.now(id)))
     case 900..<945 where isRunning: self.renew(id)
@@ -73,7 +73,7 @@ extension World {
           from: id, run: self.processes[id]!.run, to: to, shard: shard, epoch: tenure.epoch,
           previous: point, acknowledged: tenure.acknowledged,
           records: replica.log.records(after: previous)))
-      if let response = self.responses.popLast() { try self.hear(response) }
+      if let response = self.responses.popLast() { try self.receiveResponse(response) }
     }
   }
 
@@ -206,12 +206,12 @@ extension World {
     log.append(isDropped ? Record(first: rest.first, point: rest.point, values: []) : rest)
   }
 
-  private mutating func hear() throws(Breach) {
+  private mutating func receiveResponse() throws(Breach) {
     guard !self.responses.isEmpty else { return }
-    try self.hear(self.responses.remove(at: self.random.roll(self.responses.count)))
+    try self.receiveResponse(self.responses.remove(at: self.random.roll(self.responses.count)))
   }
 
-  private mutating func hear(_ response: Reply) throws(Breach) {
+  private mutating func receiveResponse(_ response: Reply) throws(Breach) {
     // The process may have begun another tenure since it sent the message.
     guard let process = self.processes[response.to], process.isRunning, process.run == response.run,
       let replica = process.replicas[response.shard], replica.tenure != nil

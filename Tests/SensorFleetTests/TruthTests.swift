@@ -5,7 +5,7 @@ import Testing
 @Suite("Truth values in tables")
 struct TruthTests {
   /// What is stored of each row, and what is reported of the others.
-  private static func read(_ rows: [String]) throws -> (values: [Double], told: [String]) {
+  private static func read(_ rows: [String]) throws -> (values: [Double], reported: [String]) {
     let lines = rows.enumerated().map { "a,\(1_700_000_000 + $0.offset),\($0.element)" }
     let text = (["device,time,open"] + lines).joined(separator: "\n")
     let outcome = try TableTests.read(Array(text.utf8))
@@ -21,7 +21,7 @@ struct TruthTests {
   func truths(rows: [String]) throws {
     let found = try Self.read(rows)
     #expect(found.values == [1, 0, 1])
-    #expect(found.told == [])
+    #expect(found.reported == [])
     #expect(try Self.read([rows[0], "", rows[1]]).values == [1, 0])
   }
 
@@ -29,7 +29,7 @@ struct TruthTests {
   func mixed(other: String) throws {
     let found = try Self.read(["true", other, "false"])
     #expect(found.values == (other == "7" ? [7] : []))
-    #expect(found.told.first?.hasSuffix("such as 'true' in row 2") == true, "\(found.told)")
+    #expect(found.reported.first?.hasSuffix("such as 'true' in row 2") == true, "\(found.reported)")
   }
 
   @Test("A column that only says NO has no truth values")
@@ -42,7 +42,7 @@ struct TruthTests {
     let found = try Self.read([String](repeating: "true", count: 100) + ["3", "idle", "false"])
     #expect(found.values == [Double](repeating: 1, count: 100) + [0])
     #expect(
-      found.told == [
+      found.reported == [
         "row 102, open: '3' has another unit than the cells before, 'true or false'",
         "1 cell of open without a number, such as 'idle' in row 103", "1 row without a value",
       ])

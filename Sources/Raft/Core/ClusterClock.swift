@@ -103,11 +103,11 @@ struct ClusterClock: Sendable {
     guard membership.isQuorum(where: { id in self.readings.contains { $0.node == id } }),
       let own = self.readings.first(where: { $0.node == self.id })?.offset
     else { return }
-    let heard = self.readings.filter { membership.isVoter($0.node) }
-    let clocks = heard.compactMap(\.offset)
-    let unheard = membership.voters.count - heard.count
+    let received = self.readings.filter { membership.isVoter($0.node) }
+    let clocks = received.compactMap(\.offset)
+    let unreceived = membership.voters.count - received.count
     // Voters that report no time abstain.
-    let majority = min((clocks.count + unheard) / 2 + 1, clocks.count)
+    let majority = min((clocks.count + unreceived) / 2 + 1, clocks.count)
     func count(near offset: Int64, within limit: Int64) -> Int {
       clocks.count { abs(Self.distance(from: offset, to: $0)) <= limit }
     }
@@ -116,7 +116,7 @@ struct ClusterClock: Sendable {
     if count(near: offset, within: Self.tolerance) < majority {
       let earliest = clocks.map(\.lowerBound).sorted(by: >)[majority - 1]
       let latest = clocks.map(\.upperBound).sorted()[majority - 1]
-      if self.offset == nil, canWait, unheard > 0, latest - earliest > Self.second { return }
+      if self.offset == nil, canWait, unreceived > 0, latest - earliest > Self.second { return }
       // After a restart the log's time may be old, but clocks behind it are still known to be
       // wrong. The slowest of the others is then the best guess.
       let slowest = clocks.filter { $0.upperBound >= floor }.map(\.lowerBound).min() ?? earliest

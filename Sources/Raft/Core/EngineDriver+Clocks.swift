@@ -64,6 +64,6 @@ extension EngineDriver {
     where !before.contains(where: { $0.node == skew.node && $0.isCertain == skew.isCertain }) {
       core.log(.warning, "clock skew detected", ["peer": skew.node, "reason": skew])
     }
-    if core.events.isWatched { self.tell([.clockSkews(skews)]) }
+    if core.events.isWatched { self.notify([.clockSkews(skews)]) }
   }
 }

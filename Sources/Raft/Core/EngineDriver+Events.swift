@@ -21,7 +21,7 @@ extension EngineDriver {
     case .input(let input):
       self.step(input)
     case .workerReport(let input):
-      self.hear(input)
+      self.receive(input)
     case .append(let request, let reply):
       self.receive(request, reply)
     case .request(let request, let leadership):

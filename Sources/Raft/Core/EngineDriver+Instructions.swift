@@ -7,7 +7,7 @@ extension EngineDriver {
   /// Reports and measures an instruction before it is carried out.
   @inline(never)
   mutating func observe(_ instruction: Instruction) {
-    if self.core.events.isWatched { self.tell(of: instruction) }
+    if self.core.events.isWatched { self.notify(of: instruction) }
     if self.isMeasuring { self.measure(instruction) }
   }
 
@@ -130,7 +130,7 @@ extension EngineDriver {
     guard self.tail.unapplied <= last, !self.applyInline(through: last) else { return }
     let items = self.tail.takeAllToApply(through: last)
     guard !items.isEmpty else { return }
-    for index in items.indices { self.tellCommitted(items[index], through: last) }
+    for index in items.indices { self.notifyCommitted(items[index], through: last) }
     let free = self.core.hosting?.host.memory.share ?? .max
     if self.core.worker.backlogBytes >= min(self.core.configuration.pendingBytesMax, free),
       items.allSatisfy({ $0.writers.isEmpty })
@@ -152,12 +152,12 @@ extension EngineDriver {
     let worker = core.worker
     guard self.now >= self.inlineApplyFrom,
       self.tail.unapplied.distance(to: last) < core.configuration.inlineApplyEntriesMax,
-      worker.enter(heard: self.installsHeard)
+      worker.enter(received: self.installsHandled)
     else { return false }
     var applied = MachineWorker.Applied(
       until: self.now.advanced(byNanoseconds: Self.inlineApplyTimeMax))
     while applied.canContinue, let item = self.tail.takeNextToApply(through: last) {
-      self.tellCommitted(item, through: last)
+      self.notifyCommitted(item, through: last)
       worker.applyInline(item, &applied)
       self.keepRoom(of: consume item)
     }
@@ -181,9 +181,9 @@ extension EngineDriver {
     // After a pause, the worker must still fail the writers of the remaining entries.
     guard !applied.hasFailed else { return self.failure != nil }
     if let reached = applied.last {
-      let unheard = Int(applied.workerByteCount - self.workerBytesHeard)
-      self.workerBytesHeard = applied.workerByteCount
-      self.step(.applied(through: reached, byteCount: applied.byteCount + unheard))
+      let unreceived = Int(applied.workerByteCount - self.workerBytesHandled)
+      self.workerBytesHandled = applied.workerByteCount
+      self.step(.applied(through: reached, byteCount: applied.byteCount + unreceived))
     }
     if let rest = applied.rest { self.leave(rest, through: last) }
     return true
@@ -202,20 +202,20 @@ extension EngineDriver {
   private mutating func leave(_ rest: EntrySlice, through last: LogIndex) {
     var items = [LogTail.Item(slice: rest, writers: [])]
     while let item = self.tail.takeNextToApply(through: last) {
-      self.tellCommitted(item, through: last)
+      self.notifyCommitted(item, through: last)
       items.append(item)
     }
     self.core.worker.add(.apply(items))
   }
 
   /// Handles a report of the worker.
-  mutating func hear(_ report: Input) {
+  mutating func receive(_ report: Input) {
     switch report {
     case .applied(let logID, let byteCount):
       // The report is stale: the core has since applied these or further entries inline.
       guard logID.index >= self.engine.applied.nextIndex else { return }
-      self.workerBytesHeard += UInt64(byteCount)
-    case .snapshotInstalled: self.installsHeard += 1
+      self.workerBytesHandled += UInt64(byteCount)
+    case .snapshotInstalled: self.installsHandled += 1
     default: break
     }
     self.step(report)
@@ -231,7 +231,7 @@ extension EngineDriver {
   ///
   /// The machine receives all writers of a batch at once, so notices for entries beyond the commit
   /// index are queued until those are committed.
-  private mutating func tellCommitted(_ item: LogTail.Item, through last: LogIndex) {
+  private mutating func notifyCommitted(_ item: LogTail.Item, through last: LogIndex) {
     self.responseCount += item.writers.count
     for index in item.writers.indices where item.writers[index].form == .submission {
       let writer = item.writers[index]
@@ -239,11 +239,11 @@ extension EngineDriver {
       self.commitNotices.append(
         CommitNotice(
           logID: LogID(leader: run.leader, index: run.first + writer.last),
-          tell: self.core.machine.commitNotice(writer.token)))
+          notify: self.core.machine.commitNotice(writer.token)))
     }
     guard !self.commitNotices.isEmpty else { return }
     let ready = self.commitNotices.prefix { $0.logID.index <= last }
-    for notice in ready { notice.tell(notice.logID) }
+    for notice in ready { notice.notify(notice.logID) }
     self.commitNotices.removeFirst(ready.count)
   }
 

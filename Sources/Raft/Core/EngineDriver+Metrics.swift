@@ -8,7 +8,7 @@ extension EngineDriver {
     let clock = self.core.wallClock
     let picture = self.engine.picture()
     self.catchUp.note(
-      committed: picture.hasHeardLeadersCommit ? picture.clusterCommitIndex : nil,
+      committed: picture.hasCommitInCurrentTerm ? picture.clusterCommitIndex : nil,
       applied: self.engine.applied, contactEnd: picture.leaderContactEnd, at: self.now)
     var isRollbackNews = false
     let changed = self.core.board.update { metrics in
@@ -42,7 +42,7 @@ extension EngineDriver {
       core.hosting?.note(self.engine.vote, isLeader: self.engine.isLeader, pause: self.pause)
     }
     if self.isHosted, changed.contains(.membership) { self.noteMembership() }
-    if isNews, core.events.isWatched { self.tell([.storage(fault)]) }
+    if isNews, core.events.isWatched { self.notify([.storage(fault)]) }
     guard self.isMeasuring || core.events.isWatched else { return }
     let metrics = core.board.latest
     if self.isMeasuring { self.setGauges(metrics, changed) }
@@ -73,7 +73,7 @@ extension Metrics {
     Self.put(picture.durableLogID, &self.flushed.logID, .flushed, &changed)
     Self.put(storageFault, &self.storageTrouble, .flushed, &changed)
     Self.put(engine.committed, &self.committed, .committed, &changed)
-    Self.put(engine.committedHeard, &self.committedHeard, .committed, &changed)
+    Self.put(engine.leaderCommit, &self.leaderCommit, .committed, &changed)
     Self.put(picture.clusterCommitIndex, &self.clusterCommitted, .committed, &changed)
     // A paused node stores snapshots without restoring them.
     if !engine.isPaused { Self.put(engine.applied, &self.applied, .applied, &changed) }

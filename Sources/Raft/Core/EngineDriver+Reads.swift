@@ -72,7 +72,7 @@ extension EngineDriver {
   }
 
   /// Handles the response to a read index request; it is ignored if the request was abandoned.
-  mutating func hear(_ response: ReadIndexResult) {
+  mutating func receive(_ response: ReadIndexResult) {
     guard let question = self.reads.takeBatch(response.batch) else { return }
     var unconfirmed: NodeID?
     switch response.result {

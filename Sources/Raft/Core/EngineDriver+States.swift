@@ -4,7 +4,7 @@ extension EngineDriver {
   /// Notes a digest of this node's own state.
   mutating func note(_ digest: StateDigest) {
     self.states.tag = self.core.worker.comparison?.tag
-    self.tell(self.states.note(own: digest))
+    self.notify(self.states.note(own: digest))
     if case .leading = self.engine.role { return }
     self.states.forgetPeers()
   }
@@ -21,7 +21,7 @@ extension EngineDriver {
       progress.incarnation == nil || progress.incarnation == incarnation,
       let committed = self.engine.committed, digest.index <= committed.index
     else { return }
-    self.tell(self.states.note(digest, of: sent.peer))
+    self.notify(self.states.note(digest, of: sent.peer))
   }
 
   /// At the end of a turn, drops the digests of removed members, or of all peers unless this node
@@ -36,7 +36,7 @@ extension EngineDriver {
     self.states.keep { membership?.member($0) != nil }
   }
 
-  private mutating func tell(_ changes: [DigestTracker.Change]) {
+  private mutating func notify(_ changes: [DigestTracker.Change]) {
     guard !changes.isEmpty else { return }
     let events = changes.map { change -> NodeEvent.Change in
       switch change {
@@ -46,6 +46,6 @@ extension EngineDriver {
     }
     let found = changes.count { if case .diverged = $0 { true } else { false } }
     if found > 0 { self.plan.recorder?.add(found, to: .stateDivergences) }
-    if self.core.events.isWatched { self.tell(events) }
+    if self.core.events.isWatched { self.notify(events) }
   }
 }

@@ -41,6 +41,6 @@ extension EngineDriver {
     self.core.log(
       .error, "applying is paused until this server is upgraded",
       ["entry": pause.index, "reason": pause.reason])
-    if self.core.events.isWatched { self.tell([.applyingPaused(pause)]) }
+    if self.core.events.isWatched { self.notify([.applyingPaused(pause)]) }
   }
 }

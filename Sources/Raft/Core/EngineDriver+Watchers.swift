@@ -20,24 +20,24 @@ extension EngineDriver {
     if !self.eventBaseline.describes(&self.engine) {
       changes += self.eventBaseline.changes(to: EventBaseline(self.engine))
     }
-    self.tell(changes)
+    self.notify(changes)
   }
 
   /// Reports an instruction before it is carried out.
-  mutating func tell(of instruction: Instruction) {
+  mutating func notify(of instruction: Instruction) {
     switch instruction {
-    case .truncate(let last): self.tell([.logTruncated(after: last)])
-    case .buildSnapshot: self.tell([.snapshotBegan])
-    case .receiveSnapshot(let meta, _): self.tell([.snapshotOffered(through: meta.lastLogID)])
-    case .sendSnapshot(let peer, _, _, _): self.tell([.snapshotSent(to: peer)])
+    case .truncate(let last): self.notify([.logTruncated(after: last)])
+    case .buildSnapshot: self.notify([.snapshotBegan])
+    case .receiveSnapshot(let meta, _): self.notify([.snapshotOffered(through: meta.lastLogID)])
+    case .sendSnapshot(let peer, _, _, _): self.notify([.snapshotSent(to: peer)])
     default: break
     }
   }
 
   /// Sends these changes to all watchers.
-  mutating func tell(_ changes: [NodeEvent.Change]) {
+  mutating func notify(_ changes: [NodeEvent.Change]) {
     guard !changes.isEmpty else { return }
     let time = self.core.timestamp(of: self.now)
-    self.core.events.tell(changes.map { NodeEvent(at: time, change: $0) })
+    self.core.events.notify(changes.map { NodeEvent(at: time, change: $0) })
   }
 }

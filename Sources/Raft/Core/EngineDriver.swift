@@ -58,9 +58,9 @@ struct EngineDriver {
   /// Whether the node stops as soon as its leadership is transferred.
   var isTransferringBeforeShutdown = false
   /// How many of the worker's reports of installed snapshots the core has handled.
-  var installsHeard: UInt64 = 0
+  var installsHandled: UInt64 = 0
   /// How many bytes of entries the worker has applied, as far as the engine knows.
-  var workerBytesHeard: UInt64 = 0
+  var workerBytesHandled: UInt64 = 0
   /// After a slow apply, the worker applies all entries until this time.
   var inlineApplyFrom: Instant
   /// Whether the core's last apply took longer than its limit.
@@ -387,5 +387,5 @@ struct EngineDriver {
 /// Notifies the sender of a submitted command that it is committed.
 struct CommitNotice: Sendable {
   let logID: LogID
-  let tell: @Sendable (LogID) -> Void
+  let notify: @Sendable (LogID) -> Void
 }

@@ -155,7 +155,7 @@ final class RaftCore: Sendable {
   }
 
   /// Sends the core a peer's response to an append, or the error.
-  func hear(_ result: Result<AppendResponse, TransportError>, to sent: SentRequest) {
+  func receive(_ result: Result<AppendResponse, TransportError>, to sent: SentRequest) {
     switch result {
     case .success(let response):
       self.post(.appendResponded(response, sent))

@@ -67,13 +67,13 @@ struct Writer: Sendable {
     /// One report when the command is committed, and one when it is applied.
     case submission
     /// No response: the writer does not wait.
-    case unheard
+    case fireAndForget
 
     /// Whether the writer's task waits for the response.
     var isAwaited: Bool {
       switch self {
       case .single, .several, .barrier: true
-      case .submission, .unheard: false
+      case .submission, .fireAndForget: false
       }
     }
   }

@@ -9,13 +9,13 @@ final class SnapshotReception: Sendable {
   private let core: RaftCore
   private let start: Instant
   /// When the last piece arrived.
-  private let heard: Atomic<Int64>
+  private let received: Atomic<Int64>
 
   init(of offer: SnapshotRequest, by core: RaftCore) {
     self.offer = offer
     self.core = core
     self.start = core.clock.now()
-    self.heard = Atomic(self.start.nanoseconds)
+    self.received = Atomic(self.start.nanoseconds)
   }
 
   /// Receives the snapshot, and calls `report` once with the result.
@@ -38,7 +38,7 @@ final class SnapshotReception: Sendable {
       : .distantFuture
     while !Task.isCancelled {
       let now = self.core.clock.now()
-      let pause = Instant(nanoseconds: self.heard.load(ordering: .relaxed))
+      let pause = Instant(nanoseconds: self.received.load(ordering: .relaxed))
         .advanced(byNanoseconds: configuration.snapshotPauseMax.nanoseconds)
       guard now < min(pause, end) else {
         return StorageError(
@@ -74,7 +74,7 @@ final class SnapshotReception: Sendable {
     var byteCount: UInt64 = 0
     while let piece = try await self.offer.content.next() {
       guard !Task.isCancelled else { throw Self.ended }
-      self.heard.store(self.core.clock.now().nanoseconds, ordering: .relaxed)
+      self.received.store(self.core.clock.now().nanoseconds, ordering: .relaxed)
       byteCount += UInt64(piece.count)
       guard byteCount <= announced else { break }
       try await writer.write(piece)

@@ -46,8 +46,8 @@ extension ReadError: CustomStringConvertible {
     switch self {
     case .notLeader(let hint):
       "this node does not lead: \(ask(hint))"
-    case .noQuorum(let heard):
-      "no quorum confirmed the leader in time, only \(heard): try again later"
+    case .noQuorum(let responders):
+      "no quorum confirmed the leader in time, only \(responders): try again later"
     case .witness:
       "this node is a witness, it has no state to read: ask a replica"
     case .stopped(let failure):

@@ -92,7 +92,7 @@ final class EventHub: Sendable {
   // MARK: The core's side
 
   /// Adds these events for all watchers.
-  func tell(_ events: [NodeEvent]) {
+  func notify(_ events: [NodeEvent]) {
     let woken = self.state.withLock { state in
       state.update { watcher in
         guard watcher.isWelcomed else { return }

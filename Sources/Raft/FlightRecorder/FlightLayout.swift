@@ -47,7 +47,7 @@ package enum FlightLayout {
     static let groupShift: UInt64 = 24
     static let peer = 3
     static let facts = 4
-    static let toldCheck = 10
+    static let inputCheck = 10
     /// The server state, above it flags, and from bit 16 on the kinds of instructions.
     static let role = 11
     static let voteTerm = 12
@@ -76,6 +76,6 @@ package enum FlightLayout {
 
   static let headerSalt: UInt64 = 0x6865_6164_6572_2031
   static let clusterSalt: UInt64 = 0x636c_7573_7465_7231
-  static let toldSalt: UInt64 = 0x7768_6174_746f_6c64
+  static let inputSalt: UInt64 = 0x7768_6174_746f_6c64
   static let stateSalt: UInt64 = 0x7374_6174_6561_6674
 }

@@ -27,7 +27,7 @@ package struct FlightRecord: Hashable, Sendable {
   /// When the step began, on the node's own clock.
   package let time: Instant
   /// The input.
-  package let told: FlightFacts
+  package let input: FlightFacts
   /// The state after the step; `nil` if the process ended during the step.
   package let state: State?
 
@@ -35,14 +35,14 @@ package struct FlightRecord: Hashable, Sendable {
   init?(_ words: ArraySlice<UInt64>) {
     typealias Location = FlightLayout.Record
     let words = Array(words)
-    var check = FlightLayout.Check(salt: FlightLayout.toldSalt)
-    for word in words[..<Location.toldCheck] { check.add(word) }
-    guard words[Location.sequence] > 0, words[Location.toldCheck] == check.sum else { return nil }
+    var check = FlightLayout.Check(salt: FlightLayout.inputSalt)
+    for word in words[..<Location.inputCheck] { check.add(word) }
+    guard words[Location.sequence] > 0, words[Location.inputCheck] == check.sum else { return nil }
     self.sequence = words[Location.sequence]
     self.time = Instant(nanoseconds: Int64(bitPattern: words[Location.time]))
-    self.told = FlightFacts(
+    self.input = FlightFacts(
       head: words[Location.kind], peer: words[Location.peer],
-      words: words[Location.facts..<Location.toldCheck])
+      words: words[Location.facts..<Location.inputCheck])
     self.state = State(words)
   }
 }

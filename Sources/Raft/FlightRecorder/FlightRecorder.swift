@@ -66,7 +66,7 @@ struct FlightRecorder {
 
   private mutating func begin(_ facts: FlightFacts, of group: UInt64 = 0, at time: Instant) {
     self.sequence += 1
-    var half = Half(self.record, salt: FlightLayout.toldSalt)
+    var half = Half(self.record, salt: FlightLayout.inputSalt)
     half.add(self.sequence)
     half.add(UInt64(bitPattern: time.nanoseconds))
     half.add(facts.head | group << FlightLayout.Record.groupShift)

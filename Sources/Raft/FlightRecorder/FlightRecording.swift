@@ -63,8 +63,8 @@ package struct FlightRecording: Hashable, Sendable {
         Entry(
           record: record, time: record.time.nanoseconds &+ offset,
           missingBefore: index > 0 && record.sequence > before ? record.sequence - before - 1 : 0))
-      if record.told.kind == .started, record.told.flag() {
-        offset = Int64(bitPattern: record.told.words[1])
+      if record.input.kind == .started, record.input.flag() {
+        offset = Int64(bitPattern: record.input.words[1])
       }
     }
     return entries.reversed()

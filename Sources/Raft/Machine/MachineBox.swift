@@ -176,7 +176,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
         .resume(returning: .success(responses))
     case .submission:
       self.report(writer.token, .success(response))
-    case .barrier, .unheard:
+    case .barrier, .fireAndForget:
       break
     }
   }
@@ -279,7 +279,7 @@ final class MachineBox<Machine: StateMachine>: UntypedMachine, @unchecked Sendab
       token.continuation(for: LogID.self).resume(returning: .failure(error))
     case .submission:
       self.report(token, .failure(error))
-    case .unheard:
+    case .fireAndForget:
       break
     }
   }

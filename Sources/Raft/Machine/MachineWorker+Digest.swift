@@ -28,7 +28,7 @@ extension MachineWorker {
   }
 
   /// Reports the machine's own digest if the applied index is a multiple of the digest interval.
-  func tellDigest(_ position: Position, _ report: (Event) -> Void) {
+  func reportDigest(_ position: Position, _ report: (Event) -> Void) {
     guard self.comparison == nil,
       let digest = self.digest(position.applied, kept: position.persisted)
     else { return }
@@ -48,7 +48,7 @@ extension MachineWorker {
   }
 
   /// Takes a digest after the last entry of an idle log, a position that all replicas reach.
-  func tellDigestIfIdle(_ position: Position, _ report: (Event) -> Void) {
+  func reportDigestIfIdle(_ position: Position, _ report: (Event) -> Void) {
     guard let index = position.applied?.index, self.comparison?.isIdle(at: index) == true,
       let digest = self.digest(position.applied, kept: position.persisted)
     else { return }

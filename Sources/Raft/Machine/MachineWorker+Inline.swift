@@ -35,7 +35,7 @@ extension MachineWorker {
   /// - Parameter installs: How many of the worker's reports of installed snapshots the core has
   ///   handled. While one waits, the core may not apply entries: the engine would learn of entries
   ///   after a snapshot before it learns of the snapshot.
-  func enter(heard installs: UInt64) -> Bool {
+  func enter(received installs: UInt64) -> Bool {
     guard self.applying.inline != nil, self.queue.enter() else { return false }
     guard self.workerState.failure == nil, self.workerState.installs == installs,
       !self.isSuperseded(self.workerState.position.applied)
@@ -67,7 +67,7 @@ extension MachineWorker {
     self.queue.leave()
   }
 
-  /// Applies a batch, between ``enter(heard:)`` and ``leave(_:)``.
+  /// Applies a batch, between ``enter(received:)`` and ``leave(_:)``.
   ///
   /// If the deadline passes first, the remaining writers are registered with the machine.
   func applyInline(_ item: LogTail.Item, _ applied: inout Applied) {

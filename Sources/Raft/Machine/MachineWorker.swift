@@ -162,7 +162,7 @@ final class MachineWorker: Sendable {
       report(.stop(error))
     }
     self.workerState.position = start
-    if self.workerState.failure == nil { self.tellDigest(start, report) }
+    if self.workerState.failure == nil { self.reportDigest(start, report) }
     guard self.hosting != nil else { return await self.serve(report) }
     self.startComparisonOnDemand(report)
     // A task retains its peak stack memory, so each burst of jobs gets a new task and an idle group
@@ -245,13 +245,13 @@ final class MachineWorker: Sendable {
       try await self.replaceWithMark(snapshot.meta, report)
       self.workerState.installs += 1
       report(.workerReport(.snapshotInstalled(through: snapshot.meta.lastLogID)))
-      self.tellDigest(position, report)
+      self.reportDigest(position, report)
     case .abandon(let index):
       self.machine.abandon(from: index)
     case .lend(let loan):
       await loan.lend()
     case .digestIfIdle:
-      self.tellDigestIfIdle(position, report)
+      self.reportDigestIfIdle(position, report)
     }
   }
 
@@ -275,11 +275,11 @@ final class MachineWorker: Sendable {
       }
       self.forget(item)
     }
-    try self.tell(position, items.reduce(0) { $0 + $1.slice.byteCount }, report)
+    try self.commitAndReport(position, items.reduce(0) { $0 + $1.slice.byteCount }, report)
   }
 
   /// Commits a batch to the database, if there is one, and reports it as applied.
-  private func tell(_ position: Position, _ byteCount: Int, _ report: (Event) -> Void)
+  private func commitAndReport(_ position: Position, _ byteCount: Int, _ report: (Event) -> Void)
     throws(NodeFailure)
   {
     guard let applied = position.applied else { return }
@@ -353,7 +353,7 @@ final class MachineWorker: Sendable {
       // The store reads the next entries while the machine applies these.
       async let following = self.storedEntries(from: last.next, through: range.upperBound)
       for slice in slices { try await self.apply(slice, &position, report) }
-      try self.tell(position, slices.reduce(0) { $0 + $1.byteCount }, report)
+      try self.commitAndReport(position, slices.reduce(0) { $0 + $1.byteCount }, report)
       found = await following
     }
   }

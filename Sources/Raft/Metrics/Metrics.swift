@@ -59,7 +59,7 @@ public struct Metrics: Hashable, Sendable {
   public var committed: LogID?
   /// The highest commit position received from a leader since this node started; `nil` before the
   /// first.
-  var committedHeard: LogID?
+  var leaderCommit: LogID?
   /// The last index known to be committed in the cluster; this node may lack it.
   public var clusterCommitted: LogIndex?
   /// The last position that its machine applied.
@@ -128,10 +128,10 @@ public struct Metrics: Hashable, Sendable {
   public var term: Term { self.vote.term }
   /// The position at ``clusterCommitted``.
   package var clusterCommittedID: LogID? {
-    guard let heard = self.committedHeard, heard.index >= self.committed.nextIndex else {
+    guard let received = self.leaderCommit, received.index >= self.committed.nextIndex else {
       return self.committed
     }
-    return heard
+    return received
   }
 
   /// The metrics of a node that has not started.

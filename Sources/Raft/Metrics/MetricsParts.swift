@@ -44,7 +44,7 @@ struct MetricsParts: OptionSet, Sendable {
       parts.insert(.flushed)
     }
     if old.committed != new.committed || old.clusterCommitted != new.clusterCommitted
-      || old.committedHeard != new.committedHeard || old.dueIndex != new.dueIndex
+      || old.leaderCommit != new.leaderCommit || old.dueIndex != new.dueIndex
     {
       parts.insert(.committed)
     }

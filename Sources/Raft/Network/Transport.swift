@@ -145,7 +145,7 @@ public struct AppendReply: Sendable {
   /// May be called from any thread, exactly once.
   public func callAsFunction(_ result: Result<AppendResponse, TransportError>) {
     if let core = self.core, let sent = self.sent {
-      core.hear(result, to: sent)
+      core.receive(result, to: sent)
     } else {
       self.report?(result)
     }

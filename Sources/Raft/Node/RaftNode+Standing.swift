@@ -110,13 +110,13 @@ extension RaftNode {
       return try await self.wait(
         for: WaitCondition(name, isMet), within: .nanoseconds(rest))
     }
-    let first = try await wait("a message from a leader") { $0.committedHeard != nil }
+    let first = try await wait("a message from a leader") { $0.leaderCommit != nil }
     let end = (first.lastLogID?.index).nextIndex
-    let committed = first.committedHeard.nextIndex
+    let committed = first.leaderCommit.nextIndex
     return try await wait("the log from before the start is applied") { metrics in
       // Uncommitted entries may have been truncated meanwhile.
       let goal = max(committed, min(end, (metrics.lastLogID?.index).nextIndex))
-      return metrics.committedHeard.nextIndex >= goal
+      return metrics.leaderCommit.nextIndex >= goal
         && (metrics.applied?.index).nextIndex >= goal
     }
   }

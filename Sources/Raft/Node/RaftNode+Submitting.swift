@@ -39,7 +39,7 @@ extension RaftNode {
     let submission = responder.map { Submission<Machine>($0) }
     let token = submission.map { ReplyToken(keeping: $0) } ?? .none
     let rejection = self.propose(
-      count: 1, form: submission == nil ? .unheard : .submission, token: token,
+      count: 1, form: submission == nil ? .fireAndForget : .submission, token: token,
       boundTo: leadership
     ) { _ in command }
     guard let rejection else { return }

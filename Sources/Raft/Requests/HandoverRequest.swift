@@ -19,7 +19,7 @@ struct HandoverRequest: ClientRequest {
     case .transferRejected(.learner(let id)): .failure(.notVoter(id))
     case .transferRejected(.witness(let id)): .failure(.witness(id))
     case .transferRejected(.noOtherVoter): .failure(.noOtherVoter)
-    case .transferRejected(.noneHeard): .failure(.noneHeard)
+    case .transferRejected(.noneReceived): .failure(.noneHeard)
     case .transferRejected(.replaced(let other)): .failure(.replaced(by: other))
     case .transferRejected(.givenUp(let id)): .failure(.givenUp(id))
     case .transferRejected(.outcomeUnknown): .failure(.outcomeUnknown)

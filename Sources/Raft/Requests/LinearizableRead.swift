@@ -24,7 +24,7 @@ struct LinearizableRead: Request {
       driver.reads.grant(ReadPermit(barrier: barrier, end: end), to: [self])
     // This node has stepped down, so the read is retried at the next leader.
     case .readRejected(.notLeader): driver.reads.add(self)
-    case .readRejected(.noQuorum(let heard)): self.fail(.noQuorum(heard: heard))
+    case .readRejected(.noQuorum(let responders)): self.fail(.noQuorum(heard: responders))
     default: preconditionFailure("\(response) is not a response to a read")
     }
   }
@@ -40,7 +40,7 @@ struct ReadIndexResult: Request {
   let batch: UInt64
   let result: Result<ReadBarrierResponse, TransportError>
 
-  func begin(in driver: inout EngineDriver) { driver.hear(self) }
+  func begin(in driver: inout EngineDriver) { driver.receive(self) }
 
   func respond(_ response: Response, in driver: inout EngineDriver) {
     preconditionFailure("\(response) matches no request")

@@ -18,7 +18,7 @@ struct ReadRequest: ClientRequest {
     switch response {
     case .readable(let logID, let end): .success(ReadPermit(barrier: logID, end: end))
     case .readRejected(.notLeader): .failure(.notLeader(driver.leaderHint))
-    case .readRejected(.noQuorum(let heard)): .failure(.noQuorum(heard: heard))
+    case .readRejected(.noQuorum(let responders)): .failure(.noQuorum(heard: responders))
     default: preconditionFailure("\(response) is not a response to a read")
     }
   }

@@ -6,16 +6,16 @@ extension Engine {
   /// The delay saves a message if a new append carries the commit index in the meantime.
   mutating func announceCommit(_ lead: inout Leadership) {
     guard self.configuration.commitNoticeDelay > 0 else {
-      self.tellCommit(&lead)
+      self.sendCommitNotices(&lead)
       return
     }
-    if lead.isCommitAwaited { self.tellWaitingPeers(&lead) }
+    if lead.isCommitAwaited { self.notifyWaitingPeers(&lead) }
     guard self.commitNoticeDue == nil, lead.needsCommitNotice(self.committed?.index) else { return }
     self.commitNoticeDue = self.now.advanced(byNanoseconds: self.configuration.commitNoticeDelay)
   }
 
   /// Sends a heartbeat to each peer that has all entries and does not know the commit index.
-  mutating func tellCommit(_ lead: inout Leadership) {
+  mutating func sendCommitNotices(_ lead: inout Leadership) {
     self.commitNoticeDue = nil
     for index in lead.progress.indices
     where lead.progress[index].needsCommitNotice(self.committed?.index) {
@@ -32,11 +32,11 @@ extension Engine {
       lead.progress[index].awaitedEnd = max(
         lead.progress[index].awaitedEnd, byWriters ? end.next : end)
       lead.isCommitAwaited = true
-      if !byWriters { engine.tellWaitingPeers(&lead) }
+      if !byWriters { engine.notifyWaitingPeers(&lead) }
     }
   }
 
-  private mutating func tellWaitingPeers(_ lead: inout Leadership) {
+  private mutating func notifyWaitingPeers(_ lead: inout Leadership) {
     lead.isCommitAwaited = false
     for index in lead.progress.indices where lead.progress[index].awaitedEnd > 0 {
       if lead.progress[index].needsCommitNotice(self.committed?.index) {

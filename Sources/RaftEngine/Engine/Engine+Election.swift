@@ -135,7 +135,7 @@ extension Engine {
   /// If the voter's log is longer, this node delays its next campaign once by
   /// ``EngineConfiguration/electionTimeoutMax``, so that nodes with longer logs campaign first.
   mutating func handleVoteRejection(_ response: VoteResponse, from peer: NodeID) {
-    self.heard(response.vote)
+    self.observeVote(response.vote)
     if !response.isGranted, let logID = response.excludedBy { self.excluded(by: logID, peer) }
     guard !response.isGranted, response.lastLogID.isAfter(self.log.last), !self.hasSeenLongerLog
     else {
@@ -150,7 +150,7 @@ extension Engine {
   ///
   /// This node has not verified that a quorum elected that leader. The vote may also name this
   /// node's own former leadership, which it must never resume.
-  mutating func heard(_ other: Vote) {
+  mutating func observeVote(_ other: Vote) {
     let vote = other.uncommitted
     guard vote != self.vote, Self.isPossible(vote), self.allows(vote, after: self.vote) else {
       return
@@ -173,7 +173,7 @@ extension Engine {
   /// it does not know that a committed vote overrides its own (see ``allows(_:after:)``). It
   /// accepts only a higher term, so this leader campaigns again.
   mutating func handleHigherVote(_ vote: Vote) {
-    self.heard(vote)
+    self.observeVote(vote)
     guard self.isLeader, vote.term == self.vote.term, vote.leader != self.vote.leader,
       !vote.isCommitted, self.canCampaign
     else { return }

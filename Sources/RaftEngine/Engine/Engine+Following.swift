@@ -30,7 +30,7 @@ extension Engine {
     }
     if self.silence.isSilent { self.endSilence(for: runs) }
     self.grantPromise(for: header.promise, to: sender.node)
-    if let heard = header.committed { self.hear(heard) }
+    if let received = header.committed { self.recordLeaderCommit(received) }
     if let previous = header.previous {
       switch self.compare(previous) {
       case .same: break
@@ -61,10 +61,10 @@ extension Engine {
 
   /// Records the highest commit position seen from any leader, which may be beyond this log.
   @inline(__always)
-  mutating func hear(_ committed: LogID) {
+  mutating func recordLeaderCommit(_ committed: LogID) {
     // Compares without `next`: a message may name the highest possible index.
-    if let heard = self.committedHeard, heard.index >= committed.index { return }
-    self.committedHeard = committed
+    if let received = self.leaderCommit, received.index >= committed.index { return }
+    self.leaderCommit = committed
   }
 
   /// Grants the promise that the leader requests for its lease, and resets the election timeout.

@@ -53,8 +53,8 @@ extension Engine {
   func isVoterIncarnation(_ logged: LoggedMembership) -> Bool {
     guard let membership = logged.membership, membership.isVoter(self.id) else { return false }
     if let named = membership.incarnation(of: self.id) { return named == self.incarnation }
-    guard logged.logID?.index == 0, let heard = self.committedHeard else { return true }
-    return self.log.last.map { $0.index >= heard.index } ?? false
+    guard logged.logID?.index == 0, let received = self.leaderCommit else { return true }
+    return self.log.last.map { $0.index >= received.index } ?? false
   }
 
   // MARK: Removal

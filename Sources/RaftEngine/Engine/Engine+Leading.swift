@@ -36,7 +36,7 @@ extension Engine {
       if let requestID = lead.changeRequestID {
         self.respond(requestID, .membershipRejected(.outcomeUnknown))
       }
-      if let transfer = lead.transfer { self.tellTransferEnd(transfer, for: vote) }
+      if let transfer = lead.transfer { self.notifyTransferEnd(transfer, for: vote) }
       self.instructions.append(.abandonWrites(after: self.committed))
     case .campaigning:
       self.role = .following(Following())
@@ -130,7 +130,7 @@ extension Engine {
     guard let held, held >= lead.first.index, held >= self.committed.nextIndex else { return }
     let committed = LogID(leader: self.vote.leader, index: held)
     self.setCommitted(committed)
-    self.hear(committed)
+    self.recordLeaderCommit(committed)
     self.announceCommit(&lead)
     self.membershipCommitted(&lead)
     // The quorum may have shrunk to this node alone, and then no response would confirm the reads.

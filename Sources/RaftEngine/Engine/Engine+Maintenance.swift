@@ -64,8 +64,8 @@ extension Engine {
   private func hasCaughtUp(_ id: NodeID, _ lead: Leadership) -> Bool {
     if id == self.id { return true }
     guard let progress = lead.progress(of: id), progress.replacedBy == nil,
-      let matched = progress.matched, let heard = progress.acknowledgedAt,
-      self.now < heard.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
+      let matched = progress.matched, let received = progress.acknowledgedAt,
+      self.now < received.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
     else { return false }
     return matched.next + self.configuration.promotionLag >= self.committed.nextIndex
   }

@@ -15,7 +15,7 @@ extension Engine {
     if let end = self.leaseEnd(lead, for: wish) {
       self.respond(requestID, .readable(from: logID, while: end))
     } else if wish.timeout <= 0 {
-      self.respond(requestID, .readRejected(.noQuorum(heard: [self.id])))
+      self.respond(requestID, .readRejected(.noQuorum(responders: [self.id])))
     } else {
       lead.reads.append(
         .init(
@@ -72,8 +72,8 @@ extension Engine {
     let expired = lead.reads.filter { $0.deadline <= self.now }
     guard !expired.isEmpty else { return }
     for read in expired {
-      let heard = lead.progress.filter { $0.acknowledgedMessage > read.after }.map(\.id)
-      self.respond(read.requestID, .readRejected(.noQuorum(heard: [self.id] + heard)))
+      let responders = lead.progress.filter { $0.acknowledgedMessage > read.after }.map(\.id)
+      self.respond(read.requestID, .readRejected(.noQuorum(responders: [self.id] + responders)))
     }
     lead.reads.removeAll { $0.deadline <= self.now }
   }

@@ -183,8 +183,8 @@ extension Engine {
   /// Whether the peer acknowledged a message so recently that it needs no heartbeat.
   @inline(__always)
   private func isFresh(_ acknowledgedAt: Instant?) -> Bool {
-    guard let heard = acknowledgedAt else { return false }
-    return self.now < heard.advanced(byNanoseconds: self.configuration.heartbeatMinInterval)
+    guard let received = acknowledgedAt else { return false }
+    return self.now < received.advanced(byNanoseconds: self.configuration.heartbeatMinInterval)
   }
 
   /// Sends a heartbeat whose previous position is the peer's match index, so that the peer commits
@@ -199,7 +199,7 @@ extension Engine {
       promise: promise ?? self.promiseAsked(since: lead.contact),
       session: lead.progress[index].session)
     let message = self.nextMessage()
-    lead.progress[index].told(
+    lead.progress[index].recordCommitSent(
       committed: self.committed?.index, proving: matched?.index, message: message)
     self.instructions.append(
       .sendHeartbeat(to: lead.progress[index].id, message: message, header))

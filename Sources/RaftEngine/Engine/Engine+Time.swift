@@ -111,7 +111,7 @@ extension Engine {
       self.replicate(&lead)
       if self.configuration.allowsSilence { self.offerSilence(&lead) }
     }
-    if let due = self.commitNoticeDue, due <= self.now { self.tellCommit(&lead) }
+    if let due = self.commitNoticeDue, due <= self.now { self.sendCommitNotices(&lead) }
     if !lead.reads.isEmpty {
       self.expireReads(&lead)
       self.requestReadRound(&lead)

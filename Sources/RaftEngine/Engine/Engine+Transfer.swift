@@ -49,7 +49,7 @@ extension Engine {
     guard let wanted else {
       guard let id = lead.transfer?.target ?? self.bestSuccessor(lead) else {
         let isAlone = self.effective?.isAlone(self.id) ?? true
-        return .failure(Rejected(reason: isAlone ? .noOtherVoter : .noneHeard))
+        return .failure(Rejected(reason: isAlone ? .noOtherVoter : .noneReceived))
       }
       return .success(id)
     }
@@ -72,8 +72,8 @@ extension Engine {
     let since = self.now.advanced(byNanoseconds: -self.configuration.electionTimeoutMax)
     var best: Progress?
     for progress in lead.progress where self.effective?.canLead(progress.id) ?? false {
-      guard progress.replacedBy == nil, let heard = progress.acknowledgedAt,
-        heard > since || self.isTrusted(progress.id),
+      guard progress.replacedBy == nil, let received = progress.acknowledgedAt,
+        received > since || self.isTrusted(progress.id),
         !others.contains(progress.id), progress.support?.isPaused != true
       else { continue }
       if best.map({ $0.matched.nextIndex < progress.matched.nextIndex }) ?? true {
@@ -155,7 +155,7 @@ extension Engine {
 
   /// Responds to the callers of a transfer when this node steps down; `vote` is the higher vote, if
   /// known.
-  mutating func tellTransferEnd(_ transfer: Transfer, for vote: Vote?) {
+  mutating func notifyTransferEnd(_ transfer: Transfer, for vote: Vote?) {
     let isTaken = vote?.leader.node == transfer.target
     for requestID in transfer.requestIDs {
       self.respond(

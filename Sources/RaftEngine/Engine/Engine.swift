@@ -36,7 +36,7 @@ package struct Engine: Hashable, Sendable {
   var removal: LogID?
   /// The highest commit position received from a leader since the start, or reached as leader; the
   /// local log may end before it.
-  package internal(set) var committedHeard: LogID?
+  package internal(set) var leaderCommit: LogID?
   /// The last position known to be committed.
   package internal(set) var committed: LogID?
   /// The last position handed to the state machine.
@@ -303,8 +303,8 @@ extension Engine {
   /// The last index known to be committed in the cluster; the log may end before it.
   @inline(__always)
   package var clusterCommitIndex: LogIndex? {
-    guard let heard = self.committedHeard?.index else { return self.committed?.index }
-    return max(heard, self.committed?.index ?? heard)
+    guard let received = self.leaderCommit?.index else { return self.committed?.index }
+    return max(received, self.committed?.index ?? received)
   }
 
   @inline(__always)

@@ -14,7 +14,7 @@ package struct EnginePicture: Sendable {
   package let leaderContactEnd: Instant?
   /// Whether the current leader is known to have committed an entry of its own, so that its commit
   /// index covers all committed entries.
-  package let hasHeardLeadersCommit: Bool
+  package let hasCommitInCurrentTerm: Bool
   package let isRolledBack: Bool
 }
 
@@ -34,7 +34,7 @@ extension Engine {
       leaderContactEnd: hasQuorumContact
         ? self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
         : isLeader ? nil : self.leaderExpectedUntil,
-      hasHeardLeadersCommit: self.committedHeard?.leader == self.vote.leader,
+      hasCommitInCurrentTerm: self.leaderCommit?.leader == self.vote.leader,
       isRolledBack: self.isRolledBack)
   }
 

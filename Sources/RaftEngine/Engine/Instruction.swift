@@ -137,7 +137,7 @@ package enum ReadRejection: Hashable, Sendable {
   /// Another node leads, or none does.
   case notLeader
   /// No quorum confirmed in time that this node still leads; only these nodes did.
-  case noQuorum(heard: [NodeID])
+  case noQuorum(responders: [NodeID])
 }
 
 /// Why a peer's progress was not reset after a loss of data.

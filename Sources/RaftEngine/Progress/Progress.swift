@@ -166,7 +166,9 @@ package struct Progress: Hashable, Sendable {
       Inflight(
         message: message, first: self.next, through: last, byteCount: byteCount,
         committed: committed, at: now, bytesAhead: self.inflightBytes))
-    if byteCount != nil { self.told(committed: committed, proving: last, message: message) }
+    if byteCount != nil {
+      self.recordCommitSent(committed: committed, proving: last, message: message)
+    }
     if case .replicating = self.state { self.next = last.next }
   }
 
@@ -180,7 +182,8 @@ package struct Progress: Hashable, Sendable {
     self.inflight.removeSubrange((index + 1)...)
     self.inflight[index].byteCount = byteCount
     self.inflight[index].through = last
-    self.told(committed: self.inflight[index].committed, proving: last, message: message)
+    self.recordCommitSent(
+      committed: self.inflight[index].committed, proving: last, message: message)
     if case .replicating = self.state { self.next = last.next }
   }
 
@@ -203,7 +206,7 @@ package struct Progress: Hashable, Sendable {
 
   /// Records the commit index that a message carries; the peer adopts it only through the last
   /// entry that the message proves to match.
-  mutating func told(committed: LogIndex?, proving proven: LogIndex?, message: UInt64) {
+  mutating func recordCommitSent(committed: LogIndex?, proving proven: LogIndex?, message: UInt64) {
     guard let committed, let proven else { return }
     let index = min(committed, proven)
     guard index >= self.committedSent.nextIndex else { return }
@@ -221,11 +224,11 @@ package struct Progress: Hashable, Sendable {
   @inline(__always)
   func canBeDropped(at now: Instant) -> Bool {
     guard let farewell = self.pendingRemoval else { return false }
-    let hasHeard =
+    let hasReceived =
       self.committedSent.nextIndex > farewell.removedAt
       && self.acknowledgedMessage >= self.committedSentWith
       && self.matched.nextIndex > farewell.removedAt
-    return hasHeard || farewell.until <= now
+    return hasReceived || farewell.until <= now
   }
 
   /// The incarnation whose responses count; `nil` if none is known.

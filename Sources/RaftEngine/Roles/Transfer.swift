@@ -27,7 +27,7 @@ package enum TransferRejection: Hashable, Sendable {
   /// No other voter could lead.
   case noOtherVoter
   /// No other voter has responded within one election timeout.
-  case noneHeard
+  case noneReceived
   /// A transfer to another target was requested later.
   case replaced(by: NodeID)
   /// The target did not take over in time; this node continues to lead.

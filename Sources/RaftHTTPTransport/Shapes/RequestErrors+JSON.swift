@@ -64,9 +64,9 @@ extension ReadError: JSONShape, LeaderRequestError {
   public func write(to writer: inout JSONWriter, in membership: Membership?) {
     switch self {
     case .notLeader(let hint): writer.write(ForwardToLeader(hint))
-    case .noQuorum(let heard):
+    case .noQuorum(let responders):
       let cluster = membership.map(String.init(describing:)) ?? ""
-      writer.variant("QuorumNotEnough", members: ["cluster": cluster, "got": heard])
+      writer.variant("QuorumNotEnough", members: ["cluster": cluster, "got": responders])
     case .witness: writer.variant("Witness", message: self)
     case .stopped(let failure): writer.variant(NodeFailure.name, failure)
     }

@@ -18,7 +18,7 @@ struct CampaignValidity {
     /// The highest round in which the node rejected somebody in its current run.
     var rejected: Term = 0
     /// The leader whose message arrived last, and when; `nil` once its connection has ended.
-    var leader: (vote: Vote, heardAt: Instant)?
+    var leader: (vote: Vote, receivedAt: Instant)?
     /// The pre-vote rounds since the last message of a leader, or since an operator asked for an
     /// election: their count, and the times of the first and the last.
     var preVotes: (count: Int64, first: Instant, last: Instant)?
@@ -37,7 +37,7 @@ struct CampaignValidity {
   }
 
   /// A node took a message of its leader that asks for a promise.
-  mutating func heard(_ leader: Vote, by node: NodeID, at now: Instant) {
+  mutating func receivedLeader(_ leader: Vote, by node: NodeID, at now: Instant) {
     self.candidates[Int(node.rawValue) - 1].leader = (leader, now)
     self.candidates[Int(node.rawValue) - 1].preVotes = nil
   }
@@ -78,11 +78,11 @@ struct CampaignValidity {
   ) throws(Finding) {
     if let leader = self.candidates[Int(voter.rawValue) - 1].leader, leader.vote == own,
       leader.vote.leader.node != vote.leader.node,
-      leader.heardAt.nanoseconds(to: now) < self.timeout
+      leader.receivedAt.nanoseconds(to: now) < self.timeout
     {
       throw Finding(
         .candidacies,
-        "node \(voter) would vote for \(vote), and heard \(own) at \(leader.heardAt)")
+        "node \(voter) would vote for \(vote), and heard \(own) at \(leader.receivedAt)")
     }
     let index = Int(vote.leader.node.rawValue) - 1
     if let known = self.candidates[index].rounds.firstIndex(where: { $0.vote == vote }) {

@@ -48,7 +48,9 @@ struct Checkers {
       if vote == header.vote {
         self.voteSafety.promised(node.id, under: vote, for: header.promise, at: instant)
         self.leaseSafety.promised(node.id, for: header.promise, at: instant)
-        if header.promise > 0 { self.campaignValidity.heard(vote, by: node.id, at: instant) }
+        if header.promise > 0 {
+          self.campaignValidity.receivedLeader(vote, by: node.id, at: instant)
+        }
       }
     case .connectionEnded(let peer):
       self.campaignValidity.lost(peer, by: node.id)

@@ -62,7 +62,7 @@ struct KeyHistory {
     let response: ClientOperation.Answer?
     switch hasEnded ? operation.outcome : .pending {
     case .failed: return nil
-    case .succeeded(let told): response = told
+    case .succeeded(let reported): response = reported
     case .pending, .unknown: response = nil
     }
     let effect: Step.Effect
@@ -75,7 +75,7 @@ struct KeyHistory {
     case (.write(let value), _): effect = .write(value)
     case (.compareAndSet(let expectation, let value), _): effect = .swap(expectation, value)
     }
-    if case .written(let told) = response { version = told }
+    if case .written(let reported) = response { version = reported }
     return Step(
       id: operation.id, effect: effect, invoked: operation.invocation,
       deadline: response == nil ? nil : operation.end.map { 2 * $0 + 1 },

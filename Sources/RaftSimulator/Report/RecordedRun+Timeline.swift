@@ -41,7 +41,7 @@ extension RecordedRun {
     if step.entry.missingBefore > 0 {
       records.append(record(.fault, "missing steps before this: \(step.entry.missingBefore)"))
     }
-    if recorded.told.kind == .started {
+    if recorded.input.kind == .started {
       records.append(record(.fault, "starts to record", mark: .cameUp))
     }
     // A message whose sender recorded nothing appears with its arrival.
@@ -50,7 +50,7 @@ extension RecordedRun {
     }
     records.append(
       record(
-        .input, "\(recorded.told)", peer: recorded.told.peerID,
+        .input, "\(recorded.input)", peer: recorded.input.peerID,
         mark: step.message.map { .arrived(message: $0) }))
     if let state = recorded.state {
       records += state.commands.words.map { record(.command, $0) }

@@ -56,7 +56,7 @@ public struct RecordedRun: Sendable {
         // A wall clock may be set back; the order of a node's own steps stays.
         time = max(time, entry.time &- zero)
         let isLast =
-          index + 1 < entries.count && entries[index + 1].record.told.kind == .started
+          index + 1 < entries.count && entries[index + 1].record.input.kind == .started
         self.steps.append(Step(node: node, entry: entry, time: time, isLastOfRun: isLast))
       }
     }
@@ -106,8 +106,8 @@ public struct RecordedRun: Sendable {
     var lastSent: [Way: Int] = [:]
     for index in self.steps.indices {
       let step = self.steps[index]
-      let told = step.entry.record.told
-      if let name = told.messageName, let sender = told.peerID {
+      let reported = step.entry.record.input
+      if let name = reported.messageName, let sender = reported.peerID {
         let kinds = Self.commands(behind: name)
         let candidates = kinds.compactMap { kind in
           lastSent[Way(from: sender, to: kind == .respond ? nil : step.node, kind: kind)]
@@ -120,7 +120,7 @@ public struct RecordedRun: Sendable {
         self.steps[sending ?? index].sent.append(self.messages.count)
         self.messages.append(
           Message(
-            name: name, text: told.messageText ?? "", from: sender, to: step.node,
+            name: name, text: reported.messageText ?? "", from: sender, to: step.node,
             isSendingKnown: sending != nil))
       }
       guard let commands = step.entry.record.state?.commands else { continue }

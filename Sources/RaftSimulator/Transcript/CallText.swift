@@ -26,7 +26,7 @@ enum CallText {
     static func givenUp(_ id: NodeID) -> String { "given up: \(id) did not take over" }
     static let alreadyLeads = "refused: it leads itself"
     static let noOtherVoter = "refused: nobody else has a vote"
-    static let noneHeard = "refused: nobody else is heard"
+    static let noneReceived = "refused: nobody else is heard"
   }
 
   static let noQuorum = "refused: no quorum"

@@ -56,7 +56,7 @@ extension EngineTranscriptCluster {
     case .learner(let id): CallText.Handover.noVoter(id)
     case .witness(let id): CallText.Handover.witness(id)
     case .noOtherVoter: CallText.Handover.noOtherVoter
-    case .noneHeard: CallText.Handover.noneHeard
+    case .noneReceived: CallText.Handover.noneReceived
     case .replaced(let id): CallText.Handover.replaced(by: id)
     case .givenUp(let id): CallText.Handover.givenUp(id)
     case .outcomeUnknown: CallText.unknown
@@ -129,7 +129,7 @@ extension EngineTranscriptCluster {
     }
   }
 
-  func tell(_ append: TranscriptCommand.InjectedAppend, call: Int) {
+  func deliver(_ append: TranscriptCommand.InjectedAppend, call: Int) {
     let node = self.node(append.to)
     var entries: [SimulatedEntry] = []
     for logID in append.entries {

@@ -133,7 +133,7 @@ extension NodeTranscriptCluster {
       case .notVoter(let id): CallText.Handover.noVoter(id)
       case .witness(let id): CallText.Handover.witness(id)
       case .noOtherVoter: CallText.Handover.noOtherVoter
-      case .noneHeard: CallText.Handover.noneHeard
+      case .noneHeard: CallText.Handover.noneReceived
       case .replaced(let id): CallText.Handover.replaced(by: id)
       case .givenUp(let id): CallText.Handover.givenUp(id)
       case .outcomeUnknown, .stopped: CallText.unknown
@@ -200,7 +200,7 @@ extension NodeTranscriptCluster {
     }
   }
 
-  func tell(_ append: TranscriptCommand.InjectedAppend, call: Int) {
+  func deliver(_ append: TranscriptCommand.InjectedAppend, call: Int) {
     guard let process = self.server(append.to).process else {
       return self.onResponse(call, CallText.down)
     }

@@ -29,7 +29,7 @@ protocol TranscriptCluster: AnyObject {
   func found(_ voters: [NodeID], at id: NodeID, call: Int)
   func ask(
     _ id: NodeID, for vote: Vote, last: LogID?, _ request: TranscriptCommand.VoteKind, call: Int)
-  func tell(_ append: TranscriptCommand.InjectedAppend, call: Int)
+  func deliver(_ append: TranscriptCommand.InjectedAppend, call: Int)
 
   // What happens to nodes and to the network.
 

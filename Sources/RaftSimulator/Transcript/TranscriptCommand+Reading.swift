@@ -134,7 +134,7 @@ extension TranscriptCommand {
     let previous = try reader.positionOrNothing()
     let entries = reader.skip("entries") ? reader.positions() : []
     let committed = reader.skip("committed") ? try reader.position() : nil
-    return .tell(
+    return .deliver(
       InjectedAppend(
         to: node, vote: vote, previous: previous, entries: entries, committed: committed))
   }

@@ -79,7 +79,7 @@ enum TranscriptCommand: Hashable {
 
   // Messages made by hand.
   case ask(NodeID, Vote, last: LogID?, VoteKind)
-  case tell(InjectedAppend)
+  case deliver(InjectedAppend)
 
   // Time, and what there is to see.
   case advance(Int64)

@@ -8,7 +8,7 @@ final class TranscriptRunner {
     /// How many calls the command made.
     let siblings: Int
     var response: String?
-    var isTold = false
+    var isReported = false
 
     /// The text for a reply; a batch of writes omits their indexes.
     var text: String? {
@@ -73,7 +73,7 @@ final class TranscriptRunner {
   private func responses(_ own: Range<Int>) -> [String] {
     Self.counted(
       own.map { index in
-        self.calls[index].isTold = self.calls[index].response != nil
+        self.calls[index].isReported = self.calls[index].response != nil
         return self.calls[index].text ?? "waits"
       })
   }
@@ -82,9 +82,9 @@ final class TranscriptRunner {
   /// went.
   private func events() -> [String] {
     var late: [String] = []
-    for index in self.calls.indices where !self.calls[index].isTold {
+    for index in self.calls.indices where !self.calls[index].isReported {
       guard let text = self.calls[index].text else { continue }
-      self.calls[index].isTold = true
+      self.calls[index].isReported = true
       late.append("\(self.calls[index].label): \(text)")
     }
     defer { self.stops = [] }
@@ -211,9 +211,9 @@ final class TranscriptRunner {
     case .ask(let id, let vote, let last, let request):
       try self.checkUp(id)
       self.cluster.ask(id, for: vote, last: last, request, call: self.call(label))
-    case .tell(let append):
+    case .deliver(let append):
       try self.checkUp(append.to)
-      self.cluster.tell(append, call: self.call(label))
+      self.cluster.deliver(append, call: self.call(label))
     default:
       try self.injectFault(command)
     }

@@ -50,7 +50,7 @@ extension StoreFixture {
 
   /// Corrupts the log, and expects an error or one of these models.
   fileprivate func expectLogCorruptionReported(_ possible: [LogModel]) async throws {
-    try await self.expectTold(.log) { stores in
+    try await self.expectReported(.log) { stores in
       let found = try await LogAfterPowerCut(stores.log)
       try found.expectOne(of: possible[...])
     }
@@ -60,7 +60,7 @@ extension StoreFixture {
   fileprivate func expectSnapshotCorruptionReported(_ meta: SnapshotMeta, content: [UInt8])
     async throws
   {
-    try await self.expectTold(.snapshots) { stores in
+    try await self.expectReported(.snapshots) { stores in
       guard let latest = try await stores.snapshots.latest() else {
         throw ExpectationFailure(expected: "an error, or the snapshot", found: "no snapshot")
       }
@@ -68,7 +68,7 @@ extension StoreFixture {
     }
   }
 
-  private func expectTold(
+  private func expectReported(
     _ medium: StoreMedium, _ look: (StorePair) async throws -> Void
   ) async throws {
     guard let corruption = self.device.corruption else {

@@ -14,22 +14,22 @@ public enum FailureSuite {
     StoreCase(name, contract: contract, retention: retention, trial: .failure, body: body)
   }
 
-  private static let told = "a store that fails to write or sync reports the failure"
+  private static let reported = "a store that fails to write or sync reports the failure"
   private static let final = "a store that failed must not accept anything afterwards"
 
   private static let reports: [StoreCase] = [
-    rule("A write to a failing device is reported as failed", contract: told) { fixture in
+    rule("A write to a failing device is reported as failed", contract: reported) { fixture in
       fixture.append(count: 3)
       let durable = try await fixture.settleAndBreak()
       fixture.append(count: 1)
       try await fixture.settleAsFailed(durableAtMost: durable)
     },
-    rule("A vote that cannot be written is reported as failed", contract: told) { fixture in
+    rule("A vote that cannot be written is reported as failed", contract: reported) { fixture in
       try fixture.setBroken(true)
       fixture.save(Vote(leader: fixture.leader, isCommitted: false))
       try await fixture.settleAsFailed(durableAtMost: 0)
     },
-    rule("A cluster that cannot be written is reported as failed", contract: told) { fixture in
+    rule("A cluster that cannot be written is reported as failed", contract: reported) { fixture in
       try fixture.setBroken(true)
       fixture.adopt(ClusterID(high: 1, low: 2))
       try await fixture.settleAsFailed(durableAtMost: 0)

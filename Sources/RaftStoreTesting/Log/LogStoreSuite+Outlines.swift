@@ -90,9 +90,9 @@ extension StoreFixture {
       try expect(
         found.kinds.isSubset(of: expected.kinds), is: true,
         "only kinds that are there (\(expected.kinds), not \(found.kinds))")
-      let telling: Set<EntryKind> = [.command, .withheld]
+      let reporting: Set<EntryKind> = [.command, .withheld]
       try expect(
-        found.kinds.isDisjoint(with: telling), is: expected.kinds.isDisjoint(with: telling),
+        found.kinds.isDisjoint(with: reporting), is: expected.kinds.isDisjoint(with: reporting),
         "no word of commands, nor of withheld ones, from entry \(first) on")
     }
   }

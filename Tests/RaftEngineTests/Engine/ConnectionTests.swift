@@ -24,7 +24,7 @@ struct ConnectionTests {
   ) -> Fixture {
     var follower = Fixture.follower(of: membership, configuration: configuration)
     follower.time += 3000
-    follower.hear()
+    follower.receive()
     return follower
   }
 
@@ -48,8 +48,8 @@ struct ConnectionTests {
     #expect((0..<100).contains(late.wait))
 
     var bound = Self.follower()
-    bound.hear(promise: 2000)
-    bound.hear(promise: 300)
+    bound.receive(promise: 2000)
+    bound.receive(promise: 300)
     _ = bound.step(.connectionEnded(with: 2))
     #expect((1500..<3000).contains(bound.wait))
     #expect(bound.advance(by: 1999) == [])
@@ -59,9 +59,9 @@ struct ConnectionTests {
   func voided() {
     var follower = Self.follower()
     _ = follower.step(.connectionEnded(with: 2))
-    follower.hear(promise: 0)
+    follower.receive(promise: 0)
     #expect((300..<400).contains(follower.wait))
-    follower.hear()
+    follower.receive()
     #expect((1500..<3000).contains(follower.wait))
   }
 
@@ -186,7 +186,7 @@ struct ConnectionTests {
     #expect(follower.consents(to: 3) == false)
     follower.time += 1
     #expect(follower.consents(to: 3) == true)
-    follower.hear()
+    follower.receive()
     follower.time += 300
     #expect(follower.consents(to: 3) == false)
   }
@@ -213,7 +213,7 @@ extension Fixture {
   }
 
   /// Receives a heartbeat from node 2, the leader.
-  fileprivate mutating func hear(promise: Int64 = 300) {
+  fileprivate mutating func receive(promise: Int64 = 300) {
     _ = self.append([], after: nil, under: .led(1, by: 2), promise: promise * milliseconds)
   }
 

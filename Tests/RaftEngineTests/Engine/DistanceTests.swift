@@ -45,8 +45,8 @@ struct DistanceTests {
     let first = try #require(leader.sent[2])
     _ = (leader.propose(), leader.flush())
     leader.time += 20
-    let told = leader.step(.appendResponded(.matched(through: Self.own.at(2)), first))
-    #expect(Self.heartbeats(told).map(\.committed) == [Self.own.at(2)])
+    let reported = leader.step(.appendResponded(.matched(through: Self.own.at(2)), first))
+    #expect(Self.heartbeats(reported).map(\.committed) == [Self.own.at(2)])
   }
 
   @Test("A read does not wait for a far voter's earlier round, and that round does not confirm it")

@@ -22,7 +22,7 @@ struct FarewellTests {
   @Test("A commit that a message carries and does not prove does not count as sent")
   func unproven() {
     var progress = Self.removedPeer()
-    progress.told(committed: 3, proving: 2, message: 2)
+    progress.recordCommitSent(committed: 3, proving: 2, message: 2)
     progress.sent(through: 3, byteCount: nil, committed: nil, message: 3, at: Self.start)
     progress.acknowledged(Self.respond(2))
     progress.acknowledged(Self.respond(3))

@@ -13,7 +13,7 @@ struct FitnessTests {
   }()
 
   /// A leader whose second entry the peers have, and its own disk has not.
-  private func stalledLeader(heard peers: [NodeID] = [2, 3]) -> Fixture {
+  private func stalledLeader(received peers: [NodeID] = [2, 3]) -> Fixture {
     var leader = Fixture.leader(configuration: Self.configuration)
     _ = leader.propose()
     leader.advance(by: Self.limit - 1)
@@ -41,7 +41,7 @@ struct FitnessTests {
 
   @Test("If nobody can be asked, it steps down without a word to its disk")
   func stepsDown() {
-    var leader = self.stalledLeader(heard: [])
+    var leader = self.stalledLeader(received: [])
     let commands = leader.advance(by: 1)
     #expect(commands.contains(.abandonWrites(after: Self.own.at(1))))
     #expect(
@@ -86,7 +86,7 @@ struct FitnessTests {
 
   @Test("While its disk hangs a node neither stands nor takes over; afterwards it may again")
   func doesNotStand() {
-    var leader = self.stalledLeader(heard: [])
+    var leader = self.stalledLeader(received: [])
     leader.advance(by: 1)
     leader.time += 10_000
     #expect(leader.engine.deadline == .distantFuture)
@@ -106,7 +106,7 @@ struct FitnessTests {
 
   @Test("A higher vote is adopted while the disk hangs; nothing rests on it before it is durable")
   func laterVote() {
-    var leader = self.stalledLeader(heard: [])
+    var leader = self.stalledLeader(received: [])
     leader.advance(by: 1)
     let later = LeaderID.led(2, by: 3)
     #expect(leader.askVote(later, last: Self.own.at(2)).responses == [])

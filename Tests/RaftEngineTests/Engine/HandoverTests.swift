@@ -75,7 +75,7 @@ struct HandoverTests {
     #expect(self.wish(&leader, to: nil) == [])
     var silent = Fixture.leader()
     silent.time += Self.timeout
-    #expect(self.wish(&silent, to: nil).responses == [.transferRejected(.noneHeard)])
+    #expect(self.wish(&silent, to: nil).responses == [.transferRejected(.noneReceived)])
   }
 
   @Test("Whoever cannot take over is rejected (S87)")

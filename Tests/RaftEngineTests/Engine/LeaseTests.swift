@@ -172,7 +172,7 @@ struct LeaseTests {
     let end = leader.now.advanced(byNanoseconds: 10 * milliseconds)
     #expect(self.ask(&leader, young).responses == [.readable(from: Self.own.at(1), while: end)])
     leader.time += 10
-    #expect(self.ask(&leader, young).responses == [.readRejected(.noQuorum(heard: [1]))])
+    #expect(self.ask(&leader, young).responses == [.readRejected(.noQuorum(responders: [1]))])
     let patient = ReadWish(
       ageMax: 30 * milliseconds, isAsking: false, timeout: 100 * milliseconds)
     #expect(self.ask(&leader, patient) == [])

@@ -110,7 +110,7 @@ struct ReadTests {
     _ = leader.acknowledge(4)
     #expect(leader.advance(by: 299).responses == [])
     #expect(leader.engine.deadline <= leader.now.advanced(byNanoseconds: milliseconds))
-    #expect(leader.advance(by: 1).responses == [.readRejected(.noQuorum(heard: [1, 4]))])
+    #expect(leader.advance(by: 1).responses == [.readRejected(.noQuorum(responders: [1, 4]))])
   }
 
   @Test("A read that comes late finds those gone whose time ran out while the node stood still")
@@ -118,7 +118,7 @@ struct ReadTests {
     var leader = Fixture.leader(of: .voters(1, 2, 3))
     _ = self.ask(&leader)
     leader.time += 300
-    #expect(self.ask(&leader).responses == [.readRejected(.noQuorum(heard: [1]))])
+    #expect(self.ask(&leader).responses == [.readRejected(.noQuorum(responders: [1]))])
     #expect(leader.engine.load.readCount == 1)
   }
 

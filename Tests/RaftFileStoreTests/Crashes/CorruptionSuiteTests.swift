@@ -68,7 +68,7 @@ struct CorruptionSuiteTests {
           // The seal of an orderly close vouches for all before it, not for itself; and what lies
           // behind the records means nothing.
           let isVouched = offset < (name == names.last ? map.last : map.end)
-          await Self.expectTold(
+          await Self.expectReported(
             copy, model, path, vouched: isVouched, allocation, "bit \(bit) of byte \(offset)")
         }
       }
@@ -76,7 +76,7 @@ struct CorruptionSuiteTests {
     CrashScale.report(count, of: "turned bits, \(allocation)")
   }
 
-  private static func expectTold(
+  private static func expectReported(
     _ disk: SimulatedFileSystem, _ model: StoreModel, _ path: String, vouched: Bool,
     _ allocation: SegmentAllocation, _ location: String
   ) async {

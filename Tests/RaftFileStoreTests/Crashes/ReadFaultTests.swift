@@ -28,7 +28,7 @@ struct ReadFaultTests {
     let times = try await run.live()
     let ends = CrashScale.count(part: 1, whole: 8)
     var count = 0
-    var told = 0
+    var reported = 0
     for index in stride(from: times.count - 1, to: 0, by: -max(1, times.count / ends)) {
       let left = times[index].disk
       left.crash(.keepAll)
@@ -43,7 +43,7 @@ struct ReadFaultTests {
           // A second read may make up for it.
           #expect(try await Self.contents(run, disk) == model, "\(fault) at read \(read)")
         } catch {
-          told += 1
+          reported += 1
           #expect(error.kind == (fault == .failed ? .io : error.kind), "read \(read): \(error)")
           #expect([.io, .corrupted].contains(error.kind), "read \(read): \(error)")
         }
@@ -51,7 +51,7 @@ struct ReadFaultTests {
         #expect(try await Self.contents(run, disk) == model, "after \(fault) at read \(read)")
       }
     }
-    #expect(told > 0 || fault == .short)
+    #expect(reported > 0 || fault == .short)
     CrashScale.report(count, of: "failed reads, \(run.testDescription)")
   }
 }

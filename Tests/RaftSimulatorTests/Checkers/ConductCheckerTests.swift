@@ -62,7 +62,7 @@ struct ConductCheckerTests {
     ) -> Property? {
       finding {
         var checker = CampaignValidity(nodeCount: 3, electionTimeout: 150, timeout: 150)
-        checker.heard(leader, by: 2, at: Instant(nanoseconds: 100))
+        checker.receivedLeader(leader, by: 2, at: Instant(nanoseconds: 100))
         if let lost { checker.lost(lost, by: 2) }
         if restarted { checker.started(2) }
         try checker.granted(
@@ -94,7 +94,9 @@ struct ConductCheckerTests {
     #expect(finds([0, 1, 2, 149]) == .candidacies)
     #expect(finds([0, 1, 2, 150, 299]) == .candidacies)
     #expect(finds([0, 1, 2, 3]) { $0.wanted(1) } == nil)
-    #expect(finds([0, 1, 2, 3]) { $0.heard(vote(1, 2), by: 1, at: .init(nanoseconds: 2)) } == nil)
+    #expect(
+      finds([0, 1, 2, 3]) { $0.receivedLeader(vote(1, 2), by: 1, at: .init(nanoseconds: 2)) } == nil
+    )
     #expect(finds([0, 1, 2, 3]) { $0.started(1) } == nil)
   }
 

@@ -98,7 +98,7 @@ struct PromiseCheckerTests {
   }
 
   @Test("Promises kept: a promise under a vote that the disk lost was never sent")
-  func unheard() {
+  func unreceived() {
     for (stored, property) in [(vote(3, 1).committed, .promisesKept), (vote(2, 3).committed, nil)]
       as [(Vote, Property?)]
     {

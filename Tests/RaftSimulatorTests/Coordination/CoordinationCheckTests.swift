@@ -74,7 +74,7 @@ struct CoordinationCheckTests {
     let once = log.record.once
     func verdict(_ outcomes: ExactlyOnce.Outcome...) -> String? {
       var once = once
-      for outcome in outcomes { once.told(outcome, of: command) }
+      for outcome in outcomes { once.recordOutcome(outcome, of: command) }
       do throws(Finding) {
         try once.ended(with: log.machine.machine)
         return nil

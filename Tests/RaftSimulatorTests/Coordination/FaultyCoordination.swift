@@ -62,7 +62,7 @@ struct FaultyCoordination: CoordinationMachine {
   ) throws -> SessionResponse<Coordination.Response> {
     switch command {
     case .plain(let own):
-      return self.told(try self.base.apply(.plain(self.taken(own)), in: context))
+      return self.reported(try self.base.apply(.plain(self.taken(own)), in: context))
     case .once(let own, let location):
       switch (self.bug, own) {
       case (.repeats, _) where location.serial % 4 == 3:
@@ -76,7 +76,8 @@ struct FaultyCoordination: CoordinationMachine {
         return response
       case (.loses, .commit) where location.serial % 4 == 3:
         return .done(.committed(revision: context.logID.index.rawValue))
-      default: return self.told(try self.base.apply(.once(self.taken(own), location), in: context))
+      default:
+        return self.reported(try self.base.apply(.once(self.taken(own), location), in: context))
       }
     default: return try self.base.apply(command, in: context)
     }
@@ -94,7 +95,7 @@ struct FaultyCoordination: CoordinationMachine {
   }
 
   /// What is said of the result.
-  private func told(
+  private func reported(
     _ response: SessionResponse<Coordination.Response>
   ) -> SessionResponse<Coordination.Response> {
     guard case .beginsAnew = self.bug, case .done(.holds(let claim, let token)) = response

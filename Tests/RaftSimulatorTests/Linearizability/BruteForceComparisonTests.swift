@@ -15,13 +15,13 @@ struct BruteForceComparisonTests {
     private var open: [(id: ClientOperation.ID, response: ClientOperation.Answer?)] = []
     private var states: [RegisterState] = [.absent, .absent]
     private var nextVersion: UInt64 = 1
-    let tellsVersions: Bool
+    let reportsVersions: Bool
     let distinctValues: UInt64?
     let liePercent: Int
 
     init(seed: UInt64) {
       self.random = SeededGenerator(seed: seed)
-      self.tellsVersions = self.random.next() % 2 == 0
+      self.reportsVersions = self.random.next() % 2 == 0
       self.distinctValues = self.random.next() % 2 == 0 ? nil : 2
       self.liePercent = [0, 30, 60][Int(self.random.next() % 3)]
     }
@@ -65,7 +65,7 @@ struct BruteForceComparisonTests {
       let operation = self.history[self.open[slot].id]
       let state = self.states[operation.key]
       switch operation.action {
-      case .read: self.open[slot].response = .read(self.told(state))
+      case .read: self.open[slot].response = .read(self.reported(state))
       case .write(let value): self.open[slot].response = self.change(operation.key, to: value)
       case .compareAndSet(let expectation, let value):
         if expectation == .value(state.value) || expectation == .version(state.version ?? 0) {
@@ -79,11 +79,11 @@ struct BruteForceComparisonTests {
     private mutating func change(_ key: Int, to value: UInt64) -> ClientOperation.Answer {
       self.states[key] = RegisterState(value: value, version: self.nextVersion)
       self.nextVersion += UInt64(1 + self.below(2))
-      return .written(version: self.told(self.states[key]).version)
+      return .written(version: self.reported(self.states[key]).version)
     }
 
-    private mutating func told(_ state: RegisterState) -> RegisterState {
-      self.tellsVersions && self.below(4) > 0 ? state : RegisterState(value: state.value)
+    private mutating func reported(_ state: RegisterState) -> RegisterState {
+      self.reportsVersions && self.below(4) > 0 ? state : RegisterState(value: state.value)
     }
 
     private mutating func end() {

@@ -61,15 +61,15 @@ struct NodeRunTests {
       SimulatedExecutor.install()
       let scenario = Scenario(seed: 2, of: .nodes, steps: 6000)
       var kinds: Set<TraceRecord.Kind> = []
-      var told: Set<Substring> = []
+      var reported: Set<Substring> = []
       let report = NodeSimulation(scenario).run { record in
         kinds.insert(record.kind)
-        if record.kind == .input { told.insert(record.text.split(separator: " (")[0]) }
+        if record.kind == .input { reported.insert(record.text.split(separator: " (")[0]) }
         #expect((record.kind == .state) == (record.state != nil))
       }
       #expect(kinds == Set(TraceRecord.Kind.allCases))
       let own: Set<Substring> = ["elapsed", "proposed", "read requested", "peer failed", "flushed"]
-      #expect(told.isSuperset(of: own), "\(told)")
+      #expect(reported.isSuperset(of: own), "\(reported)")
       #expect(NodeSimulation(scenario).run() == report)
     }
   }

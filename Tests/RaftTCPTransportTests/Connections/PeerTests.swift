@@ -174,8 +174,8 @@ struct PeerTests {
           ReadBarrierRequest(acceptsLease: acceptsLease), contact: Sample.contact,
           within: .seconds(20).patient)
       }
-      let heard = [try await ask(false), try await ask(true), try await ask(false)]
-      #expect(heard == [.granted(barrier), .notLeader(Sample.vote), .unconfirmed])
+      let received = [try await ask(false), try await ask(true), try await ask(false)]
+      #expect(received == [.granted(barrier), .notLeader(Sample.vote), .unconfirmed])
       // A leader always has an entry.
       await #expect(throws: TransportError.malformed("a leader without a log")) {
         try await ask(false)

@@ -191,7 +191,7 @@ struct PortTests {
       let next = try await RawPeer(speakingFramesTo: server.port, on: loop)
       _ = await server.node.hasLeaderContact
       let records = try FlightRecording(server.node.flightRecording()).entries.map(\.record)
-      #expect(!records.contains { $0.told.kind == .connectionEnded })
+      #expect(!records.contains { $0.input.kind == .connectionEnded })
       await next.connection.close()
     }
   }

@@ -135,7 +135,7 @@ struct SubmittingTests {
       // little late how many there are.
       var taken = 0
       await #expect(throws: WriteError.overloaded) {
-        while taken < 100 { taken += try await Self.submit(to: solo.node, heardBehind: door) }
+        while taken < 100 { taken += try await Self.submit(to: solo.node, receivedBehind: door) }
       }
       #expect(taken >= 1)
     }
@@ -143,7 +143,7 @@ struct SubmittingTests {
 
   /// Submits one command whose responder blocks, and waits until it is applied; returns 1.
   private static func submit(
-    to node: RaftNode<GatedLedger>, heardBehind door: Door
+    to node: RaftNode<GatedLedger>, receivedBehind door: Door
   ) async throws -> Int {
     try node.submit([1]) { _ in door.pass() }
     let last = try await node.withState { $0.lastLogID?.index ?? 0 }

@@ -72,10 +72,10 @@ struct StorageFaultTests {
       let stream = solo.node.events()
       solo.log.hold()
       let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
-      var told: [StorageTrouble?] = []
+      var reported: [StorageTrouble?] = []
       for await event in stream {
         guard case .storage(let fault) = event.change else { continue }
-        told.append(fault)
+        reported.append(fault)
         if fault == nil { break }
         #expect(solo.node.metrics.storageTrouble == fault || solo.node.metrics.failure != nil)
         // A leader whom nobody could follow leads on.
@@ -83,11 +83,11 @@ struct StorageFaultTests {
         solo.log.release()
       }
       #expect(await write.value.failure == nil)
-      guard case .stalled(let since)?? = told.first else {
-        Issue.record("told \(told)")
+      guard case .stalled(let since)?? = reported.first else {
+        Issue.record("told \(reported)")
         return
       }
-      #expect(since >= before && told.count == 2)
+      #expect(since >= before && reported.count == 2)
     }
   }
 

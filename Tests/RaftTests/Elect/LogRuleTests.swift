@@ -46,7 +46,7 @@ struct LogRuleTests {
   }
 
   @Test("A write whose confirmations are lost has an unknown outcome, and took effect")
-  func unheardConfirmation() async throws {
+  func unreceivedConfirmation() async throws {
     var configuration = TestCluster.configuration
     configuration.abandonWritesAfter = .milliseconds(200)
     try await withLeader(of: [1, 2, 3], configuration) { cluster, old in

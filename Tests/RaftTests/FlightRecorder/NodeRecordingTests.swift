@@ -49,7 +49,7 @@ struct NodeRecordingTests {
     #expect(throws: FlightRecorderError.notStarted) { try solo.node.flightRecording() }
     try await withSoloNode(solo) { solo, _ in try await solo.lead() }
     let recording = try FlightRecording(try solo.node.flightRecording())
-    #expect(recording.entries.first?.record.told.kind == .started)
+    #expect(recording.entries.first?.record.input.kind == .started)
     #expect(recording.header.cluster != nil)
   }
 
@@ -94,7 +94,7 @@ struct NodeRecordingTests {
     try await withSoloLeader(SoloNode(Self.configuration(file: file))) { solo, _ in
     }
     let own = try FlightRecording(try former.node.flightRecording())
-    #expect(own.entries.first?.record.told.kind == .started)
+    #expect(own.entries.first?.record.input.kind == .started)
   }
 
   @Test("A recording of another size is set aside")

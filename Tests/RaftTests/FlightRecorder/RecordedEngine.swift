@@ -45,5 +45,5 @@ struct RecordedEngine {
 
 extension FlightRecording {
   /// The kinds of all records, oldest first.
-  var kinds: [FlightKind?] { self.entries.map(\.record.told.kind) }
+  var kinds: [FlightKind?] { self.entries.map(\.record.input.kind) }
 }

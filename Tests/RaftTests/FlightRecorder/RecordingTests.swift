@@ -23,7 +23,7 @@ struct RecordingTests {
     #expect(recording.kinds == [.started, .bootstrapRequested])
     #expect(recording.entries.map(\.time) == [5_000_000_000, 5_002_000_000])
     let record = recording.entries[1].record
-    #expect(record.told.description == "bootstrapRequested(1 members, request 4)")
+    #expect(record.input.description == "bootstrapRequested(1 members, request 4)")
     let state = try #require(record.state)
     #expect(state.role == recorded.engine.serverState)
     #expect(state.vote == recorded.engine.vote)
@@ -133,7 +133,7 @@ struct RecordingTests {
       (.shortageChanged(isShort: false), "shortageChanged(there is space)"),
       (.elapsed, "elapsed"),
     ])
-  func told(input: Input, text: String) {
+  func reported(input: Input, text: String) {
     #expect(FlightFacts(of: input).description == text)
   }
 
@@ -285,7 +285,7 @@ struct RecordingTests {
           in: 0...255, using: &random)
       }
       if let recording = try? FlightRecording(bytes) {
-        for entry in recording.entries { _ = entry.record.told.description }
+        for entry in recording.entries { _ = entry.record.input.description }
       }
     }
     for kind in 0...UInt8.max {

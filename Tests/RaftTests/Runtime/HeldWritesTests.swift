@@ -70,7 +70,7 @@ struct HeldWritesTests {
   }
 
   private static func write(_ node: RaftNode<GatedLedger>) {
-    let rejection = node.core.propose(count: 1, form: .unheard, token: .none) { writer, _ in
+    let rejection = node.core.propose(count: 1, form: .fireAndForget, token: .none) { writer, _ in
       writer.write([1])
     }
     #expect(rejection == nil)
@@ -120,7 +120,7 @@ struct HeldWritesTests {
   func mailbox() {
     let mailbox = Mailbox(pendingBytesMax: 1 << 30, writeBytesMax: 1 << 20)
     func write(_ byteCount: Int) {
-      let rejection = mailbox.propose(count: 1, form: .unheard, token: .none) { writer, _ in
+      let rejection = mailbox.propose(count: 1, form: .fireAndForget, token: .none) { writer, _ in
         writer.write([UInt8](repeating: 0, count: byteCount))
       }
       #expect(rejection == nil)

@@ -250,10 +250,10 @@ struct InlineApplyTests {
   func order() async throws {
     let node = try Self.node(on: PausableClock())
     let worker = node.core.worker
-    let heard = Promise<Bool>()
+    let received = Promise<Bool>()
     let run = Task {
       await worker.run(from: .init(applied: nil, membership: .none)) { event in
-        if case .workerReport = event { heard.keep(true) }
+        if case .workerReport = event { received.keep(true) }
       }
     }
     var tail = LogTail(end: 0, unapplied: 0, bytesMax: 1000)
@@ -261,21 +261,21 @@ struct InlineApplyTests {
       tail.append(ScriptedLeader.entries(from: first, count: 2), writers: [])
     }
     worker.add(.apply(tail.takeAllToApply(through: 1)))
-    _ = await heard.wait()
+    _ = await received.wait()
     // The report comes before the worker asks for the next job.
     let clock = ContinuousClock()
     let deadline = clock.now.advanced(by: TestCluster.limit)
-    while !worker.enter(heard: 0), clock.now < deadline { await Task.yield() }
+    while !worker.enter(received: 0), clock.now < deadline { await Task.yield() }
     var applied = MachineWorker.Applied(until: .distantFuture)
     let next = tail.takeNextToApply(through: 3)
     worker.applyInline(try #require(next), &applied)
     worker.leave(&applied)
     #expect(applied.last?.index == 3 && applied.canContinue)
     #expect(applied.byteCount == 2 && applied.workerByteCount == 2)
-    #expect(!worker.enter(heard: 1))
+    #expect(!worker.enter(received: 1))
     worker.close()
     await run.value
-    #expect(!worker.enter(heard: 0))
+    #expect(!worker.enter(received: 0))
   }
 
   @Test("Who does a worker's work has the queue to itself, and what came meanwhile is done after")

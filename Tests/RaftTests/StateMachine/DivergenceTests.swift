@@ -49,11 +49,11 @@ struct DivergenceTests {
       #expect(found.index.rawValue.isMultiple(of: 8))
       #expect(found.digest != found.expected)
       #expect(found.verdict == .outvoted(by: [1, 2]))
-      var told: StateDivergence?
-      while told?.verdict != found.verdict, let event = await events.next() {
-        if case .stateDiverged(let divergence) = event.change { told = divergence }
+      var reported: StateDivergence?
+      while reported?.verdict != found.verdict, let event = await events.next() {
+        if case .stateDiverged(let divergence) = event.change { reported = divergence }
       }
-      #expect(told?.node == 3)
+      #expect(reported?.node == 3)
       // The majority serves on.
       _ = try await chosen.write([99])
     }

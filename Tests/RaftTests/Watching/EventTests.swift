@@ -80,10 +80,11 @@ struct EventTests {
       try await solo.lead()
       await solo.node.shutdown()
       let last = solo.node.metrics
-      let told = await Self.read(&slow, until: Self.isEnd)
-      guard told.count == 3, case .began = told[0], case .missed(let count, let after) = told[1]
+      let reported = await Self.read(&slow, until: Self.isEnd)
+      guard reported.count == 3, case .began = reported[0],
+        case .missed(let count, let after) = reported[1]
       else {
-        Issue.record("\(told)")
+        Issue.record("\(reported)")
         return
       }
       #expect(count >= 8 && after == last)

@@ -33,7 +33,7 @@ struct FaultyTransports: CuttingTransportFactory {
         return listeners
       }
       guard self.fault != .keepsTheEndOfConnectionsToItself else { return }
-      for tell in others.values { tell(id) }
+      for notify in others.values { notify(id) }
     }
   }
 

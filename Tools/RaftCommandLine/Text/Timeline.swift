@@ -14,7 +14,7 @@ package final class Timeline: Sendable {
   }
 
   /// Prints a line.
-  package func tell(_ text: String) {
+  package func report(_ text: String) {
     self.progress.clear()
     let seconds = (self.start.duration(to: .now) / .seconds(1)).rounded(to: 1)
     let padding = String(repeating: " ", count: max(0, 6 - seconds.count))

@@ -73,7 +73,7 @@ package final class ServerList<ID: Equatable & Sendable>: Sendable {
     let directory = try TemporaryDirectory(prefix: prefix)
     defer {
       if isDataKept {
-        timeline.tell("the data is in \(directory.path)")
+        timeline.report("the data is in \(directory.path)")
       } else {
         directory.remove()
       }
@@ -86,10 +86,10 @@ package final class ServerList<ID: Equatable & Sendable>: Sendable {
       case .success(let report):
         return report
       case .failure(let failure):
-        timeline.tell("FAILED: \(failure)")
+        timeline.report("FAILED: \(failure)")
         throw Failure(.failed, "the run failed\n\(logs)")
       case nil:
-        timeline.tell("interrupted: all servers were stopped")
+        timeline.report("interrupted: all servers were stopped")
         return Report(code: stop.current ?? .interrupted)
       }
     }

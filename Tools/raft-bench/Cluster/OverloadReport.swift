@@ -59,7 +59,7 @@ struct OverloadReport: Sendable {
   }
 
   /// The report, with a status that says whether all was as it should be.
-  func told(as format: OutputFormat) -> Report {
+  func report(as format: OutputFormat) -> Report {
     let complaints = self.complaints
     return Report(
       output: format == .json ? self.json : self.text,
@@ -155,7 +155,7 @@ extension ClusterBench {
       writer: .init(name: "a writer beside them", clients: 1, outcome: try outcomes[2].get()),
       afterwards: .init(name: "2 s later", clients: clients, outcome: afterwards),
       hasSameLeader: isSame, peakMemory: group.peakMemory
-    ).told(as: self.options.format)
+    ).report(as: self.options.format)
   }
 
   /// The round with the middle throughput.

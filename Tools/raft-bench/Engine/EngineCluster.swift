@@ -88,8 +88,8 @@ struct EngineCluster {
       throw BenchFailure("no membership of \(voters) voters: \(error)")
     }
     let requestID = self.ask()
-    try self.tell(0, .bootstrapRequested(membership, timestamp: .epoch, requestID))
-    try self.tell(0, .electionRequested)
+    try self.deliver(0, .bootstrapRequested(membership, timestamp: .epoch, requestID))
+    try self.deliver(0, .electionRequested)
     // Members are named and the longest promise is agreed on along with heartbeats.
     for _ in 0..<5 { try self.beat() }
     guard self.leader == 0, self.responses == [.bootstrapped] else {
@@ -137,7 +137,7 @@ struct EngineCluster {
   }
 
   /// Delivers an input to a node, and carries out all that results from it.
-  mutating func tell(_ index: Int, _ input: Input) throws(BenchFailure) {
+  mutating func deliver(_ index: Int, _ input: Input) throws(BenchFailure) {
     self.posts.append(QueuedInput(index: index, input: input))
     while !self.posts.isEmpty {
       let post = self.posts.removeFirst()
@@ -153,14 +153,14 @@ struct EngineCluster {
   mutating func beat() throws(BenchFailure) {
     self.advance(milliseconds: 50)
     for index in self.nodes.indices where !self.unreachable.contains(index) {
-      try self.tell(index, .elapsed)
+      try self.deliver(index, .elapsed)
     }
   }
 
   /// Delivers a tick to the nodes whose deadlines have passed.
   mutating func tick() throws(BenchFailure) {
     for index in self.nodes.indices where self.nodes[index][0].deadline <= self.now {
-      try self.tell(index, .elapsed)
+      try self.deliver(index, .elapsed)
     }
   }
 

@@ -55,7 +55,7 @@ struct EngineRun {
     cluster.now = cluster.now.advanced(byNanoseconds: 10_000)
     try cluster.tick()
     let before = cluster.engine(leader).committed.nextIndex
-    try cluster.tell(leader, .proposed(count: 1, byteCount: 0, timestamp: .epoch))
+    try cluster.deliver(leader, .proposed(count: 1, byteCount: 0, timestamp: .epoch))
     guard cluster.engine(leader).committed?.index == before else {
       throw BenchFailure("the write at \(before) is not committed: \(cluster.engine(leader))")
     }
@@ -67,7 +67,7 @@ struct EngineRun {
     let timeout: Int64 = 300_000_000
     for age in [nil, 50_000_000] as [Int64?] {
       let requestID = cluster.ask()
-      try cluster.tell(
+      try cluster.deliver(
         leader, .readRequested(ReadWish(ageMax: age, isAsking: true, timeout: timeout), requestID))
     }
   }
@@ -79,7 +79,7 @@ struct EngineRun {
     guard
       let next = followers.min(by: { cluster.engine($0).deadline < cluster.engine($1).deadline })
     else { return }
-    try cluster.tell(next, .elapsed)
+    try cluster.deliver(next, .elapsed)
     guard cluster.leader == next else {
       throw BenchFailure("node \(next + 1) was not elected: \(cluster.engine(next))")
     }
@@ -93,7 +93,7 @@ struct EngineRun {
     let ids = cluster.nodes.map { $0[0].id }
     let last = round % 2 == 0 ? ids[self.members] : ids[self.members - 1]
     let requestID = cluster.ask()
-    try cluster.tell(
+    try cluster.deliver(
       leader,
       .membershipChangeRequested(
         .replaceVoters(ids.prefix(self.members - 1) + [last]), retainingRemoved: true,
@@ -104,7 +104,7 @@ struct EngineRun {
   private func transfer(_ leader: Int, _ cluster: inout EngineCluster) throws(BenchFailure) {
     let next = (leader + 1) % self.members
     let requestID = cluster.ask()
-    try cluster.tell(
+    try cluster.deliver(
       leader, .transferWanted(to: cluster.engine(next).id, within: nil, requestID))
     guard cluster.leader == next else {
       throw BenchFailure("node \(next + 1) did not take over: \(cluster.engine(next))")
@@ -116,9 +116,9 @@ struct EngineRun {
     let last = self.members - 1
     cluster.unreachable = [last]
     for _ in 0..<2 {
-      try cluster.tell(leader, .proposed(count: 1, byteCount: 0, timestamp: .epoch))
+      try cluster.deliver(leader, .proposed(count: 1, byteCount: 0, timestamp: .epoch))
     }
-    try cluster.tell(leader, .snapshotRequested)
+    try cluster.deliver(leader, .snapshotRequested)
     cluster.unreachable = []
     let committed = cluster.engine(leader).committed
     for _ in 0..<20 where cluster.engine(last).applied != committed { try cluster.beat() }

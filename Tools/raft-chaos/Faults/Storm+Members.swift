@@ -35,7 +35,7 @@ extension Storm {
       guard
         await self.cluster.client.administer(
           "/join", Self.description(of: server), within: Self.timeout)
-      else { return self.tell("server \(server.id) is not let in for \(victim.id)") }
+      else { return self.report("server \(server.id) is not let in for \(victim.id)") }
       await self.remove(victim, kind)
     case .leaderTransferred:
       guard let id = membership.voters.randomElement(using: &random) else { return }
@@ -63,14 +63,14 @@ extension Storm {
     if await self.cluster.client.administer(path, body, within: Self.timeout) {
       self.note(kind, "server \(server.id)")
     } else {
-      self.tell("server \(server.id) waits in vain: \(kind.rawValue)")
+      self.report("server \(server.id) waits in vain: \(kind.rawValue)")
     }
   }
 
   private func remove(_ server: ChaosServer, _ kind: FaultKind) async {
     let body: JSON = ["node_id": .number(JSONNumber(server.id.rawValue))]
     guard await self.cluster.client.administer("/leave", body, within: Self.timeout) else {
-      return self.tell("server \(server.id) stays: \(kind.rawValue)")
+      return self.report("server \(server.id) stays: \(kind.rawValue)")
     }
     await server.retire()
     self.cluster.client.setServers(self.cluster.servers.map(\.location.api))

@@ -14,7 +14,7 @@ struct Storm: Sendable {
   let kinds: Set<FaultKind>
   let duration: Duration
   let tally: Guarded<Tally>
-  let tell: @Sendable (String) -> Void
+  let report: @Sendable (String) -> Void
   /// The server whose data was corrupted: one in a round, since the others rebuild it.
   let corrupt = Guarded<NodeID?>(nil)
   /// The servers whose disks were emptied, and that were not seen as voters since.
@@ -89,7 +89,7 @@ struct Storm: Sendable {
   /// Notes that a fault was done.
   func note(_ kind: FaultKind, _ what: String) {
     self.tally.withLock { $0.count(kind) }
-    self.tell("\(what): \(kind.rawValue)")
+    self.report("\(what): \(kind.rawValue)")
   }
 
   /// Waits for some time from a range of milliseconds.

@@ -129,7 +129,7 @@ final class Deployment {
       let response = await self.probe("/livez", server)
       guard !server.isRunning || response?.status == .serviceUnavailable else { continue }
       let reason = server.isRunning ? "/livez: \(response?.text ?? "")" : server.status
-      self.site.timeline.tell("  \(server.id) is restarted after \(reason)")
+      self.site.timeline.report("  \(server.id) is restarted after \(reason)")
       self.site.count("restarts after an exit or a failed /livez")
       await server.kill()
       try await server.launch()

@@ -43,18 +43,18 @@ struct OrchestrateVerb: Sendable {
   {
     let orchestrator = try Orchestrator(at: site, from: rounds[0])
     var report = OrchestratorReport()
-    site.timeline.tell(
+    site.timeline.report(
       "a cluster \(rounds[0].hasClusterName ? "with" : "without") a name in \(site.directory)")
     for round in rounds where report.findings.isEmpty {
       report.operations[round.kind, default: 0] += 1
       do {
         if round == rounds[0] { try await orchestrator.deploy() }
         let gate = round.asksCanStop ? "can-stop" : "readiness"
-        site.timeline.tell("round \(round.number): \(round.kind), by \(gate)")
+        site.timeline.report("round \(round.number): \(round.kind), by \(gate)")
         try await orchestrator.play(round)
       } catch {
         guard error.code == .failed, !Task.isCancelled else { throw error }
-        site.timeline.tell("FOUND: \(error)")
+        site.timeline.report("FOUND: \(error)")
         report.findings.append(.init(round: round.number, kind: round.kind, what: error.message))
       }
     }

@@ -22,7 +22,7 @@ extension Orchestrator {
   {
     let label = "\(kind)\(self.round.number)"
     let name = self.randomBool() ? label : self.production.clusterName
-    self.tell("\(label) has \(name.map { "the cluster name \($0)" } ?? "no cluster name")")
+    self.report("\(label) has \(name.map { "the cluster name \($0)" } ?? "no cluster name")")
     return try Deployment(label, clusterName: name, at: self.site, reusing: addresses)
   }
 
@@ -94,7 +94,7 @@ extension Orchestrator {
     try await neighbors.form()
     try await neighbors.stop([neighbors.servers[0]], gracefully: self.randomBool())
     let server = try production.add()
-    self.tell("\(server.id) starts at the address of \(neighbors.servers[0].id)")
+    self.report("\(server.id) starts at the address of \(neighbors.servers[0].id)")
     try await production.start([server])
     _ = try await production.id(of: server)
     try await self.watch()
@@ -105,7 +105,7 @@ extension Orchestrator {
     try await production.waitUntilReady()
     try await self.moveGroups(to: [server])
     try await self.stop(server, gracefully: self.randomBool())
-    self.tell("\(neighbors.servers[0].id) returns to its address")
+    self.report("\(neighbors.servers[0].id) returns to its address")
     try await self.run(neighbors) { try await self.requireService(beside: neighbors) }
     try await neighbors.verify()
     try await self.delete(neighbors)

@@ -62,7 +62,7 @@ final class Orchestrator {
 
   func shuffled() -> [Server] { self.production.servers.shuffled(using: &self.random) }
 
-  func tell(_ text: String) { self.site.timeline.tell("  \(text)") }
+  func report(_ text: String) { self.site.timeline.report("  \(text)") }
 
   // MARK: Steps
 
@@ -77,7 +77,7 @@ final class Orchestrator {
     } else {
       try await self.production.waitUntilReady()
     }
-    self.tell("\(server.id) is \(gracefully ? "stopped" : "killed")")
+    self.report("\(server.id) is \(gracefully ? "stopped" : "killed")")
     self.site.count("stops allowed by \(self.round.asksCanStop ? "can-stop" : "readiness")")
     try await self.production.stop([server], gracefully: gracefully)
   }
@@ -109,7 +109,7 @@ final class Orchestrator {
   /// Stops all servers; one starts before the others, and is alone while `meanwhile` runs.
   func outage(gracefully: Bool, meanwhile: () async throws -> Void = {}) async throws(Failure) {
     let servers = self.shuffled()
-    self.tell("all are \(gracefully ? "stopped" : "killed"), and \(servers[0].id) starts first")
+    self.report("all are \(gracefully ? "stopped" : "killed"), and \(servers[0].id) starts first")
     try await self.production.stop(servers, gracefully: gracefully)
     try await self.production.start([servers[0]])
     _ = try await self.production.id(of: servers[0])
@@ -139,7 +139,7 @@ final class Orchestrator {
     // No protocol keeps a write whose only other copy is on a server that lags, if this one forgets
     // it.
     try await self.requireMajority(without: server)
-    self.tell(
+    self.report(
       "\(server.id) gets its volume from the start of the \(old == nil ? "round" : "cluster")")
     server.emptyVolume()
     try await SystemTool.run(["mv", volume, server.data])
@@ -173,7 +173,7 @@ final class Orchestrator {
   func scale(to size: Int) async throws(Failure) {
     let (production, before) = (self.production, self.production.servers.count)
     guard size != before else { return }
-    self.tell("\(before) servers become \(size)")
+    self.report("\(before) servers become \(size)")
     while production.servers.count > size { try await self.removeLast() }
     guard size > before else { return }
     while production.servers.count < size { try await production.start([production.add()]) }

@@ -27,7 +27,7 @@ struct FinalCheck: Sendable {
       try await self.cluster.endFaults()
       let start = ContinuousClock.now
       try await self.settle()
-      self.timeline.tell(
+      self.timeline.report(
         "the cluster is whole again after \(start.duration(to: .now).forPeople)")
       return []
     } catch {

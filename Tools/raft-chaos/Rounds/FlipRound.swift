@@ -76,7 +76,7 @@ struct FlipRound: Sendable {
       return try await self.corrupt(server, number, tally, &random)
     }
     let state = isStopped ? "is down" : "runs"
-    self.timeline.tell("\(number): server \(server.id) \(state), flipped: \(flip)")
+    self.timeline.report("\(number): server \(server.id) \(state), flipped: \(flip)")
     try await self.cluster.start(server)
     let start = ContinuousClock.now
     do throws(Failure) {
@@ -88,7 +88,7 @@ struct FlipRound: Sendable {
       return "server \(server.id) says nothing of \(flip): \(error)"
     }
     guard server.rebuildCount > rebuilt else {
-      self.timeline.tell("   the file was purged before it was read again")
+      self.timeline.report("   the file was purged before it was read again")
       tally.withLock { $0.count("flips in files that were purged before they were read again") }
       return nil
     }
@@ -105,7 +105,7 @@ struct FlipRound: Sendable {
       return report.committedMembership.membership?.isVoter(server.id) == true
     }
     let whole = start.duration(to: .now)
-    self.timeline.tell(
+    self.timeline.report(
       "   told after \(noticed.forPeople), rebuilt and a voter again after \(whole.forPeople)")
     return nil
   }

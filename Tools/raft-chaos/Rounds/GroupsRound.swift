@@ -30,7 +30,7 @@ struct GroupsRound: Sendable {
     defer { loading.cancel() }
     let storm = Storm(
       cluster: self.cluster, seed: round.seed, kinds: round.kinds, duration: round.duration,
-      tally: tally, tell: { round.timeline.tell($0) })
+      tally: tally, report: { round.timeline.report($0) })
     var findings: [String] = []
     do throws(Failure) {
       try await storm.run()
@@ -68,7 +68,7 @@ struct GroupsRound: Sendable {
     } catch {
       throw Failure(error.code, "\(error): \(statuses.map { $0.map { "\($0)" } ?? "no response" })")
     }
-    self.round.timeline.tell("all groups are well after \(start.duration(to: .now).forPeople)")
+    self.round.timeline.report("all groups are well after \(start.duration(to: .now).forPeople)")
   }
 
   /// Compares the replicas of each group, and their keys with what clients received.

@@ -54,7 +54,7 @@ struct Round: Sendable {
     try? await ContinuousClock().sleep(for: Self.prelude)
     let storm = Storm(
       cluster: self.cluster, seed: self.seed, kinds: self.kinds, duration: self.duration,
-      tally: tally, tell: { [timeline = self.timeline] in timeline.tell($0) })
+      tally: tally, report: { [timeline = self.timeline] in timeline.report($0) })
     var findings: [String] = []
     do throws(Failure) {
       try await storm.run()

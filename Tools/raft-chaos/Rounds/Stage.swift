@@ -160,7 +160,7 @@ struct Stage: Sendable {
       return .failed(
         Failure(.unusable, "\(location.path) cannot be made: \(systemMessage(errno))"))
     }
-    self.timeline.tell("round with seed \(seed)")
+    self.timeline.report("round with seed \(seed)")
     var configuration = HTTPClient.Configuration(connectionsPerServer: 64, idlePerServer: 64)
     do throws(Failure) {
       configuration.security = try self.launch.certificates?.issue(client: "chaos")
@@ -178,7 +178,7 @@ struct Stage: Sendable {
     await http.close()
     switch result {
     case nil:
-      self.timeline.tell("interrupted: all servers are ended")
+      self.timeline.report("interrupted: all servers are ended")
       return .stopped(stop.current ?? .interrupted)
     case .failure(let failure):
       let words = cluster.everyone.map(\.process.logTail).joined()
@@ -189,7 +189,7 @@ struct Stage: Sendable {
             + "its files are kept in \(location.path)"))
     case .success(let tally):
       total.add(tally)
-      for finding in tally.findings { self.timeline.tell("FOUND: \(finding.what)") }
+      for finding in tally.findings { self.timeline.report("FOUND: \(finding.what)") }
       if tally.findings.isEmpty, !self.options.isKept {
         location.remove()
       } else {

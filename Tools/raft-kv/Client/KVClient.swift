@@ -155,7 +155,7 @@ final class KVClient: Sendable {
   /// Sends a request to one server, and returns its response.
   ///
   /// Asks no other server and does not retry. A request without a body is a GET.
-  func tell(
+  func report(
     _ path: String, _ body: [UInt8]? = nil, at address: SocketAddress
   ) async throws(ClientError) -> String {
     let request =
@@ -175,7 +175,7 @@ final class KVClient: Sendable {
     for _ in self.route.all {
       let address = self.route.current
       do throws(ClientError) {
-        let text = try await self.tell("/list-nodes", at: address)
+        let text = try await self.report("/list-nodes", at: address)
         if let document = try? JSONDocument(Array(text.utf8)),
           case .success(let list)? = try? Envelope<NodeList, JSON>(json: document.root),
           !list.members.isEmpty

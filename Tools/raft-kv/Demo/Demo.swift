@@ -38,9 +38,9 @@ struct Demo: Sendable {
     }
     let (total, repeated) = (self.source.census.lines, self.ledger.repeatedCount)
     let rate = (Double(total) / (start.duration(to: .now) / .seconds(1))).rounded(to: 0)
-    self.timeline.tell("all \(total) lines are acknowledged, \(rate) a second")
+    self.timeline.report("all \(total) lines are acknowledged, \(rate) a second")
     if repeated > 0 {
-      self.timeline.tell("\(repeated) of them were retried, as their outcome was unknown")
+      self.timeline.report("\(repeated) of them were retried, as their outcome was unknown")
     }
     try await Verification(self.ledger.lines, client: client)
       .run(concurrency: Self.concurrency, timeline: self.timeline)
@@ -63,7 +63,7 @@ struct Demo: Sendable {
     }
     let client = KVClient(self.servers.all.map(\.api), http: self.http, timeout: Self.timeout)
     let leader = try await self.leader(client)
-    self.timeline.tell(
+    self.timeline.report(
       "they form a cluster: voters 1, 2 and 3; node \(leader.id) leads in term \(leader.vote.term)")
     return client
   }
@@ -89,14 +89,14 @@ struct Demo: Sendable {
     }
     let resumed = self.ledger.resuming(after: old.vote.leader)
     await victim.kill()
-    self.timeline.tell(
+    self.timeline.report(
       "\(self.ledger.count) lines are acknowledged; leader \(old.id) is killed (SIGKILL)")
     try await self.writeMark(client)
     guard let outage = await resumed.value(within: Self.stepTimeout) else {
       throw Failure(.failed, "no write was acknowledged by a new leader")
     }
     let new = try await self.leader(client)
-    self.timeline.tell(
+    self.timeline.report(
       "node \(new.id) leads in term \(new.vote.term); no write was acknowledged for "
         + "\(outage.forPeople)")
 
@@ -108,7 +108,7 @@ struct Demo: Sendable {
       guard let report = try? await client.metrics(of: victim.api) else { return false }
       return (report.applied?.index ?? 0) >= (target?.index ?? 0)
     }
-    self.timeline.tell(
+    self.timeline.report(
       "node \(old.id) has restarted, and caught up in \(restart.duration(to: .now).forPeople)")
   }
 
@@ -132,7 +132,7 @@ struct Demo: Sendable {
       let report = try? await client.metrics(of: self.servers.all[0].api)
       return report?.committedMembership.membership?.isVoter(4) == true
     }
-    self.timeline.tell(
+    self.timeline.report(
       "node 4 joined by itself, caught up as a learner, and was a voter after "
         + "\(start.duration(to: .now).forPeople)")
   }
@@ -146,7 +146,7 @@ struct Demo: Sendable {
   }
 
   private func announce(_ server: ServerProcess<NodeID>) {
-    self.timeline.tell("node \(server.id) runs at \(server.api) (\(server.status))")
+    self.timeline.report("node \(server.id) runs at \(server.api) (\(server.status))")
   }
 
   /// The metrics of the leader that has quorum contact.
@@ -169,7 +169,7 @@ struct Demo: Sendable {
         return (report.applied?.index ?? 0) >= last
       }
     }
-    self.timeline.tell("all four servers have applied the same log, through entry \(last)")
+    self.timeline.report("all four servers have applied the same log, through entry \(last)")
   }
 }
 

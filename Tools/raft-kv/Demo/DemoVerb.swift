@@ -23,13 +23,13 @@ struct DemoVerb {
     return try await servers.run(
       prefix: "raft-kv-demo-", isDataKept: self.isDataKept, .kv, timeline, until: stop
     ) { directory, http in
-      timeline.tell(
+      timeline.report(
         "\(counted(source.census.lines, "line")) to write; the servers keep their data in \(directory)"
       )
       try await Demo(
         servers: servers, source: source, directory: directory, http: http, timeline: timeline
       ).play()
-      timeline.tell("nothing was lost or changed")
+      timeline.report("nothing was lost or changed")
       return Report()
     }
   }

@@ -50,7 +50,7 @@ final class Verification: Sendable {
     if let failure { throw Failure(.failed, "a line could not be read back: \(failure)") }
     let losses = self.state.withLock { $0.losses }
     guard losses.isEmpty else { throw Failure(.failed, self.text(of: losses)) }
-    timeline.tell(
+    timeline.report(
       "all \(self.count) acknowledged writes are read back, byte for byte, in "
         + "\(start.duration(to: .now).forPeople)")
   }

@@ -67,14 +67,14 @@ struct SteeringVerb: Equatable, Sendable {
     switch self.wish {
     case .trigger(let action, let last):
       let (path, body) = Self.request(action, through: last)
-      _ = try await client.tell(path, body, at: self.address)
+      _ = try await client.report(path, body, at: self.address)
       return Report(output: "sent \(action.rawValue) to \(self.address)\n")
     case .turn(let name, let isOn):
-      let text = try await client.tell(
+      let text = try await client.report(
         "/switches", SwitchesReport([name: isOn]).jsonBytes(), at: self.address)
       return Report(output: try Self.text(ofSwitches: text))
     case .measures:
-      return Report(output: try await client.tell("/metrics/text", at: self.address))
+      return Report(output: try await client.report("/metrics/text", at: self.address))
     }
   }
 

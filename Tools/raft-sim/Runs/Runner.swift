@@ -58,7 +58,7 @@ struct Runner {
       }
       for line in lines {
         guard let report = ReportLine.report(line, of: self.scenario) else { continue }
-        workers[index].told(of: report.scenario.seed)
+        workers[index].markReported(of: report.scenario.seed)
         guard self.report(report) else { return false }
       }
     }
@@ -68,7 +68,7 @@ struct Runner {
   /// A worker has closed its output: it reported everything, or was ended by a run.
   private func isWell(_ worker: Worker) -> Bool {
     let ending = worker.end()
-    guard !worker.hasTold else { return true }
+    guard !worker.hasReported else { return true }
     let scenario = self.scenario.with(seed: worker.seeds.lowerBound)
     return self.report(
       SimulationReport(

@@ -6,7 +6,7 @@ import RaftSimulator
 struct Worker {
   /// Its seeds that are not reported yet.
   private(set) var seeds: ClosedRange<UInt64>
-  private(set) var hasTold = false
+  private(set) var hasReported = false
   private let process: PipedProcess
   private var buffer: [UInt8] = []
 
@@ -40,14 +40,14 @@ struct Worker {
   }
 
   /// Notes that a seed was reported.
-  mutating func told(of seed: UInt64) {
-    self.hasTold = seed == self.seeds.upperBound
-    if !self.hasTold { self.seeds = (seed + 1)...self.seeds.upperBound }
+  mutating func markReported(of seed: UInt64) {
+    self.hasReported = seed == self.seeds.upperBound
+    if !self.hasReported { self.seeds = (seed + 1)...self.seeds.upperBound }
   }
 
   /// Ends the process if it still runs, and says how it ended, unless as it should.
   func end() -> String? {
-    if !self.hasTold { kill(self.process.pid, SIGTERM) }
+    if !self.hasReported { kill(self.process.pid, SIGTERM) }
     close(self.output)
     let ending = self.process.reap()
     return ending == .exited(0) ? nil : String(describing: ending)

@@ -33,7 +33,7 @@ package enum FleetRejection: Error, Hashable, Sendable {
   /// The server has left the fleet, so it is not registered again.
   case hasLeft(ServerID)
   /// A rejection by another server, with its code and text.
-  case told(code: String, String)
+  case remote(code: String, String)
 }
 
 extension FleetRejection: CustomStringConvertible {
@@ -60,7 +60,7 @@ extension FleetRejection: CustomStringConvertible {
     case .cannotLeave(let reason): reason
     case .hasLeft(let id):
       "server \(id) has left the fleet: to rejoin, start it with an empty directory and --join"
-    case .told(_, let text): text
+    case .remote(_, let text): text
     }
   }
 
@@ -82,15 +82,15 @@ extension FleetRejection: CustomStringConvertible {
     case .notInService: "not_in_service"
     case .cannotLeave: "cannot_leave"
     case .hasLeft: "has_left"
-    case .told(let code, _): code
+    case .remote(let code, _): code
     }
   }
 }
 
 extension FleetRejection: JSONWritable {
   /// Reads a rejection by another server.
-  package static func told(_ json: JSONNode) throws(JSONError) -> FleetRejection {
-    .told(code: try json["code"].string(), try json["message"].string())
+  package static func remote(_ json: JSONNode) throws(JSONError) -> FleetRejection {
+    .remote(code: try json["code"].string(), try json["message"].string())
   }
 
   package func write(to writer: inout JSONWriter) {

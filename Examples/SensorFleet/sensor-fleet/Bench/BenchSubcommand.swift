@@ -100,7 +100,7 @@ extension BenchSubcommand {
         if let program = options.influxd {
           let column = await Self.measureInfluxDB(program, load, rig)
           // The readings may have taken hours.
-          if case .failure = column { timeline.tell("so far:\n\(StoreFigures.table(columns))") }
+          if case .failure = column { timeline.report("so far:\n\(StoreFigures.table(columns))") }
           columns.append(try column.get())
         }
         return Report(output: Self.heading(options, count) + StoreFigures.table(columns))

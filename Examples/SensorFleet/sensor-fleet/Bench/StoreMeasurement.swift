@@ -22,7 +22,7 @@ struct StoreMeasurement: Sendable {
       try await self.measure(&figures)
     } catch {
       if figures.storing > .zero {
-        self.load.timeline.tell("so far:\n\(StoreFigures.table([figures]))")
+        self.load.timeline.report("so far:\n\(StoreFigures.table([figures]))")
       }
       throw error
     }
@@ -53,7 +53,7 @@ struct StoreMeasurement: Sendable {
     let start = ContinuousClock.now
     try await self.load.run(on: self.store)
     figures.storing = start.duration(to: .now)
-    self.load.timeline.tell("\(self.store.name) has stored all readings")
+    self.load.timeline.report("\(self.store.name) has stored all readings")
     figures.processorTime.clients = ProcessUse.processorTime(of: getpid()) - clients
     try? await ContinuousClock().sleep(for: Self.settling)
     figures.processorTime.servers = self.serverTime - servers

@@ -18,7 +18,7 @@ struct DemoVerb {
     return try await FleetHarness(prefix: "sensor-fleet-demo-", isDataKept: self.options.isDataKept)
       .play(timeline, until: stop) { rig throws(Failure) in
         try await FleetDemo(rig: rig, source: source).play()
-        timeline.tell("no acknowledged reading was lost")
+        timeline.report("no acknowledged reading was lost")
         return Report()
       }
   }

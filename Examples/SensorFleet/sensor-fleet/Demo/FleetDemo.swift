@@ -29,7 +29,7 @@ struct FleetDemo: Sendable {
   func play() async throws(Failure) {
     try await self.rig.form(
       servers: 5, shards: Self.shards, replicas: Self.replicas, inMotion: Self.inMotion)
-    self.timeline.tell(
+    self.timeline.report(
       "five servers hold \(Self.shards) shards, \(Self.replicas) replicas each; see "
         + "http://\(self.rig.running[1].api)/")
     let stop = Promise<Void>()
@@ -79,14 +79,14 @@ struct FleetDemo: Sendable {
   }
 
   private func finish() async throws(Failure) {
-    self.timeline.tell(
+    self.timeline.report(
       "\(self.ledger.count) readings are acknowledged; of \(self.ledger.unknownCount) it is not "
         + "known")
     let verification = FleetVerification(rig: self.rig, ledger: self.ledger)
     try await verification.run()
     try await verification.compareHistories()
     if let fleet = await self.rig.configuration() {
-      self.timeline.tell("the history of the epochs:")
+      self.timeline.report("the history of the epochs:")
       Output.write(StatusVerb.history(of: fleet))
       Output.write(StatusVerb.servers(of: fleet, voters: await self.rig.voters()))
     }
@@ -115,17 +115,17 @@ struct FleetDemo: Sendable {
     let start = ContinuousClock.now
     await victim.kill()
     self.rig.refreshClient()
-    self.timeline.tell(
+    self.timeline.report(
       "server \(most) is killed (SIGKILL), the primary of \(counted(count, "shard"))")
     try await self.rig.wait(for: "the fleet to notice") {
       guard let fleet = await self.rig.configuration() else { return false }
       return fleet.server(most)?.state == .failed
         && fleet.shards.allSatisfy { $0.primary != nil && $0.primary != most }
     }
-    self.timeline.tell(
+    self.timeline.report(
       "replicas in sync are primaries after \(start.duration(to: .now).forPeople)")
     try await self.rig.settle("new replicas to be filled")
-    self.timeline.tell(
+    self.timeline.report(
       "every shard has \(Self.replicas) replicas in sync again after "
         + "\(start.duration(to: .now).forPeople)")
     return victim
@@ -139,7 +139,7 @@ struct FleetDemo: Sendable {
         && fleet.shards.contains { $0.inSync.contains(ServerID(number)) }
         && Self.isPlaced(fleet)
     }
-    self.timeline.tell(
+    self.timeline.report(
       "server \(number) has joined (\(server.status)) and holds its share after "
         + "\(start.duration(to: .now).forPeople)")
   }
@@ -150,7 +150,7 @@ struct FleetDemo: Sendable {
       return try await self.leave(ServerID(id.rawValue + 1))
     }
     try await self.rig.leave(server)
-    self.timeline.tell(
+    self.timeline.report(
       "server \(id) has left: others have its shards, its vote is gone, and it has ended after "
         + "\(start.duration(to: .now).forPeople)")
   }
@@ -162,7 +162,7 @@ struct FleetDemo: Sendable {
     try await self.rig.settle("server \(victim.id) to get its share") { fleet in
       fleet.server(victim.id)?.state == .inService && Self.isPlaced(fleet)
     }
-    self.timeline.tell(
+    self.timeline.report(
       "server \(victim.id) is back: it knows that others own its shards, and holds its share "
         + "again after \(start.duration(to: .now).forPeople)")
   }

@@ -36,7 +36,7 @@ struct FleetVerification: Sendable {
       let shown = lost.prefix(Self.listedMax).map { "\n  \($0)" }.joined()
       throw Failure(.failed, "\(counted(lost.count, "acknowledged reading")) lost:\(shown)")
     }
-    self.rig.timeline.tell(
+    self.rig.timeline.report(
       "all \(self.ledger.count) acknowledged readings are read back, in "
         + "\(start.duration(to: .now).forPeople)")
   }
@@ -83,7 +83,7 @@ struct FleetVerification: Sendable {
         if seen.updateValue(text, forKey: key) == nil { count += 1 }
       }
     }
-    self.rig.timeline.tell(
+    self.rig.timeline.report(
       "all \(self.rig.running.count) servers have the same \(counted(count, "change")) of "
         + "assignments")
   }

@@ -37,10 +37,10 @@ final class ReadingSource: Sendable {
     var rejected = 0
     while let (readings, errors) = try table.next(batch) {
       batches.append(readings)
-      for error in errors.prefix(max(0, 3 - rejected)) { timeline.tell("rejected: \(error)") }
+      for error in errors.prefix(max(0, 3 - rejected)) { timeline.report("rejected: \(error)") }
       rejected += errors.count
     }
-    timeline.tell(
+    timeline.report(
       "\(counted(batches.reduce(0) { $0 + $1.count }, "row")) to send, \(rejected) rejected")
     self.state = Guarded(.table(batches.reversed()))
   }

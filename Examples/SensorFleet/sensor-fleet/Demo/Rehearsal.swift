@@ -122,11 +122,11 @@ struct Rehearsal: Sendable {
       try await self.kill(try await self.rig.leader().id, "the leader of the log", pause)
     case .primaryStopped:
       guard let server = shard.primary.flatMap(self.rig.server) else { return }
-      self.rig.timeline.tell("server \(server.id), a primary, is suspended (SIGSTOP)")
+      self.rig.timeline.report("server \(server.id), a primary, is suspended (SIGSTOP)")
       server.child?.signal(SIGSTOP)
       try? await ContinuousClock().sleep(for: Self.standstill)
       server.child?.signal(SIGCONT)
-      self.rig.timeline.tell("server \(server.id) continues")
+      self.rig.timeline.report("server \(server.id) continues")
     case .partition:
       await self.partition(shard, fleet, &random)
     case .wrongClock:
@@ -159,13 +159,13 @@ struct Rehearsal: Sendable {
     else { return }
     try await self.rig.settle("all replicas to be in sync")
     try await self.rig.leave(server)
-    self.rig.timeline.tell("server \(server.id), a primary, has left")
+    self.rig.timeline.report("server \(server.id), a primary, has left")
     if let voters = await self.rig.voters(), voters.contains(server.id) {
       throw Failure(.failed, "server \(server.id) has left, but kept its vote")
     }
     try await server.restart(.directory(joining: peer.api))
     self.rig.refreshClient()
-    self.rig.timeline.tell("server \(server.id) joins again with an empty directory")
+    self.rig.timeline.report("server \(server.id) joins again with an empty directory")
   }
 
   /// Sets the clock of a primary or the leader so that all readings seem expired, or in the future.
@@ -182,7 +182,7 @@ struct Rehearsal: Sendable {
     let days = Bool.random(using: &random) ? kept : -kept
     let primary = Bool.random(using: &random) ? shard.primary.flatMap(self.rig.server) : nil
     let server = if let primary { primary } else { try await self.rig.leader() }
-    self.rig.timeline.tell("the clock of server \(server.id) is wrong by \(days) days")
+    self.rig.timeline.report("the clock of server \(server.id) is wrong by \(days) days")
     try await self.rig.wait(for: "server \(server.id) to notice its wrong clock") {
       _ = try? await self.rig.http.send(
         HTTPRequest(.post, "/cut?clock-days=\(days)&servers=&milliseconds=8000"), to: server.api,
@@ -195,12 +195,12 @@ struct Rehearsal: Sendable {
   /// Lets a primary run out of room for a while.
   private func fillDisk(_ shard: ShardAssignment) async {
     guard let server = shard.primary.flatMap(self.rig.server) else { return }
-    self.rig.timeline.tell("the disk of server \(server.id), a primary, is full")
+    self.rig.timeline.report("the disk of server \(server.id), a primary, is full")
     _ = try? await self.rig.http.send(
       HTTPRequest(.post, "/cut?disk&servers=&milliseconds=3000"), to: server.api,
       within: .seconds(2))
     try? await ContinuousClock().sleep(for: .milliseconds(3200))
-    self.rig.timeline.tell("it has room again")
+    self.rig.timeline.report("it has room again")
   }
 
   private func kill(
@@ -210,7 +210,7 @@ struct Rehearsal: Sendable {
       throw Failure(.failed, "\(what) is not a server of this fleet")
     }
     await server.kill()
-    self.rig.timeline.tell("server \(server.id), \(what), is killed")
+    self.rig.timeline.report("server \(server.id), \(what), is killed")
     try? await ContinuousClock().sleep(for: pause)
     try await server.restart(change)
     self.rig.refreshClient()
@@ -220,7 +220,7 @@ struct Rehearsal: Sendable {
       case .addresses: " at new addresses"
       case .directory: " with an empty directory"
       }
-    self.rig.timeline.tell("server \(server.id) is started again after \(pause.forPeople)\(news)")
+    self.rig.timeline.report("server \(server.id) is started again after \(pause.forPeople)\(news)")
   }
 
   /// Separates two servers, one of them a primary, from the three others.
@@ -234,7 +234,7 @@ struct Rehearsal: Sendable {
       few.append(other)
     }
     let many = fleet.servers.map(\.id).filter { !few.contains($0) }
-    self.rig.timeline.tell("servers \(few) are cut off from \(many)")
+    self.rig.timeline.report("servers \(few) are cut off from \(many)")
     for (side, others) in [(few, many), (many, few)] {
       for server in side.compactMap(self.rig.server) {
         let names = others.map(\.description).joined(separator: ",")
@@ -244,7 +244,7 @@ struct Rehearsal: Sendable {
       }
     }
     try? await ContinuousClock().sleep(for: .milliseconds(4200))
-    self.rig.timeline.tell("the network is whole again")
+    self.rig.timeline.report("the network is whole again")
   }
 }
 

@@ -78,7 +78,7 @@ extension FleetHost {
         guard state.shards[part.shard]?.tenure != nil else { continue }
         switch result {
         case .stored(let through):
-          state.shards[part.shard]?.told[peer] = (part.acknowledged, now)
+          state.shards[part.shard]?.reported[peer] = (part.acknowledged, now)
           let before = state.shards[part.shard]?.tenure?.confirmed(by: peer) ?? 0
           state.shards[part.shard]?.tenure?.confirm(
             by: peer, through: through, askedIn: part.epoch)
@@ -100,7 +100,7 @@ extension FleetHost {
       }
       return done
     }
-    Self.tell(done)
+    Self.notify(done)
     return isProgress
   }
 
@@ -152,7 +152,7 @@ extension FleetHost {
       state.shards[part.shard] = shard
       return lost
     }
-    Self.tell(lost, .unknown)
+    Self.notify(lost, .unknown)
     guard isStored else { return nil }
     return .stored(through: part.last)
   }

@@ -125,7 +125,7 @@ final class FleetHost: Sendable {
           state.shards.keys.flatMap { self.takeAcknowledged($0, &state) }, state.isAssignmentDue
         )
       }
-      Self.tell(done)
+      Self.notify(done)
       guard isAssignmentDue else { return nil }
       let (configuration, index) = self.state.withLock { ($0.configuration, $0.index) }
       return try self.assign(configuration, at: index, store)
@@ -197,7 +197,7 @@ final class FleetHost: Sendable {
         }
       }
     }
-    Self.tell(lost, .unknown)
+    Self.notify(lost, .unknown)
     self.wakeAllSenders()
     let stored = begun
     return { for (shard, sequence) in stored { self.stored(shard, through: sequence) } }
@@ -279,7 +279,7 @@ final class FleetHost: Sendable {
       state.shards[shard]?.tenure?.store(through: sequence)
       return self.takeAcknowledged(shard, &state)
     }
-    Self.tell(done)
+    Self.notify(done)
     self.wakeSenders(shard)
   }
 
@@ -296,11 +296,11 @@ final class FleetHost: Sendable {
     return waiters.map { ($0, epoch) }
   }
 
-  static func tell(_ waiters: [(ShardState.Waiter, Epoch)]) {
+  static func notify(_ waiters: [(ShardState.Waiter, Epoch)]) {
     for (waiter, epoch) in waiters { waiter.outcome.keep(.acknowledged(epoch)) }
   }
 
-  static func tell(_ waiters: [ShardState.Waiter], _ outcome: IngestOutcome) {
+  static func notify(_ waiters: [ShardState.Waiter], _ outcome: IngestOutcome) {
     for waiter in waiters { waiter.outcome.keep(outcome) }
   }
 
@@ -315,7 +315,7 @@ final class FleetHost: Sendable {
       }
       return late
     }
-    Self.tell(late, .unknown)
+    Self.notify(late, .unknown)
   }
 
   // MARK: Signals to send

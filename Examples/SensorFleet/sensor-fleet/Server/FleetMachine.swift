@@ -8,14 +8,14 @@ struct FleetMachine: StateMachine {
   static let version = 3
 
   var configuration = FleetConfiguration()
-  private let tell: @Sendable (FleetConfiguration, UInt64) -> Void
+  private let notify: @Sendable (FleetConfiguration, UInt64) -> Void
 
   /// Creates a machine with an empty configuration.
   ///
-  /// - Parameter tell: Called with every new configuration and its index in the log, in that order;
-  ///   it must be quick.
-  init(tell: @escaping @Sendable (FleetConfiguration, UInt64) -> Void) {
-    self.tell = tell
+  /// - Parameter notify: Called with every new configuration and its index in the log, in that
+  ///   order; it must be quick.
+  init(notify: @escaping @Sendable (FleetConfiguration, UInt64) -> Void) {
+    self.notify = notify
   }
 
   var digest: UInt64? { self.configuration.digest }
@@ -42,7 +42,7 @@ struct FleetMachine: StateMachine {
     let index = context.logID.index.rawValue
     do throws(FleetRejection) {
       try self.configuration.apply(command, at: index)
-      self.tell(self.configuration, index)
+      self.notify(self.configuration, index)
       return FleetReceipt(index: index, starts: self.starts(of: command), rejection: nil)
     } catch {
       return FleetReceipt(index: index, starts: nil, rejection: error)
@@ -64,7 +64,7 @@ struct FleetMachine: StateMachine {
     var bytes: [UInt8] = []
     while let piece = try await content.next() { bytes += piece }
     self.configuration = try FleetConfiguration(json: JSONDocument(bytes).root)
-    self.tell(self.configuration, snapshot.lastLogID.index.rawValue)
+    self.notify(self.configuration, snapshot.lastLogID.index.rawValue)
   }
 }
 

@@ -147,7 +147,7 @@ extension FleetNode {
         }
         return
       } catch let error as ClientError {
-        return self.depart(told: error.description)
+        return self.depart(reported: error.description)
       } catch {
         last = "\(error)"
       }

@@ -21,18 +21,18 @@ extension FleetNode {
   private func maintainFleet(under leadership: RaftNode<FleetMachine>.Leadership) async {
     // A new leader has had no contact with any server yet, so all get the full time.
     let start = SteadyClock.now
-    self.heard.withLock { $0 = [:] }
+    self.lastContact.withLock { $0 = [:] }
     var balancedAt = start
     var responses = LastResponses()
     while !Task.isCancelled {
       try? await ContinuousClock().sleep(for: Self.lookInterval)
       let configuration = self.host.configuration
       let now = SteadyClock.now
-      let heard = self.heard.withLock { $0 }
+      let received = self.lastContact.withLock { $0 }
       responses.note(self.node.metrics.replication, at: now)
       for server in configuration.servers where server.isServing && !self.isSelf(server) {
         // A server that does not get the log is of no use, even if it reaches this one.
-        let last = min(heard[server.id] ?? start, responses.times[server.id] ?? start)
+        let last = min(received[server.id] ?? start, responses.times[server.id] ?? start)
         guard now - max(last, start) > Self.lostAfter else { continue }
         _ = try? await leadership.write(.lost(server.id, starts: server.starts))
       }

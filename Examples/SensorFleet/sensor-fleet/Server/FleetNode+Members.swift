@@ -135,12 +135,12 @@ extension FleetNode {
         == nil,
       !Task.isCancelled, self.node.metrics.failure == nil
     else { return false }
-    self.depart(told: FleetRejection.hasLeft(self.id).description)
+    self.depart(reported: FleetRejection.hasLeft(self.id).description)
     return true
   }
 
   /// Ends this server: with an error if it was started after it had left.
-  func depart(told reason: String) {
+  func depart(reported reason: String) {
     let hasServed = self.host.state.withLock { $0.starts != nil }
     self.end.keep(
       hasServed

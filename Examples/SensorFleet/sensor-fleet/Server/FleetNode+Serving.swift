@@ -25,7 +25,7 @@ extension FleetNode {
 
   /// Registers this server, and renews its ownership at intervals.
   private func runOwnershipRenewal(_ logger: NodeLogger) async {
-    var told = ""
+    var reported = ""
     var wasFull = false
     var fault = ""
     while !Task.isCancelled {
@@ -48,12 +48,12 @@ extension FleetNode {
         if self.hasComparedClocks.current == nil { await self.learnTime() }
         try await self.renewOwnership()
         self.noteFleet()
-        told = ""
+        reported = ""
       } catch {
-        if !Task.isCancelled, self.node.metrics.failure == nil, told != error.description {
+        if !Task.isCancelled, self.node.metrics.failure == nil, reported != error.description {
           logger.log(.warning, "renewing ownership failed", ["reason": error])
         }
-        told = error.description
+        reported = error.description
       }
       try? await ContinuousClock().sleep(for: Self.renewalInterval)
     }

@@ -46,11 +46,11 @@ extension FleetNode {
   var clusterTime: Int64? {
     let time = self.node.clusterTime
     let metrics = self.node.metrics
-    let heard = self.heard.withLock { $0.filter { SteadyClock.now - $1 < Self.lostAfter } }
+    let received = self.lastContact.withLock { $0.filter { SteadyClock.now - $1 < Self.lostAfter } }
     guard let time, let membership = metrics.effectiveMembership.membership,
       membership.terms.libraryLevel >= 3,
       membership.isQuorum(where: { id in
-        heard[ServerID(id.rawValue)] != nil && !metrics.clockSkews.contains { $0.node == id }
+        received[ServerID(id.rawValue)] != nil && !metrics.clockSkews.contains { $0.node == id }
       })
     else { return nil }
     return Int64(time.nanoseconds / 1_000_000)

@@ -27,7 +27,7 @@ final class FleetNode: Sendable {
   /// The servers to which this one sends nothing for a while.
   let cuts: InjectedFaults
   /// When each server last made contact, while this one leads.
-  let heard = Guarded<[ServerID: Duration]>([:])
+  let lastContact = Guarded<[ServerID: Duration]>([:])
   /// Which servers are of the first released version, each as of a start of its process.
   let versions = Guarded<[ServerID: (starts: UInt64, isFormer: Bool)]>([:])
   /// Whether the directory contains the name of its fleet.
@@ -91,7 +91,7 @@ final class FleetNode: Sendable {
     do throws(JSONError) {
       return FleetReceipt(
         index: try root["index"].uint64(), starts: try root.optional("starts")?.uint64(),
-        rejection: try root.optional("refusal").map(FleetRejection.told))
+        rejection: try root.optional("refusal").map(FleetRejection.remote))
     } catch {
       throw LeaderError("the leader's response cannot be parsed: \(error)")
     }
@@ -121,8 +121,8 @@ final class FleetNode: Sendable {
   /// The address of this server's number while another process responds for it there.
   func otherAddress(of server: ServerID, than address: String?) -> String? {
     guard let known = self.host.configuration.server(server), known.isServing,
-      known.address != address, let heard = self.heard.withLock({ $0[server] }),
-      SteadyClock.now - heard < Self.lostAfter
+      known.address != address, let received = self.lastContact.withLock({ $0[server] }),
+      SteadyClock.now - received < Self.lostAfter
     else { return nil }
     return known.address
   }
@@ -141,7 +141,7 @@ final class FleetNode: Sendable {
   /// The same, if this server leads; notes that the other server made contact.
   func freshIndexHere(for server: ServerID) async throws(LeaderError) -> UInt64 {
     if self.node.member(NodeID(server.rawValue)) != nil {
-      self.heard.withLock { $0[server] = SteadyClock.now }
+      self.lastContact.withLock { $0[server] = SteadyClock.now }
     }
     do throws(ReadError) {
       return try await self.node.readBarrier().index.rawValue

@@ -40,16 +40,16 @@ struct ShardState {
   var behindSince: [ServerID: Duration] = [:]
 
   /// How far each receiver was notified that records are acknowledged, and when.
-  var told: [ServerID: (through: UInt64, at: Duration)] = [:]
+  var reported: [ServerID: (through: UInt64, at: Duration)] = [:]
 
   /// Whether a receiver should be notified of what is acknowledged, although it has all records.
   ///
   /// It merges only such records. While records follow each other, they bring the news.
   func hasNews(for peer: ServerID, at now: Duration) -> Bool {
-    guard let acknowledged = self.tenure?.acknowledged, let told = self.told[peer] else {
+    guard let acknowledged = self.tenure?.acknowledged, let reported = self.reported[peer] else {
       return self.tenure != nil
     }
-    return told.through < acknowledged && now - told.at > .seconds(1)
+    return reported.through < acknowledged && now - reported.at > .seconds(1)
   }
 
   /// Whether the owner may store the readings of an attempt; see ``IngestAttempt``.
@@ -61,7 +61,7 @@ struct ShardState {
   mutating func endTenure() -> [Waiter] {
     self.tenure = nil
     self.next = [:]
-    self.told = [:]
+    self.reported = [:]
     self.behindSince = [:]
     defer { self.waiters = [] }
     return self.waiters
@@ -72,7 +72,7 @@ struct ShardState {
     self.tenure = tenure
     self.repeated = RepeatedRequests()
     self.next = [:]
-    self.told = [:]
+    self.reported = [:]
     self.behindSince = [:]
   }
 

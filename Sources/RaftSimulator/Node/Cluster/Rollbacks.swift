@@ -96,7 +96,7 @@ final class Rollbacks: @unchecked Sendable {
     return { result in
       defer { reply(result) }
       guard case .conflict? = try? result.get().outcome, !process.isDead else { return }
-      if request.entries.isEmpty { process.toldLoss = request.header.previous }
+      if request.entries.isEmpty { process.reportedLoss = request.header.previous }
       guard self.last?.session == nil else { return }
       self.last?.session = request.header.session
       self.last?.end = self.cluster.network.server(of: request.contact.sender).disk.newest
@@ -105,7 +105,7 @@ final class Rollbacks: @unchecked Sendable {
 
   /// Checks that a server which knows of its loss grants no vote before it has the entries again.
   func watchingVote(of id: NodeID, _ reply: @escaping Reply<VoteResponse>) -> Reply<VoteResponse> {
-    guard let process = self.cluster.network.server(of: id).process, let lost = process.toldLoss
+    guard let process = self.cluster.network.server(of: id).process, let lost = process.reportedLoss
     else {
       return reply
     }

@@ -48,13 +48,13 @@ final class CoordinatingClient: UserMachineClient, @unchecked Sendable {
       command, limit throws(SessionError) in
       do throws(SessionError) {
         let response = try await session.write(command, within: limit)
-        record.once.told(.responded(response), of: command)
+        record.once.recordOutcome(.responded(response), of: command)
         return response
       } catch {
         if case .outcomeUnknown = error {
-          record.once.told(.unknown, of: command)
+          record.once.recordOutcome(.unknown, of: command)
         } else {
-          record.once.told(.notWritten, of: command)
+          record.once.recordOutcome(.notWritten, of: command)
         }
         throw error
       }

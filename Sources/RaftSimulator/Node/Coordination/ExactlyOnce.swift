@@ -80,7 +80,7 @@ struct ExactlyOnce {
   }
 
   /// A client has a response, or has given up.
-  mutating func told(_ outcome: Outcome, of command: Command) {
+  mutating func recordOutcome(_ outcome: Outcome, of command: Command) {
     self.calls.append((command, outcome))
   }
 

@@ -70,40 +70,40 @@ final class NodeFaults: @unchecked Sendable {
       self.injectNetworkFault(fault, at: server)
     case .brokenConnections:
       let peer = self.cluster.leader ?? server
-      self.tell("its connections break, but it keeps running", peer)
+      self.report("its connections break, but it keeps running", peer)
       for _ in 1...self.world.draw(1...4) { self.cluster.endConnections(of: peer) }
     case .pause, .pauseLeader: self.pause(server)
     case .slowDisk:
       let longest: Int64 = self.world.draw(5_000_000...300_000_000)
       server.disk.latency = 0...longest
       self.world.coverage.diskStalls += 1
-      self.tell("its disk takes up to \(longest / milliseconds) ms", server)
+      self.report("its disk takes up to \(longest / milliseconds) ms", server)
       self.later { server.disk.latency = self.world.profile.diskLatency }
     case .storeFailure:
       server.disk.failsNextFlush = true
-      self.tell("its log store will fail", server)
+      self.report("its log store will fail", server)
       self.reviveLater(server)
     case .snapshotFailure:
       server.disk.failsNextSnapshot = true
-      self.tell("its next snapshot will fail", server)
+      self.report("its next snapshot will fail", server)
     case .slowMachine:
       server.machine.delayMax = self.world.draw(100_000...20_000_000)
-      self.tell("its machine is slow", server)
+      self.report("its machine is slow", server)
       self.later { server.machine.delayMax = 0 }
     case .machineFailure:
       server.machine.failsNext = true
-      self.tell("its machine will fail", server)
+      self.report("its machine will fail", server)
       self.reviveLater(server)
     case .membership: self.changeMembership()
     case .snapshot:
-      self.tell("is asked for a snapshot", server)
+      self.report("is asked for a snapshot", server)
       let triggers = server.process?.node.triggers
       triggers?.buildSnapshot()
       // What the newest snapshot has goes, whoever may still need it.
       if self.world.happens(500) { triggers?.purgeLog(through: LogIndex(.max)) }
     case .election:
       self.world.coverage.electionsRequested += 1
-      self.tell("is asked to campaign", server)
+      self.report("is asked to campaign", server)
       server.process?.node.triggers
         .startElection(self.world.happens(250) ? .atOnce : .whenPromising)
     case .transfer: self.transfer(to: server)
@@ -114,18 +114,18 @@ final class NodeFaults: @unchecked Sendable {
       let (server, jump) =
         wrong.map { ($0, 2 * ServerClock.grossError) } ?? (server, 5_000_000_000)
       server.clock.wallClockOffset += self.world.draw(-jump...jump)
-      self.tell("its wall clock jumps", server)
+      self.report("its wall clock jumps", server)
     }
   }
 
-  private func tell(_ text: String, _ server: NodeServer, mark: TraceMark? = nil) {
+  private func report(_ text: String, _ server: NodeServer, mark: TraceMark? = nil) {
     self.world.note(.fault, server.id, text, mark: mark)
   }
 
   private func pause(_ server: NodeServer) {
     self.world.coverage.pauses += 1
     server.pausedUntil = self.world.now + self.world.draw(1_000_000...2_000_000_000)
-    self.tell("is paused", server, mark: .paused(until: server.pausedUntil))
+    self.report("is paused", server, mark: .paused(until: server.pausedUntil))
   }
 
   /// Does something after a while, unless everything is healed before.
@@ -167,7 +167,7 @@ final class NodeFaults: @unchecked Sendable {
     self.cluster.crash(server)
     server.replaceDisk()
     self.world.coverage.wipes += 1
-    self.tell("loses its disk", server)
+    self.report("loses its disk", server)
     self.reviveLater(server)
     Task { await self.rebuild(server.id) }
   }
@@ -222,7 +222,7 @@ final class NodeFaults: @unchecked Sendable {
     let others = self.cluster.servers.filter { $0.id != server.id }
     switch fault {
     case .isolation, .isolateLeader:
-      self.tell("is cut off", server)
+      self.report("is cut off", server)
       for other in others { network.change(between: server.id, and: other.id) { $0.isCut = true } }
     case .split:
       self.world.note(.fault, "the network splits")
@@ -235,7 +235,7 @@ final class NodeFaults: @unchecked Sendable {
     case .oneWay:
       guard let other = self.world.pick(others) else { return }
       network[server.id, other.id].isCut = true
-      self.tell("does not reach n\(other.id)", server)
+      self.report("does not reach n\(other.id)", server)
     case .loss:
       let loss = self.world.draw(20...400)
       let twice = self.world.draw(0...200)
@@ -247,7 +247,7 @@ final class NodeFaults: @unchecked Sendable {
       }
     default:
       let longest: Int64 = self.world.draw(5_000_000...400_000_000)
-      self.tell("its messages take up to \(longest / milliseconds) ms", server)
+      self.report("its messages take up to \(longest / milliseconds) ms", server)
       for other in others {
         network.change(between: server.id, and: other.id) { $0.delay = 0...longest }
       }

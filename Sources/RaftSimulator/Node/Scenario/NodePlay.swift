@@ -89,8 +89,8 @@ final class NodePlay: @unchecked Sendable {
     let members = founders.map { self.world.profile.member($0.id) }
     let cluster = ClusterID(high: self.world.next(), low: 1)
     // One founder is enough; more must do no harm if all say the same.
-    let tellers = self.world.happens(300) ? Array(founders) : Array(founders.prefix(1))
-    for server in tellers {
+    let listeners = self.world.happens(300) ? Array(founders) : Array(founders.prefix(1))
+    for server in listeners {
       guard let node = server.process?.node else { continue }
       let rule = self.world.profile.leadershipRule
       Task {

@@ -79,7 +79,7 @@ final class NodeProcess: @unchecked Sendable {
   /// `nil` unless servers form the cluster themselves.
   var server: SimulatedServer?
   /// The position that a heartbeat has shown it to have lost.
-  var toldLoss: LogID?
+  var reportedLoss: LogID?
   /// Cut from disk and network: nothing that it does is seen any more.
   var isDead = false
   /// Whether its `run()` has returned.
