@@ -46,7 +46,7 @@ struct OrchestratorTests {
 
   @Test("The help describes every kind of operation")
   func help() {
-    let lines = Guide.orchestrate.help(for: "orchestrate", of: "raft-chaos").split(separator: "\n")
+    let lines = Help.orchestrate.help(for: "orchestrate", of: "raft-chaos").split(separator: "\n")
     for kind in OperationKind.allCases {
       #expect(lines.contains { $0.hasPrefix("  \(kind) ") && $0.hasSuffix(kind.summary) })
     }

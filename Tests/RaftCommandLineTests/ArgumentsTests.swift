@@ -3,17 +3,17 @@ import Testing
 
 @Suite("The words of a command line")
 struct ArgumentsTests {
-  private static let guide = Guide(
+  private static let help = Help(
     summary: "Paints a wall.", operands: ["WALL"],
     options: [
-      Guide.Option("colour", "NAME", "What to paint it with."),
-      Guide.Option("coats", "N", "How often. Default: 1."),
-      Guide.Option("wet", nil, "Do not wait until it is dry.", group: "Haste"),
+      Help.Option("colour", "NAME", "What to paint it with."),
+      Help.Option("coats", "N", "How often. Default: 1."),
+      Help.Option("wet", nil, "Do not wait until it is dry.", group: "Haste"),
     ],
     text: "Walls stay where they are.", examples: ["paint it north --coats 2"])
 
   private func arguments(_ line: String) throws -> Arguments? {
-    try Arguments(line.split(separator: " ").map(String.init), for: "it", Self.guide)
+    try Arguments(line.split(separator: " ").map(String.init), for: "it", Self.help)
   }
 
   @Test("Options, flags and operands may come in any order")
@@ -36,16 +36,16 @@ struct ArgumentsTests {
   @Test("Operands in brackets may be missing, and with three dots they may be many")
   func optionalOperands() throws {
     func arguments(_ names: [String], _ words: [String]) throws -> [String]? {
-      let guide = Guide(summary: "", operands: names, options: [], text: "", examples: [])
-      return try Arguments(words, for: "it", guide)?.operands
+      let help = Help(summary: "", operands: names, options: [], text: "", examples: [])
+      return try Arguments(words, for: "it", help)?.operands
     }
     #expect(try arguments(["[WALL]"], []) == [])
     #expect(try arguments(["[WALL]"], ["a"]) == ["a"])
-    #expect(throws: UsageError("'b' is one word too many", verb: "it")) {
+    #expect(throws: UsageError("'b' is one word too many", subcommand: "it")) {
       try arguments(["[WALL]"], ["a", "b"])
     }
     #expect(try arguments(["ROOM", "[WALL…]"], ["a", "b", "c"]) == ["a", "b", "c"])
-    #expect(throws: UsageError("ROOM is missing", verb: "it")) {
+    #expect(throws: UsageError("ROOM is missing", subcommand: "it")) {
       try arguments(["ROOM", "[WALL…]"], [])
     }
   }
@@ -62,16 +62,19 @@ struct ArgumentsTests {
       ("a --wet --wet", "--wet is given twice"),
     ])
   func rejections(line: String, problem: String) {
-    #expect(throws: UsageError(problem, verb: "it")) { try self.arguments(line) }
+    #expect(throws: UsageError(problem, subcommand: "it")) { try self.arguments(line) }
   }
 
   @Test("A number out of its range is rejected with the range")
   func numbers() throws {
     let arguments = try #require(try self.arguments("a --coats -1"))
-    #expect(throws: UsageError("--coats must be a number from 0 upwards, not '-1'", verb: "it")) {
+    #expect(
+      throws: UsageError("--coats must be a number from 0 upwards, not '-1'", subcommand: "it")
+    ) {
       try arguments.number("coats", in: 0...Int.max)
     }
-    #expect(throws: UsageError("--coats must be a number from 1 to 9, not '-1'", verb: "it")) {
+    #expect(throws: UsageError("--coats must be a number from 1 to 9, not '-1'", subcommand: "it"))
+    {
       try arguments.number("coats", in: 1...9)
     }
     #expect(try arguments.number("colour", in: 1...9) == nil)
@@ -80,7 +83,7 @@ struct ArgumentsTests {
   @Test("Where options may be repeated, the last value applies")
   func repeats() throws {
     let words = ["a", "--coats", "1", "--coats=2"]
-    #expect(try Arguments(words, for: "it", Self.guide, allowsRepeats: true)?.value("coats") == "2")
+    #expect(try Arguments(words, for: "it", Self.help, allowsRepeats: true)?.value("coats") == "2")
   }
 
   @Test(
@@ -98,7 +101,7 @@ struct ArgumentsTests {
 
   @Test("A mistake names the help that explains it; a value that cannot be used does not")
   func texts() {
-    #expect(UsageError("no", verb: "it").text(of: "paint") == "no\nTry 'paint it --help'.")
+    #expect(UsageError("no", subcommand: "it").text(of: "paint") == "no\nTry 'paint it --help'.")
     #expect(UsageError("no").text(of: "paint") == "no\nTry 'paint --help'.")
     #expect(UsageError("no", code: .unusable).text(of: "paint") == "no")
   }
@@ -106,7 +109,7 @@ struct ArgumentsTests {
   @Test("The help names everything, in groups")
   func help() {
     #expect(
-      Self.guide.help(for: "it", of: "paint") == """
+      Self.help.help(for: "it", of: "paint") == """
         Paints a wall.
 
         Usage: paint it WALL [options]
@@ -133,8 +136,8 @@ struct ArgumentsTests {
       repeatElement("word", count: count).joined(separator: " ")
     }
     let text = "\(words(21))\n\(words(2))\n  a  table\nend"
-    let options = [Guide.Option("long", words(8), text)]
-    let help = Guide(summary: "", options: options, text: text, examples: []).help(for: "", of: "")
+    let options = [Help.Option("long", words(8), text)]
+    let help = Help(summary: "", options: options, text: text, examples: []).help(for: "", of: "")
     #expect(help.contains("\n\n\(words(20))\n\(words(3))\n  a  table\nend\n\n"))
     #expect(help.contains("--long \(words(8))\n          \(words(18))\n          \(words(5))\n"))
   }

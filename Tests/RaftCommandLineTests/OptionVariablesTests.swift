@@ -9,12 +9,12 @@ private struct Paint: Command {
 
   static let program = "wall-paint"
   static let formats: [FormatVersion] = [("recipe", 3)]
-  static let guide = Guide(summary: "Paints walls.", examples: [])
+  static let help = Help(summary: "Paints walls.", examples: [])
   static let known =
-    [Guide.Option("coats", "N", ""), .init("coats-max", "N", ""), .init("wet", nil, "")]
-    + Guide.Option.group("Other", [.init("port", "N", ""), .init("yes", nil, "").commandLineOnly])
+    [Help.Option("coats", "N", ""), .init("coats-max", "N", ""), .init("wet", nil, "")]
+    + Help.Option.group("Other", [.init("port", "N", ""), .init("yes", nil, "").commandLineOnly])
   static let subcommands: [Subcommand<Self>] = [
-    .init("it", Guide(summary: "", options: known, examples: [])) { arguments in
+    .init("it", Help(summary: "", options: known, examples: [])) { arguments in
       _ = try arguments.number("coats-max", in: 1...9)
       let given = known.compactMap { option in
         arguments.value(option.name).map { "\(option.name)=\($0)" }
@@ -59,13 +59,13 @@ struct OptionVariablesTests {
       ),
     ])
   func errors(entries: String, line: String, problem: String) {
-    #expect(throws: UsageError(problem, verb: "it")) { try Self.options(entries, line) }
+    #expect(throws: UsageError(problem, subcommand: "it")) { try Self.options(entries, line) }
   }
 
   @Test("A value that is not UTF-8 is rejected, but does not prevent help or the version")
   func invalidBytes() {
     let variables = OptionVariables(of: Paint.program, in: ["WALL_PAINT_COATS=".utf8 + [0xFF]])
-    #expect(throws: UsageError("WALL_PAINT_COATS is not valid UTF-8", verb: "it")) {
+    #expect(throws: UsageError("WALL_PAINT_COATS is not valid UTF-8", subcommand: "it")) {
       try Paint(["it"], variables)
     }
     #expect(throws: HelpRequest("it")) { try Paint(["it", "--help"], variables) }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("raftctl parses its arguments, or reports what is wrong with them")
 struct InvocationTests {
-  @Test("Each verb takes a directory, and a format")
+  @Test("Each subcommand takes a directory, and a format")
   func takesDirectories() throws {
     #expect(
       try Invocation(["log", "inspect", "n1"]) == .inspectLog(DirectoryOptions(directory: "n1")))
@@ -34,7 +34,7 @@ struct InvocationTests {
   }
 
   @Test(
-    "What cannot be understood is reported, with the verb that was meant",
+    "What cannot be understood is reported, with the subcommand that was meant",
     arguments: [
       (["log", "inpect", "n1"], "did you mean 'log inspect'"),
       (["log", "verify"], "DIR is missing"),
@@ -58,12 +58,13 @@ struct InvocationTests {
   }
 
   @Test(
-    "Help is there for the program and for each verb", arguments: Invocation.subcommands.map(\.name)
+    "Help is there for the program and for each subcommand",
+    arguments: Invocation.subcommands.map(\.name)
   )
-  func helps(_ verb: String) {
-    let words = verb.split(separator: " ").map(String.init)
-    #expect(throws: HelpRequest(verb)) { try Invocation(words + ["--help"]) }
-    #expect(throws: HelpRequest(verb)) { try Invocation(["help"] + words) }
+  func helps(_ subcommand: String) {
+    let words = subcommand.split(separator: " ").map(String.init)
+    #expect(throws: HelpRequest(subcommand)) { try Invocation(words + ["--help"]) }
+    #expect(throws: HelpRequest(subcommand)) { try Invocation(["help"] + words) }
     if !Invocation.subcommands.contains(where: { $0.name == words[0] }) {
       #expect(throws: HelpRequest(nil)) { try Invocation(Array(words.prefix(1))) }
     }
@@ -72,7 +73,8 @@ struct InvocationTests {
         "status": "ADDRS", "groups": "ADDRS", "transfer": "ADDR", "remove": "ID ADDR",
         "backup": "FILE", "can-stop": "ID ADDR", "recover": "GROUP ADDR",
       ][words[0]]
-    #expect(Invocation.help(on: verb).contains("Usage: raftctl \(verb) \(operand ?? "DIR")"))
-    #expect(Invocation.help().contains(verb))
+    #expect(
+      Invocation.help(on: subcommand).contains("Usage: raftctl \(subcommand) \(operand ?? "DIR")"))
+    #expect(Invocation.help().contains(subcommand))
   }
 }

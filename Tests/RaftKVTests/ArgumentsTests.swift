@@ -146,7 +146,7 @@ struct ArgumentsTests {
   }
 
   @Test(
-    "Help is there for the program and for each verb",
+    "Help is there for the program and for each subcommand",
     arguments: [
       (["help"], nil), (["--help"], nil), ([], nil), (["help", "load"], "load"),
       (["put", "-h"], "put"), (["serve", "--id", "1", "--help"], "serve"),

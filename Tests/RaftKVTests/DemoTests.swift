@@ -29,7 +29,7 @@ struct DemoTests {
     arguments: [nil, 600])
   func demo(lines: Int?) async throws {
     try await Program.withDirectory { directory in
-      let (count, file) = (lines ?? DemoVerb.lineCount, "\(directory)/lines.txt")
+      let (count, file) = (lines ?? DemoSubcommand.lineCount, "\(directory)/lines.txt")
       try Self.writeLines(count, to: file)
       let outcome = try await Program.run(
         ["demo"] + (lines == nil ? [] : ["--load", file]), within: .seconds(60).patient)

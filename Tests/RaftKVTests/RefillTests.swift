@@ -40,7 +40,7 @@ struct RefillTests {
     }
   }
 
-  @Test("The verb takes a server's number")
+  @Test("The subcommand takes a server's number")
   func arguments() throws {
     guard case .refill(let id, _) = try Invocation(["refill", "3"]) else {
       Issue.record("not understood")

@@ -29,7 +29,7 @@ struct SettingTests {
     let fields = Set(self.fields(Configuration()).keys)
     #expect(fields.count == 48)
     #expect(fields == Set(Setting.all.map(\.field) + ["role", "flightRecording", "applyMarker"]))
-    let options = Guide.serve.options.map(\.name)
+    let options = Help.serve.options.map(\.name)
     #expect(Set(options).count == options.count)
     for field in fields { #expect(options.contains(Setting.optionName(of: field)), "\(field)") }
   }

@@ -9,16 +9,16 @@ import Testing
 
 @Suite("Triggers, switches and metrics of one server", .realTime, .timeLimit(.minutes(5)))
 struct SteeringTests {
-  private static func verb(_ line: String) throws -> SteeringVerb {
-    guard case .steer(let verb) = try Invocation(line.words) else {
+  private static func subcommand(_ line: String) throws -> SteeringSubcommand {
+    guard case .steer(let subcommand) = try Invocation(line.words) else {
       throw UsageError("no steering")
     }
-    return verb
+    return subcommand
   }
 
   private static func perform(_ line: String, at server: ServerUnderTest) async throws -> String {
     let client = KVClient([server.api], http: server.http)
-    return try await Self.verb("\(line) \(server.api)").perform(with: client).output
+    return try await Self.subcommand("\(line) \(server.api)").perform(with: client).output
   }
 
   @Test("A snapshot, and a purge behind it, are made when an operator wants them")
@@ -161,7 +161,7 @@ struct SteeringTests {
       ("switch tick maybe a:1", "STATE must be on or off, not 'maybe'"),
     ])
   func rejections(line: String, problem: String) {
-    let error = #expect(throws: UsageError.self) { try Self.verb(line) }
+    let error = #expect(throws: UsageError.self) { try Self.subcommand(line) }
     #expect(error?.problem == problem)
   }
 }

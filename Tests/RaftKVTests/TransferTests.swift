@@ -9,15 +9,15 @@ import Testing
 @Suite("Servers hand over", .realTime, .timeLimit(.minutes(5)))
 struct TransferTests {
   @Test("An operator makes another server the leader, and asks twice without harm")
-  func verb() async throws {
+  func subcommand() async throws {
     try await ServerUnderTest.withCluster([1, 2, 3]) { servers in
       #expect(
         try await servers[0].text("/transfer-leader", #"{"to":9}"#)
           == #"{"Err":{"NotMember":{"node_id":9}}}"#)
       let client = KVClient(servers.map(\.api), http: servers[0].http)
-      let text = try await TransferVerb(client: client, format: .text).transfer(to: 2)
+      let text = try await TransferSubcommand(client: client, format: .text).transfer(to: 2)
       #expect(text == Report(output: "server 2 leads\n"))
-      let json = try await TransferVerb(client: client, format: .json).transfer(to: 2)
+      let json = try await TransferSubcommand(client: client, format: .json).transfer(to: 2)
       #expect(json == Report(output: #"{"leader":2}"# + "\n"))
       let other = try await client.transferLeadership(to: nil)
       #expect(other == 1 || other == 3)
@@ -42,7 +42,7 @@ struct TransferTests {
     }
   }
 
-  @Test("The verb takes a number or 'any'")
+  @Test("The subcommand takes a number or 'any'")
   func arguments() throws {
     func target(_ word: String) throws -> NodeID?? {
       guard case .transfer(let target, _) = try Invocation(["transfer", word]) else { return nil }

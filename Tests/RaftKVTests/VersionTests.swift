@@ -42,7 +42,7 @@ struct VersionTests {
       let paused = "raft_apply_paused 1"
       #expect(try await old.await(paused, in: "/metrics/text").contains(paused))
       #expect(try await old.text("/watch", #"{"since":0,"wait_ms":0}"#).contains("Unavailable"))
-      let status = await StatusVerb(client: client, format: .text).status().output
+      let status = await StatusSubcommand(client: client, format: .text).status().output
       #expect(
         status.contains("machine version 2\n") && status.contains("node 2: applying is paused"))
       _ = try await client.write(Self.delete)
@@ -57,7 +57,7 @@ struct VersionTests {
       report.effectiveMembership = .none
       try await ScriptedServer.with([[API.response(Envelope<_, JSON>.success(report))]]) {
         _, _, client in
-        let status = await StatusVerb(client: client, format: .text).status().output
+        let status = await StatusSubcommand(client: client, format: .text).status().output
         #expect(status.contains("clock skew: node 1 is 90 s behind"))
       }
     }

@@ -94,7 +94,7 @@ struct WatchTests {
       servers[2].end()
       _ = try await servers[0].await("it cannot be reached", in: "/metrics")
       let client = servers[0].client()
-      let status = await StatusVerb(client: client, format: .text).status().output
+      let status = await StatusSubcommand(client: client, format: .text).status().output
       #expect(status.contains("\n3     \(servers[2].api)"))
       _ = try await client.transferLeadership(to: 2)
       let text = try await servers[1].await(#"raft_peer_lag{peer="1"}"#, in: "/metrics/text")

@@ -6,11 +6,11 @@ import Testing
 
 @Suite("Where a server listens, and where others reach it")
 struct ServedAddressTests {
-  private static let guide = Guide(
-    summary: "", options: Guide.Option.server(data: ""), examples: [])
+  private static let help = Help(
+    summary: "", options: Help.Option.server(data: ""), examples: [])
 
   private static func served(_ words: String...) throws -> ServedAddress {
-    try #require(try Arguments(words, for: "serve", Self.guide)).servedAddress("api")
+    try #require(try Arguments(words, for: "serve", Self.help)).servedAddress("api")
   }
 
   @Test(
@@ -22,7 +22,7 @@ struct ServedAddressTests {
       (["--api-addr=[::]:0", "--advertise-api-addr=node1:0"], "node1:7"),
     ])
   func announced(words: [String], reported: String) throws {
-    let arguments = try #require(try Arguments(words, for: "serve", Self.guide))
+    let arguments = try #require(try Arguments(words, for: "serve", Self.help))
     #expect(String(describing: try arguments.servedAddress("api").announced(from: 7)) == reported)
   }
 
@@ -55,7 +55,7 @@ struct ServedAddressTests {
   @Test("Several addresses stand with commas between, and none is a mistake")
   func several() throws {
     func addresses(_ text: String) throws -> [SocketAddress]? {
-      try #require(try Arguments(["--api-addr", text], for: "serve", Self.guide))
+      try #require(try Arguments(["--api-addr", text], for: "serve", Self.help))
         .addresses("api-addr")
     }
     #expect(try addresses("a:1,b:2, c:3,")?.map(\.description) == ["a:1", "b:2", "c:3"])

@@ -9,22 +9,22 @@ import Testing
 
 @Suite("How long readings are kept")
 struct KeepTests {
-  private static func verb(_ line: String) throws -> KeepVerb {
+  private static func subcommand(_ line: String) throws -> KeepSubcommand {
     let invocation = try Invocation(line.split(separator: " ").map(String.init))
-    guard case .keep(let verb) = invocation else {
+    guard case .keep(let subcommand) = invocation else {
       throw Failure(.failed, "'\(line)' is understood as \(invocation)")
     }
-    return verb
+    return subcommand
   }
 
   @Test("The time is a number of days, or 'forever'")
   func words() throws {
-    #expect(try Self.verb("keep 1").days == 1)
-    #expect(try Self.verb("keep 36500 --yes").isAgreed)
-    let forever = try Self.verb("keep forever")
+    #expect(try Self.subcommand("keep 1").days == 1)
+    #expect(try Self.subcommand("keep 36500 --yes").isAgreed)
+    let forever = try Self.subcommand("keep forever")
     #expect(forever.days == nil && !forever.isAgreed)
     for text in ["0", "36501", "-3", "ever", "1.5"] {
-      let error = #expect(throws: UsageError.self) { try Self.verb("keep -- \(text)") }
+      let error = #expect(throws: UsageError.self) { try Self.subcommand("keep -- \(text)") }
       #expect(
         error?.problem == "DAYS must be a number from 1 to 36500, or 'forever', not '\(text)'")
     }
@@ -32,16 +32,16 @@ struct KeepTests {
 
   @Test("Shortening the retention warns of what is removed")
   func losses() throws {
-    let verb = try Self.verb("keep 30")
-    #expect(verb.loss(from: 30) == nil)
-    #expect(verb.loss(from: 7) == nil)
+    let subcommand = try Self.subcommand("keep 30")
+    #expect(subcommand.loss(from: 30) == nil)
+    #expect(subcommand.loss(from: 7) == nil)
     #expect(
-      verb.loss(from: 31)
+      subcommand.loss(from: 31)
         == "1 day of readings will be removed for good: all readings that are older than 30 days")
     #expect(
-      verb.loss(from: nil)
+      subcommand.loss(from: nil)
         == "all readings that are older than 30 days will be removed for good")
-    #expect(try Self.verb("keep forever").loss(from: 7) == nil)
+    #expect(try Self.subcommand("keep forever").loss(from: 7) == nil)
   }
 
   @Test("Newer commands need their versions of the machine")

@@ -44,7 +44,7 @@ struct ProgramTests {
         #expect(response.status == .badRequest, "\(target): \(response.text)")
       }
       let again = try await rig.client.ask(
-        .post, "/found", FoundVerb.request(shards: 6, replicas: 2, inMotion: 4))
+        .post, "/found", FoundSubcommand.request(shards: 6, replicas: 2, inMotion: 4))
       #expect(again.text.contains("the fleet has its shards already"))
       let page = try await rig.send(.get, "/", to: rig.all[2])
       #expect(page.text.contains("<title>sensor-fleet"))
@@ -122,7 +122,7 @@ struct InvocationTests {
   func helpNamesOptions() {
     for subcommand in Invocation.subcommands {
       let help = Invocation.help(on: subcommand.name)
-      for option in subcommand.guide.options { #expect(help.contains("  --\(option.name)")) }
+      for option in subcommand.help.options { #expect(help.contains("  --\(option.name)")) }
     }
   }
 

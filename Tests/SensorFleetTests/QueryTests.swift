@@ -152,11 +152,11 @@ struct QueryTests {
       "query", "K\u{FC}che & 1=\u{1F525}", "--from", "2026-11-21 08:30", "--to", "2000000000",
       "--time-zone", "+01:00", "--value", "a+b%",
     ]
-    guard case .query(let verb) = try Invocation(words) else {
+    guard case .query(let subcommand) = try Invocation(words) else {
       Issue.record("not understood as a query")
       return
     }
-    let query = try SeriesQuery(HTTPRequest(.get, verb.target))
+    let query = try SeriesQuery(HTTPRequest(.get, subcommand.target))
     #expect(query.device == words[1])
     #expect(query.from == 1_795_246_200_000)
     #expect(query.end == 2_000_000_000_000)

@@ -50,12 +50,12 @@ enum RigFixture {
   /// Performs a command line of a client, in this process; a busy host gets more time.
   static func perform(_ words: [String]) async throws -> Report {
     switch try Invocation(words + ["--timeout", "100"]) {
-    case .ingest(let verb): return try await verb.perform()
-    case .query(let verb): return try await verb.perform()
-    case .devices(let verb): return try await verb.perform()
-    case .export(let verb): return try await verb.perform()
-    case .abandon(let verb, let isConfirmed):
-      return try await verb.abandon(isConfirmed: isConfirmed)
+    case .ingest(let subcommand): return try await subcommand.perform()
+    case .query(let subcommand): return try await subcommand.perform()
+    case .devices(let subcommand): return try await subcommand.perform()
+    case .export(let subcommand): return try await subcommand.perform()
+    case .abandon(let subcommand, let isConfirmed):
+      return try await subcommand.abandon(isConfirmed: isConfirmed)
     default: throw Failure(.usage, "\(words) is no verb of these tests")
     }
   }

@@ -31,29 +31,31 @@ enum Main {
   ) async throws(Failure) -> Report {
     switch invocation {
     case .serve(let options):
-      return try await ServeVerb(options: options).serve(until: stop)
-    case .demo(let verb):
-      return try await verb.play(until: stop)
-    case .backup(let verb):
-      return try await verb.perform(until: stop)
+      return try await ServeSubcommand(options: options).serve(until: stop)
+    case .demo(let subcommand):
+      return try await subcommand.play(until: stop)
+    case .backup(let subcommand):
+      return try await subcommand.perform(until: stop)
     case .put(let key, let value, let options):
       return try await options.withClient { client in
-        try await KeyVerbs(client: client, format: options.format).put(key, value)
+        try await KeySubcommands(client: client, format: options.format).put(key, value)
       }
     case .get(let key, let options):
       return try await options.withClient { client in
-        try await KeyVerbs(client: client, format: options.format).get(key)
+        try await KeySubcommands(client: client, format: options.format).get(key)
       }
     case .compareAndSet(let key, let version, let value, let options):
       return try await options.withClient { client in
-        try await KeyVerbs(client: client, format: options.format)
+        try await KeySubcommands(client: client, format: options.format)
           .compareAndSet(key, version, value)
       }
-    case .map(let verb, let options):
-      return try await options.withClient { try await verb.perform(with: $0, as: options.format) }
+    case .map(let subcommand, let options):
+      return try await options.withClient {
+        try await subcommand.perform(with: $0, as: options.format)
+      }
     case .status(let options):
       return try await options.withClient { client in
-        await StatusVerb(client: client, format: options.format).status()
+        await StatusSubcommand(client: client, format: options.format).status()
       }
     case .join(let id, let api, let raft, let role, let options):
       return try await options.withClient { client in
@@ -69,7 +71,7 @@ enum Main {
       }
     case .transfer(let target, let options):
       return try await options.withClient { client in
-        try await TransferVerb(client: client, format: options.format).transfer(to: target)
+        try await TransferSubcommand(client: client, format: options.format).transfer(to: target)
       }
     case .refill(let id, let options):
       return try await options.withClient { client in
@@ -77,18 +79,18 @@ enum Main {
         return Report(output: "server \(id) may receive the lost entries again\n")
       }
     case .recover(let options):
-      return try await RecoverVerb(options: options).recover()
-    case .relocate(let verb):
-      return try await verb.relocate { directory, id throws(StorageError) in
+      return try await RecoverSubcommand(options: options).recover()
+    case .relocate(let subcommand):
+      return try await subcommand.relocate { directory, id throws(StorageError) in
         let stores = try await NodeStores.open(
           directory, of: id, as: NodeStores.kind(of: directory) ?? .file)
         return (stores.log, stores.snapshots)
       }
-    case .steer(let verb):
-      return try await verb.options.withClient { try await verb.perform(with: $0) }
+    case .steer(let subcommand):
+      return try await subcommand.options.withClient { try await subcommand.perform(with: $0) }
     case .load(let path, let concurrency, let options):
       return try await options.withClient { client in
-        try await LoadVerb(client: client, format: options.format, concurrency: concurrency)
+        try await LoadSubcommand(client: client, format: options.format, concurrency: concurrency)
           .load(path)
       }
     }

@@ -11,14 +11,14 @@ enum Main {
     let invocation = Invocation.parseOrExit()
     if invocation.simulatesNodes { requireSimulatedNodes() }
     switch invocation {
-    case .run(let options): exit(RunVerb(options: options).run())
-    case .work(let options): WorkVerb(options: options).run()
-    case .replay(let options): exit(ReplayVerb(options: options).run())
-    case .shrink(let scenario): exit(ShrinkVerb(scenario: scenario).run())
-    case .replayRecordings(let options): exit(RecordingVerb(options: options).run())
-    case .soak(let options): exit(SoakVerb(options: options).run())
-    case .failover(let verb): exit(verb.run())
-    case .transcripts(let verb): exit(verb.run())
+    case .run(let options): exit(RunSubcommand(options: options).run())
+    case .work(let options): WorkSubcommand(options: options).run()
+    case .replay(let options): exit(ReplaySubcommand(options: options).run())
+    case .shrink(let scenario): exit(ShrinkSubcommand(scenario: scenario).run())
+    case .replayRecordings(let options): exit(RecordingSubcommand(options: options).run())
+    case .soak(let options): exit(SoakSubcommand(options: options).run())
+    case .failover(let subcommand): exit(subcommand.run())
+    case .transcripts(let subcommand): exit(subcommand.run())
     }
   }
 }

@@ -36,25 +36,25 @@ enum Main {
     on invocation: Invocation, until stop: Promise<ExitCode>
   ) async throws(Failure) -> Report {
     switch invocation {
-    case .serve(let options): return try await ServeVerb(options: options).serve(until: stop)
+    case .serve(let options): return try await ServeSubcommand(options: options).serve(until: stop)
     case .found(let options): return try await options.perform()
     case .leave(let options): return try await options.perform()
-    case .abandon(let verb, let isConfirmed):
-      return try await verb.abandon(isConfirmed: isConfirmed)
-    case .keep(let verb): return try await verb.perform()
-    case .relocate(let verb):
-      return try await verb.relocate { directory, id throws(StorageError) in
+    case .abandon(let subcommand, let isConfirmed):
+      return try await subcommand.abandon(isConfirmed: isConfirmed)
+    case .keep(let subcommand): return try await subcommand.perform()
+    case .relocate(let subcommand):
+      return try await subcommand.relocate { directory, id throws(StorageError) in
         let store = try await FileStore.open(
           directory: FleetServing.raftDirectory(in: directory), node: id)
         return (store.log, store.snapshots)
       }
     case .ingest(let options): return try await options.perform()
     case .query(let options): return try await options.perform()
-    case .devices(let verb): return try await verb.perform()
-    case .export(let verb): return try await verb.perform()
+    case .devices(let subcommand): return try await subcommand.perform()
+    case .export(let subcommand): return try await subcommand.perform()
     case .status(let options): return try await options.perform()
-    case .demo(let options): return try await DemoVerb(options: options).play(until: stop)
-    case .verify(let verb): return try await verb.play(until: stop)
+    case .demo(let options): return try await DemoSubcommand(options: options).play(until: stop)
+    case .verify(let subcommand): return try await subcommand.play(until: stop)
     case .bench(let options):
       return try await BenchSubcommand(options: options).measure(until: stop)
     }

@@ -15,7 +15,7 @@ enum Main {
 
   private static func run(_ options: Options) throws(MutantError) -> Int32 {
     guard !options.wantsHelp else {
-      print(Options.guide, terminator: "")
+      print(Options.help, terminator: "")
       return 0
     }
     var workshop = try Workshop(root: options.root)

@@ -27,7 +27,7 @@ struct Options {
   /// The root of the repository.
   var root = "."
 
-  static let guide = """
+  static let help = """
     mutants: do the simulator's checkers notice bugs?
 
     Builds the engine once with many bugs woven in, each behind a switch, and runs the simulator

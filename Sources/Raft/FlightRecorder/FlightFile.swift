@@ -120,10 +120,10 @@ enum FlightFile {
     return try Self.begin(path, capacity, try Self.lock(path))
   }
 
-  private static func failure(_ verb: String, _ path: String) -> StorageError {
+  private static func failure(_ subcommand: String, _ path: String) -> StorageError {
     let reason = String(cString: strerror(errno))
     return StorageError(
       errno == ENOSPC ? .full : .io,
-      "the flight recording \(path) cannot be \(verb): \(reason); check the directory")
+      "the flight recording \(path) cannot be \(subcommand): \(reason); check the directory")
   }
 }

@@ -1,4 +1,4 @@
-/// The verbs of the language, with the form that each has and what it does.
+/// The subcommands of the language, with the form that each has and what it does.
 enum CommandKeyword: String, CaseIterable {
   case cluster, rule, limits, prevote, log, vote, committed
   case found, elect, transfer, change

@@ -99,7 +99,7 @@ struct Fixture {
     _ = self.drain()
   }
 
-  // MARK: Verbs
+  // MARK: Subcommands
 
   var now: Instant { Instant(nanoseconds: self.time * milliseconds) }
 

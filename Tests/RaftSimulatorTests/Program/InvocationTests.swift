@@ -54,8 +54,10 @@ struct InvocationTests {
       ("soak --first -7", "--first must be a seed to go on from, not '-7'"),
     ])
   func rejections(line: String, problem: String) {
-    let verb = line == "walk" ? nil : Self.words(line)[0]
-    #expect(throws: UsageError(problem, verb: verb)) { try Invocation(Self.words(line)) }
+    let subcommand = line == "walk" ? nil : Self.words(line)[0]
+    #expect(throws: UsageError(problem, subcommand: subcommand)) {
+      try Invocation(Self.words(line))
+    }
   }
 
   @Test("An unknown option is rejected with the valid ones")

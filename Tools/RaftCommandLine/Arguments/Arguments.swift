@@ -1,10 +1,10 @@
 /// The parsed arguments of a subcommand: operands, and options with and without a value.
 package struct Arguments {
   /// The subcommand, whose help an error points to.
-  package let verb: String
+  package let subcommand: String
   /// The words without dashes.
   package private(set) var operands: [String] = []
-  private let known: [Guide.Option]
+  private let known: [Help.Option]
   private let allowsRepeats: Bool
   private var values: [String: String] = [:]
   /// The options that environment variables have set, with the names of those.
@@ -13,18 +13,19 @@ package struct Arguments {
   /// An error lists the known options if there are at most this many.
   private static let namedMax = 12
 
-  /// Parses the words by a verb's guide; `nil` if they ask for help.
+  /// Parses the words by a subcommand's guide; `nil` if they ask for help.
   ///
   /// - Throws: ``UsageError`` for an unknown or repeated option, a missing value, or operands that
   ///   are missing or too many.
   package init?(
-    _ words: some Sequence<String>, for verb: String, _ guide: Guide, allowsRepeats: Bool = false
+    _ words: some Sequence<String>, for subcommand: String, _ help: Help,
+    allowsRepeats: Bool = false
   ) throws(UsageError) {
-    self.verb = verb
-    self.known = guide.options
+    self.subcommand = subcommand
+    self.known = help.options
     self.allowsRepeats = allowsRepeats
     guard try self.take(words) else { return nil }
-    let names = guide.operands
+    let names = help.operands
     guard self.operands.count >= names.count(where: { !$0.hasPrefix("[") }) else {
       throw self.error("\(names[self.operands.count]) is missing")
     }
@@ -103,9 +104,9 @@ package struct Arguments {
     return "; the options are \(names.map { "--\($0)" }.joined(separator: ", "))"
   }
 
-  /// A usage error that points to this verb's help.
+  /// A usage error that points to this subcommand's help.
   package func error(_ problem: String, code: ExitCode = .usage) -> UsageError {
-    UsageError(problem, verb: self.verb, code: code)
+    UsageError(problem, subcommand: self.subcommand, code: code)
   }
 
   /// Whether the option is given.

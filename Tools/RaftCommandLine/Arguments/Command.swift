@@ -5,7 +5,7 @@ package protocol Command: SendableMetatype {
   /// The name of the program.
   static var program: String { get }
   /// The help of the whole program, apart from the list of subcommands.
-  static var guide: Guide { get }
+  static var help: Help { get }
   /// The subcommands, in the order of the help.
   static var subcommands: [Subcommand<Self>] { get }
   /// The formats that the program reads and writes, for `--version`.
@@ -19,15 +19,15 @@ package struct Subcommand<Parsed>: Sendable {
   /// One or several words, such as `serve` or `log dump`.
   package let name: String
   /// The arguments that it accepts, and its help.
-  package let guide: Guide
+  package let help: Help
   fileprivate let parse: @Sendable (Arguments) throws -> Parsed
 
   /// Creates a subcommand; an error of `parse` is reported as a usage error.
   package init(
-    _ name: String, _ guide: Guide, _ parse: @escaping @Sendable (Arguments) throws -> Parsed
+    _ name: String, _ help: Help, _ parse: @escaping @Sendable (Arguments) throws -> Parsed
   ) {
     self.name = name
-    self.guide = guide
+    self.help = help
     self.parse = parse
   }
 
@@ -56,7 +56,7 @@ extension Command {
       throw Self.error(withoutSubcommand: words)
     }
     let arguments = try Arguments(
-      words.dropFirst(subcommand.words.count), for: subcommand.name, subcommand.guide,
+      words.dropFirst(subcommand.words.count), for: subcommand.name, subcommand.help,
       allowsRepeats: Self.allowsRepeatedOptions)
     guard var arguments else { throw HelpRequest(subcommand.name) }
     do {
@@ -84,9 +84,9 @@ extension Command {
   /// The help of a subcommand, or of the whole program.
   package static func help(on topic: String? = nil) -> String {
     guard let subcommand = self.subcommands.first(where: { $0.name == topic }) else {
-      return self.guide.overview(of: self.program, self.subcommands.map { ($0.name, $0.guide) })
+      return self.help.overview(of: self.program, self.subcommands.map { ($0.name, $0.help) })
     }
-    return subcommand.guide.help(for: subcommand.name, of: self.program)
+    return subcommand.help.help(for: subcommand.name, of: self.program)
   }
 
   /// Parses the arguments and the environment of this process; prints help, the version or a usage
@@ -99,7 +99,7 @@ extension Command {
       run.reject(UsageError("the arguments cannot be read: is /proc mounted?", code: .unusable))
     }
     let variables = OptionVariables(of: self.program, in: OptionVariables.environment)
-    for warning in variables.warnings(for: self.subcommands.flatMap(\.guide.options)) {
+    for warning in variables.warnings(for: self.subcommands.flatMap(\.help.options)) {
       run.printError(warning)
     }
     let text: String

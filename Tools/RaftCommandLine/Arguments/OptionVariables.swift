@@ -46,7 +46,7 @@ package struct OptionVariables: Sendable {
   ///
   /// An empty variable is an empty value, not a missing one: a mistake in a template must not start
   /// a server without its directory or its certificates.
-  func value(of option: Guide.Option) throws(UsageError) -> String? {
+  func value(of option: Help.Option) throws(UsageError) -> String? {
     let name = self.name(for: option.name)
     guard option.hasVariable, let bytes = self.values[name] else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {
@@ -61,7 +61,7 @@ package struct OptionVariables: Sendable {
   }
 
   /// A warning for each variable that sets none of these options.
-  package func warnings(for options: [Guide.Option]) -> [String] {
+  package func warnings(for options: [Help.Option]) -> [String] {
     let known = options.filter(\.hasVariable).map { Self.spelled($0.name) }
     return self.values.keys.sorted().compactMap { name in
       let word = String(name.dropFirst(self.prefix.count))

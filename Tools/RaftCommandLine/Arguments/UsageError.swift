@@ -2,22 +2,22 @@
 package struct UsageError: Error, Equatable {
   /// The problem, and what was expected.
   package let problem: String
-  /// The verb whose help explains more; `nil` for the program's own help.
-  package let verb: String?
+  /// The subcommand whose help explains more; `nil` for the program's own help.
+  package let subcommand: String?
   /// The exit status: ``ExitCode/usage``, or ``ExitCode/unusable`` for a value that cannot be used.
   package let code: ExitCode
 
-  /// Creates an error for the words after a verb.
-  package init(_ problem: String, verb: String? = nil, code: ExitCode = .usage) {
+  /// Creates an error for the words after a subcommand.
+  package init(_ problem: String, subcommand: String? = nil, code: ExitCode = .usage) {
     self.problem = problem
-    self.verb = verb
+    self.subcommand = subcommand
     self.code = code
   }
 
   /// The problem and the command for the help, for a program of this name.
   package func text(of program: String) -> String {
     guard self.code == .usage else { return self.problem }
-    let topic = self.verb.map { " \($0)" } ?? ""
+    let topic = self.subcommand.map { " \($0)" } ?? ""
     return "\(self.problem)\nTry '\(program)\(topic) --help'."
   }
 }

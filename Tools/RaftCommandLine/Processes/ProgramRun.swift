@@ -1,7 +1,8 @@
 package import RaftConcurrency
 import RaftPlatform
 
-/// A run of a program with verbs: performs one verb, handles signals, and exits with a status.
+/// A run of a program with subcommands: performs one subcommand, handles signals, and exits with a
+/// status.
 package struct ProgramRun: Sendable {
   /// What the first signal does.
   package enum Interruption: Sendable {
@@ -22,7 +23,8 @@ package struct ProgramRun: Sendable {
     self.program = program
   }
 
-  // Not part of the initializer: an exit through `self` there crashes in release builds of Swift 6.3.1.
+  // Not part of the initializer: an exit through `self` there crashes in release builds of Swift
+  // 6.3.1.
   @inline(never)
   private static func requireTextArguments(of program: String) {
     for index in (0..<Int(CommandLine.argc)).dropFirst() {

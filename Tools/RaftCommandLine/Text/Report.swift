@@ -1,4 +1,4 @@
-/// The result of a verb.
+/// The result of a subcommand.
 package struct Report: Equatable, Sendable {
   /// The text for standard output, with its line breaks.
   package var output: String
@@ -21,7 +21,7 @@ package enum OutputFormat: String, CaseIterable, Sendable {
   case json
 }
 
-extension Guide.Option {
+extension Help.Option {
   /// The option that chooses an ``OutputFormat``.
   package static let format = Self("format", "text|json", "The output format. Default: text.")
 }

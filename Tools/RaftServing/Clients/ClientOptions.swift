@@ -72,7 +72,7 @@ extension HTTPClient {
   }
 }
 
-extension Guide.Option {
+extension Help.Option {
   /// The options `--cluster` and `--timeout`, with a program's defaults.
   package static func client(port: UInt16, seconds: Int) -> [Self] {
     [

@@ -21,8 +21,8 @@ package struct GroupServer: Sendable {
   }
 
   /// The help of the subcommand `serve`.
-  package static func guide(of program: String) -> Guide {
-    Guide(
+  package static func help(of program: String) -> Help {
+    Help(
       summary: "Runs one server of many groups; the other subcommands start these.",
       options: [
         .init("id", "N", "The node ID. Default: by the position among the peers."),
@@ -64,7 +64,7 @@ package struct GroupServer: Sendable {
     return String(decoding: rests.map { self.digits[$0 % 64] }, as: UTF8.self)
   }
 
-  /// Reads the options of ``guide(of:)``.
+  /// Reads the options of ``help(of:)``.
   package init(_ arguments: Arguments) throws(UsageError) {
     self.id = try arguments.number("id", in: 0...UInt64.max).map { NodeID($0) }
     self.location = ServerLocation(

@@ -7,7 +7,7 @@ package struct LinkDelay: Equatable, Sendable, CustomStringConvertible {
   /// No distance.
   package static let zero = LinkDelay(roundTrip: 0)
   /// The option that goes with `--round-trip`.
-  package static let jitterOption = Guide.Option(
+  package static let jitterOption = Help.Option(
     "jitter", "MS", "Lengthen each round trip by a random time up to this. Default: 0.")
 
   /// The shortest round trip.

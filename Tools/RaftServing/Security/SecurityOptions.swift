@@ -70,7 +70,7 @@ package struct SecurityOptions: Equatable, Sendable {
   }
 }
 
-extension Guide.Option {
+extension Help.Option {
   /// The options of a server for certificates and rights.
   package static let serverSecurity = [
     Self(

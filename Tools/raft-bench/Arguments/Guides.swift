@@ -1,15 +1,15 @@
 import RaftCommandLine
 import RaftServing
 
-extension Guide {
-  static let program = Guide(
+extension Help {
+  static let program = Help(
     summary: "Benchmarks the library. Numbers may have a suffix, as in 500k or 20m.",
     text: """
       Exit status: 0 success; 1 nodes disagreed or something failed; 64 an invalid command line.
       """,
     examples: ["raft-bench in-process"])
 
-  static let inProcess = Guide(
+  static let inProcess = Help(
     summary: "Measures a cluster in one process, without disk or network.",
     options: [
       Option("members", "N", "Nodes, 1 to 9. Default: 3."),
@@ -45,7 +45,7 @@ extension Guide {
       """,
     examples: ["raft-bench in-process --clients 64 --operations 200k --executor loop"])
 
-  static let embedded = Guide(
+  static let embedded = Help(
     summary: "Measures RaftServer.write on durable servers with default options.",
     options: [
       Option("clients", "LIST", "The numbers of writing tasks to measure. Default: 256."),
@@ -67,7 +67,7 @@ extension Guide {
       """,
     examples: ["raft-bench embedded --clients 1,64,256"])
 
-  static let state = Guide(
+  static let state = Help(
     summary: "Measures three servers of raft-kv with a large state in SQLite.",
     options: [
       Option("sizes", "LIST", "The sizes of the database in bytes. Default: 500m,5000m."),
@@ -84,7 +84,7 @@ extension Guide {
       """,
     examples: ["raft-bench state --sizes 500m,5000m --directory /var/tmp"])
 
-  static let groups = Guide(
+  static let groups = Help(
     summary: "Measures three servers that each have a replica of many groups.",
     options: [
       Option("groups", "LIST", "The numbers of groups; each is one row. Default: 1000."),
@@ -102,7 +102,7 @@ extension Guide {
       """,
     examples: ["raft-bench groups --groups 100,1000,10000 --peer --format json"])
 
-  static let cluster = Guide(
+  static let cluster = Help(
     summary: "Measures real servers: raft-kv, and etcd where it is installed.",
     options: [
       Option("servers", "N", "Servers in each cluster, 1 to 9. Default: 3."),
@@ -155,7 +155,7 @@ extension Guide {
       "raft-bench cluster --round-trip 2,20,60 --clients 16,256 --plot distance.svg",
     ])
 
-  static let curves = Guide(
+  static let curves = Help(
     summary: "Measures how costs grow with the work.",
     options: [
       Option("only", "NAME", "One curve: members, payload, log, slow or learner."),
@@ -170,7 +170,7 @@ extension Guide {
       """,
     examples: ["raft-bench curves --only members --plot curves.svg"])
 
-  static let engine = Guide(
+  static let engine = Help(
     summary: "Measures steps of the pure engine, without threads, disk or network.",
     options: [
       Option("members", "N", "Voters, 3 to 9. Default: 3."),
@@ -187,11 +187,11 @@ extension Guide {
       """,
     examples: ["raft-bench engine --scenario write"])
 
-  static let encoding = Guide(
+  static let encoding = Help(
     summary: "Compares size and median time of a handwritten and a Codable command encoding.",
     examples: ["raft-bench encoding"])
 
-  static let log = Guide(
+  static let log = Help(
     summary: "Measures a log store alone.",
     options: [
       Option("store", "file|rocksdb", "The store; rocksdb needs the trait RocksDB. Default: file."),

@@ -15,7 +15,7 @@ enum Invocation: Command {
   case log(LogOptions)
 
   static let program = "raft-bench"
-  static let guide = Guide.program
+  static let help = Help.program
   static let allowsRepeatedOptions = true
   static let subcommands: [Subcommand<Self>] = [
     .init("in-process", .inProcess) { try .inProcess(InProcessOptions($0)) },
@@ -27,6 +27,6 @@ enum Invocation: Command {
     .init("engine", .engine) { try .engine(EngineOptions($0)) },
     .init("encoding", .encoding) { _ in .encoding },
     .init("log", .log) { try .log(LogOptions($0)) },
-    .init("serve", GroupServer.guide(of: "raft-bench")) { try .serve(GroupServer($0)) },
+    .init("serve", GroupServer.help(of: "raft-bench")) { try .serve(GroupServer($0)) },
   ]
 }

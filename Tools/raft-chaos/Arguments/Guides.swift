@@ -1,8 +1,8 @@
 import RaftCommandLine
 import RaftServing
 
-extension Guide {
-  static let program = Guide(
+extension Help {
+  static let program = Help(
     summary: "Injects faults into real raft-kv servers, and checks that no acknowledged write is "
       + "lost and that the history is linearizable.",
     text: """
@@ -46,7 +46,7 @@ extension Guide {
     Option("forgotten-sessions", nil, "Planted bug: clients retry commands without their session."),
   ]
 
-  static let run = Guide(
+  static let run = Help(
     summary: "Runs clusters under load and faults of all kinds.",
     options: [
       Option("rounds", "N", "How many rounds, each with its own seed. Default: 5."),
@@ -83,7 +83,7 @@ extension Guide {
       "raft-chaos run --only disks,processes --seed 7 --format json",
     ])
 
-  static let flips = Guide(
+  static let flips = Help(
     summary: "Repeatedly flips single bits in one server's sealed data.",
     options: [Option("count", "N", "How many bits, one at a time. Default: 60.")] + Self.shared,
     text: """
@@ -94,7 +94,7 @@ extension Guide {
       """,
     examples: ["raft-chaos flips --count 60"])
 
-  static let orchestrate = Guide(
+  static let orchestrate = Help(
     summary: "Operates a cluster under load as an orchestrator does, by its probes and raftctl.",
     options: [
       Option("rounds", "N", "How many operations; each ten have one of every kind. Default: 20."),

@@ -9,12 +9,12 @@ enum Invocation: Command {
   case serve(GroupServer)
 
   static let program = "raft-chaos"
-  static let guide = Guide.program
+  static let help = Help.program
   static let subcommands: [Subcommand<Self>] = [
     .init("run", .run) { try .run(RunOptions($0)) },
     .init("flips", .flips) { try .flips(FlipsOptions($0)) },
     .init("orchestrate", .orchestrate) { try .orchestrate(OrchestrateOptions($0)) },
-    .init("serve", GroupServer.guide(of: "raft-chaos")) { try .serve(GroupServer($0)) },
+    .init("serve", GroupServer.help(of: "raft-chaos")) { try .serve(GroupServer($0)) },
   ]
 }
 

@@ -187,11 +187,12 @@ struct FinalCheck: Sendable {
     }
   }
 
-  private static func shortened(_ lines: [String], _ noun: String, _ verb: String) -> [String] {
+  private static func shortened(_ lines: [String], _ noun: String, _ subcommand: String) -> [String]
+  {
     guard !lines.isEmpty else { return [] }
     let more = lines.count > self.listedMax ? "; and so on" : ""
     return [
-      "\(counted(lines.count, noun)) \(verb): "
+      "\(counted(lines.count, noun)) \(subcommand): "
         + lines.prefix(self.listedMax).joined(separator: "; ") + more
     ]
   }

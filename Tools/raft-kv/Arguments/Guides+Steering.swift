@@ -1,13 +1,13 @@
 import RaftCommandLine
 import RaftServing
 
-/// The verbs that concern one server alone.
-extension Guide {
+/// The subcommands that concern one server alone.
+extension Help {
   private static let options =
     [Option("timeout", "SECONDS", "The timeout of the request. Default: 15.")]
     + Option.clientSecurity
 
-  static let trigger = Guide(
+  static let trigger = Help(
     summary: "Triggers an action of one server.",
     operands: ["ACTION", "API_ADDR"],
     options: Self.options + [
@@ -27,7 +27,7 @@ extension Guide {
       "raft-kv trigger purge 127.0.0.1:21001 --through 1200",
     ])
 
-  static let `switch` = Guide(
+  static let `switch` = Help(
     summary: "Switches automatic actions of one server on or off.",
     operands: ["NAME", "STATE", "API_ADDR"],
     options: Self.options,
@@ -38,7 +38,7 @@ extension Guide {
       """,
     examples: ["raft-kv switch elect off 127.0.0.1:21002"])
 
-  static let metrics = Guide(
+  static let metrics = Help(
     summary: "Prints the counters and measurements of one server, for a monitoring system.",
     operands: ["API_ADDR"],
     options: Self.options,

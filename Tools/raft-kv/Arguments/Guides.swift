@@ -1,8 +1,8 @@
 import RaftCommandLine
 import RaftServing
 
-extension Guide {
-  static let program = Guide(
+extension Help {
+  static let program = Help(
     summary: "A key-value store, replicated by a cluster of servers with the Raft protocol.",
     text: """
       Exit status:
@@ -84,7 +84,7 @@ extension Guide {
         + "Default: beside the flight recording."),
   ]
 
-  static let serve = Guide(
+  static let serve = Help(
     summary: "Runs one server of the cluster until SIGTERM or Ctrl-C.",
     options: [
       Option.server(
@@ -126,7 +126,7 @@ extension Guide {
   static let clientOptions =
     Option.client(port: 21001, seconds: 15) + [.format] + Option.clientSecurity
 
-  static let put = Guide(
+  static let put = Help(
     summary: "Sets the value of a key.",
     operands: ["KEY", "VALUE"],
     options: Self.clientOptions + [
@@ -143,14 +143,14 @@ extension Guide {
       "raft-kv put --format json -- colour --blue",
     ])
 
-  static let get = Guide(
+  static let get = Help(
     summary: "Prints the current value of a key (linearizable).",
     operands: ["KEY"],
     options: Self.clientOptions,
     text: "Exit status 3: there is no such key.",
     examples: ["raft-kv get colour", "raft-kv get colour --format json"])
 
-  static let cas = Guide(
+  static let cas = Help(
     summary: "Sets the value of a key if the key has the expected version.",
     operands: ["KEY", "EXPECTED_VERSION", "VALUE"],
     options: Self.clientOptions,
@@ -162,14 +162,14 @@ extension Guide {
       """,
     examples: ["raft-kv cas colour 12 green"])
 
-  static let delete = Guide(
+  static let delete = Help(
     summary: "Deletes a key.",
     operands: ["KEY"],
     options: Self.clientOptions,
     text: "Exit status 3: there is no such key.",
     examples: ["raft-kv delete colour"])
 
-  static let list = Guide(
+  static let list = Help(
     summary: "Prints the keys that begin with a prefix, and their values.",
     operands: ["PREFIX"],
     options: Self.clientOptions,
@@ -179,7 +179,7 @@ extension Guide {
       """,
     examples: ["raft-kv list colours/", "raft-kv list '' --format json"])
 
-  static let watch = Guide(
+  static let watch = Help(
     summary: "Prints the changes of keys that begin with a prefix, until Ctrl-C.",
     operands: ["PREFIX"],
     options: Self.clientOptions + [
@@ -193,7 +193,7 @@ extension Guide {
       """,
     examples: ["raft-kv watch colours/", "raft-kv watch '' --since 120 --format json"])
 
-  static let status = Guide(
+  static let status = Help(
     summary: "Prints a table of the servers: the leader, and the progress of each server.",
     options: Self.clientOptions,
     text: """
@@ -202,7 +202,7 @@ extension Guide {
       """,
     examples: ["raft-kv status", "raft-kv status --format json"])
 
-  static let join = Guide(
+  static let join = Help(
     summary: "Makes a running server a voter of the cluster.",
     operands: ["ID", "API_ADDR", "RAFT_ADDR"],
     options: Self.clientOptions + [
@@ -222,7 +222,7 @@ extension Guide {
       "raft-kv join 3 127.0.0.1:21003 127.0.0.1:22003 --role witness",
     ])
 
-  static let leave = Guide(
+  static let leave = Help(
     summary: "Removes a server from the cluster.",
     operands: ["ID"],
     options: Self.clientOptions,
@@ -232,7 +232,7 @@ extension Guide {
       """,
     examples: ["raft-kv leave 4"])
 
-  static let transfer = Guide(
+  static let transfer = Help(
     summary: "Makes another server the leader, for example before maintenance.",
     operands: ["SERVER"],
     options: Self.clientOptions,
@@ -244,7 +244,7 @@ extension Guide {
       """,
     examples: ["raft-kv transfer 2", "raft-kv transfer any --cluster 127.0.0.1:21001"])
 
-  static let refill = Guide(
+  static let refill = Help(
     summary: "Lets a server that lost acknowledged entries receive them again.",
     operands: ["ID"],
     options: Self.clientOptions,
@@ -259,7 +259,7 @@ extension Guide {
       """,
     examples: ["raft-kv refill 2 --cluster 127.0.0.1:21001"])
 
-  static let load = Guide(
+  static let load = Help(
     summary: "Writes every line of every text file under a path.",
     operands: ["PATH"],
     options: Self.clientOptions + [
@@ -271,12 +271,12 @@ extension Guide {
       """,
     examples: ["raft-kv load Sources --cluster 127.0.0.1:21001"])
 
-  static let demo = Guide(
+  static let demo = Help(
     summary: "Shows a cluster of four processes that loses its leader, but no data.",
     options: [
       Option(
         "load", "PATH",
-        "Write the lines of the text files under PATH. Default: \(DemoVerb.lineCount) generated lines."
+        "Write the lines of the text files under PATH. Default: \(DemoSubcommand.lineCount) generated lines."
       ),
       Option("keep", nil, "Keep the servers' data directories and logs, and print their path."),
     ],

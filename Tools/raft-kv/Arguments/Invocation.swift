@@ -9,21 +9,21 @@ enum Invocation: Command {
   case put(key: String, value: String, ClientOptions)
   case get(key: String, ClientOptions)
   case compareAndSet(key: String, expectedVersion: UInt64, value: String, ClientOptions)
-  case map(MapVerb, ClientOptions)
+  case map(MapSubcommand, ClientOptions)
   case status(ClientOptions)
   case join(NodeID, api: SocketAddress, raft: SocketAddress, as: Member.Role, ClientOptions)
   case leave(NodeID, ClientOptions)
   case transfer(to: NodeID?, ClientOptions)
   case refill(NodeID, ClientOptions)
-  case backup(BackupVerb)
+  case backup(BackupSubcommand)
   case recover(RecoverOptions)
-  case relocate(RelocateVerb)
-  case steer(SteeringVerb)
+  case relocate(RelocateSubcommand)
+  case steer(SteeringSubcommand)
   case load(path: String, concurrency: Int, ClientOptions)
-  case demo(DemoVerb)
+  case demo(DemoSubcommand)
 
   static let program = Main.program
-  static let guide = Guide.program
+  static let help = Help.program
   static let subcommands: [Subcommand<Self>] = [
     .init("serve", .serve) { try .serve(ServeOptions($0)) },
     .init("put", .put) {
@@ -62,17 +62,19 @@ enum Invocation: Command {
       return try .transfer(to: target, ClientOptions($0))
     },
     .init("refill", .refill) { try .refill($0.nodeID($0.operands[0]), ClientOptions($0)) },
-    .init("backup", .backup) { try .backup(BackupVerb($0)) },
+    .init("backup", .backup) { try .backup(BackupSubcommand($0)) },
     .init("recover", .recover) { try .recover(RecoverOptions($0)) },
-    .init("relocate", .relocate(of: program)) { try .relocate(RelocateVerb($0)) },
-    .init("trigger", .trigger) { try .steer(SteeringVerb($0)) },
-    .init("switch", .switch) { try .steer(SteeringVerb($0)) },
-    .init("metrics", .metrics) { try .steer(SteeringVerb($0)) },
+    .init("relocate", .relocate(of: program)) { try .relocate(RelocateSubcommand($0)) },
+    .init("trigger", .trigger) { try .steer(SteeringSubcommand($0)) },
+    .init("switch", .switch) { try .steer(SteeringSubcommand($0)) },
+    .init("metrics", .metrics) { try .steer(SteeringSubcommand($0)) },
     .init("load", .load) {
       let concurrency = try $0.number("concurrency", in: 1...1024) ?? 64
       return try .load(path: $0.operands[0], concurrency: concurrency, ClientOptions($0))
     },
-    .init("demo", .demo) { .demo(DemoVerb(load: $0.value("load"), isDataKept: $0.has("keep"))) },
+    .init("demo", .demo) {
+      .demo(DemoSubcommand(load: $0.value("load"), isDataKept: $0.has("keep")))
+    },
   ]
 }
 

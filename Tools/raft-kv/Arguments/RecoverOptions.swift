@@ -40,8 +40,8 @@ struct RecoverOptions: Equatable, Sendable {
   }
 }
 
-extension Guide {
-  static let recover = Guide(
+extension Help {
+  static let recover = Help(
     summary: "Recovers a cluster from one server's data after the permanent loss of its majority.",
     options: [
       Option("id", "N", "The node ID. Required."),

@@ -16,7 +16,7 @@ struct Setting: Sendable {
   /// The field's name.
   let field: String
   /// The name of the option, and its help.
-  let option: Guide.Option
+  let option: Help.Option
   /// Applies the value of the option, if it is given.
   let take: @Sendable (Arguments, inout Configuration) throws(UsageError) -> Void
 
@@ -26,7 +26,7 @@ struct Setting: Sendable {
   ) {
     let name = Self.optionName(of: field)
     self.field = field
-    self.option = Guide.Option(name, value, text, group: group.rawValue)
+    self.option = Help.Option(name, value, text, group: group.rawValue)
     self.take = { arguments, configuration throws(UsageError) in
       try take(name, arguments, &configuration)
     }

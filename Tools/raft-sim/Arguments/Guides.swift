@@ -1,8 +1,8 @@
 import RaftCommandLine
 import RaftSimulator
 
-extension Guide {
-  static let program = Guide(
+extension Help {
+  static let program = Help(
     summary: "Injects faults into a simulated cluster, and checks that the protocol holds.",
     text: """
       A seed determines a whole run, on every machine: the number of nodes, lost messages, power
@@ -43,7 +43,7 @@ extension Guide {
   static let seedOptions =
     [Option("trace", "FILE", "Write the output to a file."), .format] + scenario
 
-  static let run = Guide(
+  static let run = Help(
     summary: "Runs many seeds, and sums up what they covered.",
     options: [
       Option("seeds", "FIRST..LAST", "The seeds, inclusive. Default: 1..100."), jobs, .format,
@@ -54,7 +54,7 @@ extension Guide {
       """,
     examples: ["raft-sim run --node --profile disks --nodes 3"])
 
-  static let replay = Guide(
+  static let replay = Help(
     summary: "Prints every event of one seed, or the flight recordings of real nodes.",
     operands: ["SEED|FILE", "[FILE…]"],
     options: [
@@ -74,13 +74,13 @@ extension Guide {
       """,
     examples: ["raft-sim replay 42 --from 91000", "raft-sim replay n1.rec n2.rec --html run.html"])
 
-  static let shrink = Guide(
+  static let shrink = Help(
     summary: "Reduces a failing run to the fewest steps, nodes, faults and client calls.",
     operands: ["SEED"],
     options: scenario,
     examples: ["raft-sim shrink 42 --node"])
 
-  static let soak = Guide(
+  static let soak = Help(
     summary: "Runs new seeds for a long time: all kinds of runs, in all profiles.",
     options: [
       Option("minutes", "N", "How long to run. Default: 60."),
@@ -90,7 +90,7 @@ extension Guide {
     text: "Stops at the first violation; otherwise prints the seed to continue with.",
     examples: ["raft-sim soak --minutes 10 --jobs 4"])
 
-  static let failover = Guide(
+  static let failover = Help(
     summary: "Measures failover after a crash and in partial partitions, with and without "
       + "pre-vote.",
     options: [
@@ -104,7 +104,7 @@ extension Guide {
     ],
     examples: ["raft-sim failover --election-timeout 1500..3000 --heartbeat 100"])
 
-  static let transcript = Guide(
+  static let transcript = Help(
     summary: "Runs scripted scenarios, and compares their output with the expected one.",
     operands: ["FILE", "[FILE…]"],
     options: [
@@ -114,7 +114,7 @@ extension Guide {
     ],
     examples: ["raft-sim transcript election.txt --engines"])
 
-  static let work = Guide(
+  static let work = Help(
     summary: "Runs seeds as a worker process of --jobs; its output format is internal.",
     options: run.options,
     examples: ["raft-sim work --seeds 1..10"])

@@ -11,11 +11,11 @@ enum Invocation: Command, Equatable {
   case soak(SoakOptions)
   /// Runs for another process of this program, which adds up what they met.
   case work(RunOptions)
-  case transcripts(TranscriptVerb)
-  case failover(FailoverVerb)
+  case transcripts(TranscriptSubcommand)
+  case failover(FailoverSubcommand)
 
   static let program = "raft-sim"
-  static let guide = Guide.program
+  static let help = Help.program
   static let subcommands: [Subcommand<Self>] = [
     .init("run", .run) { try .run(RunOptions($0)) },
     .init("replay", .replay) {
@@ -24,8 +24,8 @@ enum Invocation: Command, Equatable {
     },
     .init("shrink", .shrink) { try .shrink(Scenario($0)) },
     .init("soak", .soak) { try .soak(SoakOptions($0)) },
-    .init("failover", .failover) { try .failover(FailoverVerb($0)) },
-    .init("transcript", .transcript) { .transcripts(TranscriptVerb($0)) },
+    .init("failover", .failover) { try .failover(FailoverSubcommand($0)) },
+    .init("transcript", .transcript) { .transcripts(TranscriptSubcommand($0)) },
     .init("work", .work) { try .work(RunOptions($0)) },
   ]
 

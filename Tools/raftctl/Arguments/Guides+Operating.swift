@@ -1,6 +1,6 @@
 import RaftCommandLine
 
-extension Guide {
+extension Help {
   static let connecting = [
     Option("timeout", "SECONDS", "How long a server may take, including its retries. Default: 10."),
     Option(
@@ -17,7 +17,7 @@ extension Guide {
     client 'admin', unless the server names others.
     """
 
-  static let status = Guide(
+  static let status = Help(
     summary: "Shows the leader and the progress of each running server.",
     operands: ["ADDRS"], options: connecting,
     text: """
@@ -28,7 +28,7 @@ extension Guide {
       """,
     examples: ["raftctl status 10.0.0.1:7000", "raftctl status a:7000,b:7000 --format json"])
 
-  static let groups = Guide(
+  static let groups = Help(
     summary: "Shows the groups of running hosts, those with problems first.",
     operands: ["ADDRS"],
     options: [Option("limit", "N", "How many groups are listed. Default: 20.")] + connecting,
@@ -40,14 +40,14 @@ extension Guide {
       """,
     examples: ["raftctl groups 10.0.0.1:7000", "raftctl groups a:7000 --limit 10k --format json"])
 
-  static let transfer = Guide(
+  static let transfer = Help(
     summary: "Transfers leadership to another voter.",
     operands: ["ADDR"],
     options: [Option("to", "ID", "The new leader. Default: the leader chooses.")] + connecting,
     text: "Any member takes the request.\n\n\(access)",
     examples: ["raftctl transfer 10.0.0.1:7000 --to 2"])
 
-  static let remove = Guide(
+  static let remove = Help(
     summary: "Removes a member from its cluster.",
     operands: ["ID", "ADDR"], options: connecting,
     text: """
@@ -58,7 +58,7 @@ extension Guide {
       """,
     examples: ["raftctl remove 3 10.0.0.1:7000"])
 
-  static let canStop = Guide(
+  static let canStop = Help(
     summary: "Says whether a server can be stopped now without costing a majority.",
     operands: ["ID", "ADDR"], options: connecting,
     text: """
@@ -70,7 +70,7 @@ extension Guide {
       """,
     examples: ["raftctl can-stop 3 10.0.0.1:7000"])
 
-  static let backUp = Guide(
+  static let backUp = Help(
     summary: "Writes the state of a running cluster to a file.",
     operands: ["FILE", "ADDR"],
     options: [
@@ -86,13 +86,13 @@ extension Guide {
       """,
     examples: ["raftctl backup orders.backup 10.0.0.2:7000"])
 
-  static let extractBackup = Guide(
+  static let extractBackup = Help(
     summary: "Checks a backup, and writes the state machine's own bytes in it to a new file.",
     operands: ["FILE", "OUTPUT"], options: [tableFormat],
     text: "For a state in SQLite, OUTPUT is a database that sqlite3 opens.",
     examples: ["raftctl backup extract orders.backup orders.sqlite"])
 
-  static let verifyBackup = Guide(
+  static let verifyBackup = Help(
     summary: "Reads a whole backup, checks it, and describes it.",
     operands: ["FILE"], options: [tableFormat],
     text: "The exit status is 0 for an intact file, and 1 for a truncated or corrupt one.",

@@ -1,7 +1,7 @@
 import RaftCommandLine
 
-extension Guide {
-  static let program = Guide(
+extension Help {
+  static let program = Help(
     summary: "Operates running servers, inspects the data of stopped ones, and makes certificates.",
     operands: ["ARGUMENTS"],
     text: """
@@ -22,7 +22,7 @@ extension Guide {
     makes.
     """
 
-  static let inspectLog = Guide(
+  static let inspectLog = Help(
     summary: "Shows the content of the log in a directory, file by file.",
     operands: ["DIR"], options: [tableFormat],
     text: """
@@ -33,7 +33,7 @@ extension Guide {
       """,
     examples: ["raftctl log inspect /var/lib/fleet/raft", "raftctl log inspect n1 --format json"])
 
-  static let verifyLog = Guide(
+  static let verifyLog = Help(
     summary: "Reads all files of a log and checks every record.",
     operands: ["DIR"], options: [tableFormat],
     text: """
@@ -46,7 +46,7 @@ extension Guide {
       """,
     examples: ["raftctl log verify /var/lib/fleet/raft"])
 
-  static let dumpLog = Guide(
+  static let dumpLog = Help(
     summary: "Prints the entries of a log.",
     operands: ["DIR"],
     options: [
@@ -72,7 +72,7 @@ extension Guide {
       "raftctl log dump n1 --from 100 --through 120 --format json",
     ])
 
-  static let makeCertificates = Guide(
+  static let makeCertificates = Help(
     summary: "Makes the certificates of a cluster, for --tls.",
     operands: ["DIR"],
     options: [
@@ -93,7 +93,7 @@ extension Guide {
       """,
     examples: ["raftctl certificates make tls --cluster orders --members 1,2,3 --clients admin"])
 
-  static let inspectSnapshots = Guide(
+  static let inspectSnapshots = Help(
     summary: "Shows the snapshots in a directory.",
     operands: ["DIR"],
     options: [

@@ -8,22 +8,22 @@ enum Invocation: Command, Equatable {
   case verifyLog(DirectoryOptions)
   case dumpLog(DumpOptions)
   case inspectSnapshots(DirectoryOptions, content: ContentCheck)
-  case makeCertificates(CertificatesVerb)
+  case makeCertificates(CertificatesSubcommand)
   case status(OperatorOptions)
-  case groups(GroupsVerb)
+  case groups(GroupsSubcommand)
   case transfer(to: NodeID?, OperatorOptions)
   case remove(NodeID, OperatorOptions)
   case canStop(NodeID, OperatorOptions)
-  case recover(RecoverVerb)
-  case backUp(BackupVerb, OperatorOptions)
-  case verifyBackup(BackupVerb)
-  case extractBackup(BackupVerb, to: String)
+  case recover(RecoverSubcommand)
+  case backUp(BackupSubcommand, OperatorOptions)
+  case verifyBackup(BackupSubcommand)
+  case extractBackup(BackupSubcommand, to: String)
 
   static let program = "raftctl"
-  static let guide = Guide.program
+  static let help = Help.program
   static let subcommands: [Subcommand<Self>] = [
     .init("status", .status) { try .status(OperatorOptions($0, takesList: true)) },
-    .init("groups", .groups) { try .groups(GroupsVerb($0)) },
+    .init("groups", .groups) { try .groups(GroupsSubcommand($0)) },
     .init("transfer", .transfer) {
       try .transfer(to: $0.number("to", in: 0...UInt64.max).map { NodeID($0) }, OperatorOptions($0))
     },
@@ -31,19 +31,21 @@ enum Invocation: Command, Equatable {
       try .remove(Self.id($0), OperatorOptions($0))
     },
     .init("can-stop", .canStop) { try .canStop(Self.id($0), OperatorOptions($0)) },
-    .init("recover", .recover) { try .recover(RecoverVerb($0)) },
-    .init("backup verify", .verifyBackup) { try .verifyBackup(BackupVerb($0)) },
+    .init("recover", .recover) { try .recover(RecoverSubcommand($0)) },
+    .init("backup verify", .verifyBackup) { try .verifyBackup(BackupSubcommand($0)) },
     .init("backup extract", .extractBackup) {
-      try .extractBackup(BackupVerb($0), to: $0.operands[1])
+      try .extractBackup(BackupSubcommand($0), to: $0.operands[1])
     },
-    .init("backup", .backUp) { try .backUp(BackupVerb($0), OperatorOptions($0)) },
+    .init("backup", .backUp) { try .backUp(BackupSubcommand($0), OperatorOptions($0)) },
     .init("log inspect", .inspectLog) { try .inspectLog(DirectoryOptions($0)) },
     .init("log verify", .verifyLog) { try .verifyLog(DirectoryOptions($0)) },
     .init("log dump", .dumpLog) { try .dumpLog(DumpOptions($0, DirectoryOptions($0))) },
     .init("snapshot inspect", .inspectSnapshots) {
       try .inspectSnapshots(DirectoryOptions($0), content: $0.has("content") ? .checked : .unread)
     },
-    .init("certificates make", .makeCertificates) { try .makeCertificates(CertificatesVerb($0)) },
+    .init("certificates make", .makeCertificates) {
+      try .makeCertificates(CertificatesSubcommand($0))
+    },
   ]
 
   private static func id(_ arguments: Arguments) throws(UsageError) -> NodeID {
@@ -53,24 +55,26 @@ enum Invocation: Command, Equatable {
     return NodeID(id)
   }
 
-  /// Runs the verb; a backup ends early when `stop` is kept.
+  /// Runs the subcommand; a backup ends early when `stop` is kept.
   func perform(until stop: Promise<ExitCode> = Promise()) async throws(Failure) -> Report {
     switch self {
-    case .inspectLog(let options): try LogVerb(options: options).inspect()
-    case .verifyLog(let options): try LogVerb(options: options).verify()
-    case .dumpLog(let options): try DumpVerb(options: options).dump()
+    case .inspectLog(let options): try LogSubcommand(options: options).inspect()
+    case .verifyLog(let options): try LogSubcommand(options: options).verify()
+    case .dumpLog(let options): try DumpSubcommand(options: options).dump()
     case .inspectSnapshots(let options, let content):
-      try SnapshotVerb(options: options).inspect(content)
-    case .makeCertificates(let verb): try verb.make()
-    case .status(let options): try await StatusVerb(options: options).status()
-    case .groups(let verb): try await verb.show()
-    case .transfer(let id, let options): try await MemberVerbs(options: options).transfer(to: id)
-    case .remove(let id, let options): try await MemberVerbs(options: options).remove(id)
-    case .canStop(let id, let options): try await MemberVerbs(options: options).canStop(id)
-    case .recover(let verb): try await verb.perform()
-    case .backUp(let verb, let options): try await verb.take(options, until: stop)
-    case .verifyBackup(let verb): try await verb.verify()
-    case .extractBackup(let verb, let output): try await verb.verify(extractingTo: output)
+      try SnapshotSubcommand(options: options).inspect(content)
+    case .makeCertificates(let subcommand): try subcommand.make()
+    case .status(let options): try await StatusSubcommand(options: options).status()
+    case .groups(let subcommand): try await subcommand.show()
+    case .transfer(let id, let options):
+      try await MemberSubcommands(options: options).transfer(to: id)
+    case .remove(let id, let options): try await MemberSubcommands(options: options).remove(id)
+    case .canStop(let id, let options): try await MemberSubcommands(options: options).canStop(id)
+    case .recover(let subcommand): try await subcommand.perform()
+    case .backUp(let subcommand, let options): try await subcommand.take(options, until: stop)
+    case .verifyBackup(let subcommand): try await subcommand.verify()
+    case .extractBackup(let subcommand, let output):
+      try await subcommand.verify(extractingTo: output)
     }
   }
 }

@@ -4,7 +4,7 @@ import RaftHTTPTransport
 import RaftService
 import RaftServing
 
-/// The running servers that a verb asks, and how.
+/// The running servers that a subcommand asks, and how.
 struct OperatorOptions: Equatable, Sendable {
   /// The addresses of raft ports; at least one.
   let servers: [String]

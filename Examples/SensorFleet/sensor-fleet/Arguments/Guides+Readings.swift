@@ -1,6 +1,6 @@
 import RaftCommandLine
 
-extension Guide {
+extension Help {
   /// The options that say how times are meant.
   private static let timeOptions = [
     Option(
@@ -14,7 +14,7 @@ extension Guide {
       "date-order", "WORD", "How dates such as 03/04/2026 are meant: dmy, mdy or ymd."),
   ]
 
-  static let ingest = Guide(
+  static let ingest = Help(
     summary: "Stores the readings of a table.",
     operands: ["FILE.csv"],
     options: Self.clientOptions + [
@@ -55,7 +55,7 @@ extension Guide {
       "sensor-fleet ingest station.csv --device roof --time-zone Europe/Paris --dry-run",
     ])
 
-  static let keep = Guide(
+  static let keep = Help(
     summary: "Sets for how many days the fleet keeps readings.",
     operands: ["DAYS"],
     options: Self.clientOptions + [
@@ -69,7 +69,7 @@ extension Guide {
       """,
     examples: ["sensor-fleet keep 365 --yes", "sensor-fleet keep forever"])
 
-  static let query = Guide(
+  static let query = Help(
     summary: "Prints what a device measured within a window of time.",
     operands: ["DEVICE"],
     options: Self.clientOptions + [
@@ -88,14 +88,14 @@ extension Guide {
       "                   --aggregate mean --every 3600000",
     ])
 
-  static let devices = Guide(
+  static let devices = Help(
     summary: "Lists the devices, with their values and the times of their readings.",
     operands: ["[PREFIX]"],
     options: Self.clientOptions,
     text: "With PREFIX, only devices whose names begin with it.",
     examples: ["sensor-fleet devices", "sensor-fleet devices mote-"])
 
-  static let export = Guide(
+  static let export = Help(
     summary: "Writes readings as a table that 'ingest' takes back.",
     operands: ["[DEVICE…]"],
     options: Self.clientOptions + [

@@ -1,8 +1,8 @@
 import RaftCommandLine
 import RaftServing
 
-extension Guide {
-  static let program = Guide(
+extension Help {
+  static let program = Help(
     summary: "A store for the readings of many devices, sharded over servers that agree through "
       + "Raft on the placement of each shard.",
     text: """
@@ -35,7 +35,7 @@ extension Guide {
     ),
   ]
 
-  static let serve = Guide(
+  static let serve = Help(
     summary: "Runs one server of the fleet until SIGTERM or Ctrl-C.",
     options: Option.server(data: "The directory for the log and the readings. Required.") + [
       Option("found", nil, "Bootstrap a new cluster, if the directory belongs to none."),
@@ -57,7 +57,7 @@ extension Guide {
 
   static let clientOptions = Option.client(port: 23001, seconds: 20) + Option.clientSecurity
 
-  static let found = Guide(
+  static let found = Help(
     summary: "Creates the shards, and places them on the servers in service.",
     options: Self.clientOptions + [
       Option("shards", "N", "How many shards; this cannot be changed. Default: 32."),
@@ -67,7 +67,7 @@ extension Guide {
     text: "Do it once, when the first servers run; servers may come and go later.",
     examples: ["sensor-fleet found --shards 64 --replicas 3"])
 
-  static let leave = Guide(
+  static let leave = Help(
     summary: "Moves a server's shards to others, then removes the server.",
     operands: ["ID"], options: Self.clientOptions,
     text: """
@@ -77,7 +77,7 @@ extension Guide {
       """,
     examples: ["sensor-fleet leave 3"])
 
-  static let abandon = Guide(
+  static let abandon = Help(
     summary: "Gives up the shards whose last copy was lost with a server.",
     operands: ["ID"],
     options: Self.clientOptions + [
@@ -89,14 +89,14 @@ extension Guide {
       """,
     examples: ["sensor-fleet abandon 3 --yes"])
 
-  static let status = Guide(
+  static let status = Help(
     summary: "Shows what is at risk and what moves, the servers, and their shards.",
     options: Self.clientOptions + [
       Option("history", nil, "Also the latest changes of the shards' assignments.")
     ],
     examples: ["sensor-fleet status --cluster 127.0.0.1:23002"])
 
-  static let demo = Guide(
+  static let demo = Help(
     summary: "Shows that a fleet which loses and gains servers loses no reading.",
     options: [
       Option("csv", "FILE", "Send these readings instead of generated ones."),
@@ -110,7 +110,7 @@ extension Guide {
       """,
     examples: ["sensor-fleet demo"])
 
-  static let verify = Guide(
+  static let verify = Help(
     summary: "Causes faults under load; no acknowledged reading may be lost.",
     options: [
       Option("runs", "N", "How many runs. Default: 1."),
@@ -128,7 +128,7 @@ extension Guide {
       """,
     examples: ["sensor-fleet verify --runs 20"])
 
-  static let bench = Guide(
+  static let bench = Help(
     summary: "Measures how many readings a second are stored.",
     options: [
       Option("seconds", "N", "How long. Default: 10."),

@@ -6,7 +6,7 @@ import RaftPlatform
 import RaftServing
 import SensorFleetModel
 
-/// The verb that measures how many readings a second are stored.
+/// The subcommand that measures how many readings a second are stored.
 struct BenchSubcommand {
   let options: BenchOptions
 
@@ -79,7 +79,7 @@ struct BenchSubcommand {
   }
 }
 
-/// With a number of readings, the verb measures whole systems, one after the other.
+/// With a number of readings, the subcommand measures whole systems, one after the other.
 extension BenchSubcommand {
   /// Checks first what would only show after the fleet was measured.
   private func compare(

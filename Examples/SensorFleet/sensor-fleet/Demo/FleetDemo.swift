@@ -87,8 +87,8 @@ struct FleetDemo: Sendable {
     try await verification.compareHistories()
     if let fleet = await self.rig.configuration() {
       self.timeline.report("the history of the epochs:")
-      Output.write(StatusVerb.history(of: fleet))
-      Output.write(StatusVerb.servers(of: fleet, voters: await self.rig.voters()))
+      Output.write(StatusSubcommand.history(of: fleet))
+      Output.write(StatusSubcommand.servers(of: fleet, voters: await self.rig.voters()))
     }
     try await self.rig.stopAll()
   }

@@ -69,7 +69,7 @@ final class LocalFleet: Sendable {
     do throws(ClientError) {
       try await self.client.ask(
         .post, "/found",
-        FoundVerb.request(shards: shards, replicas: replicas, inMotion: inMotion)
+        FoundSubcommand.request(shards: shards, replicas: replicas, inMotion: inMotion)
       ).checkForRejection()
     } catch {
       // On a busy host, the client may have repeated a request that took effect.

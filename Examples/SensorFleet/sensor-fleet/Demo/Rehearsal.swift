@@ -176,7 +176,7 @@ struct Rehearsal: Sendable {
   {
     let kept = Int((WallClock.now - ReadingSource.start) / 86_400_000) + 30
     try await self.rig.wait(for: "a retention") {
-      _ = try? await self.rig.client.ask(.post, "/keep", KeepVerb.request(days: kept))
+      _ = try? await self.rig.client.ask(.post, "/keep", KeepSubcommand.request(days: kept))
       return await self.rig.configuration()?.retentionDays == kept
     }
     let days = Bool.random(using: &random) ? kept : -kept

@@ -65,8 +65,9 @@ final class ClientRoute: @unchecked Sendable {
     return response
   }
 
-  private func note(_ verb: String, _ value: Any) {
-    self.world.note(.client, "client \(self.client.number) \(verb): \(ValueFormatter.brief(value))")
+  private func note(_ subcommand: String, _ value: Any) {
+    self.world.note(
+      .client, "client \(self.client.number) \(subcommand): \(ValueFormatter.brief(value))")
   }
 
   /// Another copy of a request comes to any server, at any time.

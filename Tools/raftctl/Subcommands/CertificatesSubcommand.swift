@@ -1,0 +1,54 @@
+import RaftCommandLine
+import RaftServing
+
+/// Makes the certificates of a cluster.
+struct CertificatesSubcommand: Equatable, Sendable {
+  private let directory: String
+  private let cluster: String
+  private let members: [UInt64]
+  private let clients: [String]
+  private let hosts: [String]
+  private let days: Int
+
+  init(_ arguments: Arguments) throws(UsageError) {
+    func list(_ option: String) -> [String] {
+      (arguments.value(option) ?? "").split { $0 == "," || $0 == " " }.map(String.init)
+    }
+    self.directory = arguments.operands[0]
+    self.cluster = try arguments.required("cluster")
+    var members: [UInt64] = []
+    for text in list("members") {
+      guard let member = UInt64(text) else {
+        throw arguments.error("--members: '\(text)' is not a node ID")
+      }
+      members.append(member)
+    }
+    self.members = members
+    self.clients = list("clients")
+    guard !members.isEmpty || !self.clients.isEmpty else {
+      throw arguments.error("name the servers with --members, or clients with --clients")
+    }
+    for client in self.clients where client.contains("/") || client.hasPrefix(".") {
+      throw arguments.error("--clients: '\(client)' cannot be the name of a directory")
+    }
+    for client in self.clients where client.unicodeScalars.count > 64 {
+      throw arguments.error("--clients: '\(client)' has more than 64 characters")
+    }
+    self.hosts = arguments.has("hosts") ? list("hosts") : ["localhost", "127.0.0.1", "::1"]
+    self.days = try arguments.number("days", in: 1...36500) ?? 365
+  }
+
+  func make() throws(Failure) -> Report {
+    let certificates = IssuedCertificates(in: self.directory, cluster: self.cluster)
+    var directories: [String] = []
+    for id in self.members {
+      try certificates.issue(member: id, hosts: self.hosts, days: self.days)
+      directories.append(certificates.directory(ofMember: id))
+    }
+    for name in self.clients {
+      try certificates.issue(client: name, days: self.days)
+      directories.append(certificates.directory(ofClient: name))
+    }
+    return Report(output: directories.map { "\($0)\n" }.joined())
+  }
+}

@@ -1,0 +1,41 @@
+import RaftCommandLine
+import RaftService
+
+/// The subcommands that change the leader and the members of a running cluster.
+struct MemberSubcommands {
+  let options: OperatorOptions
+
+  func transfer(to target: NodeID?) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      let leader = try await client(self.options.servers[0]).transferLeadership(to: target)
+      return self.report("server \(leader) leads", json: "{\"leader\":\(leader)}")
+    }
+  }
+
+  func remove(_ id: NodeID) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      guard try await client(self.options.servers[0]).removeMember(id) else {
+        throw Failure(.noMatch, "server \(id) is not a member; nothing was changed")
+      }
+      return self.report("server \(id) is removed", json: "{\"removed\":\(id)}")
+    }
+  }
+
+  func canStop(_ id: NodeID) async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      let result: ProbeResult
+      do throws(ClusterError) {
+        result = try await client(self.options.servers[0]).canStop(id)
+      } catch {
+        guard error.kind == .notFound else { throw error }
+        throw Failure(.noMatch, error.message)
+      }
+      guard result.passes else { throw Failure(.failed, "do not stop server \(id): \(result)") }
+      return self.report("server \(id) can be stopped", json: "{\"can_stop\":\(id)}")
+    }
+  }
+
+  private func report(_ text: String, json: String) -> Report {
+    Report(output: (self.options.format == .json ? json : text) + "\n")
+  }
+}

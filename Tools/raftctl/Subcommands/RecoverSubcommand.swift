@@ -1,0 +1,101 @@
+import RaftCommandLine
+import RaftHTTPTransport
+import RaftJSON
+import RaftService
+import RaftServing
+
+/// The subcommand that continues a group of a host after its majority was lost.
+struct RecoverSubcommand: Equatable, Sendable {
+  private let group: String
+  private var lost: [NodeID] = []
+  /// The confirmed end of the log; `nil` to examine the group only.
+  private var last: String?
+  private var reason = ""
+  private let options: OperatorOptions
+
+  init(_ arguments: Arguments) throws(UsageError) {
+    self.group = arguments.operands[0]
+    self.options = try OperatorOptions(arguments)
+    for word in arguments.value("lost")?.split(separator: ",") ?? [] {
+      guard let id = UInt64(word) else {
+        throw arguments.error("--lost: '\(word)' is not a node ID")
+      }
+      self.lost.append(NodeID(id))
+    }
+    if arguments.has("unsafe") {
+      (self.last, self.reason) = try (arguments.required("last"), arguments.required("reason"))
+    } else if let name = ["last", "reason"].first(where: arguments.has) {
+      throw arguments.error("--\(name) requires --unsafe; without it nothing is changed")
+    }
+    // An operator's request has at most 1 KiB.
+    guard self.reason.utf8.count <= 500 else { throw arguments.error("--reason exceeds 500 bytes") }
+  }
+
+  func perform() async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      let client = client(self.options.servers[0])
+      var request = GroupRecovery.Request(group: self.group, lost: self.lost)
+      let found = try await client.recover(request)
+      guard let last = self.last else { return self.report(found) }
+      guard last == "\(found.lastLogID)" else {
+        throw Failure(.failed, "\(UnsafeRecoveryError.notAcknowledged(last: found.lastLogID))")
+      }
+      (request.last, request.reason) = (found.lastLogID, self.reason)
+      return self.report(try await client.recover(request))
+    }
+  }
+
+  private func report(_ recovery: GroupRecovery) -> Report {
+    guard self.options.format == .json else {
+      guard self.last == nil else { return Report(output: "\(recovery)\nIt is recovered.\n") }
+      let lost = self.lost.map { "\($0)" }.joined(separator: ",")
+      let name = self.group.split(separator: "'", omittingEmptySubsequences: false)
+      return Report(
+        output: """
+          \(recovery)
+          Nothing was changed. The command that recovers it:
+            raftctl recover '\(name.joined(separator: #"'\''"#))' \(recovery.survivor.address) \
+          \(lost.isEmpty ? "" : "--lost \(lost) ")--unsafe --last \(recovery.lastLogID) \
+          --reason 'who decided, and why'
+
+          """)
+    }
+    let line = JSONWriter.line { writer in
+      writer.member("group", recovery.group)
+      writer.member("survivor", recovery.survivor.id)
+      writer.member("address", recovery.survivor.address)
+      writer.member("last", "\(recovery.lastLogID)")
+      writer.member("unapplied_entries", UInt64(recovery.unappliedCount))
+      writer.member("left_behind") { $0.array(recovery.leftBehind) { $0.write($1) } }
+      writer.member("performed", self.last != nil)
+    }
+    return Report(output: line)
+  }
+}
+
+extension Help {
+  static let recover = Help(
+    summary: "Recovers a group of a host after the permanent loss of its majority.",
+    operands: ["GROUP", "ADDR"],
+    options: [
+      Option("lost", "IDS", "The group's servers that are gone for good, separated by commas.")
+        .commandLineOnly,
+      Option("unsafe", nil, "Perform the recovery. Without this option nothing is changed.")
+        .commandLineOnly,
+      Option("last", "LOG_ID", "The end of the log, as printed by a call without --unsafe.")
+        .commandLineOnly,
+      Option("reason", "TEXT", "Who decided, and why; recorded permanently.").commandLineOnly,
+    ] + connecting,
+    text: """
+      Without --unsafe, any server names the replica with the latest log, and prints the command for
+      its server. That replica continues with all its entries; writes that only the others had are
+      lost, and their replicas are replaced. The request is rejected while the group has a majority,
+      or one of its servers neither responds nor is declared lost.
+
+      \(access)
+      """,
+    examples: [
+      "raftctl recover acme 10.0.0.1:7000",
+      "raftctl recover acme 10.0.0.1:7000 --lost 4,5 --unsafe --last T3-N1.42 --reason 'Ann: fire'",
+    ])
+}

@@ -1,0 +1,129 @@
+import RaftCommandLine
+import RaftHTTPTransport
+import RaftJSON
+import RaftService
+import RaftServing
+
+/// The subcommand that shows the leader and the progress of each running server.
+struct StatusSubcommand {
+  let options: OperatorOptions
+
+  typealias Row = DiscoveredServer<String, ServerStatus>
+
+  /// Asks the given servers, and the members that they know.
+  func status() async throws(Failure) -> Report {
+    try await self.options.connect { client in
+      let rows = await self.rows(client)
+      let leader = Self.leader(among: rows.compactMap(\.status))
+      let isOneCluster = Set(rows.compactMap { $0.status?.cluster }).count <= 1
+      return Report(
+        output: self.options.format == .json ? Self.json(rows, leader) : Self.table(rows, leader),
+        note: isOneCluster ? nil : "the servers belong to different clusters",
+        code: leader != nil && isOneCluster && rows.allSatisfy { $0.error == nil } ? .done : .failed
+      )
+    }
+  }
+
+  /// The status of each server, by node ID.
+  func rows(_ client: @escaping @Sendable (String) -> OperatorClient) async -> [Row] {
+    let rows = await Row.discover(from: self.options.servers, id: \.id) { statuses in
+      // A removed or lagging server may know former members.
+      (Self.leader(among: statuses).map { [$0] } ?? statuses).flatMap(\.members)
+        .map { ($0.member.id, $0.member.address) }
+    } fetch: { address in
+      do throws(ClusterError) {
+        return try await client(address).status()
+      } catch {
+        throw Failure(.failed, error.message)
+      }
+    }
+    return rows.sorted {
+      ($0.id?.rawValue ?? .max, $0.address) < ($1.id?.rawValue ?? .max, $1.address)
+    }
+  }
+
+  private static func leader(among statuses: [ServerStatus]) -> ServerStatus? {
+    statuses.filter(\.hasQuorumContact).max { $0.term < $1.term }
+  }
+
+  private static func table(_ rows: [Row], _ leader: ServerStatus?) -> String {
+    func text(_ value: (some Any)?) -> String { value.map { "\($0)" } ?? "-" }
+    var cells = [
+      [
+        "NODE", "ADDRESS", "STATE", "READY", "TERM", "LAST", "COMMITTED", "APPLIED", "SNAPSHOT",
+        "LAG",
+      ]
+    ]
+    var notes: [String] = []
+    for row in rows {
+      let status = row.status
+      let state = status.map {
+        "\($0.state)".lowercased() + ($0.role == .witness ? ", witness" : "")
+      }
+      cells.append([
+        text(row.id), row.address, state ?? "unknown",
+        text(status.map { $0.readiness.passes ? "yes" : "no" }), text(status?.term),
+        text(status?.lastLogIndex), text(status?.committed), text(status?.applied),
+        text(status?.snapshot), text(leader?.members.first { $0.member.id == row.id }?.lag),
+      ])
+      if let error = row.error { notes.append(error) }
+      guard let status else { continue }
+      if !status.readiness.passes {
+        notes.append("node \(status.id) is not ready: \(status.readiness)")
+      }
+      notes += status.warnings.map { "node \(status.id): \($0)" }
+    }
+    var summary = "no leader with a majority was found"
+    if let leader {
+      let ids = [true, false].map { isVoter in
+        leader.members.filter { $0.isVoter == isVoter }.map { "\($0.member.id)" }
+          .joined(separator: ",")
+      }
+      summary =
+        "cluster \(text(leader.cluster)), leader \(leader.id), voters \(ids[0])"
+        + (ids[1].isEmpty ? "" : ", learners \(ids[1])")
+        + ", machine version \(leader.machineVersion)"
+      notes += leader.members.compactMap { peer in
+        peer.trouble.map { "node \(peer.member.id) is not up to date: \($0)" }
+      }
+    }
+    return TextTable.aligned(cells, left: 4) + ([summary] + notes).map { "\($0)\n" }.joined()
+  }
+
+  private static func json(_ rows: [Row], _ leader: ServerStatus?) -> String {
+    Row.json(rows, leader: leader?.id) { writer, row in
+      writer.member("id", row.id)
+      writer.member("raft_addr", row.address)
+      if let error = row.error { writer.member("error", error) }
+      if let status = row.status { Self.write(status, to: &writer) }
+    }
+  }
+
+  private static func write(_ status: ServerStatus, to writer: inout JSONWriter) {
+    writer.member("state", "\(status.state)".lowercased())
+    writer.member("role", "\(status.role)")
+    writer.member("term", status.term.rawValue)
+    writer.member("leader", status.leader)
+    writer.member("cluster", status.cluster?.description)
+    writer.member("last_log_index", status.lastLogIndex?.rawValue)
+    writer.member("committed", status.committed?.rawValue)
+    writer.member("applied", status.applied?.rawValue)
+    writer.member("snapshot", status.snapshot?.rawValue)
+    writer.member("machine_version", status.machineVersion)
+    writer.member("ready", status.readiness.passes)
+    writer.member("readiness", status.readiness.description)
+    writer.member("warnings", status.warnings)
+    writer.member("members") { writer in
+      writer.array(status.members) { writer, peer in
+        writer.object { writer in
+          writer.member("id", peer.member.id)
+          writer.member("raft_addr", peer.member.address)
+          writer.member("role", "\(peer.member.role)")
+          writer.member("voter", peer.isVoter)
+          writer.member("lag", peer.lag)
+          writer.member("trouble", peer.trouble)
+        }
+      }
+    }
+  }
+}
