@@ -86,8 +86,8 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
       }
     }
     for replica in replicas {
-      replica.stopping.keep(())
-      replica.releasing.keep(())
+      replica.stopping.fulfill(())
+      replica.releasing.fulfill(())
     }
     await wait { $0.lockHolders.withLock { $0 > 0 } }
     for replica in replicas { replica.forwarding.beginShutdown() }
@@ -96,14 +96,14 @@ package final class ReplicaService<Machine: StateMachine>: Sendable {
 
   /// Stops the node; a leader transfers its leadership first.
   package func stop() async {
-    self.stopping.keep(())
+    self.stopping.fulfill(())
     await self.node.shutdown()
-    self.stopped.keep(())
+    self.stopped.fulfill(())
   }
 
   /// Fails all writes and cancels all holders of locks; call it when the node has stopped.
   package func close() {
     self.forwarding.close()
-    for step in [self.stopping, self.releasing, self.stopped] { step.keep(()) }
+    for step in [self.stopping, self.releasing, self.stopped] { step.fulfill(()) }
   }
 }

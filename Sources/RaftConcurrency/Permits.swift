@@ -17,7 +17,7 @@ package final class Permits: Sendable {
     self.state.withLock { state in
       guard state.free > 0 else { return state.waiting.append(turn) }
       state.free -= 1
-      turn.keep(())
+      turn.fulfill(())
     }
     if await turn.value() != nil { return self }
     let index = self.state.withLock { state in
@@ -35,6 +35,6 @@ package final class Permits: Sendable {
       state.free += 1
       return nil
     }
-    next?.keep(())
+    next?.fulfill(())
   }
 }

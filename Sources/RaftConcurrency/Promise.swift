@@ -12,7 +12,7 @@ package final class Promise<Value: Sendable>: Sendable {
   package init() {}
 
   /// Sets the value and resumes the waiting tasks; only the first call has an effect.
-  package func keep(_ value: Value) {
+  package func fulfill(_ value: Value) {
     let waiters = self.state.withLock { state -> [CheckedContinuation<Value?, Never>] in
       guard state.value == nil else { return [] }
       state.value = value

@@ -58,7 +58,7 @@ extension RaftServer: ServiceResponder {
   public func shutdown() async {
     guard case .standalone = self.role else { return await self.replica.stop() }
     guard await !self.closeIfNeverRan() else { return }
-    self.replica.stopping.keep(())
+    self.replica.stopping.fulfill(())
     if !Lifecycle.isInWork.get() { await self.replica.stopped.wait() }
   }
 
@@ -79,7 +79,7 @@ extension RaftServer: ServiceResponder {
   {
     let failure = Promise<any Error>()
     try await self.run(heedingSignals: heedingSignals, workFailure: failure) {
-      do { try await work() } catch { if !Task.isCancelled { failure.keep(error) } }
+      do { try await work() } catch { if !Task.isCancelled { failure.fulfill(error) } }
     }
     if let failure = failure.current { throw failure }
   }
@@ -112,15 +112,15 @@ extension RaftServer: ServiceResponder {
     let (failure, drained) = (Promise<NodeFailure>(), Promise<Void>())
     let node = Task {
       do throws(NodeFailure) { try await self.transport.run(self.node) } catch {
-        failure.keep(error)
+        failure.fulfill(error)
       }
-      self.replica.stopping.keep(())
+      self.replica.stopping.fulfill(())
     }
     let maintenance = Task { await self.maintain(reportingTo: failure) }
     let application = Task {
       await Lifecycle.isInWork.withValue(true) { await work() }
-      drained.keep(())
-      self.replica.stopping.keep(())
+      drained.fulfill(())
+      self.replica.stopping.fulfill(())
     }
     await self.waitForShutdown(heedingSignals: heedingSignals)
     await Task { await self.stop(application, until: drained) }.value
@@ -142,7 +142,7 @@ extension RaftServer: ServiceResponder {
 
   /// Ends the application's work, then drains and stops the replica.
   private func stop(_ application: Task<Void, Never>, until drained: Promise<Void>) async {
-    self.replica.stopping.keep(())
+    self.replica.stopping.fulfill(())
     let (clock, limit) = (self.node.clock, self.options.drainTimeout)
     if drained.current == nil, self.node.metrics.failure == nil {
       await clock.sleep(for: self.options.shutdownDelay)
@@ -161,8 +161,8 @@ extension RaftServer: ServiceResponder {
   /// Runs the library's own tasks beside the node.
   private func maintain(reportingTo failure: Promise<NodeFailure>) async {
     @Sendable func fail(_ error: StorageError) {
-      failure.keep(.storage(error))
-      self.replica.stopping.keep(())
+      failure.fulfill(.storage(error))
+      self.replica.stopping.fulfill(())
     }
     await withDiscardingTaskGroup { group in
       group.addTask(executorPreference: self.executor) { await self.forwarding.run() }

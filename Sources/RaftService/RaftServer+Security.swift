@@ -48,7 +48,7 @@ extension RaftServer {
       group.addTask {
         while !Task.isCancelled, problem.current == nil {
           await self.node.clock.sleep(for: .milliseconds(500))
-          if let text = await self.securityProblem(with: member) { problem.keep(text) }
+          if let text = await self.securityProblem(with: member) { problem.fulfill(text) }
         }
         return nil
       }

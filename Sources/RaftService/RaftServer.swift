@@ -217,7 +217,7 @@ public final class RaftServer<Machine: StateMachine>: Sendable {
     self.node.setServerRecorder(lifecycle.measures)
     (logStore as? FileLogStore)?.reportDamage { [corruption] error in
       logger.log(.error, "corruption found", ["reason": error])
-      if options.stopsOnCorruption { corruption.keep(error) }
+      if options.stopsOnCorruption { corruption.fulfill(error) }
     }
   }
 

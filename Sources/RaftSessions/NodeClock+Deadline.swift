@@ -19,9 +19,9 @@ extension NodeClock {
         while !Task.isCancelled, case let now = self.now(), now < deadline {
           await self.sleep(until: min(deadline, now + .milliseconds(500)))
         }
-        first.keep(nil)
+        first.fulfill(nil)
       }
-      first.keep(await body())
+      first.fulfill(await body())
       alarm.cancel()
     }
     defer { work.cancel() }

@@ -98,7 +98,7 @@ final class Resolver: Sendable {
   func resolve(_ address: SocketAddress) async throws(SocketError) -> [SocketAddress] {
     if address.isResolved { return [address] }
     let response = Promise<Outcome>()
-    let requestID = self.resolve(address) { response.keep($0) }
+    let requestID = self.resolve(address) { response.fulfill($0) }
     defer { self.cancel(requestID) }
     return try (await response.value() ?? .failure(.cancelled)).get()
   }

@@ -148,7 +148,7 @@ private final class GroupConnection: AppendStreaming {
     get throws(TransportError) { try self.network.connection(to: self.id) }
   }
 
-  func close() { self.closing.keep(()) }
+  func close() { self.closing.fulfill(()) }
 
   func stream(_ request: consuming AppendRequest, reply: consuming AppendReply) {
     let shared: FramePeerConnection

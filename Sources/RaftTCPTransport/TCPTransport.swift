@@ -199,7 +199,7 @@ public final class TCPTransport: Transport {
   {
     guard let address = try? SocketAddress(parsing: address) else { return [] }
     let found = Promise<[SocketAddress]>()
-    async let _ = found.keep((try? await address.resolved()) ?? [])
+    async let _ = found.fulfill((try? await address.resolved()) ?? [])
     return await found.value(within: limit)?.map(\.description) ?? []
   }
 

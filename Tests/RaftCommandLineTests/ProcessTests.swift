@@ -65,7 +65,7 @@ struct ProcessTests {
     try startThread {
       var mask = sigset_t()
       pthread_sigmask(SIG_BLOCK, nil, &mask)
-      blocked.keep([SIGTERM, SIGHUP, SIGSEGV, SIGILL].filter { sigismember(&mask, $0) == 1 })
+      blocked.fulfill([SIGTERM, SIGHUP, SIGSEGV, SIGILL].filter { sigismember(&mask, $0) == 1 })
     }
     #expect(await blocked.value() == [SIGTERM, SIGHUP])
   }
@@ -99,8 +99,8 @@ struct ProcessTests {
   func promise() async {
     let promise = Promise<Int>()
     #expect(await promise.value(within: .milliseconds(1)) == nil)
-    promise.keep(1)
-    promise.keep(2)
+    promise.fulfill(1)
+    promise.fulfill(2)
     #expect(await promise.value() == 1)
     #expect(promise.current == 1)
   }

@@ -36,7 +36,7 @@ struct PeersTests {
       let (acknowledged, turnedAway) = (Guarded<[String: String]>([:]), Guarded<[String]>([]))
       let isOver = Promise<Void>()
       try await withThrowingDiscardingTaskGroup { group in
-        defer { isOver.keep(()) }
+        defer { isOver.fulfill(()) }
         for client in 0..<6 {
           group.addTask {
             for number in 0... {

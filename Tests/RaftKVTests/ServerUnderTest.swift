@@ -54,7 +54,7 @@ struct ServerUnderTest: Sendable {
 
   /// Ends the server before its time.
   func end() {
-    self.stop.keep(.done)
+    self.stop.fulfill(.done)
   }
 
   /// Runs servers with these ids while the body runs.
@@ -84,7 +84,7 @@ struct ServerUnderTest: Sendable {
           options.configuration.appendTimeout = .seconds(10).patient
           configure(&options)
           let server = KVServer(options: options, logger: NodeLogger { _ in })
-          return await outcome { try await server.run(until: stop) { promise.keep($0) } }
+          return await outcome { try await server.run(until: stop) { promise.fulfill($0) } }
         }
       }
       var servers: [ServerUnderTest] = []
@@ -97,7 +97,7 @@ struct ServerUnderTest: Sendable {
         try #require(servers.count == ids.count)
         try await body(servers)
       }
-      for stop in stops { stop.keep(.done) }
+      for stop in stops { stop.fulfill(.done) }
       for await end in group {
         if case .success = result { result = end }
       }

@@ -123,7 +123,7 @@ struct FormationTests {
       $0.stopsOnCorruption = true
     } body: { group in
       try await group[0].transferLeadership(to: 1, within: Self.limit)
-      for index in 1...2 { try group[index].corruption.keep(StorageError(.corrupted, "a flip")) }
+      for index in 1...2 { try group[index].corruption.fulfill(StorageError(.corrupted, "a flip")) }
       func stopped() throws -> [NodeID] {
         try (1...2).map { try group[$0].node.metrics }.filter { $0.failure != nil }.map(\.id)
       }

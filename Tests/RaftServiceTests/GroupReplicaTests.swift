@@ -46,7 +46,7 @@ struct GroupReplicaTests {
       let hasWorked = Promise<Void>()
       async let plain: Void = group.run()
       let running = Task {
-        try await group.run { hasWorked.keep(()) }
+        try await group.run { hasWorked.fulfill(()) }
         return group.node.metrics.failure
       }
       await hasWorked.wait()
@@ -74,10 +74,10 @@ struct GroupReplicaTests {
     let running = Promise<Task<Void, any Error>>()
     try await Self.withGroup { _, group in
       let hasStarted = Promise<Void>()
-      running.keep(
+      running.fulfill(
         Task {
           try await group.run {
-            hasStarted.keep(())
+            hasStarted.fulfill(())
             _ = await Promise<Void>().value()
           }
         })

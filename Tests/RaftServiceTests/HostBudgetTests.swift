@@ -44,7 +44,7 @@ struct HostBudgetTests {
       for name in ["stuck", "well"] { try await host.createGroup(name, within: Self.limit) }
       let (stuck, text) = (try await host.group("stuck"), String(repeating: "x", count: 30_000))
       try await withThrowingTaskGroup(of: ClusterError.Kind?.self) { group in
-        defer { Sink.gate.keep(()) }
+        defer { Sink.gate.fulfill(()) }
         for _ in 0..<100 {
           group.addTask {
             do throws(ClusterError) {
@@ -84,7 +84,7 @@ struct HostBudgetTests {
     try await Self.withHost { _ in
       Slow()
     } body: { host in
-      defer { Slow.gate.keep(()) }
+      defer { Slow.gate.fulfill(()) }
       var groups: [RaftServer<Slow>] = []
       for number in 0..<7 {
         try await host.createGroup("g\(number)", within: Self.limit)
@@ -96,7 +96,7 @@ struct HostBudgetTests {
       try await PeerGroup.until { Slow.counts.withLock { $0.frozen == 7 && $0.writing >= 4 } }
       for group in groups { try await group.write(2, within: Self.limit) }
       #expect(Slow.counts.withLock { $0.writing } == 4)
-      Slow.gate.keep(())
+      Slow.gate.fulfill(())
       try await PeerGroup.until { groups.allSatisfy { $0.node.metrics.snapshot != nil } }
     }
   }
@@ -129,7 +129,7 @@ struct HostBudgetTests {
         }
       }
       try await withThrowingDiscardingTaskGroup { moves in
-        defer { Slow.gate.keep(()) }
+        defer { Slow.gate.fulfill(()) }
         for number in 0..<7 {
           moves.addTask {
             try await host.moveGroup("g\(number)", to: host.servers.map(\.id), within: Self.limit)

@@ -85,7 +85,7 @@ struct HostRetryTests {
     let (files, directory) = (SystemFileSystem(), Promise<String>())
     try await Self.withHost { replica in
       // A file in the place of the replica's directory cannot be listed.
-      directory.keep(FilePath.parent(of: replica.directory))
+      directory.fulfill(FilePath.parent(of: replica.directory))
       try files.replaceFile(at: FilePath.parent(of: replica.directory), with: [])
     } body: { host in
       try await host.createGroup("a", within: Self.limit)

@@ -101,7 +101,7 @@ struct RaftServerTests {
         let logged = Promise<String>()
         var options = ServerOptions(address: "127.0.0.1:0")
         options.stopsOnCorruption = true
-        options.logger = NodeLogger(level: .error) { logged.keep($0.message) }
+        options.logger = NodeLogger(level: .error) { logged.fulfill($0.message) }
         let store = try await FileStore.open(directory: "\(directory)/\(id)", node: id)
         let server = try await RaftServer(
           id: id, machine: RecordingMachine(), logStore: store.log, snapshotStore: store.snapshots,
@@ -152,7 +152,8 @@ struct RaftServerTests {
   @Test("A record is one line, whatever its values contain")
   func lines() throws {
     let logged = Promise<NodeLogger.Record>()
-    NodeLogger { logged.keep($0) }.log(.error, "it failed", ["level": 1, "key": "a\n\"\u{1B} é"])
+    NodeLogger { logged.fulfill($0) }.log(
+      .error, "it failed", ["level": 1, "key": "a\n\"\u{1B} é"])
     var record = try #require(logged.current)
     record.time = Timestamp(nanoseconds: 951_782_400_007_000_000)
     let (time, key) = ("2000-02-29T00:00:00.007Z", #""a\n\"\u001b é""#)

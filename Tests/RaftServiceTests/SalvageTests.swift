@@ -41,7 +41,7 @@ struct SalvageTests {
       let (done, io) = (
         Promise<StorageError?>(), IOID(sequence: sequence, vote: .initial, logID: nil)
       )
-      guard operation(IOCompletion(io: io) { done.keep($1) }) == .pending else { return }
+      guard operation(IOCompletion(io: io) { done.fulfill($1) }) == .pending else { return }
       #expect(await done.wait() == nil)
     }
     func append(_ indexes: Range<UInt64>, term: Term) async {

@@ -22,12 +22,12 @@ struct WritingTests {
             }
           }
         }
-        defer { isOver.keep(()) }
+        defer { isOver.fulfill(()) }
         for index in 0..<4 {
           try await group[index % 3].transferLeadership(within: Self.limit)
           try await group[index % 3].write(1 << 40 + index, within: Self.limit)
         }
-        isOver.keep(())
+        isOver.fulfill(())
         try await writers.waitForAll()
       }
       let numbers = try await group[2].read(within: Self.limit) { $0.numbers }

@@ -35,7 +35,7 @@ struct ResolverTests {
   {
     let response = Promise<Resolver.Outcome>()
     let address = try SocketAddress(host: host, port: port)
-    return (self.resolver.resolve(address) { response.keep($0) }, response)
+    return (self.resolver.resolve(address) { response.fulfill($0) }, response)
   }
 
   @Test("Thousands of requests for several slow names are one lookup each")

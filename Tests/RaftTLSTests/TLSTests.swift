@@ -136,7 +136,7 @@ struct TLSTests {
       let directory = try certificates.issue(.client("before"))
       let rejection = Promise<String>()
       let security = try ConnectionSecurity.tls(certificates: directory) { line in
-        if line.contains("stay in use") { rejection.keep(line) }
+        if line.contains("stay in use") { rejection.fulfill(line) }
       }
       let client = HTTPClient(on: loop, security)
       #expect(try await client.get(address) == "encrypted before -")

@@ -122,7 +122,7 @@ package struct ServerHost: Sendable {
     server.describe(ready.member.metadata)
     let http = HTTPClient(on: loop, self.security.client(self.client))
     let service = makeService(server, ready.member, http, port)
-    started.keep(service)
+    started.fulfill(service)
     let failure = Promise<any Error>()
     try await server.run {
       // In tasks of their own, which go on when the server cancels this one in order to drain it.
@@ -133,7 +133,7 @@ package struct ServerHost: Sendable {
         whenReady(ready)
         await withTaskGroup(of: Void.self) { group in
           for task in service.tasks {
-            group.addTask { do { try await task() } catch { failure.keep(error) } }
+            group.addTask { do { try await task() } catch { failure.fulfill(error) } }
           }
           group.addTask { _ = await stop.value() }
           await group.next()

@@ -275,13 +275,13 @@ final class RaftCore: Sendable {
     let joined = Promise<Bool>()
     Task {
       for task in tasks { await task.value }
-      joined.keep(true)
+      joined.fulfill(true)
     }
     let deadline = self.clock.now()
       .advanced(byNanoseconds: self.configuration.shutdownTimeout.nanoseconds)
     let alarm = Task {
       await self.clock.sleep(until: deadline)
-      joined.keep(false)
+      joined.fulfill(false)
     }
     defer { alarm.cancel() }
     return await joined.wait()
@@ -331,7 +331,7 @@ final class RaftCore: Sendable {
     self.board.publish(metrics)
     self.instruments.end()
     self.events.end(metrics, failure, at: self.timestamp(of: self.clock.now()))
-    self.ended.keep(failure)
+    self.ended.fulfill(failure)
     self.hosting?.nodeStopped()
   }
 

@@ -74,7 +74,7 @@ package final class HostedNode: Sendable {
       Task.detached {
         ended(await core.join(tasks))
         for task in tasks { await task.value }
-        tasksEnded.keep(())
+        tasksEnded.fulfill(())
       }
     }
     let hasStopped = self.state.withLock { state in

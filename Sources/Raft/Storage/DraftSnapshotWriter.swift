@@ -19,10 +19,10 @@ package protocol SnapshotDraftProtocol: Sendable {
 /// Small writes are collected in memory. The store's thread writes whole pieces while the caller
 /// waits.
 package final class DraftSnapshotWriter<Draft: SnapshotDraftProtocol>: SnapshotWriter {
-  package typealias Keep = @Sendable (inout Draft) throws(StorageError) -> any StoredSnapshot
+  package typealias Finalizer = @Sendable (inout Draft) throws(StorageError) -> any StoredSnapshot
 
   private let thread: WorkerThread
-  private let keep: Keep
+  private let finalize: Finalizer
   /// The unfinished snapshot; `nil` once it is committed, abandoned or failed.
   private let draft: Monitor<Draft?>
 
@@ -31,9 +31,9 @@ package final class DraftSnapshotWriter<Draft: SnapshotDraftProtocol>: SnapshotW
   /// - Parameters:
   ///   - thread: The store's thread.
   ///   - keep: Makes a stored snapshot of the finished draft, durably.
-  package init(_ draft: Draft, on thread: WorkerThread, keep: @escaping Keep) {
+  package init(_ draft: Draft, on thread: WorkerThread, keep: @escaping Finalizer) {
     self.thread = thread
-    self.keep = keep
+    self.finalize = keep
     self.draft = Monitor(draft)
   }
 
@@ -54,7 +54,7 @@ package final class DraftSnapshotWriter<Draft: SnapshotDraftProtocol>: SnapshotW
   }
 
   package func commit() async throws(StorageError) -> any StoredSnapshot {
-    let snapshot = try await self.onThread(self.keep)
+    let snapshot = try await self.onThread(self.finalize)
     self.draft.withLock { $0 = nil }
     return snapshot
   }

@@ -50,7 +50,7 @@ extension UnsafeRecovery {
     let end = Promise<StorageError?>()
     @Sendable func completion(_ number: UInt64, _ logID: LogID?) -> IOCompletion {
       IOCompletion(io: IOID(sequence: number, vote: vote, logID: logID)) { io, error in
-        if error != nil || io.sequence == 3 { end.keep(error) }
+        if error != nil || io.sequence == 3 { end.fulfill(error) }
       }
     }
     // The new generation is written first, so that the old members never accept the entry after it.
@@ -58,7 +58,7 @@ extension UnsafeRecovery {
     _ = self.logStore.save(vote, completion: completion(2, self.lastLogID))
     let durability = self.logStore.append(
       EntrySlice(EntryChunk(emptyPayloads: run)), completion: completion(3, run.lastLogID))
-    if durability == .flushed { end.keep(nil) }
+    if durability == .flushed { end.fulfill(nil) }
     if let error = await end.wait() { throw .storage(error) }
     return record
   }

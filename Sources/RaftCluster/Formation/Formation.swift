@@ -107,7 +107,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
 
   /// Keeps the server in its cluster until the node stops or the task is cancelled.
   package func run(seed: ClusterSeed? = nil) async {
-    defer { self.started.keep(()) }
+    defer { self.started.fulfill(()) }
     guard (try? await self.node.isInitialized) != nil, let identity = self.node.identity else {
       return
     }
@@ -116,7 +116,7 @@ package final class Formation<Machine: StateMachine>: Sendable {
       state.wasMember = identity.wasMember
       (state.isRunning, state.backup) = (true, seed?.checksum)
     }
-    self.started.keep(())
+    self.started.fulfill(())
     await withDiscardingTaskGroup { group in
       // A server may be added and removed while it waits for a single response.
       group.addTask {

@@ -107,7 +107,7 @@ package final class Pulses: Sendable {
 
   /// Asks this server at once: its process may have ended.
   package func connectionEnded(with server: NodeID) {
-    self.peers.withLock { $0[server]?.wakeup }?.keep(())
+    self.peers.withLock { $0[server]?.wakeup }?.fulfill(())
   }
 
   /// Notes that this server's replica of a group has failed, or is gone.

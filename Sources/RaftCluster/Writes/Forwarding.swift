@@ -285,7 +285,7 @@ package final class Forwarding<Machine: StateMachine>: Sendable {
         self.node.expectWrites(forwardedBy: batch.sender)
         rejection = await self.append(batch, metrics)
       }
-      reply.keep(rejection.map { .rejected($0) } ?? .accepted)
+      reply.fulfill(rejection.map { .rejected($0) } ?? .accepted)
     }
     return await reply.wait().bytes
   }

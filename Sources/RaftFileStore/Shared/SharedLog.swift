@@ -148,7 +148,7 @@ final class SharedLog: Sendable {
         self.take(into: &batch)
         try self.commit(batch, with: &log)
         for (_, completion) in exchange(&batch.queues, with: []) { completion?.flushed() }
-        for (_, result) in exchange(&batch.requests, with: []) { result.keep(nil) }
+        for (_, result) in exchange(&batch.requests, with: []) { result.fulfill(nil) }
         try compaction.finishStep(in: self, &log, isProbe: batch.isProbe)
         isCompacting = compaction.isUnderWay
       }
@@ -237,7 +237,7 @@ final class SharedLog: Sendable {
     self.take(into: &rest)
     for batch in [failed, rest] {
       for (_, completion) in batch.queues { completion?.failed(error) }
-      for (_, result) in batch.requests { result.keep(error) }
+      for (_, result) in batch.requests { result.fulfill(error) }
     }
   }
 
@@ -253,7 +253,7 @@ final class SharedLog: Sendable {
         writer = (log, compaction)
         return true
       } catch {
-        failure.keep(error)
+        failure.fulfill(error)
         return false
       }
     }

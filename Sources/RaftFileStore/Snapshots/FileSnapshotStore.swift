@@ -65,7 +65,7 @@ public final class FileSnapshotStore: SnapshotStore {
       return try SnapshotDraft(meta, path: path, fileSystem: directory.fileSystem)
     }
     return DraftSnapshotWriter(draft, on: directory.thread) {
-      (draft) throws(StorageError) in try self.keep(&draft)
+      (draft) throws(StorageError) in try self.commit(&draft)
     }
   }
 
@@ -90,7 +90,7 @@ public final class FileSnapshotStore: SnapshotStore {
   }
 
   /// Finishes a draft and adds the snapshot to the store; blocks.
-  func keep(_ draft: inout SnapshotDraft) throws(StorageError) -> FileSnapshot {
+  func commit(_ draft: inout SnapshotDraft) throws(StorageError) -> FileSnapshot {
     let directory = self.directory
     let meta = try draft.finish()
     let file = try draft.publish(in: self.layout.snapshots)

@@ -79,7 +79,7 @@ final class HTTPPeerConnection: PeerConnection {
   }
 
   func close() {
-    self.closing.keep(())
+    self.closing.fulfill(())
   }
 
   /// Sends a message and waits for the response.

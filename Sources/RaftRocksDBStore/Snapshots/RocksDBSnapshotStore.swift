@@ -35,7 +35,7 @@ public final class RocksDBSnapshotStore: SnapshotStore {
     let number = self.list.withLock { $0.takeNumber() }
     let draft = SnapshotDraft(meta, number: number, in: self.database)
     return DraftSnapshotWriter(draft, on: self.thread) {
-      (draft) throws(StorageError) in try self.keep(&draft)
+      (draft) throws(StorageError) in try self.commit(&draft)
     }
   }
 
@@ -48,7 +48,7 @@ public final class RocksDBSnapshotStore: SnapshotStore {
   }
 
   /// Finishes a draft and adds the snapshot to the store; blocks.
-  func keep(_ draft: inout SnapshotDraft) throws(StorageError) -> RocksDBSnapshot {
+  func commit(_ draft: inout SnapshotDraft) throws(StorageError) -> RocksDBSnapshot {
     let newest = self.list.withLock { $0.snapshots.last?.meta.lastLogID }
     let snapshot = RocksDBSnapshot(
       try draft.finish(behind: newest), number: draft.number, in: self.database, thread: self.thread

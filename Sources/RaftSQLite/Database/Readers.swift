@@ -87,7 +87,7 @@ final class Readers: Sendable {
     let promise = Promise<Result<Value, any Error>>()
     let job = Job { database in
       let result = Result { try body(database.get()) }
-      return { promise.keep(result) }
+      return { promise.fulfill(result) }
     }
     try self.state.withLock { state in
       if let failure = state.failure { throw failure }

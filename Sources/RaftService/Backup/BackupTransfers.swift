@@ -44,7 +44,7 @@ final class BackupTransfers: Sendable {
       if open.count >= Self.countMax, case let limit = ContinuousClock.now - self.idleTimeout / 20,
         let idle = open.first(where: { $0.value.state.withLock { $0.usedAt < limit } })
       {
-        open.removeValue(forKey: idle.key)?.ended.keep(())
+        open.removeValue(forKey: idle.key)?.ended.fulfill(())
       }
       guard open.count < Self.countMax else {
         throw ClusterError(.overloaded, "the server is already sending \(Self.countMax) backups")
@@ -58,7 +58,7 @@ final class BackupTransfers: Sendable {
       } catch {
         transfer.state.withLock { $0.failure = error }
       }
-      transfer.prepared.keep(())
+      transfer.prepared.fulfill(())
     }
     Task {
       _ = await stopped.race { await self.waitForEnd(of: transfer) }
@@ -106,6 +106,6 @@ final class BackupTransfers: Sendable {
   }
 
   func end(_ id: UInt64) {
-    self.open.withLock { $0.removeValue(forKey: id) }?.ended.keep(())
+    self.open.withLock { $0.removeValue(forKey: id) }?.ended.fulfill(())
   }
 }

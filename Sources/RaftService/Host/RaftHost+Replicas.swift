@@ -71,7 +71,7 @@ extension RaftHost {
   func openReplicas() async {
     await self.store.groups.forEach(atOnce: 64) { if !Task.isCancelled { await self.start($0) } }
     self.health.state.withLock { ($0.isOpen, $0.openedAt) = (true, self.clock.now()) }
-    self.opened.keep(())
+    self.opened.fulfill(())
   }
 
   func start(_ log: GroupLog) async {
@@ -119,7 +119,7 @@ extension RaftHost {
     let hasRun = replica.server?.node.identity != nil
     let retry = self.replicas.withLock { table in
       if table.running[name] === replica.server { table.running[name] = nil }
-      replica.ended.keep(failure)
+      replica.ended.fulfill(failure)
       if replica.isCorrupt { table.corrupt.insert(group) }
       table.retries[group] = ReplicaRetry(
         after: failure, hasRun: hasRun, previous: table.retries[group], at: now)
@@ -150,7 +150,7 @@ extension RaftHost {
       await orders.filter { $0.record == nil }.forEach(atOnce: 256) { await self.submit($0) }
       await orders.filter { $0.record != nil }.forEach(atOnce: 256) { await self.submit($0) }
       revision = next
-      self.registryChange.withLock { exchange(&$0, with: Promise()) }.keep(())
+      self.registryChange.withLock { exchange(&$0, with: Promise()) }.fulfill(())
       self.health.state.withLock {
         $0.firstRevision = $0.firstRevision ?? next
         ($0.isDraining, $0.isForgotten) = (isDraining, store == nil)
@@ -171,7 +171,7 @@ extension RaftHost {
           // Following this directory would delete all replicas.
           let reason =
             "the cluster does not know the groups of this server: they belong to another one"
-          self.failure.keep(StorageError(.foreign, "\(reason), or the server was removed"))
+          self.failure.fulfill(StorageError(.foreign, "\(reason), or the server was removed"))
           return false
         }
         _ = try? await self.registry.write(.register(id, store: store.rawValue))
@@ -231,7 +231,7 @@ extension RaftHost {
       }) {
         await self.execute(next)
       }
-      done.keep(())
+      done.fulfill(())
     }
     _ = await exists ? done.value(within: .milliseconds(250)) : done.value()
   }

@@ -71,7 +71,7 @@ extension RaftHost {
     guard replica.server?.node.hosting?.hasReleasedMachine ?? true else {
       guard retry.due + Self.releaseTimeout <= now else { return }
       let reason = "the machine of '\(name)' hangs since its replica stopped (\(failure))"
-      return self.failure.keep(StorageError(.application, "\(reason): restart the server"))
+      return self.failure.fulfill(StorageError(.application, "\(reason): restart the server"))
     }
     replica.log.reopen()
     self.checks.withLock { $0.confirmed[number] = nil }

@@ -60,7 +60,7 @@ extension RaftHost {
       await withDiscardingTaskGroup { group in
         group.addTask { await self.watchServers() }
         group.addTask { await self.health.probe() }
-        if let error = await self.store.failure() { self.failure.keep(error) }
+        if let error = await self.store.failure() { self.failure.fulfill(error) }
       }
     }
     let ended = Promise<Void>()
@@ -78,7 +78,7 @@ extension RaftHost {
     let result = await self.failure.race {
       await Result { if let work { try await work() } else { _ = await Promise<Void>().value() } }
     }
-    ended.keep(())
+    ended.fulfill(())
     await stop.value
     try result?.get()
   }

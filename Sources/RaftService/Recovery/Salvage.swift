@@ -189,7 +189,7 @@ public struct Salvage: Sendable, CustomStringConvertible {
       let end = Promise<StorageError?>()
       sequence += 1
       let io = IOID(sequence: sequence, vote: .initial, logID: last)
-      guard operation(IOCompletion(io: io) { end.keep($1) }) == .pending else { return }
+      guard operation(IOCompletion(io: io) { end.fulfill($1) }) == .pending else { return }
       if let error = await end.wait() { throw error }
     }
     _ = try await log.load()

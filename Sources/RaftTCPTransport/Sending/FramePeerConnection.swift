@@ -21,7 +21,7 @@ final class FramePeerConnection: AppendStreaming {
   }
 
   func close() {
-    self.closing.keep(())
+    self.closing.fulfill(())
     self.json.close()
     self.lanes.run { $0.close() }
   }

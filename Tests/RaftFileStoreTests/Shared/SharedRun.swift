@@ -76,7 +76,7 @@ final class SharedRun: Sendable {
     self.possible.withLock { $0[group]?.append(next) }
     let result = Promise<StorageError?>()
     let completion = IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) {
-      result.keep($1)
+      result.fulfill($1)
     }
     switch step {
     case .adopt(let cluster): _ = log.adopt(cluster, completion: completion)

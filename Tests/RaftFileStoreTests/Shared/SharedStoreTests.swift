@@ -51,7 +51,7 @@ struct SharedStoreTests {
       _ = try run.log(group).adopt(
         ClusterID(high: 1, low: group),
         completion: IOCompletion(io: IOID(sequence: 1, vote: .initial, logID: nil)) { _, _ in
-          result.keep(gated.simulated.operationCount)
+          result.fulfill(gated.simulated.operationCount)
         })
       return result
     }

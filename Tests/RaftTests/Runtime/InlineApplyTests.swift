@@ -126,14 +126,14 @@ struct InlineApplyTests {
     _ = try await Self.serve(node, holding: clock) { node in
       let (isLent, isBack) = (Promise<Bool>(), Promise<Bool>())
       async let counted = node.withStateMachine { machine in
-        isLent.keep(true)
+        isLent.fulfill(true)
         _ = await isBack.wait()
         return machine.count
       }
       _ = await isLent.wait()
       let write = outcome { () async throws(WriteError) in try await node.write([1]) }
       try await node.until(.logIndex(atLeast: 2))
-      isBack.keep(true)
+      isBack.fulfill(true)
       let count = try await counted
       #expect(count == 0)
       #expect(await write.value == .success(.worker))
@@ -253,7 +253,7 @@ struct InlineApplyTests {
     let received = Promise<Bool>()
     let run = Task {
       await worker.run(from: .init(applied: nil, membership: .none)) { event in
-        if case .workerReport = event { received.keep(true) }
+        if case .workerReport = event { received.fulfill(true) }
       }
     }
     var tail = LogTail(end: 0, unapplied: 0, bytesMax: 1000)

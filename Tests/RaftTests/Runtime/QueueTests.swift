@@ -43,8 +43,8 @@ struct QueueTests {
     let latch = Promise<Int>()
     await withTaskGroup(of: Int.self) { group in
       for _ in 0..<20 { group.addTask { await latch.wait() } }
-      latch.keep(1)
-      latch.keep(2)
+      latch.fulfill(1)
+      latch.fulfill(2)
       for await value in group { #expect(value == 1) }
     }
     #expect(await latch.wait() == 1)

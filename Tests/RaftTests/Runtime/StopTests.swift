@@ -105,7 +105,7 @@ struct StopTests {
       core.post(.stop(.shutdown))
       core.send(
         ReadRequest(wish: ReadPolicy.readIndex.wish(within: .seconds(1)), reply: continuation))
-      run.keep(solo.run())
+      run.fulfill(solo.run())
     }
     #expect(result == .failure(.stopped(.shutdown)))
     #expect(await run.wait().value.failure == nil)
@@ -118,7 +118,7 @@ struct StopTests {
     solo.log.failLoading(with: error)
     let isRejected = Promise<Bool>()
     let loan = MachineWorker.MachineAccess(
-      lend: { isRejected.keep(false) }, reject: { isRejected.keep(true) })
+      lend: { isRejected.fulfill(false) }, reject: { isRejected.fulfill(true) })
     #expect(solo.node.core.worker.add(.lend(loan)))
     let write = outcome { () async throws(WriteError) in try await solo.node.write([1]) }
     #expect(await solo.run().value.failure == .storage(error))

@@ -38,7 +38,7 @@ struct MachineTests {
       try await solo.node.until(.committed(atLeast: 4))
       let isRejected = Promise<Bool>()
       solo.node.core.worker.add(
-        .lend(.init(lend: { isRejected.keep(false) }, reject: { isRejected.keep(true) })))
+        .lend(.init(lend: { isRejected.fulfill(false) }, reject: { isRejected.fulfill(true) })))
       await solo.node.shutdown()
       #expect(await run.value.failure == nil)
       #expect(await write.value == .failure(.outcomeUnknown))
@@ -120,7 +120,7 @@ struct MachineTests {
   ) async -> (Result<LogIndex, WriteError>, Result<[LogIndex], WriteError>) {
     let first = Promise<Writer>()
     async let one: Result<LogIndex, WriteError> = withUnsafeContinuation { continuation in
-      first.keep(Writer(first: 0, last: 0, form: .single, token: ReplyToken(continuation)))
+      first.fulfill(Writer(first: 0, last: 0, form: .single, token: ReplyToken(continuation)))
     }
     let writer = await first.wait()
     let several: Result<[LogIndex], WriteError> = await withUnsafeContinuation { continuation in

@@ -73,7 +73,7 @@ final class Gate: Sendable {
 
   func close() { self.opening.withLock { $0 = $0 ?? Promise() } }
 
-  func open() { self.opening.withLock { $0.take() }?.keep(()) }
+  func open() { self.opening.withLock { $0.take() }?.fulfill(()) }
 
   func pass() async { await self.opening.withLock { $0 }?.wait() }
 }

@@ -39,10 +39,10 @@ package final class ChildProcess: Sendable {
         let process = try PipedProcess(
           program, arguments, .apart(standardError: standardError))
         let child = ChildProcess(process)
-        started.keep(.success(child))
+        started.fulfill(.success(child))
         child.watch()
       } catch {
-        started.keep(.failure(error))
+        started.fulfill(.failure(error))
       }
     }
     // The thread always returns a result; if the caller is cancelled, it must still get the child.
@@ -92,11 +92,11 @@ package final class ChildProcess: Sendable {
         let line = state.output.prefix { $0 != UInt8(ascii: "\n") }
         return line.count < state.output.count ? String(decoding: line, as: UTF8.self) : nil
       }
-      if let line { self.firstLine.keep(line) }
+      if let line { self.firstLine.fulfill(line) }
     }
     close(output)
-    self.firstLine.keep("")
-    self.ending.keep(self.reap())
+    self.firstLine.fulfill("")
+    self.ending.fulfill(self.reap())
   }
 
   /// Waits for the end, and then lets the system reuse the process id.

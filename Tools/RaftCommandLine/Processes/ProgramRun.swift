@@ -85,7 +85,7 @@ package struct ProgramRun: Sendable {
       guard case .stopsInOrder = interruption, self.stop.current == nil else {
         exit(code.rawValue)
       }
-      self.stop.keep(code)
+      self.stop.fulfill(code)
     }
   }
 

@@ -26,11 +26,11 @@ final class Ledger: Sendable {
       let count = state.lines.count
       state.thresholds.removeAll { threshold in
         guard threshold.count <= count else { return false }
-        threshold.promise.keep(())
+        threshold.promise.fulfill(())
         return true
       }
       if let killedAt = state.killedAt, receipt.logID.leader != state.oldLeader {
-        state.resumed?.keep(killedAt.duration(to: now))
+        state.resumed?.fulfill(killedAt.duration(to: now))
         state.killedAt = nil
       }
       return count
@@ -41,7 +41,7 @@ final class Ledger: Sendable {
   func end() {
     self.state.withLock { state in
       state.hasEnded = true
-      for threshold in state.thresholds { threshold.promise.keep(()) }
+      for threshold in state.thresholds { threshold.promise.fulfill(()) }
       state.thresholds = []
     }
   }
@@ -51,7 +51,7 @@ final class Ledger: Sendable {
     let promise = Promise<Void>()
     self.state.withLock { state in
       if state.hasEnded || state.lines.count >= count {
-        promise.keep(())
+        promise.fulfill(())
       } else {
         state.thresholds.append((count, promise))
       }

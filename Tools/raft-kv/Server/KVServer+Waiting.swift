@@ -29,7 +29,7 @@ extension KVServer {
       let result = await stop.race {
         await outcome { try await wait(self.options.rebuildFrom.isEmpty ? nil : addresses) }
       }
-      ended.keep(())
+      ended.fulfill(())
       await probes.value
       return result
     }

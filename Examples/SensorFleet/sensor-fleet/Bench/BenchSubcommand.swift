@@ -59,7 +59,7 @@ struct BenchSubcommand {
     let stop = Promise<Void>()
     let timer = Task {
       try? await ContinuousClock().sleep(for: time)
-      stop.keep(())
+      stop.fulfill(())
     }
     defer { timer.cancel() }
     if let error = await load.run(until: stop) {

@@ -38,19 +38,19 @@ struct FleetDemo: Sendable {
       pause: .milliseconds(10))
     let hasEnded = Promise<Void>()
     let loading = Task { () -> ClientError? in
-      defer { hasEnded.keep(()) }
+      defer { hasEnded.fulfill(()) }
       return await load.run(until: stop)
     }
     do throws(Failure) {
       try await self.playActs()
     } catch {
-      stop.keep(())
+      stop.fulfill(())
       loading.cancel()
       _ = await loading.value
       throw error
     }
     if self.source.isTable { try await self.sendRest(hasEnded) }
-    stop.keep(())
+    stop.fulfill(())
     if let error = await loading.value {
       throw Failure(.failed, "readings could not be stored: \(error)")
     }

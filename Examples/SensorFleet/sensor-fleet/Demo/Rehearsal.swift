@@ -69,12 +69,12 @@ struct Rehearsal: Sendable {
         try await self.wait(until: ledger, has: ledger.count + 200)
       }
     } catch {
-      stop.keep(())
+      stop.fulfill(())
       loading.cancel()
       _ = await loading.value
       throw error
     }
-    stop.keep(())
+    stop.fulfill(())
     if let error = await loading.value {
       throw Failure(.failed, "readings could not be stored: \(error)")
     }

@@ -257,7 +257,7 @@ final class FleetHost: Sendable {
           point: LogPoint(sequence: sequence, epoch: tenure.epoch), payload: payload)
       }
       guard let record, try store.append([record], to: shard) else {
-        outcome.keep(record == nil ? .notOwner : .full)
+        outcome.fulfill(record == nil ? .notOwner : .full)
         return nil
       }
       self.state.withLock { state in
@@ -268,7 +268,7 @@ final class FleetHost: Sendable {
       self.wakeSenders(shard)
       return { self.stored(shard, through: record.point.sequence) }
     } orElse: {
-      outcome.keep(.unknown)
+      outcome.fulfill(.unknown)
     }
     return await outcome.value() ?? .unknown
   }
@@ -297,11 +297,11 @@ final class FleetHost: Sendable {
   }
 
   static func notify(_ waiters: [(ShardState.Waiter, Epoch)]) {
-    for (waiter, epoch) in waiters { waiter.outcome.keep(.acknowledged(epoch)) }
+    for (waiter, epoch) in waiters { waiter.outcome.fulfill(.acknowledged(epoch)) }
   }
 
   static func notify(_ waiters: [ShardState.Waiter], _ outcome: IngestOutcome) {
-    for waiter in waiters { waiter.outcome.keep(outcome) }
+    for waiter in waiters { waiter.outcome.fulfill(outcome) }
   }
 
   /// Ends the requests that have waited longer than the limit.

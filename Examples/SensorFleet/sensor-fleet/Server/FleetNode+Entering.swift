@@ -63,12 +63,12 @@ extension FleetNode {
   ///
   /// A claim may come after the founding. It then ends a server whose own fleet is still empty.
   func receive(_ claim: Claim) {
-    self.claim.keep(claim)
+    self.claim.fulfill(claim)
     let own = self.host.configuration
     guard !own.name.isEmpty, own.name != claim.fleet, own.shards.isEmpty,
       own.servers.allSatisfy({ $0.id == self.id })
     else { return }
-    self.end.keep(.failure(self.rejection(of: claim, hasFounded: true)))
+    self.end.fulfill(.failure(self.rejection(of: claim, hasFounded: true)))
   }
 
   // MARK: Joining

@@ -142,7 +142,7 @@ extension FleetNode {
   /// Ends this server: with an error if it was started after it had left.
   func depart(reported reason: String) {
     let hasServed = self.host.state.withLock { $0.starts != nil }
-    self.end.keep(
+    self.end.fulfill(
       hasServed
         ? .success(()) : .failure(Failure(.unusable, "\(reason); \(self.data) is of no more use")))
   }

@@ -87,11 +87,11 @@ extension FleetNode {
         .compactMap { try? TimestampReader().milliseconds($0, of: "Date") }
       time = FleetTime.agreed(clocks, voters: voters.count)
       if time == nil, clocks.count > voters.count / 2, !FleetTime.areFarApart(clocks) {
-        self.hasComparedClocks.keep(true)
+        self.hasComparedClocks.fulfill(true)
       }
     }
     guard let time else { return }
     self.host.state.withLock { $0.time = FleetTime(confirmed: time) }
-    self.hasComparedClocks.keep(true)
+    self.hasComparedClocks.fulfill(true)
   }
 }

@@ -117,7 +117,7 @@ final class StoreThread: Sendable {
     await self.threadState.store.close()
     await self.worker.stop()
     for caller in self.threadState.waiting { caller.drop() }
-    self.ending.keep("")
+    self.ending.fulfill("")
   }
 
   // MARK: On the thread
@@ -160,7 +160,7 @@ final class StoreThread: Sendable {
     let waiting = self.threadState.waiting
     self.threadState.waiting = []
     for caller in waiting { caller.drop() }
-    self.ending.keep(Self.reason(error))
+    self.ending.fulfill(Self.reason(error))
   }
 
   private func report() {
