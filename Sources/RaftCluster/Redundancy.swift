@@ -57,7 +57,7 @@ package struct Redundancy: Sendable {
     let peers = metrics.replication.filter { peer in
       guard present?.contains(peer.id) != false else { return false }
       // A quiescent leader has no recent responses, but its host monitors the other servers.
-      guard hosting?.isSilent != true else { return metrics.holdsLog(peer) }
+      guard hosting?.isQuiescent != true else { return metrics.holdsLog(peer) }
       let age = peer.acknowledgedAt.map { max(now, $0).nanoseconds - $0.nanoseconds }
       return metrics.isCurrent(peer) && (hosting != nil || age ?? .max < limit)
     }

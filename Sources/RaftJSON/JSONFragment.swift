@@ -45,7 +45,7 @@ public struct JSONFragment: Hashable, Sendable {
 
   private static func check(_ buffer: UnsafeBufferPointer<UInt8>) throws(JSONFault) {
     var scanner = JSONScanner(buffer)
-    var silence = JSONSilence()
+    var silence = JSONDiscardingSink()
     try scanner.text(&silence)
     if let last = buffer.last, last <= 0x20 {
       throw JSONFault(problem: .whitespace, offset: buffer.count - 1)
@@ -63,7 +63,7 @@ extension JSON {
   public static func isWellFormed(_ bytes: ArraySlice<UInt8>) -> Bool {
     bytes.withUnsafeBufferPointer { buffer in
       var scanner = JSONScanner(buffer)
-      var silence = JSONSilence()
+      var silence = JSONDiscardingSink()
       return (try? scanner.text(&silence)) != nil
     }
   }

@@ -98,7 +98,7 @@ struct JSONScanner {
     let isObject = self.current == UInt8(ascii: "{")
     guard isObject || self.current == UInt8(ascii: "[") else { return false }
     let valueStart = self.position
-    var silence = JSONSilence()
+    var silence = JSONDiscardingSink()
     try self.value(&silence)
     sink.sealed(isObject ? .sealedObject : .sealedArray, valueStart..<self.position)
     return true

@@ -32,7 +32,7 @@ enum JSONMemberReading {
 }
 
 /// A sink that ignores all tokens, for checking the syntax only.
-struct JSONSilence: JSONSink {
+struct JSONDiscardingSink: JSONSink {
   var ignoresNumbers: Bool { true }
   var isFull: Bool { false }
   mutating func scalar(_ kind: JSONEntry.Kind, _ range: Range<Int>) {}

@@ -59,7 +59,7 @@ struct GroupRecoveryTests {
       try await Self.expectRejection("has a majority") { try await hosts[4].examineGroup("a") }
       let server = try await hosts[1].group("a")
       try await server.transferLeadership(to: 1, within: Self.limit)
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       // The leader logs one more entry, which only it has.
       for id in [2, 3] { try await hosts[id].group("a").shutdown() }
       let end = server.node.metrics.lastLogID
@@ -97,7 +97,7 @@ struct GroupRecoveryTests {
       }
       try await Self.recover(hosts, at: 1)
       _ = await write.result
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       #expect(try await hosts.write(1, to: "a", at: 3, key: "one") == 1)
       #expect(try await hosts.read("a", at: 2) == [1, 2])
       #expect(try await hosts[2].group("a").node.voterIDs == [1, 2, 3])
@@ -117,7 +117,7 @@ struct GroupRecoveryTests {
       try await Self.recover(hosts, at: 1, lost: [3, 4])
       try await hosts.write(3, to: "a", at: 1)
       for id in [3, 4] { try await hosts.start(id) }
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       for id in 1...4 { #expect(try await hosts.read("a", at: id) == [1, 2, 3]) }
     }
   }
@@ -130,7 +130,7 @@ struct GroupRecoveryTests {
         try await hosts[1].createGroup(name, on: servers, within: Self.limit)
         try await hosts.write(1, to: name, at: 2)
       }
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       try await hosts.stop(1)
       try await hosts[4].group("a").shutdown()
       for name in groups.keys { try await hosts.write(2, to: name, at: 2) }
@@ -146,7 +146,7 @@ struct GroupRecoveryTests {
       for id in 1...4 { try await hosts.start(id) }
       for id in 1...4 { try await hosts[id].waitUntilReady(within: Self.limit) }
       try await Self.recover(hosts, at: 2)
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       for name in groups.keys { #expect(try await hosts.read(name, at: 3) == [1, 2]) }
     }
   }
@@ -171,7 +171,7 @@ struct GroupRecoveryTests {
         try await hosts[1].removeGroup("a", within: Self.limit)
         try await hosts[1].createGroup("a", restoring: path, within: Self.limit)
       }
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       for id in 1...3 { #expect(try await hosts.read("a", at: id) == [1]) }
     }
   }

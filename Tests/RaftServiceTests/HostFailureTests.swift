@@ -38,7 +38,7 @@ struct HostFailureTests {
       }
       try await hosts[1].group("led").transferLeadership(to: 1, within: Self.limit)
       try await hosts[1].group("followed").transferLeadership(to: 2, within: Self.limit)
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       for id in [3, 2] {
         for name in ["led", "followed"] {
           // A failure that is not retried.

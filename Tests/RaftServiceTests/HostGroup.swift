@@ -64,7 +64,7 @@ extension HostGroup {
     }
   }
 
-  func untilWellAndSilent(sourceLocation: SourceLocation = #_sourceLocation) async throws {
+  func untilWellAndQuiescent(sourceLocation: SourceLocation = #_sourceLocation) async throws {
     try await self.until(sourceLocation: sourceLocation) {
       $0.allSatisfy { $0.readiness.passes && $0.problemCount == 0 && $0.awakeCount == 0 }
     }

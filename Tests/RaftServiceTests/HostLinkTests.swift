@@ -145,7 +145,7 @@ struct HostLinkTests {
       var leaderCount = 0
       var number: UInt64 = 0
     }
-    var beat = Pulses.Heartbeat(cluster: nil, isWorking: true, takesLeaders: true)
+    var beat = HostHeartbeats.Heartbeat(cluster: nil, isWorking: true, takesLeaders: true)
     #expect(try [UInt8](encoding: Beat()).decoded() == beat)
     beat.present = [1, 2]
     #expect(try [UInt8](encoding: beat).decoded() == Beat())

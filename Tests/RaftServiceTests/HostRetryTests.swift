@@ -19,7 +19,7 @@ struct HostRetryTests {
       try await hosts[1].createGroup("a", within: Self.limit)
       for (round, kind) in [StorageError.Kind.io, .full].enumerated() {
         try await hosts.write(round, to: "a", at: 1)
-        try await hosts.untilWellAndSilent()
+        try await hosts.untilWellAndQuiescent()
         var former: [RaftServer<Entries>] = []
         for id in 1...3 { former.append(try await hosts[id].group("a")) }
         for server in former { server.node.core.post(.stop(.storage(StorageError(kind, "short")))) }
@@ -42,7 +42,7 @@ struct HostRetryTests {
     } body: { hosts in
       try await hosts[1].createGroup("a", within: Self.limit)
       try await hosts[1].group("a").transferLeadership(to: 1, within: Self.limit)
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       try await hosts[2].group("a").node.core.post(.stop(.stateMachine("no descriptor")))
       try await hosts.write(7, to: "a", at: 1)
       try await PeerGroup.until { (try? await hosts[2].group("a").node.read(\.numbers)) == [7] }

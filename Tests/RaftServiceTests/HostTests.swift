@@ -120,7 +120,7 @@ struct HostTests {
       try await hosts[1].removeServer(2, within: Self.limit)
       try await hosts.stop(4, losingDisk: true)
       try await hosts.start(4)
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       try await hosts.stop(3)
       #expect(try await hosts.write(60, to: "a", at: 4) == 61)
     }
@@ -271,7 +271,7 @@ struct HostTests {
       }
       try await hosts.start(1)
       #expect(try await hosts.write(1, to: "a", at: 2) == 1)
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
     }
   }
 }

@@ -219,7 +219,7 @@ struct KeyTests {
           try await hosts[id].prometheusText.contains("\nraft_idempotency_keys 0\n")
         }
       }
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
     }
   }
 }

@@ -201,7 +201,7 @@ struct ReadinessTests {
       for _ in 1...2 {
         try await hosts.start(3)
         try await Self.expectReady(hosts[3], with: [1, 2])
-        try await hosts.untilWellAndSilent()
+        try await hosts.untilWellAndQuiescent()
         try await hosts.stop(3)
         try files.copyDirectory("\(data)-copy", to: data)
       }
@@ -218,7 +218,7 @@ struct ReadinessTests {
       try files.removeAll(data)
       try await hosts.start(3)
       try await Self.fill(hosts, with: 2)
-      try await hosts.untilWellAndSilent()
+      try await hosts.untilWellAndQuiescent()
       try await hosts.stop(3)
       try files.copyDirectory("\(data)-copy", to: data)
       try await hosts.start(3)

@@ -113,7 +113,7 @@ struct EngineDriver {
     var configuration = core.configuration.engine
     configuration.machineVersion = core.machineVersion
     self.isHosted = core.hosting != nil
-    configuration.allowsSilence = self.isHosted
+    configuration.allowsQuiescence = self.isHosted
     let supervision = core.supervision.withLock { $0 }
     configuration.refillsRolledBackPeers = supervision?.refillsRolledBackPeers ?? self.isHosted
     self.engine = Engine(

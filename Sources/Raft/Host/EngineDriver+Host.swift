@@ -23,11 +23,11 @@ extension EngineDriver {
   mutating func settleWithHost(until deadline: Instant) {
     let core = self.core
     guard let hosting = core.hosting else { return }
-    let (isSilent, memory) = (self.engine.isSilent, hosting.host.memory)
-    if isSilent || memory.free < memory.size / 2 { self.tail.shrink() }
+    let (isQuiescent, memory) = (self.engine.isQuiescent, hosting.host.memory)
+    if isQuiescent || memory.free < memory.size / 2 { self.tail.shrink() }
     let held = max(self.pendingBytes(of: core), self.tail.bytes)
-    hosting.settle(isSilent: isSilent, holding: held, until: deadline)
-    if isSilent { self.shrink() }
+    hosting.settle(isQuiescent: isQuiescent, holding: held, until: deadline)
+    if isQuiescent { self.shrink() }
   }
 
   /// Frees the buffers that turns reuse.

@@ -45,7 +45,7 @@ package final class HostedNode: Sendable {
 
   package var isLeader: Bool { self.state.withLock { $0.isLeader } }
 
-  package var isSilent: Bool { self.state.withLock { !$0.isAwake } }
+  package var isQuiescent: Bool { self.state.withLock { !$0.isAwake } }
 
   /// Whether the node knows that it is no member of its group: not yet, or no longer.
   package var isOutsider: Bool { self.state.withLock { $0.isOutsider } }
@@ -103,9 +103,9 @@ package final class HostedNode: Sendable {
   func note(isOutsider: Bool) { self.state.withLock { $0.isOutsider = isOutsider } }
 
   /// Notes the end of a turn, and sets a timer unless an earlier one is set.
-  func settle(isSilent: Bool, holding byteCount: Int, until deadline: Instant) {
+  func settle(isQuiescent: Bool, holding byteCount: Int, until deadline: Instant) {
     let isEarlier = self.state.withLock { state in
-      self.count(isLeader: state.isLeader, isAwake: !isSilent, held: byteCount, &state)
+      self.count(isLeader: state.isLeader, isAwake: !isQuiescent, held: byteCount, &state)
       state.deadline = deadline
       return exchange(&state.alarm, with: min(state.alarm, deadline)) > deadline
     }

@@ -11,7 +11,7 @@ extension Engine {
     mutating get {
       if self.isHeld || self.isRolledBack { return false }
       if self.isPaused, self.effective?.voters == [self.id] { return false }
-      if self.configuration.allowsSilence, !self.couldBeElected { return false }
+      if self.configuration.allowsQuiescence, !self.couldBeElected { return false }
       let mayCampaign =
         (self.hasVote || (self.isNeededAsCandidate && self.isLearner)) && self.stalledSince == nil
       guard case .following(let following) = self.role else { return mayCampaign }

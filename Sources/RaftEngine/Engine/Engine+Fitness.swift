@@ -33,7 +33,8 @@ extension Engine {
   /// applying.
   @inline(__always)
   var isUnhealthy: Bool {
-    self.isLowOnDiskSpace || self.isPaused || self.stalledSince != nil || self.silence.isDiskHanging
+    self.isLowOnDiskSpace || self.isPaused || self.stalledSince != nil
+      || self.quiescence.isDiskHanging
   }
 
   /// Notes that the disk became nearly full, or has space again.

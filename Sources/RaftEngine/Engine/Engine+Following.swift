@@ -28,7 +28,7 @@ extension Engine {
       self.stopForRole(requestID)
       return
     }
-    if self.silence.isSilent { self.endSilence(for: runs) }
+    if self.quiescence.isQuiescent { self.endQuiescence(for: runs) }
     self.grantPromise(for: header.promise, to: sender.node)
     if let received = header.committed { self.recordLeaderCommit(received) }
     if let previous = header.previous {
@@ -56,7 +56,7 @@ extension Engine {
     self.respondToLeader(requestID, .matched(through: proven), relyingOn: proven)
     self.believe(header.committed, verifiedThrough: proven)
     self.checkRole(after: header)
-    if header.promise == Silence.offer { self.acceptSilence(at: proven) }
+    if header.promise == Quiescence.offer { self.acceptQuiescence(at: proven) }
   }
 
   /// Records the highest commit position seen from any leader, which may be beyond this log.

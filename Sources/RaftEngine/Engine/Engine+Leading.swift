@@ -103,7 +103,7 @@ extension Engine {
   @inline(__always)
   func hasContact(since contact: Instant) -> Bool {
     self.now < contact.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
-      || self.isAlone || self.now < self.silence.trustedUntil
+      || self.isAlone || self.now < self.quiescence.trustedUntil
   }
 
   /// Whether this node is the only voter.

@@ -33,7 +33,7 @@ extension Engine {
       terms.featureLevel = Membership.Terms.initialFeatureLevel
     }
     // Every release that can host groups understands envelopes, so a group allows them at once.
-    if self.configuration.allowsSilence { terms.allowEnvelopes() }
+    if self.configuration.allowsQuiescence { terms.allowEnvelopes() }
     terms.largestPromise = terms.largestPromise ?? self.configuration.promise
     if self.cluster == nil { self.adopt(cluster) }
     if isNew {

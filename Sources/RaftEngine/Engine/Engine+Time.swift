@@ -10,7 +10,7 @@ extension Engine {
     let deadline = min(self.snapshotDeadline, self.stallDeadline)
     switch self.role {
     case .leading:
-      if self.silence.isSilent { return deadline }
+      if self.quiescence.isQuiescent { return deadline }
       return min(deadline, self.leaderships[0].deadline, self.commitNoticeDue ?? .distantFuture)
     case .following, .campaigning:
       guard self.canCampaign else { return deadline }
@@ -96,7 +96,7 @@ extension Engine {
   }
 
   private mutating func leaderElapsed() {
-    guard !self.silence.isSilent, var lead = self.takeLeaderState() else { return }
+    guard !self.quiescence.isQuiescent, var lead = self.takeLeaderState() else { return }
     if self.now >= lead.heartbeatDue {
       lead.heartbeatDue = self.now.advanced(byNanoseconds: self.configuration.heartbeatInterval)
       self.isHeartbeatDue = self.switches.areHeartbeatsOn
@@ -109,7 +109,7 @@ extension Engine {
         self.retryIfLost(index, &lead)
       }
       self.replicate(&lead)
-      if self.configuration.allowsSilence { self.offerSilence(&lead) }
+      if self.configuration.allowsQuiescence { self.offerQuiescence(&lead) }
     }
     if let due = self.commitNoticeDue, due <= self.now { self.sendCommitNotices(&lead) }
     if !lead.reads.isEmpty {

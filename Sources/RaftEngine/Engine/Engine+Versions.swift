@@ -100,15 +100,15 @@ extension Engine {
     guard self.configuration.machineVersion != nil else { return membership }
     var members = membership.members
     var terms = membership.terms
-    var (announced, silent) = (0, 0)
+    var (announced, quiescent) = (0, 0)
     for index in members.indices {
       guard let support = self.support(of: members[index].id, lead) else { continue }
-      if support.isAnnounced { announced += 1 } else { silent += 1 }
+      if support.isAnnounced { announced += 1 } else { quiescent += 1 }
       guard members[index].machineVersion != support.machineVersion else { continue }
       members[index].machineVersion = Int(support.machineVersion)
     }
     terms.libraryLevel =
-      silent > 0 ? 2 : max(terms.libraryLevel, announced == members.count ? 3 : 2)
+      quiescent > 0 ? 2 : max(terms.libraryLevel, announced == members.count ? 3 : 2)
     guard terms != membership.terms || members != membership.members else { return membership }
     return membership.replacingMembers(members).with(terms)
   }

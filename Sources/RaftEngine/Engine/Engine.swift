@@ -113,7 +113,7 @@ package struct Engine: Hashable, Sendable {
   var bytesApplied = 0
   /// The length of the log after the newest snapshot.
   var growth: LogGrowth
-  var silence = Silence()
+  var quiescence = Quiescence()
 
   /// A promise given to a leader.
   struct Promise: Hashable {
@@ -153,7 +153,7 @@ package struct Engine: Hashable, Sendable {
     self.electionDue = now
     self.snapshotTriedAt = now
     self.startTimers()
-    if configuration.allowsSilence { self.startSilent() }
+    if configuration.allowsQuiescence { self.startQuiescent() }
     self.applyReady()
   }
 
@@ -261,7 +261,7 @@ package struct Engine: Hashable, Sendable {
       self.elapsed()
     }
     self.sendPendingHeartbeats()
-    if self.configuration.allowsSilence { self.settleSilence() }
+    if self.configuration.allowsQuiescence { self.updateQuiescence() }
   }
 }
 

@@ -89,7 +89,7 @@ package struct EngineConfiguration: Hashable, Sendable {
   /// The newest version of the state machine that this node supports; `nil` to record no versions.
   package var machineVersion: UInt16?
   /// Whether an idle group becomes quiescent; a host must then report which servers are present.
-  package var allowsSilence = false
+  package var allowsQuiescence = false
 
   package init() {}
 

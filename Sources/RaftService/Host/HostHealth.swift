@@ -36,9 +36,9 @@ final class HostHealth: Sendable {
     return since + limit <= self.node.clock.now()
   }
 
-  var beat: Pulses.Heartbeat {
+  var beat: HostHeartbeats.Heartbeat {
     let state = self.state.withLock { $0 }
-    return Pulses.Heartbeat(
+    return HostHeartbeats.Heartbeat(
       cluster: self.node.metrics.cluster, isWorking: state.isOpen && !self.isDiskHanging,
       takesLeaders: state.isCurrent && !state.isDraining && !state.isStopping
         && self.store.shortage == nil)

@@ -114,13 +114,13 @@ extension HostStatus.Group {
     let node = replica?.failure == nil ? replica?.server?.node : nil
     var hasContact = true
     // A follower that cannot be elected still names a leader that has stopped.
-    if let node, node.hosting?.isSilent == false, !node.isLeader {
-      hasContact = await node.hasLeaderContact || node.hosting?.isSilent == true
+    if let node, node.hosting?.isQuiescent == false, !node.isLeader {
+      hasContact = await node.hasLeaderContact || node.hosting?.isQuiescent == true
     }
     let metrics = node?.metrics
     self.leader = metrics?.leader.flatMap { hasContact && present.contains($0) ? $0 : nil }
     (self.applied, self.isSilent) = (
-      metrics?.applied?.index, replica?.server?.node.hosting?.isSilent == true
+      metrics?.applied?.index, replica?.server?.node.hosting?.isQuiescent == true
     )
     let isFounder = group.founders.contains { $0.incarnation == replica?.log.identity?.incarnation }
     let isMember = metrics.map {

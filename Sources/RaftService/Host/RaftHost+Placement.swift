@@ -107,8 +107,8 @@ extension RaftHost {
     var fruitless: (counts: [NodeID: Int], broken: Int, until: Instant)?
     while !Task.isCancelled {
       // The counts of the others must show the last round.
-      await self.clock.sleep(for: self.pulses.interval * 2)
-      let beats = self.pulses.heartbeats
+      await self.clock.sleep(for: self.heartbeats.interval * 2)
+      let beats = self.heartbeats.heartbeats
       var reports = beats.compactMapValues(\.present)
       reports[id] = self.nodes.present
       links.note(reports, at: self.clock.now())
@@ -128,7 +128,7 @@ extension RaftHost {
       else { continue }
       var transfers: [(RaftNode<Machine>, NodeID)] = []
       // Silent groups first, since writes wait during a transfer.
-      let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isSilent) }
+      let leaders = self.nodes.nodes.filter(\.isLeader).map { ($0, $0.isQuiescent) }
       for (hosted, _) in leaders.filter(\.1) + leaders.filter({ !$0.1 }) {
         guard transfers.count < Self.transfersMax, !balance.isEven || broken > 0 else { break }
         guard let node = self.replicas.withLock({ $0.all[hosted.group]?.server?.node }),

@@ -115,7 +115,7 @@ extension RaftHost {
     let (group, now) = (replica.log.group, self.clock.now())
     let isFailure = failure != .shutdown && !self.store.hasFailed
     // Before the replica counts as ended, since its deletion or restart withdraws this.
-    if isFailure { self.pulses.note(group, hasFailed: true) }
+    if isFailure { self.heartbeats.note(group, hasFailed: true) }
     let hasRun = replica.server?.node.identity != nil
     let retry = self.replicas.withLock { table in
       if table.running[name] === replica.server { table.running[name] = nil }
@@ -323,7 +323,7 @@ extension RaftHost {
     }
     await replica.stop()
     guard (try? await self.store.remove(replica.log)) != nil else { return }
-    self.pulses.note(replica.log.group, hasFailed: false)
+    self.heartbeats.note(replica.log.group, hasFailed: false)
     self.replicas.withLock { table in
       table.all[replica.log.group] = nil
       table.corrupt.remove(replica.log.group)

@@ -75,7 +75,7 @@ extension RaftHost {
     }
     replica.log.reopen()
     self.checks.withLock { $0.confirmed[number] = nil }
-    self.pulses.note(number, hasFailed: false)
+    self.heartbeats.note(number, hasFailed: false)
     await self.start(replica.log)
     // A follower starts silent, and its leader has given it up.
     self.nodes.wake([number])

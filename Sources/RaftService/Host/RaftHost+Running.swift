@@ -5,11 +5,14 @@ import RaftFileStore
 import RaftTCPTransport
 
 extension RaftHost {
-  /// Runs the groups and the application's work, as ``RaftServer/run(alongside:)`` does for one group.
+  /// Runs the groups and the application's work, as ``RaftServer/run(alongside:)`` does for one
+  /// group.
   ///
-  /// At a shutdown, the leaderships of all groups are transferred first. A group that fails stops alone.
+  /// At a shutdown, the leaderships of all groups are transferred first. A group that fails stops
+  /// alone.
   ///
-  /// - Throws: `NodeFailure` if the disk or the directory failed; the work's error, unless it was cancelled.
+  /// - Throws: `NodeFailure` if the disk or the directory failed; the work's error, unless it was
+  ///   cancelled.
   public func run(alongside work: (@Sendable () async throws -> Void)? = nil) async throws {
     try await self.run(work) { try await self.registry.run(alongside: $0) }
   }
@@ -90,14 +93,14 @@ extension RaftHost {
       group.addTask {
         for await logged in self.registry.node.watch(\.effectiveMembership) {
           self.network.connect(to: logged.membership?.members ?? [])
-          self.pulses.watch(logged.membership?.members ?? [])
+          self.heartbeats.watch(logged.membership?.members ?? [])
         }
       }
       var known = self.nodes.present
       var deadlines: [NodeID: Instant] = [:]
       while !Task.isCancelled {
-        await self.clock.sleep(for: self.pulses.interval * 2)
-        self.pulses.publish()
+        await self.clock.sleep(for: self.heartbeats.interval * 2)
+        self.heartbeats.publish()
         guard !self.health.state.withLock({ $0.isStopping }) else { continue }
         let present = self.nodes.present
         for id in known where !present.contains(id) {
@@ -111,7 +114,7 @@ extension RaftHost {
         known = present
       }
     }
-    self.pulses.watch([])
+    self.heartbeats.watch([])
   }
 
   /// Gives up the requests to each server that stays absent, once; returns the new deadlines.
@@ -154,7 +157,7 @@ extension RaftHost {
 
 extension RaftHost: GroupResponder, OperatedHost {
   package func respond(to request: ServiceRequest, in group: UInt64) async throws -> [UInt8]? {
-    guard group != GroupNetwork.hostGroup else { return try self.pulses.respond(to: request) }
+    guard group != GroupNetwork.hostGroup else { return try self.heartbeats.respond(to: request) }
     if request.name == ReplicaReport.call { return try await self.report(on: group, request) }
     guard let server = self.replicas.withLock({ $0.all[group]?.server }) else {
       throw ClusterError(.unavailable, "there is no group \(group) here")
@@ -162,7 +165,9 @@ extension RaftHost: GroupResponder, OperatedHost {
     return try await server.replica.respond(to: request)
   }
 
-  package func connectionEnded(with server: NodeID) { self.pulses.connectionEnded(with: server) }
+  package func connectionEnded(with server: NodeID) {
+    self.heartbeats.connectionEnded(with: server)
+  }
 }
 
 extension Result<Void, any Error> {

@@ -32,7 +32,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
   let store: SharedStore
   let nodes: NodeHost
   let network: GroupNetwork
-  let pulses: Pulses
+  let heartbeats: HostHeartbeats
   let health: HostHealth
   let makeNode: MakeNode
   let replicas = Guarded(ReplicaTable<Machine>())
@@ -112,7 +112,7 @@ public final class RaftHost<Machine: StateMachine>: Sendable {
     self.network = GroupNetwork(over: directory.transport, for: self.nodes)
     self.health = HostHealth(
       directory.node, self.store, limit: options.configuration.diskStallLimit)
-    self.pulses = Pulses(
+    self.heartbeats = HostHeartbeats(
       self.nodes, caller: self.network.view(of: GroupNetwork.hostGroup),
       timeout: options.configuration.electionTimeoutMax
     ) { [health] in health.beat }

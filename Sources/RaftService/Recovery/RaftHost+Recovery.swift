@@ -266,7 +266,7 @@ extension RaftHost {
     guard let server = replica.server, replica.failure == nil else {
       throw ClusterError(.unavailable, "the replica has stopped")
     }
-    if await server.node.hasLeaderContact || server.node.hosting?.isSilent == true {
+    if await server.node.hasLeaderContact || server.node.hosting?.isQuiescent == true {
       report.hasMajority = (try? await server.read(within: .seconds(1)) { _ in }) != nil
     }
     let metrics = try await server.node.withState { $0 }

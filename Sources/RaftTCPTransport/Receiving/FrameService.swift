@@ -29,7 +29,7 @@ final class FrameService: UpgradedConnection {
   /// Whether the connection is closed or closing: further input is ignored.
   private var isOver = false
   private var hasRejected = false
-  private var silence: ResettableDeadline?
+  private var idleDeadline: ResettableDeadline?
 
   /// From this load on, the connection stops reading.
   private static let inFlightMax = (count: 1024, bytes: 64 << 20)
@@ -45,8 +45,10 @@ final class FrameService: UpgradedConnection {
     self.reader = FrameReader(bodyBytesMax: port.frameBytesMax)
     connection.timeouts = ConnectionTimeouts(write: .seconds(10))
     connection.watchForDeadPeer()
-    self.silence = ResettableDeadline(on: connection.loop) { [weak self] in self?.silent() }
-    self.silence?.move(to: port.idleTimeout)
+    self.idleDeadline = ResettableDeadline(on: connection.loop) { [weak self] in
+      self?.idleTimedOut()
+    }
+    self.idleDeadline?.move(to: port.idleTimeout)
   }
 
   // MARK: Messages
@@ -55,7 +57,7 @@ final class FrameService: UpgradedConnection {
 
   func received(_ bytes: UnsafeRawBufferPointer) {
     var offset = 0
-    self.silence?.move(to: self.port.idleTimeout)
+    self.idleDeadline?.move(to: self.port.idleTimeout)
     do throws(CodecError) {
       while !self.isOver, let (header, body) = try self.reader.next(in: bytes, at: &offset) {
         do throws(CodecError) {
@@ -253,9 +255,9 @@ final class FrameService: UpgradedConnection {
     self.connection.closeGracefully(linger: Self.linger)
   }
 
-  private func silent() {
+  private func idleTimedOut() {
     guard self.inFlight.count == 0 else {
-      self.silence?.move(to: self.port.idleTimeout)
+      self.idleDeadline?.move(to: self.port.idleTimeout)
       return
     }
     self.end(because: "it sent nothing for \(self.port.idleTimeout)")
@@ -273,8 +275,8 @@ final class FrameService: UpgradedConnection {
 
   func closed(because reason: CloseReason) {
     // A peer closes the lanes that it has not used for long, which is no sign that it has ended.
-    let wasIdle = self.silence?.isWithin(self.port.idleTimeout * 2 / 3) == true
-    self.silence?.end()
+    let wasIdle = self.idleDeadline?.isWithin(self.port.idleTimeout * 2 / 3) == true
+    self.idleDeadline?.end()
     guard !self.isOver else { return }
     self.isOver = true
     if let network {

@@ -33,8 +33,8 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   private var attempts = 0
   /// The reason of the last failure; the same reason is logged only once in a row.
   private var lastFault: String?
-  private var silence: ResettableDeadline?
-  private let silenceMax: Duration?
+  private var idleDeadline: ResettableDeadline?
+  private let quiescenceMax: Duration?
   private var isEnded = false
   private let gatherer = FrameCoalescer()
 
@@ -43,17 +43,17 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   /// All groups of a host may campaign at once.
   private var requestsMax: Int { self.peer.isShared ? 1 << 17 : 4096 }
   /// How long a peer may take to accept the bytes of a message, and to respond to any.
-  static let silenceMax = Duration.seconds(10)
+  static let quiescenceMax = Duration.seconds(10)
   /// After how long without messages the connection is closed; shorter than the peer's own limit.
   private static let idleMax = Duration.seconds(60)
 
   /// Creates a closed lane.
   ///
-  /// - Parameter silenceMax: How long the peer may take to respond to any message; `nil` if each
+  /// - Parameter quiescenceMax: How long the peer may take to respond to any message; `nil` if each
   ///   message has a time limit of its own.
-  init(to peer: PeerFacts, silenceMax: Duration? = Lane.silenceMax) {
+  init(to peer: PeerFacts, quiescenceMax: Duration? = Lane.quiescenceMax) {
     self.peer = peer
-    self.silenceMax = silenceMax
+    self.quiescenceMax = quiescenceMax
     self.reader = FrameReader(bodyBytesMax: Self.responseBytesMax)
   }
 
@@ -112,7 +112,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     guard outcome != .refused else {
       return query.response(.failure(.failed(.unreachable("it has too many unsent bytes"))))
     }
-    if self.inFlight.isEmpty { self.silence?.move(to: self.silenceMax) }
+    if self.inFlight.isEmpty { self.idleDeadline?.move(to: self.quiescenceMax) }
     self.inFlight[exchange] = query
     if self.inFlight.count > self.requestsMax { self.end(because: "it does not respond") }
   }
@@ -151,13 +151,13 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     connection.handler = self
     // Shared lanes have a budget instead.
     connection.writeLimit = self.peer.isShared ? 1 << 40 : 64 << 20
-    connection.timeouts = ConnectionTimeouts(write: Self.silenceMax)
+    connection.timeouts = ConnectionTimeouts(write: Self.quiescenceMax)
     connection.watchForDeadPeer()
     self.reader = FrameReader(bodyBytesMax: Self.responseBytesMax)
     self.stage = .asking(connection, FrameUpgrade.Reply())
-    let silence = ResettableDeadline(on: self.loop) { [weak self] in self?.silent() }
-    self.silence = silence
-    silence.move(to: self.peer.connectTimeout)
+    let quiescence = ResettableDeadline(on: self.loop) { [weak self] in self?.idleTimedOut() }
+    self.idleDeadline = quiescence
+    quiescence.move(to: self.peer.connectTimeout)
     self.peer.secure(connection)
     connection.write(FrameUpgrade.request(to: self.peer.address, from: greeting))
   }
@@ -168,14 +168,14 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     case .accepted(let frameBytesMax):
       self.peer.noteFrames(bytesMax: frameBytesMax)
       self.stage = .open(connection)
-      self.silence?.move(to: Self.idleMax)
+      self.idleDeadline?.move(to: Self.idleMax)
       for (exchange, request) in self.takeWaiting() {
         self.send(request, exchange, over: connection)
       }
     case .unknown:
       self.peer.noteJSON()
       self.attempts = 0
-      self.silence?.end()
+      self.idleDeadline?.end()
       self.stage = .closed
       connection.close()
       self.respondToWaiting(.speaksJSON)
@@ -189,7 +189,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   private func failed(_ reason: String) {
     // Closing the lane gives up the attempt, too.
     guard !self.isEnded else { return }
-    self.silence?.end()
+    self.idleDeadline?.end()
     self.report(reason)
     self.pause()
     self.respondToWaiting(.failed(.unreachable(reason)))
@@ -244,7 +244,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
         }
         // The response may have closed the connection.
         guard connection.isOpen else { return }
-        self.silence?.move(to: self.inFlight.isEmpty ? Self.idleMax : self.silenceMax)
+        self.idleDeadline?.move(to: self.inFlight.isEmpty ? Self.idleMax : self.quiescenceMax)
       } catch {
         self.end(because: "it sent an invalid response: \(error)")
       }
@@ -269,7 +269,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     }
   }
 
-  private func silent() {
+  private func idleTimedOut() {
     if case .open = self.stage, self.inFlight.isEmpty {
       self.disconnect()
     } else {
@@ -293,7 +293,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
 
   /// Handles the end of an open connection; the outcome of messages without a response is unknown.
   private func lost(_ reason: String, isFault: Bool) {
-    self.silence?.end()
+    self.idleDeadline?.end()
     if isFault { self.report(reason) }
     // Pause if the peer accepts connections but never responds.
     if self.attempts == 0 { self.stage = .closed } else { self.pause() }
@@ -320,7 +320,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
   func disconnect() {
     guard case .open(let connection) = self.stage, self.inFlight.isEmpty else { return }
     self.stage = .closed
-    self.silence?.end()
+    self.idleDeadline?.end()
     connection.close()
   }
 
@@ -329,7 +329,7 @@ final class Lane: ConnectionHandler, LoopShutdownObserver {
     guard !self.isEnded else { return }
     self.isEnded = true
     self.loop.release(self)
-    self.silence?.end()
+    self.idleDeadline?.end()
     let stage = self.stage
     self.stage = .closed
     switch stage {

@@ -11,7 +11,7 @@ final class PeerLanes {
   /// Connected only while a snapshot is being sent.
   let snapshots: Lane
   /// For the service calls of a host's groups, whose responses wait for entries.
-  private(set) lazy var calls = Lane(to: self.peer, silenceMax: nil)
+  private(set) lazy var calls = Lane(to: self.peer, quiescenceMax: nil)
   /// The longest body of a frame that the peer accepts.
   var frameBytesMax: Int { self.peer.frameBytesMax }
   private let peer: PeerFacts
@@ -26,7 +26,7 @@ final class PeerLanes {
     self.control = Lane(to: peer)
     self.entries = Lane(to: peer)
     // The peer responds to the last piece only when it has installed the snapshot.
-    self.snapshots = Lane(to: peer, silenceMax: nil)
+    self.snapshots = Lane(to: peer, quiescenceMax: nil)
   }
 
   func close() {

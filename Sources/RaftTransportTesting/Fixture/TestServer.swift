@@ -18,10 +18,10 @@ final class TestServer: Sendable {
   /// Opens a server; its node sends no responses by itself.
   init(
     _ id: NodeID, waitingAtMost timeout: Duration,
-    opening open: (RaftNode<SilentMachine>) async throws -> TransportDoor
+    opening open: (RaftNode<NoOpMachine>) async throws -> TransportDoor
   ) async throws {
     let node = try RaftNode(
-      id: id, machine: SilentMachine(), logStore: MemoryLogStore(),
+      id: id, machine: NoOpMachine(), logStore: MemoryLogStore(),
       snapshotStore: MemorySnapshotStore(), transport: NoTransport(), seed: id.rawValue)
     let arrivals = Inbox<ReceivedMessage>()
     let ended = Inbox<NodeID>()
@@ -108,7 +108,7 @@ final class TestServer: Sendable {
 }
 
 /// The machine of nodes that apply nothing.
-struct SilentMachine: StateMachine {
+struct NoOpMachine: StateMachine {
   func apply(_ command: [UInt8], in context: ApplyContext) {}
   func freeze() -> any FrozenState { Nothing() }
   func restore(from snapshot: SnapshotMeta, reading content: any SnapshotReader) {}

@@ -4,7 +4,7 @@ internal import RaftConcurrency
 /// What a case works with: servers in a network, and calls between them.
 final class TransportFixture: Sendable {
   typealias Opening =
-    @Sendable (RaftNode<SilentMachine>, String?) async throws -> TransportDoor
+    @Sendable (RaftNode<NoOpMachine>, String?) async throws -> TransportDoor
 
   /// The longest wait for something that must happen.
   let timeout: Duration

@@ -54,7 +54,7 @@ struct BootstrapTests {
   @Test("On a host, a founder whose leader is lost writes entry 0, and keeps its vote")
   func afterVoting() {
     var configuration = EngineConfiguration()
-    (configuration.allowsSilence, configuration.leaderStickiness) = (true, 150 * milliseconds)
+    (configuration.allowsQuiescence, configuration.leaderStickiness) = (true, 150 * milliseconds)
     var node = Fixture.fresh(configuration: configuration)
     let leader = LeaderID.led(1, by: 2)
     _ = node.step(.presenceChanged([1, 2, 3]))

@@ -119,7 +119,7 @@ struct GroupsBench: Sendable {
 
   /// 64 writers at all servers, over at most 1,000 groups and in one.
   private func load(_ cluster: HostCluster, on loop: EventLoop) async throws -> Figures {
-    let leaders = try await cluster.waitUntilSilent()
+    let leaders = try await cluster.waitUntilQuiescent()
     var rates: [Double] = []
     for groups in [min(cluster.groups, 1000), 1] {
       let plan = ClientLoad.Plan(
@@ -182,7 +182,7 @@ private struct HostCluster: GroupCluster {
   func writeToAll() async throws { try await self.ask(self.servers.all[2], "/write-all") }
 
   /// Waits until no group has been awake for a second; returns the leaderships of each server.
-  func waitUntilSilent() async throws -> [Int] {
+  func waitUntilQuiescent() async throws -> [Int] {
     var former: [Int] = []
     return try await self.servers.find("silence", within: .seconds(120)) {
       try? await ContinuousClock().sleep(for: .seconds(1))

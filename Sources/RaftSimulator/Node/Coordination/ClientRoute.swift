@@ -46,7 +46,7 @@ final class ClientRoute: @unchecked Sendable {
     self.note("asks \(id.map { "n\($0)" } ?? "any server")", command)
     let isDoubled = !self.isCut && self.world.isChaotic && self.world.happens(150)
     if isDoubled { self.copy(writer.bytes) }
-    guard !self.loses() else { throw await self.silence() }
+    guard !self.loses() else { throw await self.timeOut() }
     await self.world.sleep(for: self.world.draw(self.world.profile.networkDelay))
     let index: LogIndex
     do throws(WriteError) {
@@ -58,7 +58,7 @@ final class ClientRoute: @unchecked Sendable {
       throw isDoubled ? .outcomeUnknown : error
     }
     guard !self.loses(), let response = self.record.response(at: index) else {
-      throw await self.silence()
+      throw await self.timeOut()
     }
     await self.clock.untilAwake()
     self.note("gets a response", response)
@@ -85,7 +85,7 @@ final class ClientRoute: @unchecked Sendable {
   }
 
   /// Waits in vain for a response.
-  private func silence() async -> WriteError {
+  private func timeOut() async -> WriteError {
     await self.clock.sleep(for: .nanoseconds(self.world.draw(10_000_000...400_000_000)))
     return .outcomeUnknown
   }
@@ -101,7 +101,7 @@ final class ClientRoute: @unchecked Sendable {
   func ask(_ query: Coordination.Query) async throws -> Coordination.Answer {
     await self.clock.untilAwake()
     guard !self.loses(), let process = self.server(nil) else {
-      _ = await self.silence()
+      _ = await self.timeOut()
       throw ReadError.notLeader(nil)
     }
     let response = try await process.node.read(query.consistency) {

@@ -100,11 +100,11 @@ final class HostedPlay: @unchecked Sendable {
       await self.write()
       await self.world.sleep(
         for: self.world.profile.configuration.heartbeatInterval.nanoseconds * 3 / 2)
-      let isSilent =
-        leader.process?.node.hosting?.isSilent == true
-        && follower.process?.node.hosting?.isSilent == false
+      let isQuiescent =
+        leader.process?.node.hosting?.isQuiescent == true
+        && follower.process?.node.hosting?.isQuiescent == false
       _ = self.cluster.network.rules.release()
-      self.require(!isSilent, "the leader is silent, but has not told its follower")
+      self.require(!isQuiescent, "the leader is silent, but has not told its follower")
     case .followerStaysDown:
       // cockroachdb/cockroach#9446
       self.crash(follower)
@@ -229,7 +229,7 @@ final class HostedPlay: @unchecked Sendable {
         continue
       }
       isSettled =
-        isSettled && node.hosting?.isSilent == true && node.metrics.leader == leader?.id
+        isSettled && node.hosting?.isQuiescent == true && node.metrics.leader == leader?.id
         && node.metrics.applied == leader?.lastLogID
     }
     return isSettled

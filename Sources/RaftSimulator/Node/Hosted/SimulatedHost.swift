@@ -6,7 +6,7 @@ import RaftCluster
 /// It stays when the node fails, and ends when the process does.
 final class SimulatedHost: ServiceCaller, @unchecked Sendable {
   let nodes: NodeHost
-  private(set) var pulses: Pulses?
+  private(set) var heartbeats: HostHeartbeats?
   private let server: NodeServer
   private let network: NodeNetwork
 
@@ -20,21 +20,23 @@ final class SimulatedHost: ServiceCaller, @unchecked Sendable {
     } catch {
       fatalError("a host without a flight recorder fails: \(error)")
     }
-    self.pulses = Pulses(
+    self.heartbeats = HostHeartbeats(
       self.nodes, caller: self, timeout: self.world.profile.configuration.electionTimeoutMax,
       seed: self.world.next()
-    ) { Pulses.Heartbeat(cluster: nil, isWorking: !server.disk.isStalled, takesLeaders: true) }
+    ) {
+      HostHeartbeats.Heartbeat(cluster: nil, isWorking: !server.disk.isStalled, takesLeaders: true)
+    }
   }
 
   /// Starts or stops asking the other servers; without that, the host's knowledge becomes wrong.
   func watch(_ isOn: Bool) {
     let count = isOn ? self.world.profile.nodeCount : 0
-    self.pulses?.watch((0..<count).map { NodeCluster.member(NodeID(UInt64($0 + 1))) })
+    self.heartbeats?.watch((0..<count).map { NodeCluster.member(NodeID(UInt64($0 + 1))) })
   }
 
   func stop() {
     self.watch(false)
-    self.pulses = nil
+    self.heartbeats = nil
   }
 
   /// Host heartbeats have the faults of the network, but do not count as the group's messages.
@@ -52,7 +54,8 @@ final class SimulatedHost: ServiceCaller, @unchecked Sendable {
       if other.host == nil, self.world.happens(500) {
         throw .unreachable("injected: no connection")
       }
-      let response = try? other.host?.pulses?.respond(to: ServiceRequest(name: name, body: body))
+      let response = try? other.host?.heartbeats?.respond(
+        to: ServiceRequest(name: name, body: body))
       if let response, await travel(from: other.id, to: self.server) { return response }
     }
     await self.world.executor.wait(until: max(self.world.now, end))

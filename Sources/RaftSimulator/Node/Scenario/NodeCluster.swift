@@ -134,7 +134,7 @@ final class NodeCluster: @unchecked Sendable {
           guard let process, process === other.process else { return }
           self.world.coverage.connectionsEnded += 1
           guard let host = other.host else { return process.node.connectionEnded(with: server.id) }
-          host.pulses?.connectionEnded(with: server.id)
+          host.heartbeats?.connectionEnded(with: server.id)
         }
       }
     }

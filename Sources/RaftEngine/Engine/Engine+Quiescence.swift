@@ -1,12 +1,12 @@
 /// The state of quiescence, in which an idle group on a host stops its timers.
-struct Silence: Hashable {
+struct Quiescence: Hashable {
   /// The promise that marks a heartbeat as an offer to quiesce; 1 ns is too short to block a vote.
   static let offer: Int64 = 1
 
   /// The servers that the host can reach, and whose disks work.
   var present: [NodeID] = []
   var isDiskHanging = false
-  var isSilent = false
+  var isQuiescent = false
   /// The vote under which the node became quiescent, or offered to.
   var vote = Vote.initial
   /// On a leader: the message numbers from just before its first offer through its last offer.
@@ -25,29 +25,29 @@ struct Silence: Hashable {
 /// wrong reports from the host can cost availability, but never safety.
 extension Engine {
   /// Whether this node is quiescent: only a request, a message or its host wakes it.
-  package var isSilent: Bool { self.silence.isSilent }
+  package var isQuiescent: Bool { self.quiescence.isQuiescent }
 
   /// Starts a follower as quiescent, assuming that its leader is alive; the host checks that.
   ///
   /// Otherwise a server that starts would wake all of its groups (cockroachdb/cockroach#51894).
-  mutating func startSilent() {
-    self.silence.present = [self.id]
+  mutating func startQuiescent() {
+    self.quiescence.present = [self.id]
     guard self.leader != nil else { return }
-    (self.silence.isSilent, self.silence.vote) = (true, self.vote)
+    (self.quiescence.isQuiescent, self.quiescence.vote) = (true, self.vote)
   }
 
   mutating func presenceChanged(to servers: [NodeID]) {
     let leader = self.leader.flatMap { self.isPresent($0) && !servers.contains($0) ? $0 : nil }
-    self.silence.present = servers
-    self.silence.isDiskHanging = !servers.contains(self.id)
+    self.quiescence.present = servers
+    self.quiescence.isDiskHanging = !servers.contains(self.id)
     if self.isUnhealthy, self.isLeader { self.woken() }
-    if let leader, !self.silence.isSilent { self.connectionEnded(with: leader) }
+    if let leader, !self.quiescence.isQuiescent { self.connectionEnded(with: leader) }
   }
 
   /// Wakes a quiescent node: a leader sends heartbeats, and a follower starts its election timeout.
   mutating func woken() {
-    guard self.silence.isSilent else { return }
-    self.endSilence()
+    guard self.quiescence.isQuiescent else { return }
+    self.endQuiescence()
     if self.isLeader { self.isHeartbeatWanted = true }
   }
 
@@ -56,15 +56,15 @@ extension Engine {
   /// The message may be an old one that arrived after the offer, from a leader that is now
   /// quiescent. A voter then times out and sends pre-votes, which leads to a new offer. A learner
   /// has no timeout and would stay awake, so it wakes only for new entries.
-  mutating func endSilence(for runs: [EntryRun]) {
+  mutating func endQuiescence(for runs: [EntryRun]) {
     let isNews = runs.contains { $0.last >= self.log.last.nextIndex }
-    if isNews || self.effective?.isVoter(self.id) != false { self.endSilence() }
+    if isNews || self.effective?.isVoter(self.id) != false { self.endQuiescence() }
   }
 
-  mutating func endSilence() {
-    (self.silence.isSilent, self.silence.offers) = (false, nil)
+  mutating func endQuiescence() {
+    (self.quiescence.isQuiescent, self.quiescence.offers) = (false, nil)
     let contactEnd = self.now.advanced(byNanoseconds: self.configuration.electionTimeoutMax)
-    self.silence.trustedUntil = min(self.silence.trustedUntil, contactEnd)
+    self.quiescence.trustedUntil = min(self.quiescence.trustedUntil, contactEnd)
     self.leaderExpectedUntil = self.leaderExpectedUntil.map {
       min($0, self.now.advanced(byNanoseconds: self.configuration.leaderStickiness))
     }
@@ -77,14 +77,14 @@ extension Engine {
   }
 
   /// Enters or leaves quiescence after every step, so that no handler has to wake the node.
-  mutating func settleSilence() {
-    if !self.isLeader { self.silence.trustedUntil = Instant(nanoseconds: .min) }
-    guard self.silence.isSilent || self.silence.offers != nil else { return }
-    guard self.silence.vote == self.vote else { return self.interruptSilence() }
-    guard self.isLeader else { return self.settleFollowersSilence() }
-    guard let offers = self.silence.offers, offers.upperBound == self.lastMessageNumber,
+  mutating func updateQuiescence() {
+    if !self.isLeader { self.quiescence.trustedUntil = Instant(nanoseconds: .min) }
+    guard self.quiescence.isQuiescent || self.quiescence.offers != nil else { return }
+    guard self.quiescence.vote == self.vote else { return self.interruptQuiescence() }
+    guard self.isLeader else { return self.updateFollowerQuiescence() }
+    guard let offers = self.quiescence.offers, offers.upperBound == self.lastMessageNumber,
       self.isIdle(self.leaderships[0])
-    else { return self.interruptSilence() }
+    else { return self.interruptQuiescence() }
     let isQuorumPresent = self.isQuorumPresent
     if isQuorumPresent {
       // Absent peers are skipped: a dead server must not keep its groups awake
@@ -92,20 +92,20 @@ extension Engine {
       for peer in self.leaderships[0].progress where self.isPresent(peer.id) {
         guard peer.acknowledgedMessage <= offers.lowerBound else { continue }
         // This peer has acknowledged no offer. If it has just returned, wake up to send it one.
-        if self.silence.isSilent { self.endSilence() }
+        if self.quiescence.isQuiescent { self.endQuiescence() }
         return
       }
     }
-    self.silence.isSilent = true
-    self.silence.trustedUntil = isQuorumPresent ? .distantFuture : Instant(nanoseconds: .min)
+    self.quiescence.isQuiescent = true
+    self.quiescence.trustedUntil = isQuorumPresent ? .distantFuture : Instant(nanoseconds: .min)
   }
 
-  private mutating func interruptSilence() {
-    if self.silence.isSilent { self.endSilence() } else { self.silence.offers = nil }
+  private mutating func interruptQuiescence() {
+    if self.quiescence.isQuiescent { self.endQuiescence() } else { self.quiescence.offers = nil }
   }
 
-  private mutating func settleFollowersSilence() {
-    guard let leader = self.leader else { return self.interruptSilence() }
+  private mutating func updateFollowerQuiescence() {
+    guard let leader = self.leader else { return self.interruptQuiescence() }
     self.leaderExpectedUntil = .distantFuture
     guard !self.isPresent(leader) else { return }
     guard self.isQuorumPresent else {
@@ -113,7 +113,7 @@ extension Engine {
       self.leaderExpectedUntil = nil
       return
     }
-    self.endSilence()
+    self.endQuiescence()
     self.connectionEnded(with: leader)
   }
 
@@ -123,28 +123,28 @@ extension Engine {
   ///
   /// If no quorum is present it sends probes instead, since its followers must stay free to elect
   /// another leader.
-  mutating func offerSilence(_ lead: inout Leadership) {
+  mutating func offerQuiescence(_ lead: inout Leadership) {
     let isQuorumPresent = self.isQuorumPresent
     guard self.isHeartbeatDue, self.isIdle(lead),
       self.hasContact(since: lead.contact) == isQuorumPresent
     else { return }
-    let before = self.silence.offers.flatMap {
+    let before = self.quiescence.offers.flatMap {
       $0.upperBound == self.lastMessageNumber ? $0.lowerBound : nil
     }
     let first = before ?? self.lastMessageNumber
     for index in lead.progress.indices where self.isPresent(lead.progress[index].id) {
-      self.sendHeartbeat(to: index, &lead, promise: isQuorumPresent ? Silence.offer : 0)
+      self.sendHeartbeat(to: index, &lead, promise: isQuorumPresent ? Quiescence.offer : 0)
     }
     (self.isHeartbeatDue, self.commitNoticeDue) = (false, nil)
-    (self.silence.offers, self.silence.vote) = (first...self.lastMessageNumber, self.vote)
+    (self.quiescence.offers, self.quiescence.vote) = (first...self.lastMessageNumber, self.vote)
   }
 
   /// Becomes quiescent if the offer proved that the whole log matches, and the leader is present.
-  mutating func acceptSilence(at proven: LogID?) {
-    guard self.configuration.allowsSilence, proven == self.log.last, let leader = self.leader,
+  mutating func acceptQuiescence(at proven: LogID?) {
+    guard self.configuration.allowsQuiescence, proven == self.log.last, let leader = self.leader,
       self.isPresent(leader)
     else { return }
-    (self.silence.isSilent, self.silence.vote) = (true, self.vote)
+    (self.quiescence.isQuiescent, self.quiescence.vote) = (true, self.vote)
   }
 
   /// Whether no request is pending, and each present peer has the whole log.
@@ -162,7 +162,7 @@ extension Engine {
 
   // MARK: Presence
 
-  private func isPresent(_ id: NodeID) -> Bool { self.silence.present.contains(id) }
+  private func isPresent(_ id: NodeID) -> Bool { self.quiescence.present.contains(id) }
 
   private var isQuorumPresent: Bool {
     self.effective?.isQuorum { self.isPresent($0) } ?? false
@@ -174,7 +174,7 @@ extension Engine {
   /// All initial members write the same members and incarnations. An entry of term 0 is older than
   /// any committed one, so a leader overwrites it like the bootstrap entry of any other member.
   var mayBootstrapAfterVoting: Bool {
-    guard self.configuration.allowsSilence, case .following(let following) = self.role else {
+    guard self.configuration.allowsQuiescence, case .following(let following) = self.role else {
       return false
     }
     return following.installing == nil && !self.expectsLeader(besides: nil)
@@ -182,11 +182,11 @@ extension Engine {
 
   /// Whether this node could win an election: its disk works, and the host reports a quorum
   /// present.
-  var couldBeElected: Bool { !self.silence.isDiskHanging && self.isQuorumPresent }
+  var couldBeElected: Bool { !self.quiescence.isDiskHanging && self.isQuorumPresent }
 
   /// Whether this leader assumes that a peer is alive although quiescence has left no recent
   /// response.
   func isTrusted(_ id: NodeID) -> Bool {
-    self.now < self.silence.trustedUntil && self.isPresent(id)
+    self.now < self.quiescence.trustedUntil && self.isPresent(id)
   }
 }

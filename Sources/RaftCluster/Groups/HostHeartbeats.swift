@@ -9,7 +9,7 @@ import RaftConcurrency
 /// returns, or reports a start or a stopped node, an *audit* asks it whether it still leads the
 /// groups that follow it. An audit also wakes the leaders of replicas that have failed here, which
 /// would otherwise go on counting on them.
-package final class Pulses: Sendable {
+package final class HostHeartbeats: Sendable {
   /// What a server says about itself.
   package struct Heartbeat: Hashable, Sendable, Codable {
     /// The cluster of the servers; those of another one are never present.
@@ -47,7 +47,7 @@ package final class Pulses: Sendable {
     init(_ node: HostedNode, _ metrics: Metrics, version: Int) {
       self.numbers = [
         node.group, metrics.term.rawValue, metrics.lastLogID.nextIndex.rawValue,
-        metrics.committed.nextIndex.rawValue, UInt64(version), node.isSilent ? 1 : 0,
+        metrics.committed.nextIndex.rawValue, UInt64(version), node.isQuiescent ? 1 : 0,
       ]
     }
 
@@ -55,7 +55,7 @@ package final class Pulses: Sendable {
     init(failed group: UInt64) { self.numbers = [group, 0, 0, 0, 0, 0] }
   }
 
-  private static let (pulseCall, auditCall) = ("pulse", "audit")
+  private static let (heartbeatCall, auditCall) = ("pulse", "audit")
   private static let claimsMax = 2000
   /// How often an audit is repeated unprompted; an offer to quiesce can arrive after an audit.
   private static let auditInterval = Duration.seconds(60)
@@ -167,7 +167,7 @@ package final class Pulses: Sendable {
   private func ask(_ server: Member, isRetry: Bool = false) async -> Heartbeat? {
     do throws(TransportError) {
       let beat: Heartbeat = try await self.caller.call(
-        Self.pulseCall, with: 0, at: server.address, member: server.id, within: self.timeout)
+        Self.heartbeatCall, with: 0, at: server.address, member: server.id, within: self.timeout)
       return beat.isWorking && beat.cluster == self.own().cluster ? beat : nil
     } catch {
       // One broken connection is no reason for thousands of elections.
@@ -204,7 +204,7 @@ package final class Pulses: Sendable {
     if request.name == Self.auditCall {
       return [UInt8](encoding: self.check(try request.body.decoded()))
     }
-    guard request.name == Self.pulseCall else { return nil }
+    guard request.name == Self.heartbeatCall else { return nil }
     var beat = self.own()
     (beat.number, beat.leaderCount) = (self.seed &+ self.host.stopCount, self.host.leaderCount)
     beat.present = self.host.present
